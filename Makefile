@@ -1,13 +1,13 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# One non-recursive Makefile. `make help` lists the targets.
-#   make SAN=address,undefined check-unit    another flavour, in a folder of its own
-#   make CC=clang                            likewise
+# A single non-recursive Makefile. `make help` lists the targets.
+#   make SAN=address,undefined check-unit    builds with sanitizers, in a separate directory
+#   make CC=clang                            builds with clang, in a separate directory
 SHELL := /bin/bash
 .DELETE_ON_ERROR:
 .SUFFIXES:
 .DEFAULT_GOAL := all
 
-# A copy may belong to another user than who works with it, and trusts it.
+# Lets git work in a checkout that is owned by another user than the one who runs make.
 export GIT_CONFIG_COUNT := 1
 export GIT_CONFIG_KEY_0 := safe.directory
 export GIT_CONFIG_VALUE_0 := $(CURDIR)
@@ -27,7 +27,8 @@ comma    := ,
 FLAVOUR  := $(if $(filter gcc,$(CC)),,-$(CC))$(if $(SAN),-$(subst $(comma),-,$(SAN)))$(if $(COV),-cov)
 B        := build$(if $(FLAVOUR),/flavour$(FLAVOUR))
 
-# Libraries are looked for when the first file is compiled: what installs them may be part of the same run.
+# Libraries are looked up lazily, when the first file is compiled, because an earlier step of the
+# same run may install them.
 PKGS     := libsystemd libnl-3.0 libconfig jansson nettle libbpf
 pkg       = $(call once,pkg$(subst $(space),,$(1)),$(1))
 once      = $(if $(filter undefined,$(origin $(1))),$(eval $(1) := $(shell pkg-config $(2) 2>/dev/null)))$($(1))
@@ -39,16 +40,17 @@ CURL_LIBS  = $(call pkg,--libs libcurl) # of holdfast-etcd and fence_holdfast_re
 DISK_LIBS  = $(call pkg,--libs mount blkid) -lsgutils2 # of holdfast-disk
 TLS_LIBS   = $(call pkg,--libs gnutls) # of what speaks TLS: channel and gateway
 REST_LIBS  = $(call pkg,--libs libmicrohttpd) $(TLS_LIBS) -lpam # of the gateway alone
-# Sanitizers take crypt() over at the start, when PAM's modules have not loaded it yet.
+# Sanitizers intercept crypt() at start-up, before the PAM modules would load libcrypt.
 REST_LIBS  += $(if $(SAN),-Wl$(comma)--no-as-needed -lcrypt)
 PQ_LIBS    = $(call pkg,--libs libpq) # of holdfast-postgres alone
 EXPAT_LIBS = $(call pkg,--libs expat) # of holdfast-tool
-# Who only builds is told what is missing; all other goals install it.
+# Goals that only build report missing packages. All other goals install them.
 TELL      := $(if $(filter-out all shipped install build/%,$(MAKECMDGOALS)),,--tell)
 libraries:
 	$(Q)pkg-config --exists $(PKGS) mount blkid gnutls libfreeipmi libmodbus libmicrohttpd expat libcurl libpq 2>/dev/null && \
 	  type clang llvm-strip >/dev/null 2>&1 && [ -e /usr/include/scsi/sg_cmds_extra.h ] || packaging/install-deps $(TELL) build
-# The packages of a part, see there. The first line of a recipe that needs them.
+# Installs the packages of a component that is listed in packaging/install-deps. Use it as the first
+# line of a recipe.
 needs     = $(Q)packaging/install-deps
 
 CPPFLAGS  = -I. -D_GNU_SOURCE -DHOLDFAST_VERSION='"$(VERSION)"' $(PKG_CFLAGS)
@@ -59,13 +61,14 @@ HARDEN   := $(if $(SAN),,-D_FORTIFY_SOURCE=2) -fstack-protector-strong -fPIE
 OPT      := -O2 -g
 CFLAGS    = -std=gnu17 -fms-extensions $(OPT) $(WARN) $(HARDEN) $(if $(SAN),-fsanitize=$(SAN) -fno-omit-frame-pointer) \
             $(if $(COV),--coverage -DHF_COVERAGE)
-# Test code compiles up to four times faster without optimization, which _FORTIFY_SOURCE needs.
+# Test code compiles up to four times faster without optimization. _FORTIFY_SOURCE requires
+# optimization, so it is turned off as well.
 $(B)/obj/tests/unit/%.o: OPT := -O0 -g
 $(B)/obj/tests/unit/%.o: HARDEN := $(filter-out -D_FORTIFY_SOURCE=%,$(HARDEN))
 $(B)/obj/tests/fuzz/%.o: OPT := -O1 -g # half the time; they run no hot loops of their own
 LDFLAGS   = -pie -Wl,-z,relro,-z,now $(if $(SAN),-fsanitize=$(SAN)) $(if $(COV),--coverage)
 
-# ---- modules: one archive per folder, from every .c in it but main.c and main_*.c ----
+# ---- modules: one archive per directory, from all .c files except main.c and main_*.c ----
 archive   = $(B)/lib/lib$(subst /,-,$(1)).a
 AGENT    := $(addprefix agent/,api fence guard files machine peers trace) agent
 TOOLS    := tools tools/simulate
@@ -84,7 +87,7 @@ lib       = $(filter $(foreach m,$(1),$(call archive,$(m))),$(LIBS))
 $(B)/obj/%.o: %.c | libraries
 	$(call say,CC,$<)mkdir -p $(@D); $(CC) $(CPPFLAGS) $(CFLAGS) -MMD -MP -c -o $@ $<
 
-# Text files that programs carry, each as a C array.
+# Text files that are embedded in programs, each as a C array.
 text_array = $(call say,GEN,$@)mkdir -p $(@D); { printf 'extern const char $(1)[];\nconst char $(1)[] = {\n'; \
 	  od -An -v -tu1 $< | sed 's/\([0-9]\+\)/\1,/g'; printf '0};\n'; } >$@
 $(B)/obj/ctl/io.holdfast.Agent.varlink.c: ctl/io.holdfast.Agent.varlink
@@ -102,7 +105,7 @@ $(TEXTS): %.o: %.c | libraries
 $(B)/lib/libctl.a: $(B)/obj/ctl/io.holdfast.Agent.varlink.o $(B)/obj/ctl/org.varlink.service.varlink.o
 $(B)/lib/librest.a: $(B)/obj/rest/openapi.json.o $(PAGE:%=$(B)/obj/%.o)
 
-# The BPF programs (hb/bpf), which the agent carries as the bytes of their object. BTF stays in it.
+# The BPF programs. Their object file, including its BTF, is embedded in the daemon as a byte array.
 BPF_CC   := clang
 BPF_STRIP := llvm-strip
 BPF_CFLAGS = -target bpf -mcpu=v3 -O2 -g -Wall -Wextra $(if $(WERROR),-Werror) -I. \
@@ -116,9 +119,13 @@ $(B)/obj/hb/bpf/object.o: $(B)/obj/hb/bpf/object.c hb/bpf/object.h
 	$(call say,CC,$<)$(CC) $(CPPFLAGS) $(CFLAGS) -c -o $@ $<
 $(B)/lib/libhb.a: $(B)/obj/hb/bpf/object.o
 
-# The types of the core's state, which the next agent reads if it is of another build (agent/layout.h). They are those of this
-# machine, with its C library's headers, which clang does not read for BPF. Only its code generator for BPF writes them as BTF.
-# The state stores enums as uint8_t, so each enum of its headers gets a variable, except for those that are never stored.
+# Type information for the core state, which lets a daemon of a different build read that state in a
+# hot restart (agent/layout.h). The types must be those of the host, with its C library headers,
+# which clang does not read when it targets BPF. But only the BPF back end emits BTF, so the source
+# is compiled to LLVM IR for the host first.
+#
+# The state stores enums as uint8_t, which would omit them from the BTF. A variable is therefore
+# declared for each enum in its headers, except for the following enums, which are never stored.
 TRANSIENT_ENUMS := core_event_type core_action_type resource_result address_probe_result core_fence_command peer_state qdisk_reply_kind \
                    event_id event_severity job_kind event_name_kind fence_on_outcome durability
 $(B)/obj/agent/core.btf: core/internal.h Makefile | libraries
@@ -133,7 +140,7 @@ $(B)/obj/agent/core_layout.o: $(B)/obj/agent/core_layout.c agent/layout.h
 	$(call say,CC,$<)$(CC) $(CPPFLAGS) $(CFLAGS) -c -o $@ $<
 $(B)/lib/libagent.a: $(B)/obj/agent/core_layout.o
 
-# What holdfastd and holdfast-work tell each other (agent/work.h).
+# The ABI hash of the messages between holdfastd and its worker process (agent/work.h).
 $(B)/obj/agent/work_form.c: proc/helper.h monitor/worker.h agent/files/files.h $(addprefix include/,proc.h monitor.h event.h cluster.h)
 	$(call say,GEN,$@)mkdir -p $(@D); printf '#include "agent/work.h"\nchar work_form[] = "$(VERSION)-%s";\n' $$(cat $^ | cksum | cut -d' ' -f1) >$@
 $(B)/obj/agent/work_form.o: $(B)/obj/agent/work_form.c agent/work.h | libraries
@@ -186,7 +193,8 @@ $(B)/bin/holdfast: $(B)/obj/cli/main.o $(call lib,cli ctl hb core core/events ut
 	$(call link)
 $(B)/bin/holdfast-compat: $(B)/obj/cli/compat/main.o $(call lib,cli/compat cli ctl hb core core/events util)
 	$(call link)
-# What is no part of the agent links only what it uses. Fence agents are run for one action each.
+# Programs other than the daemon link only the libraries that they use. This matters for fence
+# agents, which are started once for each action.
 own_link = $(call say,LD,$@)mkdir -p $(@D); $(CC) $(CFLAGS) $(LDFLAGS) -o $@ $(filter %.o,$^) \
             -Wl,--start-group $(filter %.a,$^) -Wl,--end-group $(1)
 $(B)/bin/holdfast-rest: $(B)/obj/rest/main.o $(call lib,rest config ctl proc core/events util)

@@ -3,9 +3,9 @@
 #define HF_AGENT_AGENT_H
 
 /*
- * The daemon's own state and the calls between its files: start.c builds it, loop.c waits for
- * descriptors and the one timer, feeds the core and carries out its actions, resource.c
- * serves the drivers of resources, record.c keeps events, api/ is the door for clients.
+ * The state of holdfastd, and the functions that its files call in each other. agent/start.c builds
+ * the state. agent/loop.c steps the core and executes its actions. agent/resource.c connects the
+ * resource drivers, agent/record.c logs events, and agent/api/ serves clients.
  */
 
 #include "agent/api/api.h"
@@ -31,14 +31,14 @@
 
 struct agent_options {
 	const char *config_path;
-	const char *node;	/* NULL: the host name */
-	const char *trace_path; /* NULL: none */
+	const char *node;	/* NULL: use the host name */
+	const char *trace_path; /* NULL: do not write a trace */
 	bool debug;
 };
 
 struct hot_restart;
 
-/* A descriptor that the loop waits for, and what is done about it within a turn. */
+/* A file descriptor that the event loop watches, and its handler. */
 #define LOOP_SOURCES 2
 struct loop_source {
 	struct agent *agent;
@@ -46,7 +46,7 @@ struct loop_source {
 };
 
 struct agent {
-	struct daemon_context ctx; /* first: it is found by this */
+	struct daemon_context ctx; /* must be first: agent_from_context() casts it back */
 	const struct agent_options *options;
 	struct notify *notify;
 	struct store *store;
@@ -54,12 +54,13 @@ struct agent {
 	struct net *net;
 	struct hb_udp *lan;
 	struct bpf_datapath bpf;
-	struct hot_restart *hot_restart;		   /* NULL: nothing is left for a successor */
-	bool hot_restarted;			   /* goes on where a killed agent was, */
-	bool handed_over;			   /* which had ended for this one */
-	char cold_start_reason[EVENT_TEXT_SIZE]; /* why not, although one was killed */
-	bool stays_stopped;		   /* an order had stopped the node before */
-	bool restarts_for_config;		   /* it ends only for another configuration */
+	struct hot_restart *hot_restart; /* saved state for the next daemon; NULL: none */
+	bool hot_restarted; /* this daemon continues from the state of the previous one */
+	bool handed_over;   /* the previous daemon exited on purpose, to be replaced by this one */
+	/* why a hot restart after a kill was not possible */
+	char cold_start_reason[EVENT_TEXT_SIZE];
+	bool stays_stopped; /* an administrator had stopped the node before this daemon started */
+	bool restarts_for_config; /* the daemon exits only to restart with a new configuration */
 	struct monitors *monitors;
 	struct recovery_hooks recovery_hooks;
 	struct roles roles;
@@ -79,38 +80,40 @@ struct agent {
 	struct worker_client *files;
 	struct fencing *fencing;
 	struct config_txn *config_txn;
-	struct trace *trace; /* NULL: none asked for */
+	struct trace *trace; /* NULL: tracing is off */
 
-	/* stepping */
+	/* Stepping the core. */
 	struct event_queue queue;
-	struct core_actions *actions, *more_actions; /* the second: of what is answered at once */
+	/* more_actions is for a step that is nested in another one */
+	struct core_actions *actions, *more_actions;
 	struct durable_state durable;
 	bool persist_pending;
-	bool stepped; /* since the watchdogs were last looked at */
-	bool in_iteration; /* within one wake-up of the loop */
+	bool stepped;	   /* the core was stepped since the watchdogs were last fed */
+	bool in_iteration; /* a loop iteration is in progress */
 	bool peers_changed;
-	bool resources_changed;	   /* one has started or stopped */
-	bool loss_deferred[RESOURCES_MAX]; /* by resource: resource_set_aside() */
+	bool resources_changed;		   /* a resource has started or stopped */
+	bool loss_deferred[RESOURCES_MAX]; /* indexed by resource; see resource_defer_loss() */
 
-	/* the loop */
+	/* The event loop. */
 	struct loop_source sources[LOOP_SOURCES];
-	bool needs_full_pass;	   /* this turn had more than heartbeats that change nothing */
-	bool rx_batching;	   /* datagrams do not wake this agent: they are read together, */
-	ha_time rx_batch_at;   /* at this time; ZERO: they just were */
-	ha_time wake_at;	   /* when to wake up */
-	ha_time modules_due_at; /* the same for all but the core */
-	ha_time full_pass_at;  /* from then on a turn is no short one */
-	ha_time housekeeping_at;  /* next housekeeping */
+	bool needs_full_pass;	 /* more happened than a routine heartbeat: run all modules */
+	bool rx_batching;	 /* heartbeat sockets are not polled, but read on a timer */
+	ha_time rx_batch_at;	 /* next batched read; ZERO: not scheduled yet */
+	ha_time wake_at;	 /* next wake-up of the loop */
+	ha_time modules_due_at;	 /* earliest deadline of all modules except the core */
+	ha_time full_pass_at;	 /* the next iteration after this time runs all modules */
+	ha_time housekeeping_at; /* next housekeeping */
 	ha_time watchdog_at;
-	uint64_t watchdog_us; /* 0: the service manager does not want pings */
+	uint64_t watchdog_us; /* 0: the service manager expects no watchdog pings */
 	struct drop_log drop_log;
 	struct port_conflicts ports;
 	bool leaving;
-	bool left; /* in good order */
+	bool left; /* the node has left the cluster gracefully */
 	ha_time leave_deadline;
-	bool waits_for_peers; /* it held nothing when the deadline was set: it waits for others */
+	/* the node ran nothing when the deadline was set, and only waits for its peers */
+	bool waits_for_peers;
 
-	struct api api; /* what clients ask for */
+	struct api api; /* state of the client API */
 	struct warnings warnings;
 };
 
@@ -119,52 +122,71 @@ static inline struct agent *agent_from_context(struct daemon_context *host)
 	return (struct agent *)host;
 }
 
-/* start.c: everything is logged there; *ret_exit is an enum agent_exit. */
+/* agent/start.c. Errors are logged and returned as -errno; see agent_exit_code(). */
 int agent_new(const struct agent_options *options, struct agent **ret);
 struct agent *agent_free(struct agent *agent);
-/* Removes what a dead agent left on the interfaces (holdfastd --cleanup). */
+/* Removes the floating IPs that a dead daemon left behind (holdfastd --cleanup). */
 int agent_cleanup_fips(const char *config_path);
 
-/* loop.c */
-/* What modules need to post events to the core; before any of them runs. */
+/* agent/loop.c */
+/* Sets up the event queue and the context callbacks. Call this before any module runs. */
 int loop_init_stepping(struct agent *agent);
 int loop_init(struct agent *agent);
-/* The first turn. */
+/* Runs the first loop iteration and reports readiness to the service manager. */
 void loop_run_first_iteration(struct agent *agent);
-/* A resource here is on its way: a successor would have to begin it anew. */
+/*
+ * Returns true if a local resource is starting or stopping. A hot restart would have to repeat that
+ * operation.
+ */
 bool loop_has_resource_in_transition(const struct agent *agent);
-/* host->turn. */
+/*
+ * Runs one full loop iteration, unless one is in progress. Implements the context's
+ * `run_iteration`.
+ */
 void loop_run_iteration(struct daemon_context *ctx);
-/* Puts a new configuration in force if one is due. Only for the top of the main loop. */
+/* Activates a pending configuration if it is due. Call this only at the top of the main loop. */
 void loop_reload_if_due(struct agent *agent);
-/* A turn for a heartbeat, or when it is time for something. */
+/* Runs one iteration for incoming heartbeats or an expired deadline. */
 void loop_run_heartbeat_iteration(struct agent *agent);
 
-/* wait.c: the loop itself, until the agent ends. Returns the exit code. */
+/* agent/wait.c: runs the main loop until the daemon exits. Returns the exit code. */
 int poll_run_main_loop(struct agent *agent);
 
-/* swap.c: puts what the cluster has agreed on in the place of the configuration in force, if it is
- * due: between two steps, with no event in the queue. True: the core is a new one. */
+/*
+ * agent/swap.c: activates the configuration that the cluster has agreed on, if it is due. Call this
+ * between two steps, with an empty event queue. Returns true if the core was replaced.
+ */
 bool reload_apply_if_due(struct agent *agent, ha_time now);
-/* Has holdfast-work find the warnings of the configuration in force, for the status. */
+/* Has holdfast-work collect the warnings of the active configuration, for the status. */
 void reload_collect_warnings(struct agent *agent, bool log);
 
-/* resource.c */
+/* agent/resource.c */
 int resource_ops_init(struct agent *agent);
-/* Resources with a check of their own are checked from now on if they are online, else not. */
+/* Enables the built-in health check of each online resource, and disables those of the others. */
 void resource_update_health_checks(struct agent *agent);
-/* Tells the core with which hardware addresses this node answers, if that has changed (A8). */
+/* Reports this node's MAC addresses to the core if they have changed (A8). */
 void resource_report_macs(struct agent *agent);
-/* Tells the core what runs here, and what of it should not, or does not any more (rule G22). */
+/*
+ * Probes the local resources, so that the core learns which run unexpectedly and which have stopped
+ * (G22).
+ */
 void resource_probe_all(struct agent *agent);
-/* True: it is a loss in maintenance mode, which the core is not told of. A person may have stopped
- * the resource, and start it again: it is looked at when that mode ends (resource_look_aside()). */
+/*
+ * Returns true if `event` reports a lost resource in maintenance mode, and must be withheld from
+ * the core. An administrator may have stopped the resource and may start it again, so it is probed
+ * when maintenance mode ends (resource_probe_deferred()).
+ */
 bool resource_defer_loss(struct agent *agent, const struct core_event *event);
 void resource_probe_deferred(struct agent *agent);
-/* After a change from another configuration: what is new, or another thing now, may run already.
- * That is often why it was configured (rule G22). */
+/*
+ * Probes the resources that are new or changed since configuration `old`. They may be running
+ * already, which is often why they were configured (G22).
+ */
 void resource_probe_changed(struct agent *agent, const struct config *old);
-/* resource_look() after a killed agent, whose floating IPs are taken over. */
+/*
+ * Like resource_probe_all(), but after a hot restart: also adopts the previous daemon's floating
+ * IPs.
+ */
 void resource_adopt_after_restart(struct agent *agent);
 
 #endif

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The other side of files.c, in holdfast-work: it may wait for disks and other nodes. */
+/*
+ * The file jobs that holdfast-work runs for agent/files/files.c. They may block on disks and on
+ * other nodes.
+ */
 #include "agent/fence/ledger.h"
 #include "agent/files/files.h"
 
@@ -26,9 +29,9 @@
 #define INPUT_MAX	 (3 * (TEXT_MAX + 1))
 #define REPLY_TIMEOUT_US (10 * USEC_PER_SEC)
 
-/* ---- the shared memory ---- */
+/* ---- input and output, in a shared memory file ---- */
 
-/* Puts the answer in the place of the text. */
+/* Replaces the job's input with its reply. */
 static int write_reply(const char *text, size_t n)
 {
 	if (ftruncate(STDIN_FILENO, 0) < 0 || lseek(STDIN_FILENO, 0, SEEK_SET) < 0)
@@ -46,7 +49,8 @@ static int reply_error(const char *format, ...)
 	va_start(ap, format);
 	(void)vsnprintf(text, sizeof text, format, ap);
 	va_end(ap);
-	(void)write_reply(text, strlen(text)); /* if that fails, the exit code has to do */
+	/* if this fails, the exit code still reports the error */
+	(void)write_reply(text, strlen(text));
 	return 1;
 }
 
@@ -63,7 +67,7 @@ static int write_file_in_dir(const char *directory, const char *name, const char
 	return r < 0 ? r : file_write_atomic(path, text, strlen(text), NULL);
 }
 
-/* ---- check ---- */
+/* ---- validating a configuration ---- */
 
 static int job_check_config(char *const *, char *text)
 {
@@ -90,7 +94,7 @@ static bool config_text_has_error(const char *text, char errmsg[static CONFIG_BR
 	return true;
 }
 
-/* ---- keep, forget ---- */
+/* ---- saving and discarding a pending configuration ---- */
 
 bool etcd_is_reachable(const struct config *config, char errmsg[static ETCD_TEXT_SIZE])
 {
@@ -102,8 +106,9 @@ bool etcd_is_reachable(const struct config *config, char errmsg[static ETCD_TEXT
 
 	if (!config_get_paired_site(config) || program_find_executable(ETCD_PROGRAM, program) < 0 ||
 	    socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, fds) < 0)
-		return true; /* nobody asks it either; that is said elsewhere */
-	memset(settings.secret, 1, sizeof settings.secret); /* any will do for this question */
+		return true; /* etcd is not used then either, which is reported elsewhere */
+	/* any secret will do for this request */
+	memset(settings.secret, 1, sizeof settings.secret);
 	if (etcd_send_settings(fds[0], config, &settings) >= 0 &&
 	    send(fds[0], &round, sizeof round, MSG_NOSIGNAL) >= 0 &&
 	    shutdown(fds[0], SHUT_WR) >= 0 && program_run_and_wait(argv, fds[1], fds[1], -1) >= 0)
@@ -114,9 +119,11 @@ bool etcd_is_reachable(const struct config *config, char errmsg[static ETCD_TEXT
 	return reply.result >= 0;
 }
 
-/* Rule C8: tries arbiters, etcd and quorum disk with the new settings, from this node. */
+/*
+ * Tests from this node that the arbiters, etcd and the quorum disk work with the new settings (C8).
+ */
 static void probe_tiebreakers(const struct config *config, unsigned int tiebreakers,
-			 struct config_report *report)
+			      struct config_report *report)
 {
 	char errmsg[ETCD_TEXT_SIZE];
 	size_t n_before;
@@ -138,7 +145,7 @@ static void probe_tiebreakers(const struct config *config, unsigned int tiebreak
 	}
 }
 
-/* How many lines of `text` are also in `other`; the first one. */
+/* Counts the lines of `text` that also occur in `other`, and sets *first to the first of them. */
 static unsigned int count_common_lines(const char *text, const char *other, const char **first)
 {
 	unsigned int count = 0;
@@ -157,14 +164,15 @@ static unsigned int count_common_lines(const char *text, const char *other, cons
 	return count;
 }
 
-/* What a file that people bring is compared with. */
+/* The active and the previous configuration, with which an administrator's file is compared. */
 struct config_history {
 	const char *generation, *active, *previous;
 };
 
-/* Rule C9: warns if `config` takes back something that the last change made. */
-static void warn_if_change_reverted(const struct config *config, const struct config_history *history,
-			 struct config_report *report)
+/* Warns if `config` reverts part of the last configuration change (C9). */
+static void warn_if_change_reverted(const struct config *config,
+				    const struct config_history *history,
+				    struct config_report *report)
 {
 	_cleanup_free_ struct config_report *ignored = calloc(1, sizeof *ignored);
 	_cleanup_free_ char *back = NULL, *to = NULL;
@@ -191,8 +199,12 @@ static void warn_if_change_reverted(const struct config *config, const struct co
 	(void)config_free(previous);
 }
 
-/* The warnings of a text, and what this machine lacks for it, as config_report_to_lines(). */
-static char *check_config_on_this_node(const char *text, const char *changes, const struct config_history *history)
+/*
+ * Checks a configuration text against this machine. Returns the problems in the format of
+ * config_report_to_lines(); the caller frees them.
+ */
+static char *check_config_on_this_node(const char *text, const char *changes,
+				       const struct config_history *history)
 {
 	unsigned int tiebreakers = (unsigned int)strtoul(changes, NULL, 10);
 	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
@@ -201,7 +213,7 @@ static char *check_config_on_this_node(const char *text, const char *changes, co
 	if (!report)
 		return NULL;
 	if (config_load_validated_text(text, &config, report) < 0)
-		return strdup(""); /* the agent would not have had it kept */
+		return strdup(""); /* the daemon would not have asked to save such a text */
 	if (history)
 		warn_if_change_reverted(config, history, report);
 	probe_tiebreakers(config, tiebreakers, report);
@@ -209,24 +221,26 @@ static char *check_config_on_this_node(const char *text, const char *changes, co
 	if (!(tiebreakers & TIEBREAKER_DISK))
 		config_check_quorum_device(config, report);
 	config_check_local_machine(config, 0, report);
-	config_validate(config, report); /* last: warnings must not take the place of an error */
+	config_validate(config, report); /* last, so that warnings cannot crowd out an error */
 	config_report_sort(report);
 	(void)config_free(config);
 	return config_report_to_lines(report);
 }
 
-static int save_and_check_pending(char *const *args, const char *text, const struct config_history *history)
+static int save_and_check_pending(char *const *args, const char *text,
+				  const struct config_history *history)
 {
 	char errmsg[CONFIG_BRIEF_SIZE];
 	_cleanup_free_ char *found = NULL;
 	int r;
 
-	/* It was checked, but before this node's own watchdog and paths were put in. */
+	/* The text was validated before, but without this node's own watchdog and paths. */
 	if (config_text_has_error(text, errmsg))
 		return reply_error("%s", errmsg);
 	r = write_file_in_dir(args[0], CONFIG_PENDING, text);
 	if (r < 0)
-		return reply_error("cannot write %s in %s: %s", CONFIG_PENDING, args[0], strerror(-r));
+		return reply_error("cannot write %s in %s: %s", CONFIG_PENDING, args[0],
+				   strerror(-r));
 	found = check_config_on_this_node(text, args[1], history);
 	return found && write_reply(found, strlen(found)) >= 0 ? 0 : reply_error("no memory");
 }
@@ -240,8 +254,8 @@ static int job_save_pending_from_admin(char *const *args, char *text)
 {
 	const char *active = strchr(text, '\0') + 1;
 
-	return save_and_check_pending(args, text,
-			     &(struct config_history){args[2], active, strchr(active, '\0') + 1});
+	return save_and_check_pending(
+		args, text, &(struct config_history){args[2], active, strchr(active, '\0') + 1});
 }
 
 static int job_discard_pending(char *const *args, char *)
@@ -310,11 +324,12 @@ static int job_save_fence_ledger(char *const *args, char *text)
 	int r = write_file_in_dir(args[0], FENCE_LEDGER_FILE, text);
 
 	if (r < 0)
-		return reply_error("cannot write %s in %s: %s", FENCE_LEDGER_FILE, args[0], strerror(-r));
+		return reply_error("cannot write %s in %s: %s", FENCE_LEDGER_FILE, args[0],
+				   strerror(-r));
 	return write_reply("", 0) < 0;
 }
 
-/* ---- install ---- */
+/* ---- installing a configuration ---- */
 
 static int write_applied_marker(char *const *args)
 {
@@ -325,7 +340,10 @@ static int write_applied_marker(char *const *args)
 	return write_file_in_dir(args[0], CONFIG_APPLIED, text);
 }
 
-/* What agents write is kept here as well: it must not be lost with a file that people replace. */
+/*
+ * Saves a second copy of the section that the daemons maintain, so that it survives when an
+ * administrator replaces the configuration file.
+ */
 static int save_managed_section(const char *directory, const char *text)
 {
 	_cleanup_free_ char *managed = config_replace_managed_part("", text);
@@ -335,8 +353,10 @@ static int save_managed_section(const char *directory, const char *text)
 	return *managed ? write_file_in_dir(directory, CONFIG_MANAGED_FILE, managed) : 0;
 }
 
-/* The file at `path` with the part of `text` that agents write. Somebody may have changed the rest
- * of the file, and not applied it yet. */
+/*
+ * Returns the file at `path` with its daemon-maintained section taken from `text`. This preserves
+ * edits that an administrator has not applied yet.
+ */
 static char *merge_with_admin_file(const char *path, const char *text)
 {
 	_cleanup_free_ char *file = NULL;
@@ -347,8 +367,10 @@ static char *merge_with_admin_file(const char *path, const char *text)
 	return config_replace_managed_part(file, text);
 }
 
-/* What was applied is written first: with a new file and without it the text would look as if
- * somebody had changed it by hand. */
+/*
+ * The marker of the applied configuration is written first. A new file without it would look as if
+ * it had been edited by hand.
+ */
 static int install_config_file(char *const *args, const char *text, bool managed)
 {
 	_cleanup_free_ char *contents = NULL;
@@ -363,9 +385,11 @@ static int install_config_file(char *const *args, const char *text, bool managed
 	if (r >= 0)
 		r = save_managed_section(args[0], text);
 	if (r < 0)
-		return reply_error("cannot write %s in %s: %s", CONFIG_APPLIED, args[0], strerror(-r));
+		return reply_error("cannot write %s in %s: %s", CONFIG_APPLIED, args[0],
+				   strerror(-r));
 	r = file_replace_with_backup(args[1], contents, strlen(contents));
-	return r < 0 ? reply_error("cannot write %s: %s", args[1], strerror(-r)) : job_discard_pending(args, NULL);
+	return r < 0 ? reply_error("cannot write %s: %s", args[1], strerror(-r))
+		     : job_discard_pending(args, NULL);
 }
 
 static int job_install_config(char *const *args, char *text)
@@ -378,14 +402,14 @@ static int job_install_managed_section(char *const *args, char *text)
 	return install_config_file(args, text, true);
 }
 
-/* ---- fetch ---- */
+/* ---- fetching a configuration from a peer ---- */
 
 static void free_client_ptr(struct varlink_client **client)
 {
 	*client = varlink_client_free(*client);
 }
 
-/* One part of the text, from `at` on. 1: there is more, 0: that was all. */
+/* Fetches the chunk at offset `at`. Returns 1 if more follows, 0 at the end, or -errno. */
 static int fetch_config_chunk(struct varlink_client *client, const char *hash, size_t at, FILE *out)
 {
 	json_t *reply = NULL;
@@ -393,8 +417,8 @@ static int fetch_config_chunk(struct varlink_client *client, const char *hash, s
 	json_int_t total;
 	size_t n;
 	int r = varlink_client_call(client, "io.holdfast.Agent.ConfigGet",
-				json_pack("{s:s, s:I}", "hash", hash, "offset", (json_int_t)at),
-				REPLY_TIMEOUT_US, &reply);
+				    json_pack("{s:s, s:I}", "hash", hash, "offset", (json_int_t)at),
+				    REPLY_TIMEOUT_US, &reply);
 
 	if (r < 0)
 		return r;
@@ -452,13 +476,14 @@ static int job_fetch_config(char *const *args, char *)
 	if (fclose(out) != 0 && r >= 0)
 		r = -ENOMEM;
 	if (r == -EREMOTEIO)
-		return reply_error("%s does not have it (%s)", args[1], varlink_client_error(client));
+		return reply_error("%s does not have it (%s)", args[1],
+				   varlink_client_error(client));
 	if (r < 0)
 		return reply_error("%s: %s", args[1], strerror(-r));
 	return reply_if_valid_config(text, size);
 }
 
-/* ---- the command line ---- */
+/* ---- command line ---- */
 
 int file_jobs_main(int argc, char **argv)
 {

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* holdfastd --hand-over, for packages that were just upgraded: whoever runs here ends as if it was
- * killed, and the service manager starts this version, which goes on (docs/kernel.md, K16). */
+/*
+ * holdfastd --hand-over, which packages run after an upgrade. The running daemon exits as if it had
+ * been killed, and the service manager starts the new version, which continues from the saved state
+ * (docs/kernel.md, K16).
+ */
 #include "agent/once.h"
 #include "agent/resume.h"
 #include "agent/work.h"
@@ -17,10 +20,10 @@
 #include <string.h>
 #include <sys/pidfd.h>
 
-#define SIGNAL_INTERVAL_MS	 500
+#define SIGNAL_INTERVAL_MS   500
 #define HAND_OVER_TIMEOUT_US (60 * USEC_PER_SEC)
 
-/* After a crash another program may have its number. */
+/* After a crash, another program may have reused the daemon's process ID. */
 static bool is_holdfastd_process(pid_t pid)
 {
 	char path[40], program[PATH_MAX] = "";
@@ -29,7 +32,7 @@ static bool is_holdfastd_process(pid_t pid)
 	return readlink(path, program, sizeof program - 1) > 0 && strstr(program, "/holdfastd");
 }
 
-/* Asks the agent to end until it has: it ignores the signal while something starts or stops. */
+/* Signals the daemon until it exits. It ignores the signal while a resource starts or stops. */
 static int signal_daemon_until_exit(pid_t pid, ha_time deadline)
 {
 	_cleanup_close_ int fd = pidfd_open(pid, 0);
@@ -48,14 +51,15 @@ static int signal_daemon_until_exit(pid_t pid, ha_time deadline)
 }
 
 enum successor_result {
-	SUCCESSOR_NONE, /* nobody came in time */
+	SUCCESSOR_NONE, /* no daemon started in time */
 	SUCCESSOR_HOT_START,
 	SUCCESSOR_COLD_START,
 };
 
-/* Who comes after `former`. */
-static enum successor_result wait_for_next_daemon(const char *run_directory, const struct running_daemon_info *old,
-			    ha_time deadline)
+/* Waits for the daemon that follows `old`, and returns how it has started. */
+static enum successor_result wait_for_next_daemon(const char *run_directory,
+						  const struct running_daemon_info *old,
+						  ha_time deadline)
 {
 	struct running_daemon_info now = *old;
 
@@ -64,13 +68,16 @@ static enum successor_result wait_for_next_daemon(const char *run_directory, con
 
 		if ((!blocker || *blocker) && now.pid != old->pid)
 			return now.n_restarts <= old->n_restarts ? SUCCESSOR_COLD_START
-								    : SUCCESSOR_HOT_START;
+								 : SUCCESSOR_HOT_START;
 		(void)poll(NULL, 0, SIGNAL_INTERVAL_MS / 10);
 	}
 	return SUCCESSOR_NONE;
 }
 
-/* No hand-over if the file was edited: the next agent would begin anew, and the groups with it. */
+/*
+ * Refuses if the configuration file was edited: the next daemon would start cold and restart the
+ * groups.
+ */
 int hot_restart_running_daemon(const char *run_directory, uint64_t config)
 {
 	struct running_daemon_info old = {0};
@@ -118,7 +125,8 @@ int hot_restart_running_daemon(const char *run_directory, uint64_t config)
 		log_err("cannot end the holdfastd that runs on this node: %s", strerror(-r));
 	if (r < 0)
 		return r == -ETIMEDOUT ? -EBUSY : r;
-	enum successor_result next = wait_for_next_daemon(run_directory, &old, ha_time_add(clock_boottime(), HAND_OVER_TIMEOUT_US));
+	enum successor_result next = wait_for_next_daemon(
+		run_directory, &old, ha_time_add(clock_boottime(), HAND_OVER_TIMEOUT_US));
 	if (next == SUCCESSOR_NONE) {
 		log_err("no holdfastd has started after the one that has ended. To see why: "
 			"systemctl status holdfast");

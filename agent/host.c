@@ -9,8 +9,10 @@
 #include <string.h>
 #include <unistd.h>
 
-/* Packages hand over after each upgrade. If this daemon still runs, the installed version has
- * probably refused its state, and would start cold. */
+/*
+ * Packages request a hot restart after each upgrade. If this daemon is still running, the installed
+ * version has probably rejected its state and would start cold.
+ */
 static bool is_executable_replaced(void)
 {
 	char path[PATH_MAX] = "";
@@ -51,7 +53,8 @@ struct event context_make_event(const struct daemon_context *ctx, enum event_id 
 	return event;
 }
 
-void context_log_event(struct daemon_context *ctx, enum event_id id, uint64_t arg0, uint64_t arg1, const char *text)
+void context_log_event(struct daemon_context *ctx, enum event_id id, uint64_t arg0, uint64_t arg1,
+		       const char *text)
 {
 	struct event event = context_make_event(ctx, id);
 

@@ -3,10 +3,10 @@
 #define HF_AGENT_HOST_H
 
 /*
- * What the daemon hands to each of its modules. Each keeps a pointer to it, which is good for as
- * long as the agent runs, and whatever else it needs is given to it when it is made. Modules do not
- * know the agent itself: what must go up goes through the calls below, or is a callback of their
- * own.
+ * The context that the daemon passes to each of its modules. A module keeps the pointer, which is
+ * valid for as long as the daemon runs, and receives its other dependencies when it is created.
+ * Modules cannot see `struct agent`: they call the daemon through the functions below, or through
+ * callbacks of their own.
  */
 
 #include "include/config.h"
@@ -16,7 +16,7 @@
 
 #include <systemd/sd-event.h>
 
-/* Order of service: what keeps the cluster alive first, answers to clients last. */
+/* Priorities of event sources: work that keeps the cluster alive comes first, clients last. */
 enum agent_priority {
 	AGENT_PRIORITY_TIMER = -30,
 	AGENT_PRIORITY_HEARTBEAT = -20,
@@ -25,44 +25,56 @@ enum agent_priority {
 	AGENT_PRIORITY_EXEC = -5,
 	AGENT_PRIORITY_SIGNAL = 0,
 	AGENT_PRIORITY_STREAM = 10,
-	/* the socket's sources have the default, 0, and come after the above by their number */
+	/* The sources of the API socket have the default priority, 0. */
 };
 
 /*
- * The configuration is replaced only at the top of the main loop (loop_reload()), never inside a
- * handler or `turn`. A pointer into it is therefore valid until the handler returns. The previous
- * configuration is freed at once, so whatever is needed for longer must be copied.
+ * The configuration is replaced only at the top of the main loop (loop_reload_if_due()), never
+ * inside a handler or `run_iteration`. A pointer into it is therefore valid until the handler
+ * returns. The previous configuration is freed at once, so data that is needed for longer must be
+ * copied.
  */
 struct daemon_context {
-	struct config *config; /* in force */
-	const char *config_text;      /* `config` as it reads in its file */
-	uint8_t self;	       /* this node */
-	struct core *core;     /* to be asked; NULL: it has not begun */
+	struct config *config;	 /* the active configuration */
+	const char *config_text; /* the source text of `config` */
+	uint8_t self;		 /* index of this node */
+	struct core *core;	 /* for queries; NULL until the core exists */
 	sd_event *event;
-	struct proc_jobs *jobs; /* runs programs */
-	struct proc_jobs *worker; /* runs what holdfast-work does (agent/work.h) */
+	struct proc_jobs *jobs;	  /* runs external programs */
+	struct proc_jobs *worker; /* runs jobs in holdfast-work (agent/work.h) */
 
-	/* Keeps an event, and tells journal, clients and peers of it at the end of the turn. */
+	/*
+	 * Stores an event. The journal, clients and peers receive it at the end of the loop
+	 * iteration.
+	 */
 	void (*log_event)(struct daemon_context *host, const struct event *event);
-	/* Tells of the kept events at once, while there is somebody to write them down. */
+	/* Publishes the stored events immediately, for example before the daemon exits. */
 	void (*publish_events)(struct daemon_context *host);
-	/* Queues an event for the core, which is stepped with it before the loop waits again. The
-	 * text is copied; what else the event points to must be there until then. */
+	/*
+	 * Queues an event for the core, which processes it before the loop waits again. The event's
+	 * text is copied; any other data that it points to must stay valid until then.
+	 */
 	void (*post_event)(struct daemon_context *host, const struct core_event *event);
-	/* Handlers that are called by the event loop itself call this after they have posted: it
-	 * steps what is queued, unless the turn that they are part of does it anyway. */
+	/*
+	 * Processes the queued events, unless an iteration is already in progress and will do so.
+	 * Handlers that sd-event calls directly must call this after posting.
+	 */
 	void (*run_iteration)(struct daemon_context *host);
-	/* A standing warning, for the status. */
+	/* Adds a permanent warning to the status. */
 	void (*warn)(struct daemon_context *host, const char *format, ...)
 		__attribute__((format(printf, 2, 3)));
 };
 
-/* Why holdfastd cannot restart itself now without stopping groups (static text); NULL: it can. */
+/*
+ * Returns why holdfastd cannot restart itself now without stopping groups (a static string), or
+ * NULL if it can.
+ */
 const char *context_restart_blocker(const struct daemon_context *ctx);
 
-/* An event of this node and about it, to be filled in. */
+/* Returns an event that originates from and is about this node. The caller fills in the rest. */
 struct event context_make_event(const struct daemon_context *ctx, enum event_id id);
-/* Records one that has only numbers and a text, which is cut where it is too long. */
-void context_log_event(struct daemon_context *ctx, enum event_id id, uint64_t arg0, uint64_t arg1, const char *text);
+/* Logs an event that has only two numbers and a text. A long text is truncated. */
+void context_log_event(struct daemon_context *ctx, enum event_id id, uint64_t arg0, uint64_t arg1,
+		       const char *text);
 
 #endif

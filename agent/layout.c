@@ -14,15 +14,17 @@
 #define PATH_SIZE 160
 #define DEPTH_MAX 32
 
-/* A type of `from`, and one of `to`. */
+/* A type ID in the old build and the corresponding one in this build. */
 struct type_pair {
 	__u32 from, to;
 };
 
 struct migration {
 	const struct btf *from, *to;
-	/* by type of `to`: the one of `from` that it was last compared with, and whether both are
-	 * the same in memory */
+	/*
+	 * Indexed by type ID in `to`: the type in `from` that it was last compared with, and
+	 * whether both have the same layout.
+	 */
 	struct compare_result {
 		__u32 from;
 		bool same;
@@ -78,7 +80,7 @@ struct field {
 static int print_field_schema(FILE *out, const struct btf *btf, const struct field *field);
 
 static int print_members_schema(FILE *out, const struct btf *btf, const struct field *field,
-			    const struct btf_type *type)
+				const struct btf_type *type)
 {
 	const struct btf_member *m = btf_members(type);
 	int r = 0;
@@ -102,7 +104,7 @@ static int print_members_schema(FILE *out, const struct btf *btf, const struct f
 }
 
 static int print_array_schema(FILE *out, const struct btf *btf, const struct field *field,
-			  const struct btf_array *array)
+			      const struct btf_array *array)
 {
 	struct field element = *field;
 
@@ -118,7 +120,7 @@ static int print_array_schema(FILE *out, const struct btf *btf, const struct fie
 }
 
 static int print_scalar_schema(FILE *out, const struct btf *btf, const struct field *field,
-			   const struct btf_type *type)
+			       const struct btf_type *type)
 {
 	const char *name = btf__name_by_offset(btf, type->name_off);
 
@@ -156,7 +158,9 @@ static int print_field_schema(FILE *out, const struct btf *btf, const struct fie
 	return print_scalar_schema(out, btf, field, type);
 }
 
-/* A name that ends with an underscore, such as WANTED_COUNT_, is a bound and is never stored. */
+/*
+ * A name that ends with an underscore, such as TARGET_STATE_COUNT_, is a bound and is never stored.
+ */
 static void print_enum_schema(FILE *out, const struct btf *btf, const struct btf_type *type)
 {
 	for (__u32 i = 0; i < btf_vlen(type); i++) {
@@ -235,7 +239,7 @@ static bool is_dropped_entry(const char *entry, const char *const *dropped)
 }
 
 int layout_check_compatible(const char *from, const char *to, const char *const *dropped,
-		 char error[LAYOUT_ERROR_SIZE])
+			    char error[LAYOUT_ERROR_SIZE])
 {
 	for (const char *old = from; *old; old = next_line(old)) {
 		size_t n = strcspn(old, "\n"), key = strcspn(old, ":\n");
@@ -247,19 +251,19 @@ int layout_check_compatible(const char *from, const char *to, const char *const 
 		if (!new &&is_dropped_entry(old, dropped))
 			continue;
 		if (!new || key == n)
-			return set_errmsg(error, LAYOUT_ERROR_SIZE, -ERANGE, "%.*s no longer exists",
-				       (int)key, old);
+			return set_errmsg(error, LAYOUT_ERROR_SIZE, -ERANGE,
+					  "%.*s no longer exists", (int)key, old);
 		if (strcspn(new, "\n") != n || strncmp(old, new, n) != 0)
 			return set_errmsg(error, LAYOUT_ERROR_SIZE, -ERANGE,
-				       "%.*s changed from%.*s to%.*s", (int)key, old,
-				       (int)(n - key - 1), old + key + 1,
-				       (int)strcspn(new + key + 1, "\n"), new + key + 1);
+					  "%.*s changed from%.*s to%.*s", (int)key, old,
+					  (int)(n - key - 1), old + key + 1,
+					  (int)strcspn(new + key + 1, "\n"), new + key + 1);
 	}
 	return 0;
 }
 
-static int check_types_compatible(const struct migration *t, struct type_pair p, const char *const *dropped,
-		       char error[LAYOUT_ERROR_SIZE])
+static int check_types_compatible(const struct migration *t, struct type_pair p,
+				  const char *const *dropped, char error[LAYOUT_ERROR_SIZE])
 {
 	_cleanup_free_ char *from = NULL, *to = NULL;
 	int r = build_schema_text(t->from, p.from, &from);
@@ -269,12 +273,12 @@ static int check_types_compatible(const struct migration *t, struct type_pair p,
 	return r < 0 ? r : layout_check_compatible(from, to, dropped, error);
 }
 
-/* ---- what is as it was ---- */
+/* ---- detecting unchanged types ---- */
 
 static bool has_same_layout(struct migration *t, struct type_pair p);
 
 static bool members_have_same_layout(struct migration *t, const struct btf_type *from,
-			 const struct btf_type *to)
+				     const struct btf_type *to)
 {
 	const struct btf_member *a = btf_members(from), *b = btf_members(to);
 
@@ -288,13 +292,15 @@ static bool members_have_same_layout(struct migration *t, const struct btf_type 
 
 static bool compare_type_layouts(struct migration *t, struct type_pair p)
 {
-	const struct btf_type *from = resolve_type(t->from, &p.from), *to = resolve_type(t->to, &p.to);
+	const struct btf_type *from = resolve_type(t->from, &p.from),
+			      *to = resolve_type(t->to, &p.to);
 
 	if (btf_kind(from) != btf_kind(to) || btf_is_ptr(to) ||
 	    type_size(t->from, p.from) != type_size(t->to, p.to))
 		return false;
 	if (btf_is_array(to))
-		return has_same_layout(t, (struct type_pair){btf_array(from)->type, btf_array(to)->type});
+		return has_same_layout(
+			t, (struct type_pair){btf_array(from)->type, btf_array(to)->type});
 	if (btf_is_composite(to))
 		return btf_vlen(from) == btf_vlen(to) && members_have_same_layout(t, from, to);
 	return true;
@@ -309,22 +315,24 @@ static bool has_same_layout(struct migration *t, struct type_pair p)
 	return cached->same;
 }
 
-/* ---- what is not ---- */
+/* ---- copying changed types ---- */
 
-static void migrate_value(struct migration *t, struct type_pair p, const uint8_t *src, uint8_t *dst);
+static void migrate_value(struct migration *t, struct type_pair p, const uint8_t *src,
+			  uint8_t *dst);
 
 static void migrate_array(struct migration *t, const struct btf_array *from,
-		       const struct btf_array *to, const uint8_t *src, uint8_t *dst)
+			  const struct btf_array *to, const uint8_t *src, uint8_t *dst)
 {
 	size_t old = type_size(t->from, from->type), new = type_size(t->to, to->type);
 
 	for (size_t i = 0; i < to->nelems && i < from->nelems; i++)
-		migrate_value(t, (struct type_pair){from->type, to->type}, src + i * old, dst + i * new);
+		migrate_value(t, (struct type_pair){from->type, to->type}, src + i * old,
+			      dst + i * new);
 }
 
-/* The member of this name, also within one that has no name. NULL: there is none. */
-static const uint8_t *find_member_by_name(const struct btf *btf, __u32 id, const char *name, const uint8_t *at,
-			   __u32 *ret_type)
+/* Returns the address of the member `name`, searching anonymous members too, or NULL. */
+static const uint8_t *find_member_by_name(const struct btf *btf, __u32 id, const char *name,
+					  const uint8_t *at, __u32 *ret_type)
 {
 	const struct btf_type *type = resolve_type(btf, &id);
 	const struct btf_member *m = btf_members(type);
@@ -336,14 +344,16 @@ static const uint8_t *find_member_by_name(const struct btf *btf, __u32 id, const
 		*ret_type = m[i].type;
 		if (*candidate && strcmp(candidate, name) == 0)
 			return there;
-		there = *candidate ? NULL : find_member_by_name(btf, m[i].type, name, there, ret_type);
+		there = *candidate ? NULL
+				   : find_member_by_name(btf, m[i].type, name, there, ret_type);
 		if (there)
 			return there;
 	}
 	return NULL;
 }
 
-static void migrate_members(struct migration *t, struct type_pair p, const uint8_t *src, uint8_t *dst)
+static void migrate_members(struct migration *t, struct type_pair p, const uint8_t *src,
+			    uint8_t *dst)
 {
 	const struct btf_type *to = resolve_type(t->to, &p.to);
 	const struct btf_member *m = btf_members(to);
@@ -364,10 +374,13 @@ static void migrate_members(struct migration *t, struct type_pair p, const uint8
 	}
 }
 
-/* After check_types(), anything that is not copied here is a pointer or a dropped field. */
+/*
+ * After check_types_compatible(), anything that is not copied here is a pointer or a dropped field.
+ */
 static void migrate_value(struct migration *t, struct type_pair p, const uint8_t *src, uint8_t *dst)
 {
-	const struct btf_type *from = resolve_type(t->from, &p.from), *to = resolve_type(t->to, &p.to);
+	const struct btf_type *from = resolve_type(t->from, &p.from),
+			      *to = resolve_type(t->to, &p.to);
 
 	if (has_same_layout(t, p))
 		memcpy(dst, src, type_size(t->to, p.to));
@@ -377,8 +390,8 @@ static void migrate_value(struct migration *t, struct type_pair p, const uint8_t
 		migrate_array(t, btf_array(from), btf_array(to), src, dst);
 }
 
-int layout_migrate_struct(const struct struct_layout *from, const void *src, const struct struct_layout *to, void *dst,
-		char error[LAYOUT_ERROR_SIZE])
+int layout_migrate_struct(const struct struct_layout *from, const void *src,
+			  const struct struct_layout *to, void *dst, char error[LAYOUT_ERROR_SIZE])
 {
 	struct type_pair p = {0};
 	struct btf *old = parse_layout_btf(from, &p.from), *new = parse_layout_btf(to, &p.to);

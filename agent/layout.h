@@ -21,7 +21,7 @@
 struct struct_layout {
 	const char *name;  /* of the structure */
 	const void *types; /* BTF; owned by the caller */
-	size_t types_size;	   /* of `types` */
+	size_t types_size; /* size of `types` in bytes */
 	size_t size;	   /* of the structure in memory; must agree with `types` */
 	/* Schema entries of older builds that this build discards, each with all its members and
 	 * elements. NULL-terminated; may be NULL. */
@@ -43,15 +43,16 @@ _must_check_ int layout_format_schema(const struct struct_layout *layout, char *
  * and listed in `dropped`. Lines that start with '#' are ignored. -ERANGE: `error` names the first
  * entry for which that is not so.
  */
-_must_check_ int layout_check_compatible(const char *from, const char *to, const char *const *dropped,
-			      char error[LAYOUT_ERROR_SIZE]);
+_must_check_ int layout_check_compatible(const char *from, const char *to,
+					 const char *const *dropped, char error[LAYOUT_ERROR_SIZE]);
 
 /*
  * Copies the structure from `src`, as `from` describes it, to `dst`, as `to` describes it. `dst`
- * must be zeroed; new fields and all pointers stay zero. Fails as layout_schema() and
- * layout_check() do, with the reason in `error` and `dst` untouched.
+ * must be zeroed; new fields and all pointers stay zero. Fails as layout_format_schema() and
+ * layout_check_compatible() do, with the reason in `error` and `dst` untouched.
  */
-_must_check_ int layout_migrate_struct(const struct struct_layout *from, const void *src, const struct struct_layout *to,
-			     void *dst, char error[LAYOUT_ERROR_SIZE]);
+_must_check_ int layout_migrate_struct(const struct struct_layout *from, const void *src,
+				       const struct struct_layout *to, void *dst,
+				       char error[LAYOUT_ERROR_SIZE]);
 
 #endif

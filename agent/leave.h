@@ -2,18 +2,21 @@
 #ifndef HF_AGENT_LEAVE_H
 #define HF_AGENT_LEAVE_H
 
-/* How long it may take to stop what runs on a node that leaves. Pure. */
+/* Computes how long a node that shuts down may take to stop its groups. Pure. */
 
 #include "include/config.h"
 
 struct shutdown_group {
-	bool active_here;    /* something of it runs on this node, or is being started or stopped */
-	bool active_anywhere; /* the same of any node */
+	/* a resource of the group is running, starting or stopping on this node */
+	bool active_here;
+	bool active_anywhere; /* the same, on any node */
 };
 
-/* The limits of the groups here, each stop repeated as often as configured. Groups stop side by
- * side; one that stops after others waits for them first, as long as it may. `groups` is an array
- * of config->n_groups. In us; 0: nothing runs here. */
+/*
+ * Returns the longest time that stopping the local groups may take, in microseconds, including the
+ * configured retries; 0 if nothing runs here. Groups stop in parallel, but a group that is ordered
+ * after others first waits for them, up to its limit. `groups` has config->n_groups entries.
+ */
 uint64_t shutdown_timeout_us(const struct config *config, const struct shutdown_group *groups);
 
 #endif

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What a former agent left on this machine: addresses on interfaces, programs that may run. */
+/*
+ * Finds and removes orphans of a previous daemon: addresses on interfaces, and services that may
+ * still be running.
+ */
 #include "agent/leftover.h"
 
 #include "agent/load.h"
@@ -13,10 +16,13 @@
 #include <sys/socket.h>
 #include <sys/un.h>
 
-/* A group that does not start by itself may still be served by another cluster on this node, which
- * goes on (rule G24). Our addresses are found by their mark, or without marks by this list. */
+/*
+ * Lists the addresses to remove. A group without autostart may still be served on this node by
+ * other cluster software, which must not be disturbed (G24). Our own addresses are then recognized
+ * by their mark; if the kernel has no marks, all are listed.
+ */
 static size_t list_fips_to_remove(struct net *net, const struct config *config,
-			     struct net_fip_config *list)
+				  struct net_fip_config *list)
 {
 	bool marks = net_kernel_has_ifa_proto(net);
 	size_t n = 0;
@@ -40,7 +46,7 @@ static int remove_orphaned_fips(struct net *net, const struct config *config)
 	return net_remove_orphans(net, list, n);
 }
 
-/* Addresses that another agent would have to stop. */
+/* Marks all floating IPs as possibly assigned, so that the core stops them. */
 static void mark_fips_as_orphans(struct agent *agent)
 {
 	for (uint16_t i = 0; i < agent->ctx.config->n_resources; i++)
@@ -62,7 +68,7 @@ int orphans_clean_at_cold_start(struct agent *agent)
 	resources_find_orphans(agent->resources);
 	if (removed < 0)
 		mark_fips_as_orphans(agent);
-	/* rule K12: what a former agent attached protects its addresses until they are gone */
+	/* The previous daemon's BPF programs protect its addresses until they are removed (K12). */
 	r = datapath_start(&agent->bpf);
 	if (r >= 0 && removed >= 0)
 		datapath_prune_retired_fips(&agent->bpf, agent->resources);
@@ -79,7 +85,7 @@ void orphans_remove_unowned_fips(struct agent *agent)
 
 /* ---- holdfastd --cleanup ---- */
 
-/* Also one that hangs, and has a full queue. */
+/* Also true for a daemon that hangs and whose accept queue is full. */
 static bool is_daemon_listening(const char *socket_path)
 {
 	_cleanup_close_ int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
@@ -89,8 +95,10 @@ static bool is_daemon_listening(const char *socket_path)
 	       (connect(fd, (struct sockaddr *)&address, sizeof address) == 0 || errno == EAGAIN);
 }
 
-/* `config` NULL: the mark that the kernel keeps with an address has to do. One that is not
- * `checked` could name any address of this machine, and is used only where there are no marks. */
+/*
+ * Without `config`, only addresses that carry our mark are removed. A configuration that is not
+ * `checked` could name any address of this machine, so it is used only if the kernel has no marks.
+ */
 static int remove_fips_and_log(const struct config *config, bool checked)
 {
 	struct net *net = NULL;
@@ -125,7 +133,7 @@ int agent_cleanup_fips(const char *config_path)
 		return -EBUSY;
 	}
 	resumes = config && hot_restart_is_expected(config->run_directory);
-	if (config && !resumes) /* those with a mark need not wait for the check */
+	if (config && !resumes) /* marked addresses need not wait for the validation */
 		(void)remove_fips_and_log(NULL, false);
 	checked = config ? agent_check_config(config_path, text, report) : 0;
 	if (checked == -EINVAL) {
@@ -133,7 +141,7 @@ int agent_cleanup_fips(const char *config_path)
 		config = config_free(config);
 		loaded = checked;
 	}
-	if (resumes && checked >= 0) { /* else no next agent starts */
+	if (resumes && checked >= 0) { /* with an invalid configuration, no daemon will start */
 		log_notice("the floating IPs stay until the next holdfastd takes them over");
 	} else {
 		r = remove_fips_and_log(config, checked >= 0);

@@ -5,14 +5,18 @@
 #include "agent/agent.h"
 
 /*
- * A cold start: takes down the floating IPs of a former agent, notes which of its programs may run,
- * and then begins the kernel path, which has hidden the addresses meanwhile (rule K12). -errno.
+ * Cleans up at a cold start: removes the previous daemon's floating IPs and records which of its
+ * services may still run. Only then starts the BPF datapath, whose old programs have blocked the
+ * addresses meanwhile (K12). Returns 0 or -errno.
  */
 _must_check_ int orphans_clean_at_cold_start(struct agent *agent);
-/* Takes down the floating IPs that this agent does not look after. */
+/* Removes the floating IPs that this daemon does not manage. */
 void orphans_remove_unowned_fips(struct agent *agent);
 
-/* `holdfastd --kernel-detach`: takes the kernel support off all interfaces. The exit code. */
+/*
+ * `holdfastd --kernel-detach`: detaches the BPF programs from all interfaces. Returns the exit
+ * code.
+ */
 int bpf_detach_main(int argc, char **argv);
 
 #endif

@@ -39,8 +39,11 @@ int agent_exit_code(int error)
 	}
 }
 
-/* Exit status 0: a killed agent ran by the text argv[1]. Only the text itself says where the run
- * directory is, and it is not checked yet: so it is read here, in a process that may crash. */
+/*
+ * Exits with 0 if a killed daemon was running with the text argv[1]. The run directory is only
+ * known from that text, which has not been validated yet, so it is parsed in a child process that
+ * may crash.
+ */
 static int compare_with_saved_config(int, char **argv)
 {
 	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
@@ -55,26 +58,32 @@ static int compare_with_saved_config(int, char **argv)
 int agent_check_config(const char *path, const char *text, struct config_report *report)
 {
 	char *argv[] = {(char[]){"compare"}, (char *)(uintptr_t)text, NULL};
-	const struct proc_program program = {
-		.name = "compare", .argv = argv, .entry = compare_with_saved_config, .timeout_us = COMPARE_TIMEOUT_US};
-	char unused[64]; /* what is wrong with the text is said by the check */
+	const struct proc_program program = {.name = "compare",
+					     .argv = argv,
+					     .entry = compare_with_saved_config,
+					     .timeout_us = COMPARE_TIMEOUT_US};
+	char unused[64]; /* the validation reports any errors in the text */
 	struct proc_output output = {.data = unused, .size = sizeof unused};
 
-	return proc_run_command(&program, &output) == 0 ? 0 : worker_check_config_sync(path, text, report);
+	return proc_run_command(&program, &output) == 0
+		       ? 0
+		       : worker_check_config_sync(path, text, report);
 }
 
-static int validate_and_parse_config(const char *path, const char *text, bool check, struct config **ret,
-		struct config_report *report)
+static int validate_and_parse_config(const char *path, const char *text, bool check,
+				     struct config **ret, struct config_report *report)
 {
 	int r = check ? agent_check_config(path, text, report) : 0;
 
 	return r < 0 ? r : config_load_validated_text(text, ret, report);
 }
 
-/* Joins in what agents wrote last. A file that people have put there without that part, or with an
- * old one, must not take it back: the rows of volumes would be lost. */
+/*
+ * Merges in the section that the daemons wrote last. If an administrator's file lacks that section
+ * or has an old one, it must not be reverted: the records of volumes would be lost.
+ */
 static int merge_managed_section(const char *path, bool check, struct config **config,
-			struct config_report *report, char **text)
+				 struct config_report *report, char **text)
 {
 	_cleanup_free_ char *managed = NULL, *joined = NULL;
 	struct config *merged = NULL;
@@ -84,7 +93,7 @@ static int merge_managed_section(const char *path, bool check, struct config **c
 
 	(void)snprintf(file, sizeof file, "%s/" CONFIG_MANAGED_FILE, (*config)->state_directory);
 	if (file_load(file, CONFIG_FILE_MAX, &managed, &n, &(mode_t){0}) < 0)
-		return 0; /* nothing was ever written */
+		return 0; /* the daemons have never written one */
 	joined = config_replace_managed_part(*text, managed);
 	if (!joined || strcmp(joined, *text) == 0)
 		return joined ? 0 : -ENOMEM;
@@ -110,7 +119,7 @@ int agent_load_config(const char *path, bool check, struct config **ret,
 		r = merge_managed_section(path, check, ret, report, ret_text);
 	if (r == -ENOEXEC)
 		return r;
-	if (r < 0) /* holdfast-work logs the warnings of one that is used */
+	if (r < 0) /* holdfast-work logs the warnings of a valid configuration */
 		config_report_log(report, path);
 	if (r == -ENOENT)
 		log_err("there is no %s. To make a cluster: holdfast setup", path);

@@ -1,15 +1,16 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * One thread, one loop. A turn is: serve what is overdue, read one descriptor, step the core with
- * it, carry out the actions, choose when to wake up. After a stall the core looks at its own lease
- * first, then the waiting heartbeats are taken in, and only then is anybody judged.
+ * The daemon's single-threaded event loop. One iteration serves overdue deadlines, reads one file
+ * descriptor, steps the core, executes its actions and computes the next wake-up. After a stall,
+ * the core checks its own lease first, then queued heartbeats are read, and only then can a peer be
+ * declared unreachable.
  *
- * Most wake-ups are for a heartbeat. Unless one changes something, its turn is a short one: nobody
- * but the core looks, and the event loop, which has all other descriptors, is not asked.
+ * Most wake-ups are for a heartbeat. Unless the heartbeat changes something, the iteration takes a
+ * fast path: only the core runs, and sd-event, which has all other descriptors, is not polled.
  *
- * The first sections are one step: the core is fed, and its actions are carried out. Answers that a
- * driver gives at once are queued and stepped before the loop waits again, so a whole failover
- * happens in one wake-up. From "descriptors" on follows what makes a turn of such steps.
+ * The first sections implement one step of the core. Results that a driver returns immediately are
+ * queued and processed before the loop waits again, so a complete failover fits into one wake-up.
+ * The sections from "file descriptors" on combine steps into iterations.
  */
 #include "agent/agent.h"
 
@@ -43,19 +44,20 @@
 #include <systemd/sd-daemon.h>
 #include <systemd/sd-event.h>
 
-/* Deadlines of the core that are already past are served at once, so often at most. */
+/* Maximum number of extra steps in a row for core deadlines that have already passed. */
 #define OVERDUE_STEPS_MAX 4
 
-#define HOUSEKEEPING_INTERVAL_US       USEC_PER_SEC
-#define DRAIN_BATCHES_MAX   8 /* batches of datagrams taken in after a stall before going on */
-#define STALL_MIN_US   (10 * USEC_PER_MSEC)
-#define STORE_REPLIES_MAX  16 /* of one turn */
-#define SHUTDOWN_MARGIN_US (10 * USEC_PER_SEC)
-#define FULL_PASS_INTERVAL_US       (20 * USEC_PER_MSEC) /* short turns at most, one after the other */
+#define HOUSEKEEPING_INTERVAL_US USEC_PER_SEC
+#define DRAIN_BATCHES_MAX	 8 /* batches of datagrams to read after a stall */
+#define STALL_MIN_US		 (10 * USEC_PER_MSEC)
+#define STORE_REPLIES_MAX	 16 /* per iteration */
+#define SHUTDOWN_MARGIN_US	 (10 * USEC_PER_SEC)
+/* longest time with only fast-path iterations */
+#define FULL_PASS_INTERVAL_US (20 * USEC_PER_MSEC)
 
 static const struct core_event tick = {.type = CORE_EVENT_TICK};
 
-/* ---- what modules call ---- */
+/* ---- callbacks for modules ---- */
 
 static void log_local_event(struct daemon_context *ctx, const struct event *event)
 {
@@ -72,7 +74,7 @@ static void post_core_event(struct daemon_context *ctx, const struct core_event 
 static void on_event_published(const struct event_record *record, void *userdata)
 {
 	struct agent *agent = userdata;
-	/* An event of another node may have the indexes of another configuration. */
+	/* The indexes in an event from another node may refer to a different configuration. */
 	struct event event = event_names_map_to_config(record, agent->ctx.config);
 
 	prereq_apply_event(&agent->prereqs, &event);
@@ -103,8 +105,10 @@ int loop_init_stepping(struct agent *agent)
 
 /* ---- actions ---- */
 
-/* One step may order many programs, and to start each takes time: the lease may end meanwhile,
- * which the core can only see at its next step. */
+/*
+ * One step may start many programs, and each takes time. The lease can expire meanwhile, which the
+ * core would only notice at its next step, so it is checked here before each start.
+ */
 static void execute_resource_action(struct agent *agent, const struct core_action *action)
 {
 	const struct core_event too_late = {
@@ -120,8 +124,10 @@ static void execute_resource_action(struct agent *agent, const struct core_actio
 		resources_execute_action(agent->resources, action);
 }
 
-/* The lease may end while hundreds of addresses are added. Those that are left are stopped by the
- * core, or added after the step in which it hears that its lease goes on. */
+/*
+ * The lease may expire while hundreds of addresses are added. The core then either stops the
+ * remaining ones, or they are added after the step that renews the lease.
+ */
 static void add_pending_fips(struct agent *agent)
 {
 	ha_time now = clock_boottime();
@@ -136,7 +142,7 @@ static void persist_core_state(struct agent *agent)
 
 	core_get_durable_state(agent->ctx.core, &agent->durable);
 	r = store_write_state(agent->store, &agent->durable);
-	agent->persist_pending = r == -EBUSY; /* for the answer to the one before */
+	agent->persist_pending = r == -EBUSY; /* retried when the previous write completes */
 	if (r < 0 && r != -EBUSY)
 		event_queue_push(
 			&agent->queue,
@@ -155,16 +161,16 @@ static void handle_store_reply(struct agent *agent, const struct store_result *a
 	if (answer->result >= 0 && answer->generation == agent->durable.generation)
 		qdisk_client_set_local_state(agent->qdisk, &agent->durable);
 	event_queue_push(&agent->queue,
-		  &(struct core_event){.type = CORE_EVENT_PERSISTED,
-				       .persisted = {.generation = answer->generation,
-						     .result = answer->result}});
+			 &(struct core_event){.type = CORE_EVENT_PERSISTED,
+					      .persisted = {.generation = answer->generation,
+							    .result = answer->result}});
 	if (agent->persist_pending)
 		persist_core_state(agent);
 }
 
 static void handle_emitted_event(struct agent *agent, const struct event *event)
 {
-	/* 2xx: somebody came, went or changed */
+	/* Events 2xx: a peer appeared, disappeared or changed. */
 	if (event->id >= EVENT_NODE_HEARD && event->id < EVENT_VIEW_PROPOSED) {
 		agent->peers_changed = true;
 		fencing_peers_changed(agent->fencing);
@@ -181,14 +187,14 @@ static void handle_emitted_event(struct agent *agent, const struct event *event)
 		fencing_on_fence_delayed(agent->fencing, event->node);
 	if (event->id == EVENT_CLUSTER_RESUMED)
 		resource_probe_deferred(agent);
-	/* `server start` after `server stop`: a new incarnation of the same process */
+	/* `server start` after `server stop` begins a new incarnation in the same process. */
 	if (event->id == EVENT_AGENT_STARTED)
 		event_log_set_incarnation(&agent->event_log, event->arg[0]);
 	agent->roles.dirty = true;
 	log_local_event(&agent->ctx, event);
 }
 
-/* Asks the peers' kernels, which answer also where an agent hangs. */
+/* Queues probes for the peers' BPF responders, which reply even if their daemon hangs. */
 static void queue_bpf_probes(struct agent *agent, ha_time now)
 {
 	struct bpf_probe_request probe;
@@ -205,7 +211,7 @@ static void queue_bpf_probes(struct agent *agent, ha_time now)
 	}
 }
 
-/* Addresses with a lifetime live as long as there are beats, and the lease. */
+/* Addresses with a lifetime are renewed with each heartbeat for as long as the lease is valid. */
 static void renew_fip_lifetimes(struct agent *agent, ha_time now)
 {
 	if (ha_time_before(now, agent->bpf.lease_until))
@@ -226,7 +232,7 @@ static void send_heartbeat(struct agent *agent, const struct core_action *action
 {
 	const struct heartbeat *v;
 
-	add_pending_fips(agent); /* clients wait for them */
+	add_pending_fips(agent); /* first, because clients are waiting for these addresses */
 	if (agent->trace)
 		trace_record_heartbeat_sent(agent->trace, now);
 	hot_restart_begin_update(agent->hot_restart);
@@ -244,13 +250,15 @@ static void deliver_command_result(struct api *api, const struct core_action *ac
 	fault_inject_on_core_result(api, action->reply.token, action->reply.code);
 }
 
-/* A node that has left ends when its instances have stopped. Of those, which run on all nodes, the
- * others know nothing (rule G45): they are stopped last. */
+/*
+ * A node that has left exits once its clone instances have stopped. The peers know nothing about
+ * those instances, so they are stopped last (G45).
+ */
 static void exit_if_shutdown_done(struct agent *agent)
 {
 	if (agent->left && !resources_have_active_clones(agent->resources))
 		(void)sd_event_exit(agent->ctx.event,
-				    AGENT_EXIT_OK); /* fails only if it has ended */
+				    AGENT_EXIT_OK); /* fails only if the loop has finished */
 }
 
 static void apply_replica_directive(struct agent *agent, const struct core_action *action)
@@ -289,8 +297,8 @@ static void execute_core_action(struct agent *agent, const struct core_action *a
 		break;
 	case CORE_ACTION_LEASE:
 		agent->config_txn->survives_restart = datapath_set_lease(&agent->bpf, action);
-		hot_restart_record_lease(agent->hot_restart, action->lease.number, action->lease.until,
-				  agent->config_txn->survives_restart);
+		hot_restart_record_lease(agent->hot_restart, action->lease.number,
+					 action->lease.until, agent->config_txn->survives_restart);
 		break;
 	case CORE_ACTION_EVENT:
 		handle_emitted_event(agent, &action->event);
@@ -307,7 +315,7 @@ static void execute_core_action(struct agent *agent, const struct core_action *a
 		break;
 	case CORE_ACTION_MONITOR:
 		monitor_set_running(agent->monitors, action->monitor.monitor, action->monitor.run,
-			      action->monitor.failing);
+				    action->monitor.failing);
 		break;
 	case CORE_ACTION_SCRIPT:
 		recovery_hook_run(&agent->recovery_hooks, action);
@@ -328,14 +336,14 @@ static void execute_core_action(struct agent *agent, const struct core_action *a
 	case CORE_ACTION_SITE:
 		etcd_client_start_cycle(agent->etcd, action);
 		break;
-	case CORE_ACTION_DELEGATE: /* step_at() */
+	case CORE_ACTION_DELEGATE: /* handled in step_and_execute_actions() */
 	case CORE_ACTION_TYPE_COUNT_:
 	default:
 		break;
 	}
 }
 
-/* No other part of the agent has anything to do after these. */
+/* Returns true for actions that leave no work for any other module. */
 static bool is_heartbeat_action(const struct core_action *action)
 {
 	return action->type == CORE_ACTION_SEND || action->type == CORE_ACTION_PROBE ||
@@ -343,7 +351,7 @@ static bool is_heartbeat_action(const struct core_action *action)
 }
 
 static void step_core_locked(struct agent *agent, const struct core_event *event, ha_time now,
-		     struct core_actions *actions)
+			     struct core_actions *actions)
 {
 	if (agent->trace)
 		trace_record_event(agent->trace, now, event);
@@ -353,10 +361,12 @@ static void step_core_locked(struct agent *agent, const struct core_event *event
 }
 
 /*
- * What comes behind a change of delegations is carried out when the core has heard what was taken
- * back (rule K9): its answer makes actions of its own, which are carried out after these.
+ * Steps the core and executes its actions. When delegations change, the core is told at once which
+ * were revoked (K9). That nested step produces actions of its own, which are executed after the
+ * current ones.
  */
-static void step_and_execute_actions(struct agent *agent, const struct core_event *event, ha_time now)
+static void step_and_execute_actions(struct agent *agent, const struct core_event *event,
+				     ha_time now)
 {
 	struct core_actions *actions = agent->actions, *more = agent->more_actions;
 	struct core_event revoked;
@@ -372,7 +382,7 @@ static void step_and_execute_actions(struct agent *agent, const struct core_even
 				execute_core_action(agent, &actions->action[i], now);
 				continue;
 			}
-			assert(!answered); /* one a step */
+			assert(!answered); /* at most one per step */
 			answered = true;
 			datapath_update_delegations(&agent->bpf, &revoked);
 			step_core_locked(agent, &revoked, now, more);
@@ -394,7 +404,7 @@ static void process_core_event(struct agent *agent, const struct core_event *eve
 	step_and_execute_actions(agent, event, now);
 }
 
-/* ---- settling ---- */
+/* ---- processing queued events ---- */
 
 static void process_queued_events(struct agent *agent)
 {
@@ -428,16 +438,19 @@ static void update_event_sync_peers(struct agent *agent, ha_time now)
 	}
 }
 
-/* Steps one event, which may point to data of the caller, and all that is queued. */
+/* Processes `event`, which may point to the caller's data, and then all queued events. */
 static void process_event_and_queue(struct agent *agent, const struct core_event *event)
 {
 	process_core_event(agent, event);
 	process_queued_events(agent);
 }
 
-/* This node of a pair runs without its peer (K16a). If both stop cleanly, the next start is one of
- * the whole cluster, which waits for both. */
-static bool runs_without_peer(const struct agent *agent, const struct core_self_info *self, ha_time now)
+/*
+ * Returns true if this node of a two-node cluster runs without its peer (K16a). If both nodes stop
+ * gracefully, the next start is a cold start of the cluster, which waits for both.
+ */
+static bool runs_without_peer(const struct agent *agent, const struct core_self_info *self,
+			      ha_time now)
 {
 	struct core_peer_info peer;
 
@@ -451,7 +464,7 @@ static bool runs_without_peer(const struct agent *agent, const struct core_self_
 	return true;
 }
 
-/* Steps everything queued, and what comes of it, until nothing is left. */
+/* Processes all queued events and their consequences until no work is left. */
 static void settle_pending_work(struct agent *agent)
 {
 	struct core_self_info self;
@@ -472,18 +485,20 @@ static void settle_pending_work(struct agent *agent)
 	}
 	core_get_self_info(agent->ctx.core, now, &self);
 	hot_restart_record_stopped(agent->hot_restart,
-			    !self.service_stopped || agent->restarts_for_config || fault_inject_has_stopped_node(&agent->api)
-				    ? ADMIN_STOP_NONE
-			    : self.mode == NODE_MODE_STOPPED ? ADMIN_STOP_DONE
-							     : ADMIN_STOP_IN_PROGRESS);
-	if (self.quorate) /* a view that has just lapsed says nothing about the peer */
-		hot_restart_record_peerless(agent->hot_restart,
-				  runs_without_peer(agent, &self, now) ? now : HA_TIME_ZERO);
+				   !self.service_stopped || agent->restarts_for_config ||
+						   fault_inject_has_stopped_node(&agent->api)
+					   ? ADMIN_STOP_NONE
+				   : self.mode == NODE_MODE_STOPPED ? ADMIN_STOP_DONE
+								    : ADMIN_STOP_IN_PROGRESS);
+	if (self.quorate) /* a view that has just expired says nothing about the peer */
+		hot_restart_record_peerless(agent->hot_restart, runs_without_peer(agent, &self, now)
+									? now
+									: HA_TIME_ZERO);
 	publish_logged_events(&agent->ctx);
 	api_run_pending_work(&agent->api, now);
 }
 
-/* ---- descriptors ---- */
+/* ---- file descriptors ---- */
 
 static void handle_peer_message(struct agent *agent, const struct hb_udp_message *m, ha_time now)
 {
@@ -491,28 +506,31 @@ static void handle_peer_message(struct agent *agent, const struct hb_udp_message
 
 	switch (d->type) {
 	case HB_MESSAGE_HEARTBEAT:
-		process_event_and_queue(agent,
-			 &(struct core_event){.type = CORE_EVENT_HEARTBEAT,
-					      .heartbeat = {.heartbeat = &d->heartbeat, .link = m->link}});
+		process_event_and_queue(
+			agent, &(struct core_event){
+				       .type = CORE_EVENT_HEARTBEAT,
+				       .heartbeat = {.heartbeat = &d->heartbeat, .link = m->link}});
 		break;
 	case HB_MESSAGE_PROBE_REPLY:
-		process_event_and_queue(agent,
-			 &(struct core_event){.type = CORE_EVENT_PROBE_REPLY,
-					      .probe = {.reply = d->probe_reply, .link = m->link}});
+		process_event_and_queue(
+			agent,
+			&(struct core_event){.type = CORE_EVENT_PROBE_REPLY,
+					     .probe = {.reply = d->probe_reply, .link = m->link}});
 		break;
 	case HB_MESSAGE_EVENTS:
 	default:
 		agent->needs_full_pass = true;
-		if (fencing_receive_report(agent->fencing, d->from, d->event_msg.data, d->event_msg.n))
+		if (fencing_receive_report(agent->fencing, d->from, d->event_msg.data,
+					   d->event_msg.n))
 			break;
-		if (event_sync_receive(agent->event_log.sync, d->from, d->event_msg.data, d->event_msg.n,
-				      now) < 0)
+		if (event_sync_receive(agent->event_log.sync, d->from, d->event_msg.data,
+				       d->event_msg.n, now) < 0)
 			log_debug("malformed event records from node %u, ignoring", d->from);
 		break;
 	}
 }
 
-/* One bounded batch. Returns how many messages there were. */
+/* Reads one bounded batch of datagrams. Returns the number of messages. */
 static unsigned int receive_message_batch(struct agent *agent)
 {
 	struct hb_udp_message message;
@@ -553,12 +571,12 @@ static void read_heartbeats(struct agent *agent)
 static void dispatch_net_events(struct agent *agent)
 {
 	net_dispatch(agent->net, clock_boottime());
-	add_pending_fips(agent); /* those that nobody else has */
+	add_pending_fips(agent); /* those for which no duplicate was detected */
 	resources_dispatch_events(agent->resources);
 	network_report_gateways(&agent->network);
 }
 
-/* ---- the timer ---- */
+/* ---- timers ---- */
 
 static bool is_watchdog_feed_due(const struct agent *agent, ha_time now)
 {
@@ -566,11 +584,12 @@ static bool is_watchdog_feed_due(const struct agent *agent, ha_time now)
 	       ha_time_reached(watchdog_deadline(&agent->watchdog), now);
 }
 
-/* Both watchdogs are fed only by a core that was stepped and has nothing overdue (rule W2). */
+/* Feeds both watchdogs, but only if the core was stepped and has no overdue deadline (W2). */
 static void feed_watchdogs(struct agent *agent)
 {
 	ha_time now = clock_boottime();
-	bool progress = agent->stepped && !ha_time_reached(core_next_deadline(agent->ctx.core), now);
+	bool progress =
+		agent->stepped && !ha_time_reached(core_next_deadline(agent->ctx.core), now);
 
 	watchdog_feed_if_allowed(&agent->watchdog, progress);
 	if (!progress)
@@ -598,7 +617,7 @@ static void run_housekeeping(struct agent *agent, ha_time now)
 	if (!ha_time_reached(agent->housekeeping_at, now))
 		return;
 	agent->housekeeping_at = ha_time_add(now, HOUSEKEEPING_INTERVAL_US);
-	agent->peers_changed = agent->roles.dirty = true; /* looked at again, for it is cheap */
+	agent->peers_changed = agent->roles.dirty = true; /* cheap, so simply check again */
 	(void)hb_udp_reopen_links(agent->lan);
 	port_conflict_recheck(&agent->ports);
 	network_check_problems(&agent->network);
@@ -609,11 +628,12 @@ static void run_housekeeping(struct agent *agent, ha_time now)
 	status_shm_track_qdisk_absence(&agent->api, now);
 }
 
-/* ---- leaving ---- */
+/* ---- shutdown ---- */
 
 /*
- * What the coordinator has given to this node may be about to begin. A node that holds nothing is
- * here for the others: they may need its vote until theirs have stopped (rule O3).
+ * Returns the time allowed for the shutdown. A group that is assigned to this node counts even if
+ * it has not started yet. A node that runs nothing waits for its peers, which may need its vote
+ * until their groups have stopped (O3).
  */
 static uint64_t compute_shutdown_time_us(const struct agent *agent, ha_time now, bool for_others)
 {
@@ -625,13 +645,15 @@ static uint64_t compute_shutdown_time_us(const struct agent *agent, ha_time now,
 
 		core_get_group_info(agent->ctx.core, g, now, &info);
 		groups[g].active_anywhere = info.state != GROUP_OFFLINE;
-		groups[g].active_here =
-			info.desired.owner == agent->ctx.self || (for_others && groups[g].active_anywhere);
+		groups[g].active_here = info.desired.owner == agent->ctx.self ||
+					(for_others && groups[g].active_anywhere);
 	}
 	for (uint16_t i = 0; i < config->n_resources; i++)
-		if (core_get_resource_state(agent->ctx.core, i, agent->ctx.self) != RESOURCE_OFFLINE)
+		if (core_get_resource_state(agent->ctx.core, i, agent->ctx.self) !=
+		    RESOURCE_OFFLINE)
 			groups[config->resources[i].group].active_here = true;
-	return shutdown_timeout_us(config, groups) + 2 * config->timing.timeout_us + SHUTDOWN_MARGIN_US;
+	return shutdown_timeout_us(config, groups) + 2 * config->timing.timeout_us +
+	       SHUTDOWN_MARGIN_US;
 }
 
 static void set_shutdown_deadline(struct agent *agent, ha_time now)
@@ -644,7 +666,7 @@ static void set_shutdown_deadline(struct agent *agent, ha_time now)
 	us = compute_shutdown_time_us(agent, now, agent->waits_for_peers);
 	agent->leave_deadline = ha_time_add(now, us);
 	notify_service_manager(agent->notify, "STOPPING=1\nEXTEND_TIMEOUT_USEC=%" PRIu64,
-		       (uint64_t)(us + SHUTDOWN_MARGIN_US));
+			       (uint64_t)(us + SHUTDOWN_MARGIN_US));
 }
 
 static void enforce_shutdown_deadline(struct agent *agent, ha_time now)
@@ -655,12 +677,13 @@ static void enforce_shutdown_deadline(struct agent *agent, ha_time now)
 		return;
 	core_get_self_info(agent->ctx.core, now, &self);
 	if (self.holds_nothing &&
-	    !agent->waits_for_peers) { /* all is stopped here, but not elsewhere */
+	    !agent->waits_for_peers) { /* everything has stopped here, but not on the peers */
 		set_shutdown_deadline(agent, now);
 		return;
 	}
 	log_err("some groups or resources did not stop in time. For details: holdfast events");
-	(void)sd_event_exit(agent->ctx.event, AGENT_EXIT_FAILURE); /* fails only if it has ended */
+	/* fails only if the loop has finished */
+	(void)sd_event_exit(agent->ctx.event, AGENT_EXIT_FAILURE);
 	agent->leave_deadline = HA_TIME_NEVER;
 }
 
@@ -675,7 +698,7 @@ static void dispatch_module_timers(struct agent *agent, ha_time now)
 	enforce_shutdown_deadline(agent, now);
 }
 
-/* The earliest deadline of all modules but the core. */
+/* Returns the earliest deadline of all modules except the core. */
 static ha_time earliest_module_deadline(const struct agent *agent)
 {
 	ha_time t = net_deadline(agent->net);
@@ -691,7 +714,7 @@ static ha_time earliest_module_deadline(const struct agent *agent)
 	return t;
 }
 
-/* ---- turns ---- */
+/* ---- loop iterations ---- */
 
 static void mark_iteration_start(struct agent *agent, ha_time now)
 {
@@ -705,8 +728,11 @@ static void mark_iteration_end(struct agent *agent)
 	status_shm_unlock_core(agent->api.shm, agent->wake_at);
 }
 
-/* What waited in the sockets while this process did not run is news of others, to be heard
- * before they are judged; but not without end, should it come faster than it is read. */
+/*
+ * Heartbeats that arrived while this process was stalled must be read before their senders are
+ * declared unreachable. The number of batches is limited, in case they arrive faster than they can
+ * be read.
+ */
 static void drain_heartbeat_sockets(struct agent *agent)
 {
 	for (int i = 0; i < DRAIN_BATCHES_MAX; i++)
@@ -714,7 +740,7 @@ static void drain_heartbeat_sockets(struct agent *agent)
 			return;
 }
 
-/* True: it is time for something. */
+/* Begins an iteration and recovers from a stall. Returns true if a deadline has been reached. */
 static bool catch_up_after_wakeup(struct agent *agent)
 {
 	ha_time now = clock_boottime();
@@ -722,7 +748,8 @@ static bool catch_up_after_wakeup(struct agent *agent)
 	uint64_t stall_us = agent->ctx.config->timing.interval_us;
 
 	mark_iteration_start(agent, now);
-	if (core_is_offload_idle(agent->ctx.core)) /* only the kernel knows what was meanwhile */
+	/* during heartbeat offload, only the kernel knows the current state */
+	if (core_is_offload_idle(agent->ctx.core))
 		process_event_and_queue(agent, &tick);
 	if (!ha_time_reached(agent->wake_at, now))
 		return false;
@@ -731,11 +758,12 @@ static bool catch_up_after_wakeup(struct agent *agent)
 	if (stall_us < STALL_MIN_US)
 		stall_us = STALL_MIN_US;
 	if (late_us > stall_us) {
-		process_event_and_queue(agent, &tick); /* our own lease, first of all */
+		process_event_and_queue(agent, &tick); /* check our own lease first */
 		drain_heartbeat_sockets(agent);
 	}
 	now = clock_boottime();
-	if (ha_time_reached(core_next_deadline(agent->ctx.core), now) || is_watchdog_feed_due(agent, now))
+	if (ha_time_reached(core_next_deadline(agent->ctx.core), now) ||
+	    is_watchdog_feed_due(agent, now))
 		process_event_and_queue(agent, &tick);
 	return true;
 }
@@ -746,8 +774,10 @@ static void begin_iteration(struct agent *agent)
 		dispatch_module_timers(agent, clock_boottime());
 }
 
-/* Each of many nodes would wake this one with each beat: while nothing happens, the beats are read
- * together. */
+/*
+ * In a large cluster, every heartbeat of every peer would wake this node. While the cluster is
+ * quiescent, heartbeats are therefore read in batches.
+ */
 static void update_rx_batching(struct agent *agent)
 {
 	ha_time batch_at;
@@ -758,7 +788,7 @@ static void update_rx_batching(struct agent *agent)
 	agent->rx_batching = batching;
 }
 
-/* Returns false if the core has more to do at once. */
+/* Returns false if the core has more work to do immediately. */
 static bool schedule_next_wakeup(struct agent *agent)
 {
 	ha_time now = clock_boottime(), at = core_next_deadline(agent->ctx.core);
@@ -780,13 +810,14 @@ static void finish_iteration(struct agent *agent)
 	agent->modules_due_at = earliest_module_deadline(agent);
 	agent->full_pass_at = ha_time_add(clock_boottime(), FULL_PASS_INTERVAL_US);
 	(void)schedule_next_wakeup(agent);
-	agent->needs_full_pass = true; /* there may be other descriptors, or timers */
+	agent->needs_full_pass = true; /* other descriptors or timers may be ready */
 	mark_iteration_end(agent);
 }
 
 void loop_run_heartbeat_iteration(struct agent *agent)
 {
-	bool full_pass = ha_time_reached(ha_time_min(agent->modules_due_at, agent->full_pass_at), clock_boottime());
+	bool full_pass = ha_time_reached(ha_time_min(agent->modules_due_at, agent->full_pass_at),
+					 clock_boottime());
 
 	if (full_pass)
 		begin_iteration(agent);
@@ -813,7 +844,7 @@ void loop_reload_if_due(struct agent *agent)
 {
 	if (!config_txn_is_due(agent->config_txn, clock_boottime()))
 		return;
-	/* no handler is on the stack, so nothing points into the configuration */
+	/* No handler is on the stack, so nothing points into the configuration. */
 	assert(!agent->in_iteration && sd_event_get_state(agent->ctx.event) == SD_EVENT_INITIAL);
 	begin_iteration(agent);
 	process_queued_events(agent);
@@ -863,7 +894,10 @@ bool loop_has_resource_in_transition(const struct agent *agent)
 	return false;
 }
 
-/* From holdfastd --hand-over, which asks again: what is only half started would begin anew. */
+/*
+ * The signal comes from holdfastd --hand-over, which repeats it. It is ignored while a resource
+ * starts or stops, because the next daemon would have to repeat that operation.
+ */
 static int on_hot_restart_signal(sd_event_source *, const struct signalfd_siginfo *, void *userdata)
 {
 	struct agent *agent = userdata;
@@ -875,14 +909,14 @@ static int on_hot_restart_signal(sd_event_source *, const struct signalfd_siginf
 	return 0;
 }
 
-/* The key file is read by the loop itself: it is small, and on the disk that holds /etc. */
+/* The key file is read directly in the loop: it is small, and on the same disk as /etc. */
 static int on_reload_keys_signal(sd_event_source *, const struct signalfd_siginfo *, void *userdata)
 {
 	struct agent *agent = userdata;
 	struct hb_keys keys;
 
 	if (agent_load_keys(agent->ctx.config->key_file, &keys) < 0)
-		return 0; /* the old keys stay in force, and the reason was logged */
+		return 0; /* the old keys stay active; the error has been logged */
 	begin_iteration(agent);
 	hb_udp_set_keys(agent->lan, &keys);
 	modules_set_keys(agent, &keys);
@@ -895,7 +929,9 @@ static int on_reload_keys_signal(sd_event_source *, const struct signalfd_siginf
 
 /* ---- life cycle ---- */
 
-/* The event loop owns `source` from now on. `r`: the result of the call that made it. */
+/*
+ * Transfers ownership of `source` to the event loop. `r` is the result of the call that created it.
+ */
 static int attach_event_source(int r, sd_event_source *source, int64_t priority)
 {
 	if (r < 0)
@@ -910,7 +946,7 @@ static int attach_event_source(int r, sd_event_source *source, int64_t priority)
 static int add_fd_sources(struct agent *agent)
 {
 	const struct {
-		int fd; /* -1: there is none */
+		int fd; /* -1: none */
 		int64_t priority;
 		void (*serve)(struct agent *agent);
 	} all[] = {
@@ -926,7 +962,8 @@ static int add_fd_sources(struct agent *agent)
 		*to = (struct loop_source){agent, all[i].serve};
 		if (all[i].fd < 0)
 			continue;
-		r = sd_event_add_io(agent->ctx.event, &source, all[i].fd, EPOLLIN, on_fd_readable, to);
+		r = sd_event_add_io(agent->ctx.event, &source, all[i].fd, EPOLLIN, on_fd_readable,
+				    to);
 		r = attach_event_source(r, source, all[i].priority);
 	}
 	return r;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* holdfastd: the command line. See holdfastd(8). */
+/* Entry point and command line of holdfastd. See holdfastd(8). */
 #include "agent/agent.h"
 #include "include/fence.h"
 #include "agent/leftover.h"
@@ -38,7 +38,7 @@ struct arguments {
 	enum action action;
 	struct agent_options agent;
 	char *const *argv;
-	char *epoch, *incarnation, *lease; /* of --reset-state, as they were typed */
+	char *epoch, *incarnation, *lease; /* unparsed arguments of --reset-state */
 };
 
 static const char usage[] =
@@ -107,7 +107,7 @@ __attribute__((format(printf, 1, 2))) static int report_usage_error(const char *
 	return -EINVAL;
 }
 
-/* One option that has a value or chooses an action. */
+/* Applies one command-line option to `a`. */
 static int parse_option(int option, struct arguments *a)
 {
 	switch (option) {
@@ -151,7 +151,8 @@ static int parse_option(int option, struct arguments *a)
 		a->action = ACTION_HELP;
 		return 0;
 	default:
-		(void)fprintf(stderr, "Try 'holdfastd --help'.\n"); /* getopt said what is wrong */
+		/* getopt has printed the error */
+		(void)fprintf(stderr, "Try 'holdfastd --help'.\n");
 		return -EINVAL;
 	}
 }
@@ -168,15 +169,20 @@ static int parse_arguments(int argc, char **argv, struct arguments *a)
 	if (optind < argc)
 		return report_usage_error("unexpected argument \"%s\"", argv[optind]);
 	if (a->action == ACTION_RESET && (!a->epoch || !a->incarnation || !a->lease))
-		return report_usage_error("%s", "--reset-state needs --epoch, --incarnation and --lease: "
-				       "holdfastd(8) says where to find them");
+		return report_usage_error("%s",
+					  "--reset-state needs --epoch, --incarnation and --lease: "
+					  "holdfastd(8) says where to find them");
 	return 0;
 }
 
-/* In the place of this process, with the same arguments: what the service manager watches stays. */
+/*
+ * Executes the daemon again with the same arguments. The process ID, which the service manager
+ * watches, stays the same.
+ */
 static int reexec_daemon(char *const *argv)
 {
-	static const char deleted[] = " (deleted)"; /* it was replaced by another version */
+	/* suffix if an upgrade has replaced the executable */
+	static const char deleted[] = " (deleted)";
 	char self[PATH_MAX] = "";
 	size_t n;
 
@@ -206,7 +212,7 @@ static int run_daemon(const struct arguments *a)
 	return code == AGENT_EXIT_REEXEC ? reexec_daemon(a->argv) : code;
 }
 
-/* Becomes holdfast-once (agent/once.h). Returns only if that fails. */
+/* Executes holdfast-once (agent/once.h). Returns only on failure. */
 static void exec_admin_tool(char **argv)
 {
 	char path[PATH_MAX];
@@ -221,7 +227,7 @@ static void exec_admin_tool(char **argv)
 static int exec_admin_action(const char *option, const struct arguments *a)
 {
 	char abi_hash[ABI_HASH_SIZE];
-	char *argv[] = {NULL,	  (char *)option, abi_hash,	    (char *)a->agent.config_path,
+	char *argv[] = {NULL,	  (char *)option, abi_hash, (char *)a->agent.config_path,
 			a->epoch, a->incarnation, a->lease, NULL};
 
 	(void)snprintf(abi_hash, sizeof abi_hash, ABI_HASH_FORMAT, hot_restart_abi_hash());
@@ -229,7 +235,7 @@ static int exec_admin_action(const char *option, const struct arguments *a)
 	return AGENT_EXIT_FAILURE;
 }
 
-/* Programs of their own that go with the daemon: the first argument names one, the rest is its. */
+/* Helper programs built into this executable. The first argument selects one; it gets the rest. */
 static const struct {
 	const char *option;
 	int (*main)(int argc, char **argv);
@@ -244,10 +250,13 @@ int main(int argc, char **argv)
 	struct arguments a = {.agent.config_path = CONFIG_PATH, .argv = argv};
 
 	log_set_name("holdfastd");
-	(void)signal(SIGCHLD, SIG_DFL); /* if it were ignored, no child could be waited for */
+	(void)signal(SIGCHLD, SIG_DFL); /* if it were ignored, waiting for children would fail */
 	if (file_ensure_stdio_open() < 0)
 		return AGENT_EXIT_FAILURE;
-	/* The agent must not look for a program, since a disk may hang: this child of it does. */
+	/*
+	 * The daemon must not search for a program, because a disk may hang. This child process
+	 * does it instead.
+	 */
 	if (argc > 1 && strcmp(argv[1], "--script") == 0) {
 		exec_admin_tool(argv);
 		return SCRIPT_ERROR_EXEC;
@@ -261,7 +270,7 @@ int main(int argc, char **argv)
 			return tools[i].main(argc - 1, argv + 1);
 	if (parse_arguments(argc, argv, &a) < 0)
 		return AGENT_EXIT_USAGE;
-	(void)umask(022); /* as systemd has it: the gateway reaches our socket, whoever starts us */
+	(void)umask(022); /* as under systemd, so that the API server can always reach our socket */
 	switch (a.action) {
 	case ACTION_HELP:
 		(void)fputs(usage, stdout);

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* holdfast-once: it speaks as holdfastd, whose place it has taken (agent/once.h). */
+/*
+ * Entry point of holdfast-once. It replaces a holdfastd process and logs under that name
+ * (agent/once.h).
+ */
 #include "agent/api/script.h"
 #include "agent/load.h"
 #include "agent/once.h"
@@ -16,16 +19,25 @@
 #include <stdio.h>
 #include <string.h>
 
-enum argument { ARG_OPTION = 1, ARG_ABI_HASH, ARG_CONFIG, ARG_EPOCH, ARG_INCARNATION, ARG_LEASE, ARG_COUNT };
+enum argument {
+	ARG_OPTION = 1,
+	ARG_ABI_HASH,
+	ARG_CONFIG,
+	ARG_EPOCH,
+	ARG_INCARNATION,
+	ARG_LEASE,
+	ARG_COUNT
+};
 
-/* False: one of them is wrong, and that has been said. */
+/* Prints an error and returns false if an argument is invalid. */
 static bool parse_reset_options(char *const *argv, struct state_reset_options *ret)
 {
 	if (parse_u64(argv[ARG_EPOCH], 1, EPOCH_MAX, &ret->epoch) < 0)
 		(void)fputs("holdfastd: --epoch needs a positive number\n", stderr);
 	else if (parse_u64(argv[ARG_INCARNATION], 1, EPOCH_MAX, &ret->incarnation) < 0)
 		(void)fputs("holdfastd: --incarnation needs a positive number\n", stderr);
-	else if (parse_duration_us(argv[ARG_LEASE], &ret->lease_max_us) < 0 || ret->lease_max_us == 0)
+	else if (parse_duration_us(argv[ARG_LEASE], &ret->lease_max_us) < 0 ||
+		 ret->lease_max_us == 0)
 		(void)fprintf(stderr, "holdfastd: --lease needs a duration like 2s, not \"%s\"\n",
 			      argv[ARG_LEASE]);
 	else
@@ -45,7 +57,7 @@ static int reset_state_file(const struct config *config, const struct state_rese
 	r = state_reset(config->state_directory, NULL, reset, state, error);
 	if (r < 0) {
 		log_err("%s", error[0] ? error : strerror(-r));
-		/* a sound file: there is nothing to recover */
+		/* -EEXIST: the file is intact, so there is nothing to recover. */
 		return r == -EEXIST ? AGENT_EXIT_USAGE : agent_exit_code(r);
 	}
 	log_notice("wrote a new state file (incarnation %" PRIu64 ", epoch %" PRIu64
@@ -54,8 +66,9 @@ static int reset_state_file(const struct config *config, const struct state_rese
 	return AGENT_EXIT_OK;
 }
 
-/* `known` NULL: the hand-over. */
-static int run_reset_or_hot_restart(const char *config_path, const struct state_reset_options *reset)
+/* Resets the state file, or requests a hot restart if `reset` is NULL. */
+static int run_reset_or_hot_restart(const char *config_path,
+				    const struct state_reset_options *reset)
 {
 	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
 	_cleanup_free_ char *text = NULL;
@@ -66,7 +79,8 @@ static int run_reset_or_hot_restart(const char *config_path, const struct state_
 	if (r < 0)
 		return agent_exit_code(r);
 	code = reset ? reset_state_file(config, reset)
-		     : agent_exit_code(hot_restart_running_daemon(config->run_directory, config->hash));
+		     : agent_exit_code(
+			       hot_restart_running_daemon(config->run_directory, config->hash));
 	(void)config_free(config);
 	return code;
 }
@@ -105,13 +119,15 @@ int main(int argc, char **argv)
 	(void)snprintf(abi_hash, sizeof abi_hash, ABI_HASH_FORMAT, hot_restart_abi_hash());
 	if (argc > ARG_CONFIG && strcmp(argv[ARG_ABI_HASH], abi_hash) != 0) {
 		log_err(ADMIN_PROGRAM " is of another version than holdfastd, and changes nothing. "
-				     "Install Holdfast again");
+				      "Install Holdfast again");
 		return AGENT_EXIT_FAILURE;
 	}
 	if (argc > ARG_CONFIG && strcmp(option, "--hand-over") == 0)
 		return run_reset_or_hot_restart(argv[ARG_CONFIG], NULL);
 	if (argc == ARG_COUNT && strcmp(option, "--reset-state") == 0)
-		return parse_reset_options(argv, &reset) ? run_reset_or_hot_restart(argv[ARG_CONFIG], &reset) : AGENT_EXIT_USAGE;
+		return parse_reset_options(argv, &reset)
+			       ? run_reset_or_hot_restart(argv[ARG_CONFIG], &reset)
+			       : AGENT_EXIT_USAGE;
 	(void)fputs(ADMIN_PROGRAM " is a part of holdfastd(8), which starts it\n", stderr);
 	return AGENT_EXIT_USAGE;
 }

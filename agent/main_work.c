@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* holdfast-work: started once by holdfastd, it forks for each job of the table below. */
+/*
+ * Entry point of holdfast-work, a fork server. holdfastd starts it once, and it forks for each job
+ * in the table below.
+ */
 #include "agent/files/files.h"
 #include "agent/work.h"
 #include "include/monitor.h"
@@ -24,15 +27,18 @@ static int dispatch_job(int argc, char **argv)
 	return EX_USAGE;
 }
 
-/* A monitor must be able to say that the disk with this program is gone, so none of the program may
- * have to be read then. The agent keeps the libraries in memory (agent/machine/realtime.c). */
+/*
+ * A monitor must be able to report the loss of the disk that holds this program, so no page of the
+ * program may need to be read then. The daemon locks the libraries in memory
+ * (agent/machine/realtime.c).
+ */
 static int mlock_executable(struct dl_phdr_info *program, size_t, void *)
 {
 	for (const ElfW(Phdr) *part = program->dlpi_phdr;
 	     part < program->dlpi_phdr + program->dlpi_phnum; part++)
-		if (part->p_type == PT_LOAD) /* where that is not allowed, the agent warns */
+		if (part->p_type == PT_LOAD) /* if locking is not permitted, the daemon warns */
 			(void)mlock((void *)(program->dlpi_addr + part->p_vaddr), part->p_filesz);
-	return 1; /* the others are libraries */
+	return 1; /* stop here: the remaining objects are libraries */
 }
 
 int main(int argc, char **argv)
@@ -40,12 +46,13 @@ int main(int argc, char **argv)
 	log_set_name(WORKER_PROGRAM);
 	if (argc < 2 || strcmp(argv[1], work_form) != 0) {
 		log_err(WORKER_PROGRAM " works only for the holdfastd of its own version. After an "
-				     "upgrade: holdfastd --hand-over");
+				       "upgrade: holdfastd --hand-over");
 		return EX_USAGE;
 	}
 	if (argc > 2)
 		log_set_level(LOG_LEVEL_DEBUG);
-	(void)prctl(PR_SET_NAME, WORKER_PROGRAM); /* else it is named by a descriptor */
+	/* otherwise the process is named after a file descriptor */
+	(void)prctl(PR_SET_NAME, WORKER_PROGRAM);
 	(void)dl_iterate_phdr(mlock_executable, NULL);
 	proc_run_fork_server(dispatch_job);
 }

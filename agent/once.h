@@ -3,29 +3,31 @@
 #define HF_AGENT_ONCE_H
 
 /*
- * What holdfastd does once, and no running agent needs, is done by another program
- * (docs/decisions/024-once.md). It takes the place of a process of holdfastd:
+ * One-shot tasks that a running daemon does not need are in a separate program, which a holdfastd
+ * process executes (docs/decisions/024-once.md):
  *
- *   holdfast-once --hand-over FORM CONFIG
- *   holdfast-once --reset-state FORM CONFIG EPOCH INCARNATION LEASE
- *   holdfast-once --script ...        agent/api/script.h
- *   holdfast-once --fence ... test    include/fence.h
+ *   holdfast-once --hand-over ABI_HASH CONFIG_FILE
+ *   holdfast-once --reset-state ABI_HASH CONFIG_FILE <epoch> <incarnation> <lease>
+ *   holdfast-once --script ...        see agent/api/script.h
+ *   holdfast-once --fence ... test    see include/fence.h
+ *   holdfast-once --check NAME        reads a text, prints config_report_to_lines()
  *
- * FORM is resume_form() of that holdfastd: the program judges in its name whether it could go on.
- * An agent that was not handed over yet starts scripts and tests by a newer program, so their
- * arguments must stay as they are. So must those by which an agent that starts has a text checked:
- *
- *   holdfast-once --check NAME        the text is its input, config_report_to_lines() its output
+ * ABI_HASH is hot_restart_abi_hash() of the calling holdfastd, on whose behalf the program decides
+ * whether a hot restart is possible. After an upgrade, the old daemon may run a newer
+ * holdfast-once, so the arguments of --script, --fence and --check must never change.
  */
 
 #include <inttypes.h>
 
-#define ADMIN_PROGRAM   "holdfast-once"
-#define ABI_HASH_FORMAT      "%016" PRIx64
-#define ABI_HASH_SIZE 17
+#define ADMIN_PROGRAM	"holdfast-once"
+#define ABI_HASH_FORMAT "%016" PRIx64
+#define ABI_HASH_SIZE	17
 
-/* The agent that runs here ends for one of this build, which goes on where it was: the groups keep
- * running. `config`: the hash of the file, which that one will read. -errno. */
+/*
+ * Replaces the running daemon with one of this build by a hot restart; the groups keep running.
+ * `config` is the hash of the configuration file that the new daemon will read. Returns 0 or
+ * -errno.
+ */
 int hot_restart_running_daemon(const char *run_directory, uint64_t config);
 
 #endif

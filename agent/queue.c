@@ -9,8 +9,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Answers that may wait: each resource has one operation to answer and one loss to report, each
- * monitor one program; a node may be fenced, switched on and checked; and a batch of verdicts. */
+/*
+ * Capacity: each resource may have one result and one loss pending, and each monitor one script
+ * result. In addition, each node may be fenced, powered on and checked, and there may be a batch of
+ * monitor results.
+ */
 #define QUEUE_EXTRA (64 + MONITOR_RESULTS_MAX + 6 * NODES_MAX)
 
 int event_queue_init(struct event_queue *queue, const struct config *config)
@@ -28,7 +31,7 @@ void event_queue_destroy(struct event_queue *queue)
 	*queue = (struct event_queue){0};
 }
 
-/* The text that the event has goes into its own place. */
+/* Copies the event's text into the item and points the event at the copy. */
 static void copy_event_text(struct pending_event *item)
 {
 	const char **text = trace_event_text_field(&item->event);
@@ -45,7 +48,9 @@ void event_queue_push(struct event_queue *queue, const struct core_event *event)
 {
 	struct pending_event *item = &queue->items[(queue->head + queue->n) % queue->size];
 
-	/* Bounded by the operations that the core has ordered, and by the commands in hand. */
+	/*
+	 * The length is bounded by the core's outstanding operations and the commands in progress.
+	 */
 	assert(queue->n < queue->size);
 	assert(event->type != CORE_EVENT_HEARTBEAT);
 	item->event = *event;
@@ -57,7 +62,7 @@ bool event_queue_pop(struct event_queue *queue, struct pending_event *ret)
 {
 	if (!queue->n)
 		return false;
-	/* Copied out: what comes of it may reuse the place. */
+	/* Copy the event, because processing it may reuse the slot. */
 	ret->event = queue->items[queue->head].event;
 	copy_event_text(ret);
 	queue->head = (queue->head + 1) % queue->size;

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Events: into the ring at once; to the journal, to clients and to peers when the loop has done
- * what they are about. */
+/*
+ * Events go into the store's ring buffer immediately. The journal, clients and peers receive them
+ * after the loop has executed the actions that they describe.
+ */
 #include "agent/record.h"
 
 #include "report/names.h"
@@ -14,8 +16,8 @@
 
 #define MESSAGE_SIZE  512
 #define NUMBER_SIZE   24
-#define CLOCK_STEP_US ((int64_t)USEC_PER_SEC) /* what time synchronization does in one go is less */
-/* Message ids of the journal: this with the event's id as last four digits. */
+#define CLOCK_STEP_US ((int64_t)USEC_PER_SEC) /* time synchronization adjusts by less than this */
+/* MESSAGE_ID in the journal; the last four digits are the event ID. */
 #define MESSAGE_ID_FORMAT "5c7a0c7e4f0b4c6f9a5ad1f3b0e1%04x"
 
 void event_log_set_incarnation(struct event_log *r, uint64_t incarnation)
@@ -48,7 +50,7 @@ void event_log_append(struct event_log *r, const struct event *event)
 				      .local_incarnation = r->incarnation};
 
 	detect_wall_clock_step(r);
-	/* Never a number again that a peer knows already, should the event file have been lost. */
+	/* If the event file was lost, do not reuse a number that a peer already has. */
 	if (r->local_number < floor)
 		r->local_number = floor;
 	record.origin_number = ++r->local_number;
@@ -103,8 +105,10 @@ static void write_event_to_journal(struct event_log *r, const struct event_recor
 		{"HOLDFAST_CLUSTER", r->ctx->config->cluster_name},
 		{"HOLDFAST_NODE", config_node_name(r->ctx->config, event->node)},
 		{"HOLDFAST_GROUP", event_resolve_object_name(&names, NAMED_GROUP, event->group)},
-		{"HOLDFAST_RESOURCE", event_resolve_object_name(&names, NAMED_RESOURCE, event->resource)},
-		{"HOLDFAST_MONITOR", event_resolve_object_name(&names, NAMED_MONITOR, event_monitor_index(event))},
+		{"HOLDFAST_RESOURCE",
+		 event_resolve_object_name(&names, NAMED_RESOURCE, event->resource)},
+		{"HOLDFAST_MONITOR",
+		 event_resolve_object_name(&names, NAMED_MONITOR, event_monitor_index(event))},
 		{"HOLDFAST_TEXT", event->text[0] ? event->text : NULL},
 	};
 	int k = notify_journal(r->notify, fields, sizeof fields / sizeof fields[0]);
@@ -116,7 +120,7 @@ static void write_event_to_journal(struct event_log *r, const struct event_recor
 }
 
 bool event_log_publish(struct event_log *r, ha_time now,
-		    void (*on_record)(const struct event_record *, void *), void *userdata)
+		       void (*on_record)(const struct event_record *, void *), void *userdata)
 {
 	const struct event_record *record;
 	bool any = false, any_local = false;
@@ -146,7 +150,7 @@ void event_log_housekeeping(struct event_log *r)
 	detect_wall_clock_step(r);
 }
 
-/* ---- the store as the journal of replicate.c ---- */
+/* ---- storage callbacks for agent/peers/replicate.c ---- */
 
 static uint64_t get_newest_event_number(void *userdata, uint8_t origin)
 {
@@ -155,7 +159,8 @@ static uint64_t get_newest_event_number(void *userdata, uint8_t origin)
 	return store_newest_from_origin(r->store, origin);
 }
 
-static const struct event_record *get_next_event_to_sync(void *userdata, uint8_t origin, uint64_t after)
+static const struct event_record *get_next_event_to_sync(void *userdata, uint8_t origin,
+							 uint64_t after)
 {
 	const struct event_log *r = userdata;
 	const struct event_record *record = store_next_from_origin(r->store, origin, after);
@@ -167,7 +172,10 @@ static const struct event_record *get_next_event_to_sync(void *userdata, uint8_t
 	return record;
 }
 
-/* A copy for a peer carries the event's age, which gives the right moment on the peer's clock. */
+/*
+ * The copy for a peer carries the event's age, from which the peer computes the time on its own
+ * clock.
+ */
 static void prepare_event_for_peer(void *userdata, struct event_record *copy)
 {
 	const struct event_log *r = userdata;
@@ -212,8 +220,10 @@ int event_log_init(struct event_log *r)
 		.userdata = r,
 	};
 
-	/* Peers may know records that were lost here, with a crash or with the event file: their
-	 * numbers are not used again, as the store does not use its own again. */
+	/*
+	 * Peers may have records that were lost here in a crash or with the event file. Leave a gap
+	 * so that their numbers are not reused; the store does the same with its own numbers.
+	 */
 	r->local_number = store_newest_from_origin(r->store, r->ctx->self) + STORE_NUMBER_GAP;
 	r->published = store_next_event_number(r->store) - 1;
 	return event_sync_new(&config, clock_boottime(), &r->sync);

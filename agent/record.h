@@ -2,7 +2,7 @@
 #ifndef HF_AGENT_RECORD_H
 #define HF_AGENT_RECORD_H
 
-/* Events: where they are kept, and who is told of them. */
+/* The event log: stores events, and publishes them to the journal, clients and peers. */
 
 #include "agent/host.h"
 #include "util/notify.h"
@@ -16,25 +16,30 @@ struct event_log {
 	struct store *store;
 	struct notify *notify;
 	struct hb_udp *lan;
-	struct event_sync *sync; /* copies for the peers */
-	struct event_filter filter;		     /* which of ours stay here */
-	uint64_t local_number;	     /* origin_number of the newest own event */
-	uint64_t incarnation;	     /* of this node when it happened */
-	uint64_t published;	     /* number up to which records were published */
-	unsigned long long dropped;  /* that the journal did not take */
-	int64_t wall_ahead_us;	     /* of the boot-time clock, when it was last looked at */
+	struct event_sync *sync;    /* replicates events to the peers */
+	struct event_filter filter; /* selects local events that are not replicated */
+	uint64_t local_number;	    /* origin_number of the newest local event */
+	uint64_t incarnation;	    /* this node's incarnation, stamped on new events */
+	uint64_t published;	    /* number of the last published record */
+	unsigned long long dropped; /* events that the journal did not accept */
+	int64_t wall_ahead_us;	    /* wall clock minus boot clock at the last check */
 };
 
-/* The pointers but `replicate` are given. -errno. */
+/* Initializes the log. The caller has set all pointers except `sync`. Returns 0 or -errno. */
 _must_check_ int event_log_init(struct event_log *records);
-/* Numbers of events of a life that this node does not remember are not used again. */
+/*
+ * Starts a new incarnation. Skips ahead, so that event numbers of incarnations that this node has
+ * no record of are not reused.
+ */
 void event_log_set_incarnation(struct event_log *records, uint64_t incarnation);
 void event_log_append(struct event_log *records, const struct event *event);
-/* Tells the journal and the peers of what is new since the last call, and each record, of whatever
- * node, to `heard`. True: there was one. */
+/*
+ * Publishes the records added since the last call. Local ones go to the journal and the peers; all
+ * are passed to `on_record`. Returns true if there were any.
+ */
 bool event_log_publish(struct event_log *records, ha_time now,
-		    void (*on_record)(const struct event_record *record, void *userdata),
-		    void *userdata);
+		       void (*on_record)(const struct event_record *record, void *userdata),
+		       void *userdata);
 void event_log_housekeeping(struct event_log *records);
 
 #endif

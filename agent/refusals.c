@@ -5,10 +5,12 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Probes that our kernel does not answer are no attack: the agent tells once that the kernel path
- * is missing, and the status shows their number. */
-bool drop_log_format_if_due(struct drop_log *drop_log, const uint64_t counts[HB_DROP_REASON_COUNT_], ha_time now,
-		   char text[DROP_LOG_TEXT_SIZE])
+/*
+ * Probes that our kernel did not answer are not an attack and are not counted. The daemon reports
+ * once that the BPF datapath is missing, and the status shows their number.
+ */
+bool drop_log_format_if_due(struct drop_log *drop_log, const uint64_t counts[HB_DROP_REASON_COUNT_],
+			    ha_time now, char text[DROP_LOG_TEXT_SIZE])
 {
 	uint64_t total = 0;
 	size_t n;
@@ -25,7 +27,8 @@ bool drop_log_format_if_due(struct drop_log *drop_log, const uint64_t counts[HB_
 
 		if (r != HB_DROP_PROBE && more > 0 && n < DROP_LOG_TEXT_SIZE)
 			n += (size_t)snprintf(text + n, DROP_LOG_TEXT_SIZE - n, " %" PRIu64 " %s",
-					      more, hb_drop_reason_to_string((enum hb_drop_reason)r));
+					      more,
+					      hb_drop_reason_to_string((enum hb_drop_reason)r));
 	}
 	memcpy(drop_log->logged, counts, sizeof drop_log->logged);
 	drop_log->next_at = ha_time_add(now, DROP_LOG_INTERVAL_US);

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What the resources of this node (include/resource.h) are given by the agent. */
+/*
+ * Connects the resource drivers (include/resource.h) to the daemon: their callbacks, and probing of
+ * local resources.
+ */
 #include "agent/agent.h"
 #include "agent/machine/kernel.h"
 #include "agent/leftover.h"
@@ -22,11 +25,12 @@ static void on_resource_progress(void *userdata)
 {
 	struct agent *agent = userdata;
 
-	agent->roles.dirty = true; /* and instances may have more to do */
+	agent->roles.dirty = true; /* clone instances may have more work too */
 	agent->ctx.run_iteration(&agent->ctx);
 }
 
-static void log_resource_event(enum event_id id, uint16_t resource, const char *text, void *userdata)
+static void log_resource_event(enum event_id id, uint16_t resource, const char *text,
+			       void *userdata)
 {
 	struct agent *agent = userdata;
 	struct event event = context_make_event(&agent->ctx, id);
@@ -68,7 +72,7 @@ static void fill_exec_context(uint16_t resource, struct exec_context *context, v
 		context->wanted_online && info.desired.owner == agent->ctx.self && self.lease_valid;
 }
 
-/* The lease may have ended since the core was last stepped. */
+/* The lease may have expired since the core was last stepped. */
 static void get_clone_instance_input(uint16_t resource, struct clone_input *ret, void *userdata)
 {
 	struct agent *agent = userdata;
@@ -94,7 +98,8 @@ static void unprotect_fip(const struct net_fip_config *fip, void *userdata)
 		datapath_unprotect_fip(&agent->bpf, fip);
 }
 
-static int offer_lease_filter(char ret_path[static PATH_MAX], char errmsg[static EVENT_TEXT_SIZE], void *userdata)
+static int offer_lease_filter(char ret_path[static PATH_MAX], char errmsg[static EVENT_TEXT_SIZE],
+			      void *userdata)
 {
 	const struct agent *agent = userdata;
 	char error[HB_ERROR_SIZE] = "";
@@ -104,7 +109,8 @@ static int offer_lease_filter(char ret_path[static PATH_MAX], char errmsg[static
 	return r;
 }
 
-static bool is_process_lease_filtered(pid_t process, char errmsg[static EVENT_TEXT_SIZE], void *userdata)
+static bool is_process_lease_filtered(pid_t process, char errmsg[static EVENT_TEXT_SIZE],
+				      void *userdata)
 {
 	const struct agent *agent = userdata;
 	char error[HB_ERROR_SIZE] = "";
@@ -114,7 +120,6 @@ static bool is_process_lease_filtered(pid_t process, char errmsg[static EVENT_TE
 	return held;
 }
 
-/* Whether groups can run here may have changed (rule G16). */
 void resource_report_macs(struct agent *agent)
 {
 	const struct config *config = agent->ctx.config;
@@ -123,9 +128,10 @@ void resource_report_macs(struct agent *agent)
 
 	for (uint16_t i = 0; complete && i < config->n_resources; i++)
 		if (config->resources[i].fip)
-			complete =
-				net_fip_collect_mac(agent->net, config->resources[i].fip, &event.macs);
-	if (!complete) /* with a part of them, the peer would take this node for a third machine */
+			complete = net_fip_collect_mac(agent->net, config->resources[i].fip,
+						       &event.macs);
+	/* with an incomplete list, the peer could mistake this node for a third machine */
+	if (!complete)
 		event.macs = (struct mac_list){0};
 	if (memcmp(&event.macs, &agent->macs, sizeof agent->macs) == 0)
 		return;
@@ -133,13 +139,15 @@ void resource_report_macs(struct agent *agent)
 	agent->ctx.post_event(&agent->ctx, &event);
 }
 
+/* A network change may affect whether groups can run here (G16). */
 static void on_network_changed(bool addresses, void *userdata)
 {
 	struct agent *agent = userdata;
 
 	if (addresses) {
 		(void)hb_udp_reopen_links(agent->lan);
-		conflicts_scan_local(&agent->prereqs.conflicts); /* one more may be ours */
+		/* another address may be ours now */
+		conflicts_scan_local(&agent->prereqs.conflicts);
 	}
 	prereq_schedule_check(&agent->prereqs, clock_boottime());
 	resource_report_macs(agent);
@@ -186,12 +194,14 @@ void resource_update_health_checks(struct agent *agent)
 		const struct resource_config *r = &config->resources[i];
 		uint8_t state = core_get_resource_state(agent->ctx.core, i, agent->ctx.self);
 
-		/* A check that waits for a path would time out, and cause a restart (rule E21). */
+		/*
+		 * While a storage path is down, a check would time out and cause a restart (E21).
+		 */
 		if (r->type->has_monitor && !r->everywhere)
 			monitor_set_running(agent->monitors, monitor_index_of_resource(config, i),
-				      state == RESOURCE_ONLINE &&
-					      !agent->prereqs.storage.paused[r->group],
-				      false);
+					    state == RESOURCE_ONLINE &&
+						    !agent->prereqs.storage.paused[r->group],
+					    false);
 	}
 }
 
@@ -202,8 +212,10 @@ static bool can_host_group(const struct agent *agent, uint16_t group)
 	return memchr(g->nodes, agent->ctx.self, g->n_nodes) != NULL;
 }
 
-/* Rule G22: what runs here and should not is stopped by the core's next step. A look at an address
- * puts it back: only one that is to be here is looked at. */
+/*
+ * The core's next step stops resources that run here but should not (G22). Probing a floating IP
+ * assigns it again, so only those that should be online are probed.
+ */
 void resource_probe_all(struct agent *agent)
 {
 	const struct config *config = agent->ctx.config;
@@ -261,15 +273,16 @@ void resource_probe_changed(struct agent *agent, const struct config *old)
 		    can_host_group(agent, config->resources[i].group) &&
 		    config_classify_change(config, old, i) != CONFIG_RESOURCE_UNCHANGED)
 			resources_probe(agent->resources, i);
-	resource_probe_deferred(agent); /* resources have other indexes now */
+	resource_probe_deferred(agent); /* resource indexes have changed */
 }
 
 void resource_adopt_after_restart(struct agent *agent)
 {
 	resource_probe_all(agent);
 	agent->resources_changed = true;
-	while (net_add_pending_fips(agent->net, clock_boottime())) { /* the kernel's lease is valid (rule K16) */
+	/* the lease in the kernel is still valid (K16) */
+	while (net_add_pending_fips(agent->net, clock_boottime())) {
 	}
 	resources_dispatch_events(agent->resources);
-	orphans_remove_unowned_fips(agent); /* of all that is not held by now */
+	orphans_remove_unowned_fips(agent); /* remove the addresses that were not adopted */
 }

@@ -18,15 +18,19 @@
 #include <sys/mman.h>
 #include <sys/stat.h>
 
-#define STATE_MAGIC	  0x68664d656d6f727bULL /* grows whenever a field of struct head changes */
-#define STATE_HEADER_SIZE MANAGER_CORE_OFFSET	/* the core begins behind it */
-#define STATE_PART_SIZE_MAX  (64U << 20)
-#define RESTARTS_MAX 3 /* so many successors in a row */
+/* increment whenever a field of struct state_header changes */
+#define STATE_MAGIC	    0x68664d656d6f727bULL
+#define STATE_HEADER_SIZE   MANAGER_CORE_OFFSET /* the core follows the header */
+#define STATE_PART_SIZE_MAX (64U << 20)
+#define RESTARTS_MAX	    3 /* hot restarts allowed within RESTARTS_WINDOW_US */
 #define RESTARTS_WINDOW_US  (600 * USEC_PER_SEC)
 /* A start so soon after a clean stop is a restart of this node, not one of the whole cluster. */
 #define QUICK_RESTART_US (5 * USEC_PER_SEC)
-/* The version of what the core's fields mean, where their names do not tell: no agent goes on with
- * a core of another version. A new field must mean with 0 what was so without it. */
+/*
+ * Raise this when the meaning of a core field changes without a change of its name. A daemon never
+ * resumes from a state of another version. For a new field, 0 must mean the behaviour before the
+ * field existed.
+ */
 #define STATE_VERSION 3
 
 /*
@@ -37,60 +41,62 @@
 static const char *const dropped_fields[] = {NULL};
 
 enum daemon_status {
-	DAEMON_EXITED,	/* by itself */
-	DAEMON_RUNNING,	/* or it was killed */
-	DAEMON_CRASHED, /* by a fault of its own: what it wrote is not to be trusted */
+	DAEMON_EXITED,	/* exited cleanly */
+	DAEMON_RUNNING, /* running, or killed */
+	DAEMON_CRASHED, /* crashed, so its state cannot be trusted */
 };
 
-/* The beginning of the file, in every version. Behind it the core, then its types. */
+/* The header of the state file, the same in all versions. The core and then its BTF follow. */
 struct state_header {
 	uint64_t magic, version, boot_id;
-	uint64_t core_size, types_size, types_hash; /* the last one is a hash */
-	uint64_t bpf_abi_hash;		       /* hb_kernel_form() */
-	uint64_t config_hash;		       /* hash of the configuration in force */
-	uint64_t lease_number;		       /* of the lease that the kernel was told of */
+	uint64_t core_size, types_size, types_hash;
+	uint64_t bpf_abi_hash; /* hb_bpf_map_abi() */
+	uint64_t config_hash;  /* of the active configuration */
+	uint64_t lease_number; /* the last lease given to the kernel */
 	ha_time lease_until;
-	ha_time restarted_at[RESTARTS_MAX]; /* when successors went on; the oldest is next */
+	ha_time restarted_at[RESTARTS_MAX]; /* ring buffer, indexed by n_restarts */
 	uint32_t n_restarts;
 	pid_t pid;
-	uint8_t status;	  /* enum life */
-	uint8_t locked;	  /* the core is being changed */
-	uint8_t enforced; /* the kernel keeps the floating IPs */
-	uint8_t handed_over;	  /* its agent has ended for the next one */
-	uint8_t stopped;  /* enum resume_stopped */
-	uint64_t text_hash;	  /* text_hash() of the configuration in force; 0: not known */
-	ha_time alone_at; /* last seen without the peer of a pair; ZERO: not, or an older build */
+	uint8_t status;	     /* enum daemon_status */
+	uint8_t locked;	     /* the core is being changed */
+	uint8_t enforced;    /* the BPF filter covers all floating IPs */
+	uint8_t handed_over; /* the daemon exited on purpose, to be replaced */
+	uint8_t stopped;     /* enum admin_stop_state */
+	uint64_t text_hash;  /* text_hash() of the active configuration; 0: unknown */
+	/* last time without the peer of a two-node cluster; ZERO: never, or an older build */
+	ha_time alone_at;
 };
 
 struct hot_restart {
 	struct state_header *header;
-	void *core;    /* behind it */
-	bool in_place; /* the agent's core is there */
-	bool persistent;    /* it is a file, which the next agent finds */
+	void *core;	 /* follows the header */
+	bool in_place;	 /* the daemon's core is in this mapping */
+	bool persistent; /* backed by a file that the next daemon will find */
 	int fd;
-	char mismatch[HOT_RESTART_REASON_SIZE]; /* see read_other() */
+	char mismatch[HOT_RESTART_REASON_SIZE]; /* see read_and_migrate_core() */
 };
 
-/* For the handler of faults, which knows nothing else. */
+/* State for the handler of fatal signals, which takes no user data. */
 static struct {
 	struct state_header *header;
 	pid_t pid; /* children inherit the handler */
 	struct sigaction old_action[NSIG];
 } crash_handler_state;
 
-/* ---- who may go on ---- */
+/* ---- deciding whether a hot restart is possible ---- */
 
-/* The fields of the head that depend on the build. */
+/* Returns a header with only the fields that depend on the build. */
 static struct state_header header_for_this_build(void)
 {
 	const struct struct_layout *core = &layout_of_core;
 
 	return (struct state_header){.magic = STATE_MAGIC,
-			     .version = STATE_VERSION,
-			     .core_size = core_state_size(),
-			     .types_size = core->types_size,
-			     .types_hash = hash64(HASH64_INIT, core->types, core->types_size),
-			     .bpf_abi_hash = hb_bpf_map_abi()};
+				     .version = STATE_VERSION,
+				     .core_size = core_state_size(),
+				     .types_size = core->types_size,
+				     .types_hash =
+					     hash64(HASH64_INIT, core->types, core->types_size),
+				     .bpf_abi_hash = hb_bpf_map_abi()};
 }
 
 uint64_t hot_restart_abi_hash(void)
@@ -115,7 +121,7 @@ struct struct_layout hot_restart_core_layout(void)
 	return layout;
 }
 
-/* 0: not known. */
+/* Returns 0 if the boot ID is unknown. */
 static uint64_t read_boot_id_hash(void)
 {
 	_cleanup_close_ int fd = open("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC);
@@ -132,7 +138,10 @@ static bool restarted_too_often(const struct state_header *header)
 	return oldest.us && ha_time_since(clock_boottime(), oldest) < RESTARTS_WINDOW_US;
 }
 
-/* refusal(): why no agent can go on with this memory. NULL: one can; "": nobody was killed. */
+/*
+ * find_restart_blocker() returns why no daemon can use the saved state: NULL if one can, "" if no
+ * daemon was killed.
+ */
 static const char other_version[] =
 	"this version of holdfastd cannot go on where the former one was";
 
@@ -140,8 +149,8 @@ static const char *find_restart_blocker(const struct state_header *header, const
 {
 	const struct state_header build = header_for_this_build();
 
-	if (header->magic != STATE_MAGIC || header->status == DAEMON_EXITED || header->boot_id != read_boot_id_hash() ||
-	    !header->boot_id)
+	if (header->magic != STATE_MAGIC || header->status == DAEMON_EXITED ||
+	    header->boot_id != read_boot_id_hash() || !header->boot_id)
 		return "";
 	if (header->types_hash != build.types_hash || header->core_size != build.core_size ||
 	    header->version != build.version || header->bpf_abi_hash != build.bpf_abi_hash)
@@ -157,7 +166,10 @@ static const char *find_restart_blocker(const struct state_header *header, const
 	return NULL;
 }
 
-/* With the file of this program: another build may have other checks. 0: that is not known. */
+/*
+ * The hash includes the identity of the executable, because another build may validate differently.
+ * Returns 0 if that is unknown.
+ */
 static uint64_t hash_config_and_executable(const char *text)
 {
 	uint64_t hash = hash64(HASH64_INIT, text, strlen(text));
@@ -168,7 +180,7 @@ static uint64_t hash_config_and_executable(const char *text)
 	return hash64_u64(hash64_u64(hash, st.st_ino), (uint64_t)st.st_mtime);
 }
 
-/* ---- the file ---- */
+/* ---- the state file ---- */
 
 static bool pread_exact(int fd, void *to, size_t n, off_t at)
 {
@@ -176,20 +188,23 @@ static bool pread_exact(int fd, void *to, size_t n, off_t at)
 }
 
 /*
- * Returns the core of another build in the layout of this one, and updates `head` to match. NULL:
- * the core is of this build or cannot be mapped; in the latter case `mismatch` may say why.
+ * Returns the core of another build in the layout of this one, and updates `header` to match.
+ * Returns NULL if the core is of this build or cannot be mapped; in the latter case `mismatch` may
+ * say why.
  */
-static void *read_and_migrate_core(int fd, struct state_header *header, char mismatch[HOT_RESTART_REASON_SIZE])
+static void *read_and_migrate_core(int fd, struct state_header *header,
+				   char mismatch[HOT_RESTART_REASON_SIZE])
 {
 	const struct state_header build = header_for_this_build();
 	_cleanup_free_ uint8_t *saved = NULL, *core = NULL;
-	struct struct_layout types = {.name = "core", .types_size = header->types_size, .size = header->core_size};
+	struct struct_layout types = {
+		.name = "core", .types_size = header->types_size, .size = header->core_size};
 	const struct struct_layout current = hot_restart_core_layout();
 	char error[LAYOUT_ERROR_SIZE];
 
 	mismatch[0] = '\0';
-	if (header->magic != STATE_MAGIC || header->types_hash == build.types_hash || header->core_size > STATE_PART_SIZE_MAX ||
-	    header->types_size > STATE_PART_SIZE_MAX)
+	if (header->magic != STATE_MAGIC || header->types_hash == build.types_hash ||
+	    header->core_size > STATE_PART_SIZE_MAX || header->types_size > STATE_PART_SIZE_MAX)
 		return NULL;
 	saved = malloc(header->core_size + header->types_size);
 	core = calloc(1, build.core_size);
@@ -210,12 +225,16 @@ static void *read_and_migrate_core(int fd, struct state_header *header, char mis
 	return TAKE_PTR(core);
 }
 
-/* Makes the memory as if this build had left it. Who dies within that leaves a damaged core. */
+/*
+ * Rewrites the file in the layout of this build. If the process dies meanwhile, the saved state is
+ * invalid.
+ */
 static void migrate_state_file(int fd, char mismatch[HOT_RESTART_REASON_SIZE])
 {
 	struct state_header header;
-	_cleanup_free_ void *core =
-		pread_exact(fd, &header, sizeof header, 0) ? read_and_migrate_core(fd, &header, mismatch) : NULL;
+	_cleanup_free_ void *core = pread_exact(fd, &header, sizeof header, 0)
+					    ? read_and_migrate_core(fd, &header, mismatch)
+					    : NULL;
 	const struct state_header nothing = {0};
 
 	if (core && pwrite(fd, &nothing, sizeof nothing, 0) == sizeof nothing &&
@@ -239,7 +258,7 @@ static int open_state_file(const char *run_directory, int flags)
 	return TAKE_FD(fd);
 }
 
-/* Takes over `file`, which may be -errno. */
+/* Takes ownership of the descriptor `file`, which may be -errno. */
 static int map_state_file(struct hot_restart *restart, int file)
 {
 	const struct struct_layout *types = &layout_of_core;
@@ -251,7 +270,9 @@ static int map_state_file(struct hot_restart *restart, int file)
 	if (fd < 0)
 		return fd;
 	migrate_state_file(fd, restart->mismatch);
-	/* all of it now: a page that cannot be had later would kill the agent */
+	/*
+	 * Allocate all pages now: a later page fault that cannot be served would kill the daemon.
+	 */
 	r = posix_fallocate(fd, 0, (off_t)size);
 	if (r > 0)
 		return -r;
@@ -267,21 +288,23 @@ static int map_state_file(struct hot_restart *restart, int file)
 	return 0;
 }
 
-/* ---- faults of this process ---- */
+/* ---- crashes of this process ---- */
 
 static void on_fatal_signal(int number, siginfo_t *info, void *)
 {
 	if (crash_handler_state.header && getpid() == crash_handler_state.pid)
 		crash_handler_state.header->status = DAEMON_CRASHED;
 	(void)sigaction(number, &crash_handler_state.old_action[number], NULL);
-	if (info->si_code <= 0) /* sent, not raised by an instruction that is now repeated */
+	/* sent by a process, so no faulting instruction will raise it again */
+	if (info->si_code <= 0)
 		(void)raise(number);
 }
 
 static void install_crash_handlers(struct state_header *header)
 {
 	static const int signals[] = {SIGSEGV, SIGBUS, SIGILL, SIGFPE, SIGABRT, SIGSYS, SIGTRAP};
-	struct sigaction action = {.sa_sigaction = on_fatal_signal, .sa_flags = SA_SIGINFO | SA_ONSTACK};
+	struct sigaction action = {.sa_sigaction = on_fatal_signal,
+				   .sa_flags = SA_SIGINFO | SA_ONSTACK};
 
 	crash_handler_state.header = header;
 	crash_handler_state.pid = getpid();
@@ -335,7 +358,8 @@ static const char *core_resume_error_text(int r)
 }
 
 const char *hot_restart_try_restore(struct hot_restart *restart, const struct core_config *config,
-			 const struct durable_state *state, struct hot_restart_lease *ret)
+				    const struct durable_state *state,
+				    struct hot_restart_lease *ret)
 {
 	const char *blocker = find_restart_blocker(restart->header, restart->mismatch);
 	struct core_self_info self;
@@ -350,9 +374,9 @@ const char *hot_restart_try_restore(struct hot_restart *restart, const struct co
 	if (r < 0)
 		return core_resume_error_text(r);
 	*ret = (struct hot_restart_lease){.incarnation = self.incarnation,
-				     .number = restart->header->lease_number,
-				     .until = restart->header->lease_until,
-				     .handed_over = restart->header->handed_over};
+					  .number = restart->header->lease_number,
+					  .until = restart->header->lease_until,
+					  .handed_over = restart->header->handed_over};
 	return NULL;
 }
 
@@ -360,7 +384,8 @@ struct core *hot_restart_adopt_core(struct hot_restart *restart)
 {
 	struct state_header *header = restart->header;
 
-	header->restarted_at[header->n_restarts++ % RESTARTS_MAX] = header->handed_over ? HA_TIME_ZERO : clock_boottime();
+	header->restarted_at[header->n_restarts++ % RESTARTS_MAX] =
+		header->handed_over ? HA_TIME_ZERO : clock_boottime();
 	header->pid = getpid();
 	header->handed_over = 0;
 	restart->in_place = true;
@@ -411,7 +436,8 @@ bool hot_restart_was_stopped(const struct hot_restart *restart)
 {
 	const struct state_header *header = restart->header;
 
-	return header->magic == STATE_MAGIC && header->boot_id && header->boot_id == read_boot_id_hash() && header->stopped;
+	return header->magic == STATE_MAGIC && header->boot_id &&
+	       header->boot_id == read_boot_id_hash() && header->stopped;
 }
 
 void hot_restart_record_peerless(struct hot_restart *restart, ha_time at)
@@ -423,7 +449,8 @@ bool hot_restart_was_peerless(const struct hot_restart *restart)
 {
 	const struct state_header *header = restart->header;
 
-	return header->magic == STATE_MAGIC && header->boot_id && header->boot_id == read_boot_id_hash() && header->alone_at.us &&
+	return header->magic == STATE_MAGIC && header->boot_id &&
+	       header->boot_id == read_boot_id_hash() && header->alone_at.us &&
 	       (header->status != DAEMON_EXITED ||
 		ha_time_since(clock_boottime(), header->alone_at) < QUICK_RESTART_US);
 }
@@ -455,14 +482,15 @@ void hot_restart_end_update(struct hot_restart *restart)
 	__atomic_store_n(&restart->header->locked, 0, __ATOMIC_SEQ_CST);
 }
 
-void hot_restart_record_lease(struct hot_restart *restart, uint64_t number, ha_time until, bool enforced)
+void hot_restart_record_lease(struct hot_restart *restart, uint64_t number, ha_time until,
+			      bool enforced)
 {
 	restart->header->lease_number = number;
 	restart->header->lease_until = until;
 	restart->header->enforced = enforced;
 }
 
-/* ---- a look without a mapping: before a start, --cleanup, --hand-over ---- */
+/* ---- inspecting the file without mapping it: start-up, --cleanup, --hand-over ---- */
 
 /* systemd starts a daemon that can resume after a kill or a planned hot restart (systemd.exec(5)).
  * An administrator who runs --cleanup by hand wants the addresses removed. */
@@ -470,12 +498,13 @@ static bool systemd_will_restart_daemon(const struct state_header *header)
 {
 	const char *result = getenv("SERVICE_RESULT");
 
-	return result &&
-	       (header->handed_over || strcmp(result, "signal") == 0 || strcmp(result, "oom-kill") == 0);
+	return result && (header->handed_over || strcmp(result, "signal") == 0 ||
+			  strcmp(result, "oom-kill") == 0);
 }
 
-/* Reads the head as resume_open() would find it. */
-static bool read_state_header(int fd, struct state_header *ret, char mismatch[HOT_RESTART_REASON_SIZE])
+/* Reads the header as hot_restart_open() would see it after migration. */
+static bool read_state_header(int fd, struct state_header *ret,
+			      char mismatch[HOT_RESTART_REASON_SIZE])
 {
 	if (!pread_exact(fd, ret, sizeof *ret, 0))
 		return false;
@@ -489,8 +518,8 @@ bool hot_restart_is_expected(const char *run_directory)
 	char mismatch[HOT_RESTART_REASON_SIZE];
 	struct state_header header;
 
-	return fd >= 0 && read_state_header(fd, &header, mismatch) && systemd_will_restart_daemon(&header) &&
-	       !find_restart_blocker(&header, mismatch);
+	return fd >= 0 && read_state_header(fd, &header, mismatch) &&
+	       systemd_will_restart_daemon(&header) && !find_restart_blocker(&header, mismatch);
 }
 
 bool hot_restart_config_matches(const char *run_directory, const char *text)
@@ -499,7 +528,8 @@ bool hot_restart_config_matches(const char *run_directory, const char *text)
 	char mismatch[HOT_RESTART_REASON_SIZE];
 	struct state_header header;
 
-	return fd >= 0 && read_state_header(fd, &header, mismatch) && !find_restart_blocker(&header, mismatch) && header.text_hash &&
+	return fd >= 0 && read_state_header(fd, &header, mismatch) &&
+	       !find_restart_blocker(&header, mismatch) && header.text_hash &&
 	       header.text_hash == hash_config_and_executable(text);
 }
 
@@ -512,14 +542,14 @@ const char *hot_restart_inspect_daemon(const char *run_directory, struct running
 	if (fd < 0 || !read_state_header(fd, &header, mismatch))
 		return "";
 	if (header.magic != STATE_MAGIC && header.magic >> 8 == STATE_MAGIC >> 8) {
-		*ret = (struct running_daemon_info){0}; /* nobody knows where its numbers are */
+		*ret = (struct running_daemon_info){0}; /* the header has an unknown layout */
 		return other_version;
 	}
-	header.locked = 0; /* that agent lives: its lock is no damage */
+	header.locked = 0; /* that daemon is alive, so an update in progress is harmless */
 	*ret = (struct running_daemon_info){.pid = header.pid,
-				    .config_hash = header.config_hash,
-				    .n_restarts = header.n_restarts,
-				    .stopped = header.stopped == ADMIN_STOP_DONE};
+					    .config_hash = header.config_hash,
+					    .n_restarts = header.n_restarts,
+					    .stopped = header.stopped == ADMIN_STOP_DONE};
 	memcpy(ret->mismatch, mismatch, strlen(mismatch) + 1);
 	return find_restart_blocker(&header, ret->mismatch);
 }
@@ -538,5 +568,6 @@ bool hot_restart_lease_needs_daemon(const char *run_directory)
 		return core && core_lease_needs_daemon(core);
 	}
 	core = malloc(core_state_size());
-	return core && pread_exact(fd, core, core_state_size(), STATE_HEADER_SIZE) && core_lease_needs_daemon(core);
+	return core && pread_exact(fd, core, core_state_size(), STATE_HEADER_SIZE) &&
+	       core_lease_needs_daemon(core);
 }

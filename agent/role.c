@@ -13,9 +13,11 @@
 
 static const char *const role_names[ROLE_COUNT_] = {"", "standby", "online", "unavailable"};
 
-/* ---- what it is ---- */
+/* ---- determining the role ---- */
 
-/* Nothing of `group` runs here. *ret_stuck: something did not stop. */
+/*
+ * Returns true if no resource of `group` runs here. Sets *ret_stuck if a resource failed to stop.
+ */
 static bool is_group_idle_here(const struct daemon_context *ctx, uint16_t group, bool *ret_stuck)
 {
 	bool idle = true;
@@ -31,8 +33,9 @@ static bool is_group_idle_here(const struct daemon_context *ctx, uint16_t group,
 	return idle;
 }
 
-/* What this node is to `group` now. UNKNOWN: on its way from one role to another. */
-static enum role determine_role(const struct daemon_context *ctx, uint16_t group, struct role_change *change)
+/* Returns this node's current role for `group`, or ROLE_UNKNOWN during a transition. */
+static enum role determine_role(const struct daemon_context *ctx, uint16_t group,
+				struct role_change *change)
 {
 	struct core_group_info info;
 	struct core_self_info self;
@@ -45,7 +48,7 @@ static enum role determine_role(const struct daemon_context *ctx, uint16_t group
 	change->reason = placement_cause_to_string((enum placement_cause)info.desired.cause);
 	if (!idle && !stuck)
 		return info.state == GROUP_ONLINE && info.current == ctx->self ? ROLE_ONLINE
-										: ROLE_UNKNOWN;
+									       : ROLE_UNKNOWN;
 	if (stuck)
 		change->reason = "stop-failed";
 	else if (!self.view.epoch)
@@ -59,7 +62,7 @@ static enum role determine_role(const struct daemon_context *ctx, uint16_t group
 	return ROLE_UNAVAILABLE;
 }
 
-/* ---- telling it ---- */
+/* ---- running the notify program ---- */
 
 static void log_notify_failure(struct roles *roles, uint16_t group, const char *text)
 {
@@ -88,7 +91,7 @@ static void on_notify_program_exit(uint32_t job, const struct proc_result *end, 
 	while (g < GROUPS_MAX && roles->groups[g].job != job)
 		g++;
 	if (g == GROUPS_MAX)
-		return; /* its group has gone */
+		return; /* the group was removed */
 	role = &roles->groups[g];
 	role->job = 0;
 	pop_role_change(role);
@@ -102,7 +105,8 @@ static void on_notify_program_exit(uint32_t job, const struct proc_result *end, 
 	roles->ctx->run_iteration(roles->ctx);
 }
 
-static int start_notify_program(struct roles *roles, uint16_t group, const struct role_change *change)
+static int start_notify_program(struct roles *roles, uint16_t group,
+				const struct role_change *change)
 {
 	const struct config *config = roles->ctx->config;
 	const struct group_config *g = &config->groups[group];
@@ -114,7 +118,8 @@ static int start_notify_program(struct roles *roles, uint16_t group, const struc
 					     .argv = g->notify,
 					     .env = env,
 					     .cgroup = cgroup,
-					     .survives_shutdown = true, /* it is told of the end, too */
+					     /* it also reports the daemon's shutdown */
+					     .survives_shutdown = true,
 					     .timeout_us = g->notify_timeout_us};
 	const struct {
 		const char *name, *value;
@@ -134,7 +139,7 @@ static int start_notify_program(struct roles *roles, uint16_t group, const struc
 	return proc_job_start(roles->ctx->jobs, &program, on_notify_program_exit, roles);
 }
 
-/* One program at a time for a group, so that it hears everything in order. */
+/* Only one program runs per group at a time, so that changes are reported in order. */
 static void start_next_notification(struct roles *roles, uint16_t group)
 {
 	struct group_role *role = &roles->groups[group];
@@ -151,7 +156,10 @@ static void start_next_notification(struct roles *roles, uint16_t group)
 	}
 }
 
-/* A program that is too slow misses what was between the last two changes. */
+/*
+ * If the queue is full, the last two changes are merged, and the program misses the role between
+ * them.
+ */
 static void queue_role_change(struct group_role *role, const struct role_change *change)
 {
 	if (role->n == ROLE_CHANGES_MAX) {
@@ -181,7 +189,7 @@ void roles_notify_changes(struct roles *roles)
 		if (!config->groups[g].notify || !can_host_group(roles->ctx, &config->groups[g]))
 			continue;
 		change.to = (uint8_t)determine_role(roles->ctx, g, &change);
-		/* a node that was not in the cluster yet has no role to tell */
+		/* A node that has not joined the cluster yet has no role to report. */
 		if (change.to == ROLE_UNKNOWN || change.to == role->role ||
 		    (role->role == ROLE_UNKNOWN && strcmp(change.reason, "no-quorum") == 0))
 			continue;

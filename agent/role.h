@@ -2,42 +2,45 @@
 #ifndef HF_AGENT_ROLE_H
 #define HF_AGENT_ROLE_H
 
-/* What this node is to each group, and the program that is told when that changes (rule G23). */
+/*
+ * Tracks this node's role for each group, and runs the group's `notify` program when it changes
+ * (G23).
+ */
 
 #include "agent/host.h"
 
 enum role {
-	ROLE_UNKNOWN, /* it was never told */
-	ROLE_STANDBY, /* the group does not run here, and could */
+	ROLE_UNKNOWN, /* no role has been reported yet */
+	ROLE_STANDBY, /* the group does not run here, but could */
 	ROLE_ONLINE,
-	ROLE_UNAVAILABLE, /* it cannot run here */
+	ROLE_UNAVAILABLE, /* the group cannot run here */
 	ROLE_COUNT_
 };
 
 struct role_change {
 	uint8_t from, to;   /* enum role */
-	uint8_t owner;	    /* of the group then; NODE_NONE */
-	const char *reason; /* static */
+	uint8_t owner;	    /* the group's owner at that time, or NODE_NONE */
+	const char *reason; /* static string */
 };
 
-#define ROLE_CHANGES_MAX 8 /* that wait for the program of one group */
+#define ROLE_CHANGES_MAX 8 /* queued changes per group */
 
 struct group_role {
-	uint8_t role; /* enum role: the last one that was, or will be, told */
+	uint8_t role; /* enum role: the most recently queued or reported role */
 	uint8_t n;
-	struct role_change changes[ROLE_CHANGES_MAX]; /* the oldest first: it is being told */
-	uint32_t job;				      /* 0: none */
+	struct role_change changes[ROLE_CHANGES_MAX]; /* oldest first; that one is being reported */
+	uint32_t job;				      /* the running program; 0: none */
 };
 
 struct roles {
 	struct daemon_context *ctx;
-	bool dirty; /* something may have changed */
+	bool dirty; /* a role may have changed */
 	struct group_role groups[GROUPS_MAX];
 };
 
-/* Tells what has changed, without waiting for anybody. */
+/* Starts the notify programs of groups whose role has changed. Does not block. */
 void roles_notify_changes(struct roles *roles);
-/* Another configuration than `old` is in force. */
+/* Remaps the state after the configuration `old` was replaced. */
 void roles_reload(struct roles *roles, const struct config *old);
 
 #endif

@@ -11,17 +11,18 @@
 #define PATH_VARIABLE "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 #define VARIABLE_SIZE 80
 
-/* ---- verdicts ---- */
+/* ---- monitor results ---- */
 
-/* A verdict of a resource's own check, not of a configured monitor. */
-static void handle_resource_check_result(struct daemon_context *ctx, uint16_t resource, uint8_t status, const char *text)
+/* Handles the result of a resource's built-in check, as opposed to a configured monitor. */
+static void handle_resource_check_result(struct daemon_context *ctx, uint16_t resource,
+					 uint8_t status, const char *text)
 {
 	struct event event = context_make_event(ctx, EVENT_RESOURCE_CHECK);
 
 	if (status == MONITOR_ERROR) {
-		ctx->post_event(ctx, &(struct core_event){
-					 .type = CORE_EVENT_RESOURCE_LOST,
-					 .resource_lost = {.resource = resource, .text = text}});
+		ctx->post_event(ctx, &(struct core_event){.type = CORE_EVENT_RESOURCE_LOST,
+							  .resource_lost = {.resource = resource,
+									    .text = text}});
 	} else if (status == MONITOR_CAUTION) {
 		event.resource = resource;
 		event.group = ctx->config->resources[resource].group;
@@ -39,9 +40,10 @@ static void on_monitor_result(uint16_t monitor, uint8_t status, const char *text
 		handle_resource_check_result(ctx, (uint16_t)(monitor - n), status, text);
 		return;
 	}
-	ctx->post_event(ctx, &(struct core_event){
-				 .type = CORE_EVENT_MONITOR,
-				 .monitor = {.monitor = monitor, .status = status, .text = text}});
+	ctx->post_event(ctx,
+			&(struct core_event){
+				.type = CORE_EVENT_MONITOR,
+				.monitor = {.monitor = monitor, .status = status, .text = text}});
 }
 
 static void on_monitor_batch_done(void *userdata)
@@ -73,13 +75,15 @@ int recovery_hook_start_monitors(struct daemon_context *ctx, struct monitors **r
 	return monitor_new(&config, ret);
 }
 
-/* ---- programs ---- */
+/* ---- hooks ---- */
 
-static void post_hook_result(struct daemon_context *ctx, uint32_t operation, bool ok, const char *text)
+static void post_hook_result(struct daemon_context *ctx, uint32_t operation, bool ok,
+			     const char *text)
 {
-	ctx->post_event(ctx, &(struct core_event){
-				 .type = CORE_EVENT_SCRIPT_DONE,
-				 .script_done = {.operation = operation, .ok = ok, .text = text}});
+	ctx->post_event(ctx,
+			&(struct core_event){
+				.type = CORE_EVENT_SCRIPT_DONE,
+				.script_done = {.operation = operation, .ok = ok, .text = text}});
 }
 
 static char **get_hook_argv(const struct monitor_config *m, uint8_t stage, const char **ret_action)
@@ -111,7 +115,8 @@ static void on_hook_exit(uint32_t job, const struct proc_result *end, void *user
 		hook++;
 	(void)snprintf(timeout_text, sizeof timeout_text, "stopped, because it took longer than %s",
 		       format_duration(limit, hook->limit_us));
-	post_hook_result(hooks->ctx, hook->operation, proc_succeeded(end), end->aborted ? timeout_text : end->text);
+	post_hook_result(hooks->ctx, hook->operation, proc_succeeded(end),
+			 end->aborted ? timeout_text : end->text);
 	hook->job = 0;
 	hooks->ctx->run_iteration(hooks->ctx);
 }
@@ -165,6 +170,6 @@ void recovery_hook_run(struct recovery_hooks *hooks, const struct core_action *a
 		return;
 	}
 	*hook = (struct recovery_hook){.job = (uint32_t)r,
-				.operation = action->script.operation,
-				.limit_us = m->script_timeout_us};
+				       .operation = action->script.operation,
+				       .limit_us = m->script_timeout_us};
 }

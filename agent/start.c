@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* From the command line to a running loop, and back; what stops a start is said in a sentence. */
+/* Start-up and teardown of the daemon. Every error that prevents a start is logged. */
 #include "agent/agent.h"
 #include "agent/api/apply.h"
 #include "agent/peers/arbiter.h"
@@ -74,8 +74,7 @@ static int load_startup_config(struct agent *agent)
 
 	if (!report)
 		return -ENOMEM;
-	r = agent_load_config(agent->options->config_path, true, &agent->ctx.config, report,
-			      &text);
+	r = agent_load_config(agent->options->config_path, true, &agent->ctx.config, report, &text);
 	if (r < 0)
 		return r;
 	r = find_local_node(agent);
@@ -116,7 +115,7 @@ static int start_helper_processes(struct agent *agent)
 
 	if (r >= 0)
 		r = proc_jobs_new_fork_server(agent->ctx.event, AGENT_PRIORITY_EXEC, &work,
-					   &agent->ctx.worker);
+					      &agent->ctx.worker);
 	if (r < 0)
 		log_err("cannot start the process that starts programs: %s", strerror(-r));
 	else
@@ -193,7 +192,7 @@ static int start_cluster_transports(struct agent *agent)
 /* ---- core ---- */
 
 static int open_trace_file(struct agent *agent, const struct core_config *config,
-		      const struct durable_state *durable, ha_time now)
+			   const struct durable_state *durable, ha_time now)
 {
 	_cleanup_free_ struct trace_start *start = calloc(1, sizeof *start);
 	int r;
@@ -214,7 +213,7 @@ static int open_trace_file(struct agent *agent, const struct core_config *config
 }
 
 static int create_core(struct agent *agent, struct core_config *config,
-		     const struct durable_state *durable)
+		       const struct durable_state *durable)
 {
 	struct core *core = NULL;
 	ha_time now = clock_boottime();
@@ -227,7 +226,7 @@ static int create_core(struct agent *agent, struct core_config *config,
 		return r;
 	}
 	agent->ctx.core = hot_restart_store_core(agent->hot_restart, core, config->config_hash);
-	if (agent->stays_stopped) /* also if this start fails */
+	if (agent->stays_stopped) /* recorded now, in case this start fails */
 		hot_restart_record_stopped(agent->hot_restart, ADMIN_STOP_IN_PROGRESS);
 	return agent->options->trace_path ? open_trace_file(agent, config, durable, now) : 0;
 }
@@ -269,7 +268,7 @@ static int init_event_log_and_queue(struct agent *agent)
 	return r < 0 ? r : loop_init_stepping(agent);
 }
 
-/* ---- standing risks ---- */
+/* ---- real-time priority and start-up events ---- */
 
 static void enable_realtime(struct agent *agent)
 {
@@ -281,8 +280,8 @@ static void enable_realtime(struct agent *agent)
 	if (r < 0) {
 		context_log_event(&agent->ctx, EVENT_NO_REALTIME, (uint64_t)-r, 0, strerror(-r));
 		agent->ctx.warn(&agent->ctx,
-				 "no real-time priority (%s): heartbeats may be late under load",
-				 strerror(-r));
+				"no real-time priority (%s): heartbeats may be late under load",
+				strerror(-r));
 	}
 	r = agent->ctx.config->realtime ? realtime_lock_memory() : 0;
 	agent->api.memory_locked = agent->ctx.config->realtime && r >= 0;
@@ -297,20 +296,21 @@ static void enable_realtime(struct agent *agent)
 
 static void log_daemon_started(struct agent *agent)
 {
-	struct event event = context_make_event(&agent->ctx,
-					agent->hot_restarted ? EVENT_AGENT_RESUMED : EVENT_AGENT_STARTED);
+	struct event event = context_make_event(
+		&agent->ctx, agent->hot_restarted ? EVENT_AGENT_RESUMED : EVENT_AGENT_STARTED);
 
 	if (agent->cold_start_reason[0])
-		context_log_event(&agent->ctx, EVENT_AGENT_NOT_RESUMED, 0, 0, agent->cold_start_reason);
+		context_log_event(&agent->ctx, EVENT_AGENT_NOT_RESUMED, 0, 0,
+				  agent->cold_start_reason);
 
 	event.node = agent->ctx.self;
 	event.arg[0] = agent->event_log.incarnation;
 	event.arg[1] = (uint64_t)getpid();
 	(void)snprintf(event.text, sizeof event.text, "%sversion %s",
-		       agent->stays_stopped ? "the node stays stopped, as ordered; "
-		       : !agent->hot_restarted    ? ""
+		       agent->stays_stopped    ? "the node stays stopped, as ordered; "
+		       : !agent->hot_restarted ? ""
 		       : agent->handed_over    ? "replaced by "
-					    : "it was killed; ",
+					       : "it was killed; ",
 		       HOLDFAST_VERSION);
 	agent->ctx.log_event(&agent->ctx, &event);
 }
@@ -345,9 +345,9 @@ static void block_signals(void)
 	(void)signal(SIGPIPE, SIG_IGN);
 }
 
-/* Goes on with the core of a killed agent (rule K16). False: this is a cold start. */
+/* Continues with the core of a killed daemon (K16). Returns false if this is a cold start. */
 static bool try_hot_restart(struct agent *agent, const struct core_config *config,
-		  const struct durable_state *state)
+			    const struct durable_state *state)
 {
 	struct hot_restart_lease lease;
 	bool stopped = hot_restart_was_stopped(agent->hot_restart);
@@ -362,8 +362,8 @@ static bool try_hot_restart(struct agent *agent, const struct core_config *confi
 		hot_restart_invalidate(agent->hot_restart);
 		agent->stays_stopped = stopped;
 		if (!stopped)
-			(void)snprintf(agent->cold_start_reason, sizeof agent->cold_start_reason, "%s",
-				       blocker);
+			(void)snprintf(agent->cold_start_reason, sizeof agent->cold_start_reason,
+				       "%s", blocker);
 		return false;
 	}
 	agent->ctx.core = hot_restart_adopt_core(agent->hot_restart);
@@ -371,7 +371,6 @@ static bool try_hot_restart(struct agent *agent, const struct core_config *confi
 	return true;
 }
 
-/* Begins with a core: where a killed agent was, or anew. */
 static int restore_or_create_core(struct agent *agent, const struct durable_state *state)
 {
 	_cleanup_free_ struct core_config *config = calloc(1, sizeof *config);
@@ -383,7 +382,7 @@ static int restore_or_create_core(struct agent *agent, const struct durable_stat
 		return -ENOMEM;
 	config_to_core(agent->ctx.config, agent->ctx.self, config);
 	config->config_generation = agent->config_txn->generation;
-	config->kernel = true; /* no core is resumed without the kernel path */
+	config->kernel = true; /* a hot restart requires the BPF datapath */
 	agent->hot_restart = hot_restart_open(agent->ctx.config->run_directory);
 	if (!agent->hot_restart)
 		return -ENOMEM;
@@ -405,17 +404,20 @@ static int restore_or_create_core(struct agent *agent, const struct durable_stat
 	else
 		resource_probe_all(agent);
 	if (was_alone && !agent->hot_restarted && !agent->stays_stopped)
-		agent->ctx.post_event(&agent->ctx, &(struct core_event){.type = CORE_EVENT_PEER_WAS_ABSENT});
+		agent->ctx.post_event(&agent->ctx,
+				      &(struct core_event){.type = CORE_EVENT_PEER_WAS_ABSENT});
 	if (agent->stays_stopped)
 		agent->ctx.post_event(&agent->ctx,
-				 &(struct core_event){.type = CORE_EVENT_STAY_STOPPED});
+				      &(struct core_event){.type = CORE_EVENT_STAY_STOPPED});
 	fencing_start(agent->fencing, agent->lan, agent->files);
 	resource_report_macs(agent);
 	return 0;
 }
 
-/* The processes for disk and programs first, while little is open. Real-time priority last: they
- * must not inherit it, and nothing slow may run with it. */
+/*
+ * The store and exec helpers start first, while few descriptors are open. Real-time priority comes
+ * last: the helpers must not inherit it, and no slow work may run with it.
+ */
 static int start_all_modules(struct agent *agent)
 {
 	_cleanup_free_ struct durable_state *state = calloc(1, sizeof *state);
@@ -448,13 +450,17 @@ static int start_all_modules(struct agent *agent)
 		r = start_cluster_transports(agent);
 	if (r >= 0)
 		r = start_api(agent);
-	/* From here on no other agent runs on this node: its kernel path and its addresses would
-	 * be taken away. */
+	/*
+	 * From here on it is certain that no other daemon runs on this node. The next step would
+	 * remove that daemon's BPF programs and addresses.
+	 */
 	if (r >= 0)
 		r = restore_or_create_core(agent, first ? NULL : state);
 	if (r >= 0)
 		r = loop_init(agent);
-	/* the last step that may fail: a later failure would leave the watchdog ticking */
+	/*
+	 * This must be the last step that can fail: a later failure would leave the watchdog armed.
+	 */
 	if (r >= 0)
 		r = watchdog_start(&agent->watchdog);
 	if (r < 0)
@@ -478,7 +484,7 @@ static void add_status_warning(struct daemon_context *ctx, const char *format, .
 	va_end(ap);
 }
 
-/* Hands the host to the modules that need no more than that to begin with. */
+/* Passes the context to the modules that need nothing else to be initialized. */
 static void connect_modules_to_context(struct agent *agent)
 {
 	struct daemon_context *ctx = &agent->ctx;
@@ -486,8 +492,7 @@ static void connect_modules_to_context(struct agent *agent)
 	ctx->run_iteration = loop_run_iteration;
 	ctx->warn = add_status_warning;
 	agent->bpf.ctx = agent->ports.ctx = agent->recovery_hooks.ctx = agent->roles.ctx = ctx;
-	agent->prereqs.ctx = agent->prereqs.scan.ctx = agent->prereqs.conflicts.ctx =
-		ctx;
+	agent->prereqs.ctx = agent->prereqs.scan.ctx = agent->prereqs.conflicts.ctx = ctx;
 	path_monitor_init(&agent->prereqs.storage, ctx, &agent->prereqs.check_at);
 	agent->prereqs.bpf = agent->prereqs.conflicts.bpf = &agent->bpf;
 	agent->watchdog.ctx = agent->power.ctx = agent->event_log.ctx = ctx;

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * One configuration in the place of another, within a running agent. Everything that can fail is
- * done first; from then on all drivers change over in one go, and what runs keeps its numbers of
- * operations and addresses while its index becomes another one.
+ * Replaces the configuration of a running daemon. All steps that can fail come first; then all
+ * modules switch at once. Running resources keep their operation numbers and addresses, although
+ * their indexes may change.
  */
 #include "agent/agent.h"
 #include "agent/api/apply.h"
@@ -20,7 +20,7 @@
 
 #define RETRY_INTERVAL_US (100 * USEC_PER_MSEC)
 
-/* What is made before the change. */
+/* The objects that are prepared before the switch. */
 struct prepared_reload {
 	struct core_config *core_config;
 	struct core *core;
@@ -34,10 +34,14 @@ static void free_prepared_reload(struct prepared_reload *prepared)
 	event_queue_destroy(&prepared->queue);
 }
 
-/* ---- what forbids it ---- */
+/* ---- preconditions ---- */
 
-/* Rule C4. A stop that goes on is that of the old configuration: it is ended first. */
-static int check_changed_are_stopped(struct agent *agent, const struct config *config, char errmsg[CONFIG_TXN_ERROR_SIZE])
+/*
+ * Resources that change must be stopped (C4). A stop in progress belongs to the old configuration,
+ * so it is aborted first.
+ */
+static int check_changed_are_stopped(struct agent *agent, const struct config *config,
+				     char errmsg[CONFIG_TXN_ERROR_SIZE])
 {
 	const struct daemon_context *ctx = &agent->ctx;
 
@@ -58,7 +62,7 @@ static int check_changed_are_stopped(struct agent *agent, const struct config *c
 }
 
 static int prepare_new_core(struct agent *agent, const struct config *config, uint64_t generation,
-		struct prepared_reload *prepared)
+			    struct prepared_reload *prepared)
 {
 	prepared->core_config = calloc(1, sizeof *prepared->core_config);
 	if (event_queue_init(&prepared->queue, config) < 0 || !prepared->core_config)
@@ -69,7 +73,7 @@ static int prepare_new_core(struct agent *agent, const struct config *config, ui
 	return core_reconfigure(agent->ctx.core, prepared->core_config, &prepared->core);
 }
 
-/* ---- the change ---- */
+/* ---- the switch ---- */
 
 static void reconfigure_heartbeat(struct agent *agent)
 {
@@ -91,8 +95,8 @@ static void switch_to_new_core(struct agent *agent, struct prepared_reload *prep
 {
 	if (agent->trace)
 		trace_record_reconfigure(agent->trace, clock_boottime(), prepared->core_config);
-	agent->ctx.core =
-		hot_restart_store_core(agent->hot_restart, TAKE_PTR(prepared->core), prepared->core_config->config_hash);
+	agent->ctx.core = hot_restart_store_core(agent->hot_restart, TAKE_PTR(prepared->core),
+						 prepared->core_config->config_hash);
 	hot_restart_record_config(agent->hot_restart, agent->config_txn->pending_text);
 	event_queue_destroy(&agent->queue);
 	agent->queue = prepared->queue;
@@ -100,7 +104,8 @@ static void switch_to_new_core(struct agent *agent, struct prepared_reload *prep
 	agent->peers_changed = agent->resources_changed = true;
 }
 
-static int activate_pending_config(struct agent *agent, uint64_t generation, char errmsg[CONFIG_TXN_ERROR_SIZE])
+static int activate_pending_config(struct agent *agent, uint64_t generation,
+				   char errmsg[CONFIG_TXN_ERROR_SIZE])
 {
 	_cleanup_(free_prepared_reload) struct prepared_reload prepared = {0};
 	struct config *config = agent->config_txn->pending, *old = agent->ctx.config;
@@ -116,7 +121,7 @@ static int activate_pending_config(struct agent *agent, uint64_t generation, cha
 						  : strerror(-r));
 		return r;
 	}
-	agent->ctx.publish_events(&agent->ctx); /* while numbers mean what they did */
+	agent->ctx.publish_events(&agent->ctx); /* while the indexes in events are still valid */
 	agent->ctx.config = config;
 	r = monitor_reconfigure(agent->monitors, config, agent->config_txn->pending_text);
 	if (r < 0) {
@@ -141,9 +146,9 @@ static int activate_pending_config(struct agent *agent, uint64_t generation, cha
 }
 
 /*
- * Rule J7. Other nodes and links mean other sockets, keys and maps everywhere: the next process
- * makes them, and goes on with this core (K16). What is only half started would begin anew, and
- * whoever has ordered it would not be answered.
+ * A change of nodes or links affects sockets, keys and BPF maps everywhere (J7). A new process
+ * therefore creates them and continues with this core (K16). The restart waits for operations in
+ * progress: they would be repeated, and their clients would get no reply.
  */
 static void reload_by_hot_restart(struct agent *agent, ha_time now)
 {
@@ -160,15 +165,16 @@ static void reload_by_hot_restart(struct agent *agent, ha_time now)
 	r = prepare_new_core(agent, apply->pending, apply->due_generation, &prepared);
 	if (r < 0) {
 		config_txn_retry_later(apply, now,
-			     r == -EBUSY ? "a change of the cluster's members is under way"
-					 : strerror(-r));
+				       r == -EBUSY
+					       ? "a change of the cluster's members is under way"
+					       : strerror(-r));
 		return;
 	}
 	log_notice("holdfastd restarts, because nodes or links have changed in the configuration");
 	agent->ctx.publish_events(&agent->ctx);
 	switch_to_new_core(agent, &prepared);
 	hot_restart_exit(agent->hot_restart);
-	/* without a memory that it could go on with, it begins anew */
+	/* The state is not in a file, so the daemon restarts cold. */
 	(void)sd_event_exit(agent->ctx.event, AGENT_EXIT_REEXEC);
 }
 
@@ -183,7 +189,7 @@ static void on_config_warnings(void *userdata, bool ok, const char *reply, size_
 void reload_collect_warnings(struct agent *agent, bool log)
 {
 	const struct worker_job job = {
-		.queue = WORKER_QUEUE_NETWORK, /* nothing that starts a group waits there */
+		.queue = WORKER_QUEUE_NETWORK, /* no job that starts a group waits in this queue */
 		.limit_us = 30 * USEC_PER_SEC,
 		.args = {"warnings", agent->config_txn->path, log ? "log" : "quiet"},
 		.text = agent->config_txn->text,

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * How the agent waits. It has two kinds of descriptors: those of heartbeats, which wake it up some
- * hundred times a second, and all others, which the event loop has. Only if one of the latter is
- * ready, or a turn was about more than heartbeats, the event loop is asked.
+ * The daemon's poll loop. Heartbeat sockets, which wake it hundreds of times per second, are polled
+ * directly. All other descriptors belong to sd-event, which is run only if one of them is ready or
+ * an iteration handled more than routine heartbeats.
  */
 #include "agent/agent.h"
 
@@ -14,10 +14,10 @@
 #include <string.h>
 #include <systemd/sd-event.h>
 
-#define POLL_TIMEOUT_MAX_US		  USEC_PER_SEC /* at most */
-#define TIMER_ACCURACY_US 1	       /* 0 would mean sd-event's default, a quarter of a second */
+#define POLL_TIMEOUT_MAX_US USEC_PER_SEC
+#define TIMER_ACCURACY_US   1 /* 0 would mean sd-event's default, a quarter of a second */
 
-/* ---- sleep ---- */
+/* ---- system suspend ---- */
 
 static int on_boottime_timer(sd_event_source *source, uint64_t, void *userdata)
 {
@@ -28,8 +28,10 @@ static int on_boottime_timer(sd_event_source *source, uint64_t, void *userdata)
 	return r;
 }
 
-/* The time that poll() waits for stands still while the machine sleeps. This timer does not: it is
- * due at once when the machine wakes up. */
+/*
+ * The timeout of poll() does not advance while the machine is suspended. This timer does, so it
+ * fires as soon as the machine resumes.
+ */
 static int add_suspend_wakeup_timer(struct agent *agent)
 {
 	sd_event_source *timer = NULL;
@@ -49,8 +51,8 @@ static int add_suspend_wakeup_timer(struct agent *agent)
 /* ---- heartbeats ---- */
 
 /*
- * Heartbeats come before all else. Returns when the event loop may have something to do: at once if
- * it `has` already.
+ * Heartbeats have priority over all other work. Returns when sd-event may have work to do, or after
+ * one pass if `event_pending` is set.
  */
 static int poll_heartbeats(struct agent *agent, bool event_pending)
 {
@@ -71,13 +73,14 @@ static int poll_heartbeats(struct agent *agent, bool event_pending)
 			return errno == EINTR ? 0 : -errno;
 		if (fds[1].revents)
 			datapath_ack_wakeup(&agent->bpf);
-		if (ready > (fds[0].revents ? 1 : 0) || ha_time_reached(agent->wake_at, clock_boottime()))
+		if (ready > (fds[0].revents ? 1 : 0) ||
+		    ha_time_reached(agent->wake_at, clock_boottime()))
 			loop_run_heartbeat_iteration(agent);
 	} while (!agent->needs_full_pass && !fds[0].revents);
 	return 0;
 }
 
-/* ---- all ---- */
+/* ---- main loop ---- */
 
 static int poll_and_dispatch_once(struct agent *agent)
 {
@@ -93,14 +96,15 @@ static int poll_and_dispatch_once(struct agent *agent)
 		ready = sd_event_wait(event, 0);
 	if (r < 0 || ready <= 0)
 		return r < 0 ? r : ready;
-	if (core_is_offload_idle(agent->ctx.core)) /* whoever is served now may ask about its lease */
+	if (core_is_offload_idle(agent->ctx.core)) /* the next handler may query the lease */
 		loop_run_iteration(&agent->ctx);
-	agent->full_pass_at = HA_TIME_ZERO; /* whoever is served now may change anything */
+	agent->full_pass_at = HA_TIME_ZERO; /* the next handler may change any state */
 	status_shm_invalidate(agent->api.shm);
 	r = sd_event_dispatch(event);
-	/* a question may have been handed to the manager outside of a turn */
+	/* A request may have been passed to the manager outside of an iteration. */
 	agent->modules_due_at = ha_time_min(agent->modules_due_at, api_deadline(&agent->api));
-	agent->wake_at = ha_time_min(agent->wake_at, ha_time_max(agent->modules_due_at, clock_boottime()));
+	agent->wake_at =
+		ha_time_min(agent->wake_at, ha_time_max(agent->modules_due_at, clock_boottime()));
 	return r;
 }
 

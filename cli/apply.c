@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* config apply: reads the file, shows what is going to happen, and asks. What happens then is in
- * include/transaction.h. */
+/*
+ * `holdfast config apply`: reads the file, shows the planned changes and asks for confirmation. The
+ * transaction itself is described in include/transaction.h.
+ */
 #include "cli/call.h"
 #include "cli/change.h"
 #include "cli/config.h"
@@ -17,7 +19,7 @@
 
 /* ---- the file ---- */
 
-/* Line of the first byte that is no UTF-8, 0: all is. */
+/* Returns the line number of the first invalid UTF-8 byte, or 0 if the text is valid. */
 static unsigned int find_invalid_utf8_line(const char *text, size_t n)
 {
 	unsigned int line = 1;
@@ -44,17 +46,18 @@ static char *read_config_file(struct cli *cli, const char *path)
 		cli_fail_exit(cli, CLI_FAILED, "NoFile", "%s: %s", path, strerror(-r));
 	if (memchr(text, '\0', n))
 		cli_fail_exit(cli, CLI_FAILED, "NoText",
-			 "%s: there is a NUL byte in it: this is no text file", path);
+			      "%s: there is a NUL byte in it: this is no text file", path);
 	if (find_invalid_utf8_line(text, n))
 		cli_fail_exit(cli, CLI_FAILED, "NoText", "%s:%u: this line is not UTF-8", path,
-			 find_invalid_utf8_line(text, n));
+			      find_invalid_utf8_line(text, n));
 	return text;
 }
 
-/* ---- what is going to happen ---- */
+/* ---- Preview ---- */
 
-/* "n2: file:12: error: ..." */
-static void print_validation_problems(const struct cli *cli, const struct transaction *t, const char *file)
+/* Prints lines such as "n2: file:12: error: ...". */
+static void print_validation_problems(const struct cli *cli, const struct transaction *t,
+				      const char *file)
 {
 	const json_t *problem;
 
@@ -63,13 +66,14 @@ static void print_validation_problems(const struct cli *cli, const struct transa
 
 		if (field_get_int(problem, "line"))
 			snprintf(line, sizeof line, ":%lld", field_get_int(problem, "line"));
-		text_printf(cli->err, "%s: %s%s: %s: %s\n", field_get_string(problem, "server"), file,
-			   line, field_get_bool(problem, "warning") ? "warning" : "error",
-			   field_get_string(problem, "text"));
+		text_printf(cli->err, "%s: %s%s: %s: %s\n", field_get_string(problem, "server"),
+			    file, line, field_get_bool(problem, "warning") ? "warning" : "error",
+			    field_get_string(problem, "text"));
 	}
 }
 
-static void print_apply_plan(const struct cli *cli, const struct transaction *t, const json_t *differences)
+static void print_apply_plan(const struct cli *cli, const struct transaction *t,
+			     const json_t *differences)
 {
 	bool differs = json_array_size(differences) > 0;
 	FILE *out = cli->out;
@@ -87,26 +91,26 @@ static void print_apply_plan(const struct cli *cli, const struct transaction *t,
 	for (size_t i = 0; i < t->n; i++)
 		if (!t->nodes[i].client)
 			text_printf(out,
-				   "%s is unreachable: it will get the new configuration when it "
-				   "returns\n",
-				   t->nodes[i].name);
+				    "%s is unreachable: it will get the new configuration when it "
+				    "returns\n",
+				    t->nodes[i].name);
 	fflush(out);
 }
 
 static enum cli_exit confirm_apply_plan(struct cli *cli, const struct transaction *t,
-				  const struct cli_args *args)
+					const struct cli_args *args)
 {
 	bool stops = json_array_size(t->running) > 0;
 
 	if (stops && !cli_has_option(args, "stop-groups"))
 		return confirm_prompt(cli, "--stop-groups",
-				   "Stop these groups, apply it and start them again");
+				      "Stop these groups, apply it and start them again");
 	if (cli_has_option(args, "yes") || (stops && !cli->interactive))
 		return CLI_OK;
 	return confirm_prompt(cli, "--yes", "Apply it");
 }
 
-/* ---- who gives up ---- */
+/* ---- Interruption ---- */
 
 static volatile sig_atomic_t *interrupted;
 
@@ -115,11 +119,15 @@ static void on_interrupt_signal(int)
 	*interrupted = 1;
 }
 
-/* Says what becomes of the groups that were stopped. A second signal ends this program. */
+/*
+ * The first signal is caught so that we can report what happens to the stopped groups. A second
+ * signal terminates the program.
+ */
 static void install_interrupt_handler(struct transaction *t)
 {
 	static const int signals[] = {SIGINT, SIGTERM, SIGHUP};
-	const struct sigaction once = {.sa_handler = on_interrupt_signal, .sa_flags = (int)SA_RESETHAND};
+	const struct sigaction once = {.sa_handler = on_interrupt_signal,
+				       .sa_flags = (int)SA_RESETHAND};
 	struct sigaction old;
 
 	interrupted = &t->interrupted;
@@ -129,26 +137,28 @@ static void install_interrupt_handler(struct transaction *t)
 			(void)sigaction(signals[i], &once, NULL);
 }
 
-/* ---- the end ---- */
+/* ---- Result ---- */
 
-static enum cli_exit report_apply_failure(struct cli *cli, const struct transaction *t, int r, const char *file)
+static enum cli_exit report_apply_failure(struct cli *cli, const struct transaction *t, int r,
+					  const char *file)
 {
 	bool reported = false;
 
 	if (!t->error_id)
-		return call_report_error(cli, t->client, r == -EREMOTEIO && !t->client ? -ECONNRESET : r);
+		return call_report_error(cli, t->client,
+					 r == -EREMOTEIO && !t->client ? -ECONNRESET : r);
 	for (const struct txn_participant *node = t->nodes; node < t->nodes + t->n; node++) {
 		if (node->failed)
 			(void)cli_report_error(cli, CLI_FAILED, t->error_id, "%s: %s", node->name,
-					  node->error);
+					       node->error);
 		reported |= node->failed;
 	}
 	if (strcmp(t->error_id, "NotPrepared") == 0)
 		return cli_report_error(cli, CLI_FAILED, t->error_id,
-				   "nothing was changed: not every node accepts %s", file);
+					"nothing was changed: not every node accepts %s", file);
 	return reported ? CLI_FAILED
-		    : cli_report_error(cli, r == -ETIMEDOUT ? CLI_TIMEOUT : CLI_FAILED, t->error_id, "%s",
-				  t->errmsg);
+			: cli_report_error(cli, r == -ETIMEDOUT ? CLI_TIMEOUT : CLI_FAILED,
+					   t->error_id, "%s", t->errmsg);
 }
 
 static const char *get_node_result(const struct transaction *t, const struct txn_participant *node)
@@ -164,8 +174,8 @@ static const char *get_node_result(const struct transaction *t, const struct txn
 	return field_equals(node->state, "hash", t->hash) ? "applied" : "behind";
 }
 
-static enum cli_exit print_apply_result(struct cli *cli, const struct transaction *t, json_t *differences,
-			    const char *message)
+static enum cli_exit print_apply_result(struct cli *cli, const struct transaction *t,
+					json_t *differences, const char *message)
 {
 	json_t *servers;
 
@@ -175,15 +185,19 @@ static enum cli_exit print_apply_result(struct cli *cli, const struct transactio
 	}
 	servers = json_array();
 	for (size_t i = 0; i < t->n; i++)
-		(void)json_array_append_new(servers, json_pack("{s:s, s:s}", "name", t->nodes[i].name,
-							       "result", get_node_result(t, &t->nodes[i])));
+		(void)json_array_append_new(servers,
+					    json_pack("{s:s, s:s}", "name", t->nodes[i].name,
+						      "result", get_node_result(t, &t->nodes[i])));
 	return cli_print_json(cli, json_pack("{s:s, s:b, s:o, s:O, s:O, s:O, s:O}", "hash", t->hash,
 					     "applied", t->commit_sent, "servers", servers,
 					     "differences", differences, "affected", t->affected,
 					     "restart", t->restart, "problems", t->problems));
 }
 
-/* They are only shown. A file in force that this version cannot read must still be replaceable. */
+/*
+ * The differences are only informational, so failure is not fatal: a configuration that this
+ * version cannot parse must still be replaceable.
+ */
 static json_t *diff_against_active_config(const struct cli *cli, const struct transaction *t)
 {
 	struct cli quiet = cli_copy_quiet(cli);
@@ -191,11 +205,13 @@ static json_t *diff_against_active_config(const struct cli *cli, const struct tr
 	json_t *lines = same ? NULL : config_diff_prepared(&quiet, t->hash);
 
 	if (!same && !lines)
-		text_printf(cli->err, "cannot show the differences to the configuration in force\n");
+		text_printf(cli->err,
+			    "cannot show the differences to the configuration in force\n");
 	return lines ? lines : json_array();
 }
 
-static enum cli_exit run_apply_transaction(struct cli *cli, struct transaction *t, const struct cli_args *args)
+static enum cli_exit run_apply_transaction(struct cli *cli, struct transaction *t,
+					   const struct cli_args *args)
 {
 	_cleanup_json_ json_t *differences = NULL;
 	int r = config_txn_prepare(t);
@@ -206,8 +222,9 @@ static enum cli_exit run_apply_transaction(struct cli *cli, struct transaction *
 		return report_apply_failure(cli, t, r, args->arg[0]);
 	differences = diff_against_active_config(cli, t);
 	if (config_txn_is_noop(t))
-		return print_apply_result(cli, t, differences,
-			      "nothing to change: all nodes use this configuration already\n");
+		return print_apply_result(
+			cli, t, differences,
+			"nothing to change: all nodes use this configuration already\n");
 	print_apply_plan(cli, t, differences);
 	if (cli_has_option(args, "dry-run"))
 		return print_apply_result(cli, t, differences, "");
@@ -234,7 +251,7 @@ static _Noreturn void apply_offline(struct cli *cli, const struct cli_args *args
 
 enum cli_exit cli_config_apply(struct cli *cli, const struct cli_args *args)
 {
-	static struct transaction t; /* the handler of signals knows it */
+	static struct transaction t; /* Static because the signal handler refers to it. */
 	enum cli_exit code;
 
 	if (cli_has_option(args, "offline"))
@@ -247,7 +264,7 @@ enum cli_exit cli_config_apply(struct cli *cli, const struct cli_args *args)
 	call_select_member(cli, cli->err);
 	t.host = cli->host;
 	t.status = call_get_status(cli);
-	cli->keep_going = true; /* to the end of the transaction */
+	cli->keep_going = true; /* Errors must not exit before the transaction is cleaned up. */
 	code = run_apply_transaction(cli, &t, args);
 	config_txn_cleanup(&t);
 	return code;

@@ -30,13 +30,14 @@ static enum cli_exit report_connect_error(struct cli *cli, int r)
 
 	if (r == -EACCES || r == -EPERM)
 		return cli_report_error(cli, CLI_DENIED, "PermissionDenied",
-				   "permission denied: cannot open %s%s%s",
-				   cli->host ? VARLINK_PEER_SOCKET " beside " : "the socket ",
-				   cli->socket, cli->host ? "" : " of holdfastd");
+					"permission denied: cannot open %s%s%s",
+					cli->host ? VARLINK_PEER_SOCKET " beside " : "the socket ",
+					cli->socket, cli->host ? "" : " of holdfastd");
 	return cli_report_error(cli, CLI_NO_AGENT, "NoAgent", "%s %s: %s%s",
-			   cli->host ? "cannot reach other nodes through " VARLINK_PEER_SOCKET " beside"
-				     : "holdfastd not reachable at",
-			   cli->socket, strerror(-r), hint);
+				cli->host ? "cannot reach other nodes through " VARLINK_PEER_SOCKET
+					    " beside"
+					  : "holdfastd not reachable at",
+				cli->socket, strerror(-r), hint);
 }
 
 struct varlink_client *call_connect_agent(struct cli *cli)
@@ -58,7 +59,8 @@ void call_select_member(struct cli *cli, FILE *notice)
 	struct varlink_member *member = &cli->member;
 	int r;
 
-	if (cli->host == member->name) /* a picture is drawn again: it may have come back */
+	/* When the display is refreshed, the local node may have rejoined. */
+	if (cli->host == member->name)
 		cli->host = NULL;
 	if (cli->host)
 		return;
@@ -66,16 +68,16 @@ void call_select_member(struct cli *cli, FILE *notice)
 	if (r > 0) {
 		cli->host = member->name;
 		text_printf(notice, "asked node %s, since %s is not in the cluster\n", member->name,
-			   member->self);
+			    member->self);
 	} else if (r == -EHOSTUNREACH) {
-		text_printf(cli->err, /* what follows begins as ever */
-			   "%s is not in the cluster, and no node that is can be reached: this is "
-			   "what %s knows\n",
-			   member->self, member->self);
+		text_printf(cli->err, /* Use stderr so that the normal output is unchanged. */
+			    "%s is not in the cluster, and no node that is can be reached: this is "
+			    "what %s knows\n",
+			    member->self, member->self);
 	}
 }
 
-/* ---- errors the agent replied ---- */
+/* ---- Error replies ---- */
 
 static enum cli_exit report_permission_denied(struct cli *cli, const json_t *p)
 {
@@ -88,13 +90,13 @@ static enum cli_exit report_permission_denied(struct cli *cli, const json_t *p)
 	const char *group = field_get_string(p, "group");
 
 	return cli_report_error(cli, CLI_DENIED, "PermissionDenied",
-			   "permission denied: '%s' needs the right to %s, which %s%s%s",
-			   cli->command, right,
-			   *group ? "root and the members of group '" : "only root has", group,
-			   *group ? "' have" : "");
+				"permission denied: '%s' needs the right to %s, which %s%s%s",
+				cli->command, right,
+				*group ? "root and the members of group '" : "only root has", group,
+				*group ? "' have" : "");
 }
 
-/* NoSuchGroup and its like: their only parameter is the name that there is not. */
+/* Handles NoSuchGroup and similar errors, whose only parameter is the unknown name. */
 static enum cli_exit report_unknown_object(struct cli *cli, const char *error, const json_t *p)
 {
 	static const struct {
@@ -111,10 +113,10 @@ static enum cli_exit report_unknown_object(struct cli *cli, const char *error, c
 
 	for (size_t i = 0; i < sizeof(entries) / sizeof(*entries); i++)
 		if (strcmp(error, entries[i].error) == 0)
-			return cli_report_error(cli, CLI_FAILED, error,
-					   "there is no %s '%s'. To list them: holdfast %s",
-					   entries[i].kind, field_get_string(p, entries[i].parameter),
-					   entries[i].shown_by);
+			return cli_report_error(
+				cli, CLI_FAILED, error,
+				"there is no %s '%s'. To list them: holdfast %s", entries[i].kind,
+				field_get_string(p, entries[i].parameter), entries[i].shown_by);
 	return CLI_OK; /* it is another error */
 }
 
@@ -135,13 +137,14 @@ static enum cli_exit report_rejected_key(struct cli *cli, const json_t *p)
 	for (size_t i = 0; i < sizeof entries / sizeof *entries; i++)
 		if (field_equals(p, "reason", entries[i].reason))
 			return cli_report_error(cli, CLI_FAILED, "KeyRefused",
-					   "this key cannot be used: %s", entries[i].text);
+						"this key cannot be used: %s", entries[i].text);
 	return cli_report_error(cli, CLI_FAILED, "KeyRefused", "this key cannot be used");
 }
 
 static enum cli_exit report_rejected_request(struct cli *cli, const json_t *p)
 {
-	const char *message = field_get_string(p, "message"), *answer = field_get_string(p, "answer");
+	const char *message = field_get_string(p, "message"),
+		   *answer = field_get_string(p, "answer");
 	enum cli_exit code = CLI_FAILED;
 
 	if (strcmp(answer, "timeout") == 0)
@@ -149,10 +152,10 @@ static enum cli_exit report_rejected_request(struct cli *cli, const json_t *p)
 	else if (strcmp(answer, "no-quorum") == 0)
 		code = CLI_UNSAFE;
 	return cli_report_error(cli, code, *answer ? answer : "Refused", "refused: %s",
-			   *message ? message : answer);
+				*message ? message : answer);
 }
 
-/* The name of an error of this interface; "": it is of another one. */
+/* Returns the error name without the interface, or "" if it belongs to another interface. */
 static const char *strip_interface_prefix(const char *error, const char *interface)
 {
 	return strncmp(error, interface, strlen(interface)) == 0 ? error + strlen(interface) : "";
@@ -177,16 +180,17 @@ static enum cli_exit report_error_reply(struct cli *cli, const char *error, cons
 			field_get_int(p, "number"));
 	if (strcmp(agent_error, "TooMany") == 0)
 		return cli_report_error(cli, CLI_FAILED, agent_error,
-				   "there are %lld already, which is the limit",
-				   field_get_int(p, "limit"));
+					"there are %lld already, which is the limit",
+					field_get_int(p, "limit"));
 	if (strcmp(agent_error, "Busy") == 0)
 		return cli_report_error(
 			cli, CLI_NO_AGENT, agent_error,
 			"too many connections of this user to holdfastd. End a command that waits"
 			" or follows events");
 	if (strcmp(other, "InvalidParameter") == 0)
-		return cli_report_error(cli, CLI_FAILED, other, "holdfastd does not accept this '%s'",
-				   field_get_string(p, "parameter"));
+		return cli_report_error(cli, CLI_FAILED, other,
+					"holdfastd does not accept this '%s'",
+					field_get_string(p, "parameter"));
 	if (strcmp(other, "MethodNotFound") == 0 || strcmp(other, "MethodNotImplemented") == 0 ||
 	    strcmp(other, "InterfaceNotFound") == 0)
 		return cli_report_error(
@@ -196,8 +200,8 @@ static enum cli_exit report_error_reply(struct cli *cli, const char *error, cons
 			cli->command, HOLDFAST_VERSION);
 	if (report_unknown_object(cli, agent_error, p) != CLI_OK)
 		return CLI_FAILED;
-	return cli_report_error(cli, CLI_FAILED, "AgentError", "holdfastd answered with the error %s",
-			   error);
+	return cli_report_error(cli, CLI_FAILED, "AgentError",
+				"holdfastd answered with the error %s", error);
 }
 
 enum cli_exit call_report_error(struct cli *cli, const struct varlink_client *client, int r)
@@ -205,21 +209,24 @@ enum cli_exit call_report_error(struct cli *cli, const struct varlink_client *cl
 	switch (-r) {
 	case EREMOTEIO:
 		return report_error_reply(cli, varlink_client_error(client),
-				  varlink_client_error_parameters(client));
+					  varlink_client_error_parameters(client));
 	case ETIMEDOUT:
-		return cli_report_error(cli, CLI_TIMEOUT, "Timeout", "no answer from holdfastd in time");
+		return cli_report_error(cli, CLI_TIMEOUT, "Timeout",
+					"no answer from holdfastd in time");
 	case ECONNRESET:
-		return cli_report_error(cli, CLI_NO_AGENT, "NoAgent",
-				   "holdfastd closed the connection (it may have been stopped)");
+		return cli_report_error(
+			cli, CLI_NO_AGENT, "NoAgent",
+			"holdfastd closed the connection (it may have been stopped)");
 	case EBADMSG:
-		return cli_report_error(cli, CLI_NO_AGENT, "BadMessage",
-				   "the program at %s is not holdfastd: it does not speak Varlink",
-				   cli->socket);
+		return cli_report_error(
+			cli, CLI_NO_AGENT, "BadMessage",
+			"the program at %s is not holdfastd: it does not speak Varlink",
+			cli->socket);
 	case EMSGSIZE:
 		return cli_report_error(cli, CLI_USAGE, "TooLong", "the request is too long");
 	default:
 		return cli_report_error(cli, CLI_FAILED, "Error", "cannot ask holdfastd: %s",
-				   strerror(-r));
+					strerror(-r));
 	}
 }
 
@@ -242,8 +249,8 @@ json_t *call_query_state(struct cli *cli, const char *method)
 	json_t *reply = call_agent(&trying, method, NULL, CALL_TIMEOUT_US);
 
 	if (!reply)
-		(void)cli_exit_or_return(cli,
-				  trying.failure == CLI_TIMEOUT ? CLI_NO_AGENT : trying.failure);
+		(void)cli_exit_or_return(cli, trying.failure == CLI_TIMEOUT ? CLI_NO_AGENT
+									    : trying.failure);
 	return reply;
 }
 
@@ -254,14 +261,15 @@ json_t *call_get_status(struct cli *cli)
 
 	if (reply && !json_is_object(status))
 		(void)cli_report_error(cli, CLI_FAILED, "BadMessage",
-				  "the answer of holdfastd has no status");
+				       "the answer of holdfastd has no status");
 	return json_is_object(status) ? json_incref(status) : NULL;
 }
 
 json_t *call_get_display_status(struct cli *cli, FILE *notice)
 {
 	json_t *status =
-		cli->host ? NULL : json_object_get(varlink_read_cached_status(cli->socket), "status");
+		cli->host ? NULL
+			  : json_object_get(varlink_read_cached_status(cli->socket), "status");
 
 	if (json_is_object(status) && (!notice || field_get_bool(status, "quorate")))
 		return status;
@@ -271,7 +279,7 @@ json_t *call_get_display_status(struct cli *cli, FILE *notice)
 }
 
 enum cli_exit call_and_print_key(struct cli *cli, const char *method, json_t *parameters,
-			   uint64_t timeout_us, const char *next)
+				 uint64_t timeout_us, const char *next)
 {
 	json_t *reply = call_agent(cli, method, parameters, timeout_us);
 
@@ -291,7 +299,8 @@ void cli_read_pairing_key(struct cli *cli, const struct cli_args *args, char ret
 	FILE *f = *path ? fopen(path, "re") : cli->in;
 
 	if (!f)
-		cli_fail_exit(cli, CLI_FAILED, "NoKey", "cannot read %s: %s", path, strerror(errno));
+		cli_fail_exit(cli, CLI_FAILED, "NoKey", "cannot read %s: %s", path,
+			      strerror(errno));
 	if (!*path && cli->interactive) {
 		text_printf(cli->err, "Key of the other site: ");
 		fflush(cli->err);
@@ -308,7 +317,7 @@ void cli_read_pairing_key(struct cli *cli, const struct cli_args *args, char ret
 void cli_reject_key_argument(struct cli *cli, const char *option)
 {
 	cli_usage_error(cli,
-		  "a secret is no part of a command, where every user of this machine can "
-		  "read it. Have a new one made, and use %s",
-		  option);
+			"a secret is no part of a command, where every user of this machine can "
+			"read it. Have a new one made, and use %s",
+			option);
 }

@@ -2,43 +2,52 @@
 #ifndef HF_CLI_CALL_H
 #define HF_CLI_CALL_H
 
-/* Asking the agent. What goes wrong is said once, here, in a sentence that names the thing.
- * Then the command ends; with `goes_on` (cli.h) the result is NULL. */
+/*
+ * Calls from the CLI to the agent. These functions print an error message on failure and exit. If
+ * `keep_going` is set (cli.h), they return NULL instead.
+ */
 
 #include "cli/cli.h"
 
-#define CALL_TIMEOUT_US 5000000ULL /* of what the agent answers from memory */
+#define CALL_TIMEOUT_US 5000000ULL /* Timeout for calls that the agent serves from memory. */
 
 /*
- * For what is about the cluster: if this node is not in it, another one is asked from now on, and a
- * line on `say` tells so. An error of this node's agent is left to the next call.
+ * For cluster-wide commands: if this node is not a member, directs further calls to a member and
+ * prints a notice to `notice`. An error from the local agent is left for the next call to report.
  */
 void call_select_member(struct cli *cli, FILE *notice);
 struct varlink_client *call_connect_agent(struct cli *cli);
-/* What a negative result of the client means to people: a cli_trouble(). */
+/* Reports a negative result of the Varlink client through cli_report_error(). */
 enum cli_exit call_report_error(struct cli *cli, const struct varlink_client *client, int r);
-/* One call on a connection of its own. `method` without its interface. Takes over `parameters`.
- * The reply is the caller's. */
+/*
+ * Makes one call on a new connection. `method` omits the interface name. Takes ownership of
+ * `parameters`; the caller owns the reply.
+ */
 json_t *call_agent(struct cli *cli, const char *method, json_t *parameters, uint64_t timeout_us);
-/* A question about its state: an agent that does not answer counts as one that is not there. */
+/* Queries the agent's state. A timeout is treated as if no agent were running. */
 json_t *call_query_state(struct cli *cli, const char *method);
-/* Prints the key of the reply, and for a person where it is to be used. */
+/* Prints the key from the reply and, on a terminal, the hint `next` about where to use it. */
 enum cli_exit call_and_print_key(struct cli *cli, const char *method, json_t *parameters,
-			   uint64_t timeout_us, const char *next);
-/* The Status object. */
+				 uint64_t timeout_us, const char *next);
+/* Returns the Status object, which the caller owns. */
 json_t *call_get_status(struct cli *cli);
-/* The same for who only shows it: by the manager's shortcut if that answers, else as after
- * call_member(cli, say). `say` NULL: this node is asked, whether it is in the cluster or not. */
+/*
+ * Returns the status for display, from the manager's status socket if possible, and otherwise from
+ * the agent chosen by call_select_member(). If `notice` is NULL, the local node is queried even if
+ * it is not a member.
+ */
 json_t *call_get_display_status(struct cli *cli, FILE *notice);
 
-/* Keys of other sites. They are no part of a command: each user of a machine sees the arguments of
- * all programs that run there. */
+/* Pairing keys are never passed as arguments, because every local user can see command lines. */
 
 #define KEY_SIZE 4096
 
-/* The first line of the file that --key names, or of what is typed. */
+/* Reads the first line of the file named by --key, or of standard input. */
 void cli_read_pairing_key(struct cli *cli, const struct cli_args *args, char ret[KEY_SIZE]);
-/* To who has written it into the command: it is known now. `option`: what to use. */
+/*
+ * Fails because a key was given on the command line and is now exposed. `option` names the safe
+ * alternative.
+ */
 _Noreturn void cli_reject_key_argument(struct cli *cli, const char *option);
 
 void call_cleanup_json(json_t **json);

@@ -14,7 +14,7 @@
 #include <stdarg.h>
 #include <string.h>
 
-/* ---- what a stop of nodes does to what runs: said before it is done ---- */
+/* ---- Preview of the effect of stopping nodes ---- */
 
 static size_t count_running_groups(const json_t *status, const char *server)
 {
@@ -22,18 +22,20 @@ static size_t count_running_groups(const json_t *status, const char *server)
 	size_t n = 0;
 
 	field_each (group, status, "groups")
-		n += server ? field_equals(group, "current", server) : !field_equals(group, "current", "");
+		n += server ? field_equals(group, "current", server)
+			    : !field_equals(group, "current", "");
 	return n;
 }
 
-size_t confirm_print_group_impact(struct cli *cli, const json_t *status, const char *server, const char *fault)
+size_t confirm_print_group_impact(struct cli *cli, const json_t *status, const char *server,
+				  const char *fault)
 {
 	size_t n = count_running_groups(status, server);
 	const json_t *prediction = NULL;
 	struct cli quiet = cli_copy_quiet(cli);
 	const json_t *group;
 
-	if (n && server) /* if that cannot be told, the question is asked all the same */
+	if (n && server) /* If the simulation fails, the prompt is still shown. */
 		prediction = tool_simulate_fault(&quiet, fault, server);
 	field_each (group, status, "groups") {
 		const char *name = field_get_string(group, "name");
@@ -44,26 +46,27 @@ size_t confirm_print_group_impact(struct cli *cli, const json_t *status, const c
 			continue;
 		if (!server)
 			text_printf(cli->err, "  group %s will stop\n", name);
-		else if (*field_get_string(row, "text")) /* also of one that runs on another node */
+		/* This includes groups that run on other nodes. */
+		else if (*field_get_string(row, "text"))
 			text_printf(cli->err, "  %s\n", field_get_string(row, "text"));
 		else if (strcmp(current, server) == 0)
 			text_printf(cli->err,
-				   "  group %s will move, or stop if no other node can run it\n",
-				   name);
+				    "  group %s will move, or stop if no other node can run it\n",
+				    name);
 	}
 	return n;
 }
 
 static void print_power_actions(struct cli *cli, const json_t *status, const char *only,
-			   const char *power)
+				const char *power)
 {
 	const json_t *server;
 
 	field_each (server, status, "servers")
 		if (!field_equals(server, "status", "Offline") &&
 		    (!only || field_equals(server, "name", only)))
-			text_printf(cli->err, "  node %s will be %s\n", field_get_string(server, "name"),
-				   power);
+			text_printf(cli->err, "  node %s will be %s\n",
+				    field_get_string(server, "name"), power);
 }
 
 enum cli_exit confirm_prompt(struct cli *cli, const char *option, const char *question)
@@ -72,8 +75,8 @@ enum cli_exit confirm_prompt(struct cli *cli, const char *option, const char *qu
 
 	if (!cli->interactive)
 		return cli_report_error(cli, CLI_USAGE, "NotConfirmed",
-				   "'%s' was not confirmed. To do this without a terminal: %s",
-				   cli->command, option);
+					"'%s' was not confirmed. To do this without a terminal: %s",
+					cli->command, option);
 	text_printf(cli->err, "%s? [y/N] ", question);
 	fflush(cli->err);
 	if (fgets(line, sizeof(line), cli->in) && (line[0] == 'y' || line[0] == 'Y'))
@@ -81,7 +84,8 @@ enum cli_exit confirm_prompt(struct cli *cli, const char *option, const char *qu
 	return cli_report_error(cli, CLI_FAILED, "NotConfirmed", "nothing was changed");
 }
 
-enum cli_exit confirm_unless_yes(struct cli *cli, const struct cli_args *args, const char *format, ...)
+enum cli_exit confirm_unless_yes(struct cli *cli, const struct cli_args *args, const char *format,
+				 ...)
 {
 	char question[256];
 	va_list ap;
@@ -92,8 +96,10 @@ enum cli_exit confirm_unless_yes(struct cli *cli, const struct cli_args *args, c
 	return cli_has_option(args, "yes") ? CLI_OK : confirm_prompt(cli, "--yes", question);
 }
 
-/* Says what will stop on the server that is named (none: on all of them) and where groups go, and
- * asks. Does not ask where nothing that runs is touched. */
+/*
+ * Shows what will stop on the named node, or on all nodes if none is named, and where groups will
+ * move; then asks for confirmation. There is no prompt if nothing that runs is affected.
+ */
 static void confirm_disruptive_change(struct cli *cli, const struct cli_args *args)
 {
 	const struct change *change = args->userdata;
@@ -101,13 +107,14 @@ static void confirm_disruptive_change(struct cli *cli, const struct cli_args *ar
 	const json_t *status = call_get_status(cli);
 
 	if (server && !field_find_by_name(status, "servers", server))
-		return; /* the agent says so */
-	if (confirm_print_group_impact(cli, status, server, "leave") == 0 && server && !change->power)
+		return; /* The agent will report the unknown node. */
+	if (confirm_print_group_impact(cli, status, server, "leave") == 0 && server &&
+	    !change->power)
 		return;
 	if (change->power)
 		print_power_actions(cli, status, server, change->power);
 	confirm_unless_yes(cli, args, "%s %s%s", change->verb, server ? "node " : "the cluster",
-		server ? server : "");
+			   server ? server : "");
 }
 
 #define ACCEPT_TIMEOUT_US (60 * USEC_PER_SEC)
@@ -116,12 +123,12 @@ static void confirm_disruptive_change(struct cli *cli, const struct cli_args *ar
 struct change_request {
 	struct cli *cli;
 	const struct change *change;
-	const char *name; /* "": it is about no single object */
+	const char *name; /* Empty if the command does not apply to a single object. */
 	bool wait;
 	ha_time deadline;
 };
 
-/* ---- the answer ---- */
+/* ---- Printing the result ---- */
 
 static const char *describe_request_result(const char *result)
 {
@@ -137,15 +144,21 @@ static void print_progress_line(const struct change_request *req, const char *te
 
 	snprintf(subject, sizeof(subject), "%s%s%s", req->change->kind, *req->name ? " " : "",
 		 req->name);
-	if (*req->name && strncmp(text, subject, strlen(subject)) == 0 && text[strlen(subject)] == ' ')
-		text_printf(f, "%s\n", text); /* the sentence begins with "group web" */
+	if (*req->name && strncmp(text, subject, strlen(subject)) == 0 &&
+	    text[strlen(subject)] == ' ')
+		/* The text already starts with the subject, such as "group web". */
+		text_printf(f, "%s\n", text);
 	else
 		text_printf(f, "%s: %s\n", subject, text);
 	fflush(f);
 }
 
-/* With how it is: nothing to do, or what keeps it from beginning. */
-static void print_request_result(const struct change_request *req, const char *result, const char *now)
+/*
+ * Prints the result together with the current state, which explains why there is nothing to do or
+ * why the command cannot start yet.
+ */
+static void print_request_result(const struct change_request *req, const char *result,
+				 const char *now)
 {
 	bool nothing = strcmp(result, "nothing-to-do") == 0;
 	char text[256];
@@ -182,7 +195,7 @@ static enum cli_exit print_final_result(const struct change_request *req, const 
 		print_progress_line(req, "done");
 	if (bad)
 		text_printf(req->cli->err, "holdfast: %s failed%s%s\n", command, *now ? ": " : "",
-			   *now ? now : ". For the reason: holdfast events");
+			    *now ? now : ". For the reason: holdfast events");
 	else if (!done)
 		fprintf(req->cli->err,
 			"holdfast: %s: holdfastd stopped reporting before the command was done\n",
@@ -190,31 +203,34 @@ static enum cli_exit print_final_result(const struct change_request *req, const 
 	return code;
 }
 
-static enum cli_exit report_call_failure(const struct change_request *req, const struct varlink_client *client, int r)
+static enum cli_exit report_call_failure(const struct change_request *req,
+					 const struct varlink_client *client, int r)
 {
 	const char *quote = *req->name ? "'" : "";
 
 	if (r != -ETIMEDOUT)
 		return call_report_error(req->cli, client, r);
 	cli_fail_exit(req->cli, CLI_TIMEOUT, "Timeout",
-		 "%s%s%s%s%s: not %s in time. The command may still be carried out. Check: "
-		 "holdfast status",
-		 req->change->kind, *req->name ? " " : "", quote, req->name, quote,
-		 req->wait ? "finished" : "answered");
+		      "%s%s%s%s%s: not %s in time. The command may still be carried out. Check: "
+		      "holdfast status",
+		      req->change->kind, *req->name ? " " : "", quote, req->name, quote,
+		      req->wait ? "finished" : "answered");
 }
 
-/* With --wait progress as it comes; the last reply says how it ended. */
-static enum cli_exit call_and_follow_progress(const struct change_request *req, struct varlink_client *client, json_t *parameters)
+/* With --wait, prints progress as it arrives. The last reply holds the outcome. */
+static enum cli_exit call_and_follow_progress(const struct change_request *req,
+					      struct varlink_client *client, json_t *parameters)
 {
 	_cleanup_json_ json_t *last = NULL;
-	const char *last_progress = NULL; /* in `last` */
+	const char *last_progress = NULL; /* Points into `last`. */
 	int r = varlink_client_call_more(client, req->change->method, parameters);
 
 	while (r >= 0) {
 		json_t *reply = NULL;
 		const char *progress;
 
-		r = varlink_client_next_reply(client, ha_time_since(req->deadline, clock_boottime()), &reply);
+		r = varlink_client_next_reply(
+			client, ha_time_since(req->deadline, clock_boottime()), &reply);
 		if (r <= 0)
 			break;
 		progress = field_get_string(reply, "progress");
@@ -234,7 +250,8 @@ static enum cli_exit call_and_follow_progress(const struct change_request *req, 
 
 /* ---- the command ---- */
 
-static json_t *build_call_parameters(const struct change_request *req, const struct cli_args *args, json_t *more)
+static json_t *build_call_parameters(const struct change_request *req, const struct cli_args *args,
+				     json_t *more)
 {
 	json_t *p = more ? more : json_object();
 	const char *server = req->change->parameter ? args->arg[1] : NULL;
@@ -253,7 +270,10 @@ static json_t *build_call_parameters(const struct change_request *req, const str
 	return p;
 }
 
-/* A start can be what brings this node back; who confirms that a node is off does it here. */
+/*
+ * These commands go to the local agent even outside the cluster: a start may be what brings this
+ * node back, and a fence confirmation applies to the node where it is given.
+ */
 static bool needs_cluster_member(const struct change *change)
 {
 	return strcmp(change->method, "ServerStart") != 0 &&
@@ -263,13 +283,15 @@ static bool needs_cluster_member(const struct change *change)
 
 enum cli_exit change_execute(struct cli *cli, const struct cli_args *args, json_t *more)
 {
-	struct change_request req = {.cli = cli, .change = args->userdata, .wait = cli_has_option(args, "wait")};
-	uint64_t timeout_us =
-		cli_option_duration_us(cli, args, "timeout", req.wait ? WAIT_TIMEOUT_US : ACCEPT_TIMEOUT_US);
+	struct change_request req = {
+		.cli = cli, .change = args->userdata, .wait = cli_has_option(args, "wait")};
+	uint64_t timeout_us = cli_option_duration_us(
+		cli, args, "timeout", req.wait ? WAIT_TIMEOUT_US : ACCEPT_TIMEOUT_US);
 
 	req.name = req.change->parameter ? args->arg[0] : "";
 	req.deadline = ha_time_add(clock_boottime(), timeout_us);
-	return call_and_follow_progress(&req, call_connect_agent(cli), build_call_parameters(&req, args, more));
+	return call_and_follow_progress(&req, call_connect_agent(cli),
+					build_call_parameters(&req, args, more));
 }
 
 enum cli_exit cli_run_change_command(struct cli *cli, const struct cli_args *args)
@@ -283,7 +305,7 @@ enum cli_exit cli_run_change_command(struct cli *cli, const struct cli_args *arg
 	return change_execute(cli, args, NULL);
 }
 
-/* ---- toratio: the factor on timeouts that holds for a limited time ---- */
+/* ---- toratio: a temporary multiplier for all timeouts ---- */
 
 enum cli_exit cli_toratio_set(struct cli *cli, const struct cli_args *args)
 {
@@ -295,15 +317,17 @@ enum cli_exit cli_toratio_set(struct cli *cli, const struct cli_args *args)
 	if (ratio == 1 && time)
 		cli_usage_error(cli, "ratio 1 restores the timeouts at once and takes no time");
 	if (ratio > 1 && !time)
-		cli_usage_error(cli,
-			  "a ratio above 1 must end again: say after how long, as in 'toratio set "
-			  "%s 2m'",
-			  text);
+		cli_usage_error(
+			cli,
+			"a ratio above 1 must end again: say after how long, as in 'toratio set "
+			"%s 2m'",
+			text);
 	if (time && (parse_duration_us(time, &us) < 0 || us == 0 || us > RATIO_TIME_MAX_US))
-		cli_usage_error(cli, "'%s' is not a time of up to 30 days: give 2m, 3h or 4d", time);
+		cli_usage_error(cli, "'%s' is not a time of up to 30 days: give 2m, 3h or 4d",
+				time);
 	return change_execute(cli, args,
-			  json_pack("{s:I, s:o*}", "ratio", (json_int_t)ratio, "time_us",
-				    time ? json_integer((json_int_t)us) : NULL));
+			      json_pack("{s:I, s:o*}", "ratio", (json_int_t)ratio, "time_us",
+					time ? json_integer((json_int_t)us) : NULL));
 }
 
 enum cli_exit cli_toratio_show(struct cli *cli, const struct cli_args *)
@@ -319,14 +343,15 @@ enum cli_exit cli_toratio_show(struct cli *cli, const struct cli_args *)
 		fprintf(cli->out, "time left       : %s\n",
 			text_duration(field_get_int(reply, "left_us")));
 	fprintf(cli->out, "timeout         : %g ms\nlease           : %g ms\n",
-		field_get_double(reply, "timeout_us") / 1000, field_get_double(reply, "lease_us") / 1000);
+		field_get_double(reply, "timeout_us") / 1000,
+		field_get_double(reply, "lease_us") / 1000);
 	return CLI_OK;
 }
 
-/* ---- script run: on the node whose holdfastd is asked ---- */
+/* ---- script run: executed on the node whose agent is called ---- */
 
 #define SCRIPT_TIMEOUT_US (180 * USEC_PER_SEC)
-#define SCRIPT_GRACE_US	  (30 * USEC_PER_SEC) /* for the agent to end it, and to answer */
+#define SCRIPT_GRACE_US	  (30 * USEC_PER_SEC) /* Time for the agent to kill the script and reply. */
 
 enum cli_exit cli_script_run(struct cli *cli, const struct cli_args *args)
 {

@@ -2,37 +2,55 @@
 #ifndef HF_CLI_CHANGE_H
 #define HF_CLI_CHANGE_H
 
-/* A command that changes something: asks the agent, follows it with --wait, says how it ended. */
+/*
+ * Commands that change cluster state: they call the agent, follow the progress with --wait, and
+ * print the result.
+ */
 
 #include "cli/cli.h"
 
-/* In the table of commands, for cli_change() and those that call change_run(). */
+/*
+ * Describes a command in the command table, for cli_run_change_command() and callers of
+ * change_execute().
+ */
 struct change {
-	const char *method;    /* without its interface */
-	const char *kind;      /* "group", for messages */
-	const char *parameter; /* which the name is given as; NULL: there is no name */
-	const char *verb;  /* "Stop", "Reboot": is confirmed first; NULL: it takes nothing away */
-	const char *power; /* "powered off", "rebooted"; NULL: the machines go on */
+	const char *method; /* Method name without the interface. */
+	const char *kind;   /* "group", for messages */
+	/* Parameter that carries the object's name, or NULL if there is none. */
+	const char *parameter;
+	/*
+	 * Verb for the confirmation prompt, such as "Stop"; NULL if the command is not disruptive.
+	 */
+	const char *verb;
+	const char *power; /* "powered off" or "rebooted"; NULL if the machines keep running. */
 };
 
-/* As struct change, for cli_fence_order() and cli_fence_test(). */
+/* Like struct change, for cli_fence_power_command() and cli_fence_test(). */
 struct fence_command {
 	const char *method;
-	const char *done;	  /* "is off, confirmed" */
-	const char *verb, *power; /* as above; "switched off" */
+	const char *done;	  /* Success message, such as "is off, confirmed". */
+	const char *verb, *power; /* As in struct change; `power` is for example "switched off". */
 };
 
-/* Reads --wait, --timeout and --server, and does it. `more`: other parameters, taken over. */
+/*
+ * Runs the command, honoring --wait, --timeout and --server. Takes ownership of `more`, which holds
+ * additional parameters.
+ */
 enum cli_exit change_execute(struct cli *cli, const struct cli_args *args, json_t *more);
 
-/* Asks `question`, as in "Stop node n1"; `option` is what answers it without a terminal. Any answer
- * but yes is a cli_trouble(). */
+/*
+ * Prompts with `question`, such as "Stop node n1". `option` names the flag that confirms without a
+ * terminal. Any answer except yes is reported through cli_report_error().
+ */
 enum cli_exit confirm_prompt(struct cli *cli, const char *option, const char *question);
-/* The same, unless --yes was given. */
-enum cli_exit confirm_unless_yes(struct cli *cli, const struct cli_args *args, const char *format, ...)
-	__attribute__((format(printf, 3, 4)));
-/* Says where the groups of a server go (NULL: that all groups stop). Returns how many there are.
- * `fault`: what befalls it, as an option of simulate. */
-size_t confirm_print_group_impact(struct cli *cli, const json_t *status, const char *server, const char *fault);
+/* Like confirm_prompt(), but skipped if --yes was given. */
+enum cli_exit confirm_unless_yes(struct cli *cli, const struct cli_args *args, const char *format,
+				 ...) __attribute__((format(printf, 3, 4)));
+/*
+ * Prints where the groups of `server` will move, or that all groups stop if `server` is NULL, and
+ * returns their number. `fault` is the simulate option that describes what happens to the node.
+ */
+size_t confirm_print_group_impact(struct cli *cli, const json_t *status, const char *server,
+				  const char *fault);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What every command uses: its end, messages, JSON, values of options. */
+/* Helpers for all commands: exiting, error messages, JSON output and option values. */
 #include "cli/cli.h"
 #include "cli/text.h"
 #include "util/file.h"
@@ -17,7 +17,7 @@
 #include <gcov.h>
 #endif
 
-/* ---- the end ---- */
+/* ---- Exiting ---- */
 
 void cli_flush_and_exit(struct cli *cli, enum cli_exit code)
 {
@@ -78,7 +78,7 @@ enum cli_exit cli_print_json(struct cli *cli, json_t *object)
 	return write_json(cli, object) ? CLI_OK : cli_exit_or_return(cli, CLI_FAILED);
 }
 
-/* As it may be shown: what a user or the agent wrote need not even be UTF-8. */
+/* Escapes a message for the terminal. Text from a user or the agent may not even be valid UTF-8. */
 static char *escape_message(const char *message)
 {
 	char *text = NULL;
@@ -101,12 +101,12 @@ print_error_message(const struct cli *cli, const char *error_id, const char *for
 	text = escape_message(message ? message : "out of memory");
 	fprintf(cli->err, "holdfast: %s\n", text ? text : "out of memory");
 	if (cli->json && text)
-		(void)write_json(
-			cli, json_pack("{s:{s:s, s:s}}", "error", "name", error_id, "message", text));
+		(void)write_json(cli, json_pack("{s:{s:s, s:s}}", "error", "name", error_id,
+						"message", text));
 }
 
-enum cli_exit cli_report_error(struct cli *cli, enum cli_exit code, const char *error_id, const char *format,
-			  ...)
+enum cli_exit cli_report_error(struct cli *cli, enum cli_exit code, const char *error_id,
+			       const char *format, ...)
 {
 	va_list args;
 
@@ -116,7 +116,8 @@ enum cli_exit cli_report_error(struct cli *cli, enum cli_exit code, const char *
 	return cli_exit_or_return(cli, code);
 }
 
-void cli_fail_exit(struct cli *cli, enum cli_exit code, const char *error_id, const char *format, ...)
+void cli_fail_exit(struct cli *cli, enum cli_exit code, const char *error_id, const char *format,
+		   ...)
 {
 	va_list args;
 
@@ -137,10 +138,12 @@ void cli_usage_error(struct cli *cli, const char *format, ...)
 	cli_flush_and_exit(cli, CLI_USAGE);
 }
 
-/* ---- a command within a command ---- */
+/* ---- Running a command in a child process ---- */
 
-/* Waits for the child, and hands it the `blocked` signals, but those of the terminal: it gets them
- * itself. Returns the last one; 0: none has come. */
+/*
+ * Waits for the child and forwards the `blocked` signals to it, except those from the terminal,
+ * which it receives directly. Returns the last signal received, or 0.
+ */
 static int wait_for_child(pid_t pid, const sigset_t *blocked, int *ret_status)
 {
 	siginfo_t info;
@@ -156,12 +159,14 @@ static int wait_for_child(pid_t pid, const sigset_t *blocked, int *ret_status)
 	return last;
 }
 
-enum cli_exit cli_call_in_child(struct cli *cli, cli_function *run, const struct cli_args *args, bool return_on_failure)
+enum cli_exit cli_call_in_child(struct cli *cli, cli_function *run, const struct cli_args *args,
+				bool return_on_failure)
 {
 	static const int signals[] = {SIGCHLD, SIGINT, SIGTERM, SIGHUP};
 	pid_t parent = getpid(), pid;
 	sigset_t blocked, old;
-	int status = W_EXITCODE(CLI_FAILED, 0), last; /* stays if waitpid() fails */
+	/* The initial status applies if waitpid() fails. */
+	int status = W_EXITCODE(CLI_FAILED, 0), last;
 
 	(void)fflush(NULL);
 	(void)signal(SIGCHLD, SIG_DFL); /* if it is ignored, no exit status is kept */
@@ -227,7 +232,7 @@ uint64_t cli_option_number(struct cli *cli, const struct cli_args *args, const c
 }
 
 uint64_t cli_option_duration_us(struct cli *cli, const struct cli_args *args, const char *name,
-		  uint64_t default_us)
+				uint64_t default_us)
 {
 	const char *text = cli_option_value(args, name);
 	char with_unit[64];
@@ -237,8 +242,8 @@ uint64_t cli_option_duration_us(struct cli *cli, const struct cli_args *args, co
 		return default_us;
 	snprintf(with_unit, sizeof(with_unit), "%ss", text);
 	if (parse_duration_us(text, &us) < 0 && parse_duration_us(with_unit, &us) < 0)
-		cli_usage_error(cli, "--%s: '%s' is not a time; give seconds, or 500ms, 2m, ...", name,
-			  text);
+		cli_usage_error(cli, "--%s: '%s' is not a time; give seconds, or 500ms, 2m, ...",
+				name, text);
 	if (us == 0)
 		cli_usage_error(cli, "--%s: the time must be longer than 0", name);
 	return us;

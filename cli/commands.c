@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The table of commands: command line, help, completions and manual are all checked against it. */
+/*
+ * The command table. The parser, help text, shell completions and manual are all checked against
+ * it.
+ */
 #include "cli/change.h"
 #include "cli/tool.h"
 
@@ -335,7 +338,8 @@ static const struct cli_option keygen_options[] = {
 
 /* clang-format off */
 #define CHANGE(method, kind, parameter) &(const struct change){method, kind, parameter, NULL, NULL}
-#define CONFIRMED_CHANGE(...) &(const struct change){__VA_ARGS__} /* is confirmed: with what it does */
+/* Shows its effect and asks for confirmation. */
+#define CONFIRMED_CHANGE(...) &(const struct change){__VA_ARGS__}
 #define FENCE(...) &(const struct fence_command){__VA_ARGS__}
 /* clang-format on */
 
@@ -376,19 +380,21 @@ const struct cli_command cli_commands[] = {
 	 ACCEPTED, wait_options, cli_run_change_command, CHANGE("GroupMove", "group", "group")},
 	{"group list", "[NAME]", 0, 1, "list the groups", NULL, NULL, cli_list_objects, NULL},
 	{"resource start", "NAME", 1, 1, "start a resource and the resources it depends on",
-	 ACCEPTED, server_options, cli_run_change_command, CHANGE("ResourceStart", "resource", "resource")},
+	 ACCEPTED, server_options, cli_run_change_command,
+	 CHANGE("ResourceStart", "resource", "resource")},
 	{"resource stop", "NAME", 1, 1, "stop a resource and the resources that depend on it",
-	 ACCEPTED, wait_options, cli_run_change_command, CHANGE("ResourceStop", "resource", "resource")},
+	 ACCEPTED, wait_options, cli_run_change_command,
+	 CHANGE("ResourceStop", "resource", "resource")},
 	{"resource list", "[NAME]", 0, 1, "list the resources", NULL, NULL, cli_list_objects, NULL},
-	{"monitor suspend", "NAME", 1, 1, "pause a monitor", ACCEPTED, server_options, cli_run_change_command,
-	 CHANGE("MonitorSuspend", "monitor", "monitor")},
+	{"monitor suspend", "NAME", 1, 1, "pause a monitor", ACCEPTED, server_options,
+	 cli_run_change_command, CHANGE("MonitorSuspend", "monitor", "monitor")},
 	{"monitor resume", "NAME", 1, 1, "end the pause of a monitor", ACCEPTED, server_options,
 	 cli_run_change_command, CHANGE("MonitorResume", "monitor", "monitor")},
 	{"monitor fail", "NAME", 1, 1, "test failure: every check counts as failed",
 	 "The recovery that follows is real. " ACCEPTED, server_options, cli_run_change_command,
 	 CHANGE("MonitorFail", "monitor", "monitor")},
-	{"monitor unfail", "NAME", 1, 1, "end a test failure", ACCEPTED, server_options, cli_run_change_command,
-	 CHANGE("MonitorUnfail", "monitor", "monitor")},
+	{"monitor unfail", "NAME", 1, 1, "end a test failure", ACCEPTED, server_options,
+	 cli_run_change_command, CHANGE("MonitorUnfail", "monitor", "monitor")},
 	{"monitor list", "[NAME]", 0, 1, "list the monitors", NULL, NULL, cli_list_objects, NULL},
 	{"volume create", "NAME SIZE", 2, 2,
 	 "create a replicated volume, with a copy on each of two nodes",
@@ -448,7 +454,8 @@ const struct cli_command cli_commands[] = {
 	{"cluster start", "", 0, 0, "start the cluster service on all nodes where it was stopped",
 	 ACCEPTED, wait_options, cli_run_change_command, CHANGE("ClusterStart", "cluster", NULL)},
 	{"cluster stop", "", 0, 0, "stop all groups and the cluster service on all nodes", ACCEPTED,
-	 stop_options, cli_run_change_command, CONFIRMED_CHANGE("ClusterStop", "cluster", NULL, "Stop", NULL)},
+	 stop_options, cli_run_change_command,
+	 CONFIRMED_CHANGE("ClusterStop", "cluster", NULL, "Stop", NULL)},
 	{"cluster suspend", "", 0, 0,
 	 "turn on maintenance mode (no automatic start, stop or failover)",
 	 "Monitors still check. Groups of a node that fails meanwhile stay down until\n"
@@ -460,14 +467,15 @@ const struct cli_command cli_commands[] = {
 	 stop_options, cli_run_change_command,
 	 CONFIRMED_CHANGE("ClusterShutdown", "cluster", NULL, "Shut down", "powered off")},
 	{"cluster reboot", "", 0, 0, "stop all groups, then reboot all nodes", ACCEPTED,
-	 stop_options, cli_run_change_command, CONFIRMED_CHANGE("ClusterReboot", "cluster", NULL, "Reboot", "rebooted")},
+	 stop_options, cli_run_change_command,
+	 CONFIRMED_CHANGE("ClusterReboot", "cluster", NULL, "Reboot", "rebooted")},
 	{"toratio set", "RATIO [TIME]", 1, 2, "multiply all timeouts for a time, as in 'set 3 2h'",
 	 "RATIO is 1 to 10000, TIME up to 30 days: 2m, 3h, 4d. Ratio 1 restores the "
 	 "timeouts at\n"
 	 "once and takes no time. For timeouts of heartbeats and monitors on all nodes.",
 	 wait_options, cli_toratio_set, CHANGE("RatioSet", "timeout ratio", NULL)},
-	{"toratio reset", "", 0, 0, "restore the timeouts", ACCEPTED, wait_options, cli_run_change_command,
-	 CHANGE("RatioReset", "timeout ratio", NULL)},
+	{"toratio reset", "", 0, 0, "restore the timeouts", ACCEPTED, wait_options,
+	 cli_run_change_command, CHANGE("RatioReset", "timeout ratio", NULL)},
 	{"toratio show", "", 0, 0, "show the present ratio, and for how long", NULL, NULL,
 	 cli_toratio_show, NULL},
 	{"site pair", "", 0, 1, "pair this cluster with one at another site",
@@ -494,7 +502,8 @@ const struct cli_command cli_commands[] = {
 	{"server start", "NAME", 1, 1, "start the cluster service on a node", ACCEPTED,
 	 wait_options, cli_run_change_command, CHANGE("ServerStart", "node", "server")},
 	{"server stop", "NAME", 1, 1, "stop the cluster service on a node: its groups move or stop",
-	 ACCEPTED, leave_options, cli_run_change_command, CONFIRMED_CHANGE("ServerStop", "node", "server", "Stop", NULL)},
+	 ACCEPTED, leave_options, cli_run_change_command,
+	 CONFIRMED_CHANGE("ServerStop", "node", "server", "Stop", NULL)},
 	{"server shutdown", "NAME", 1, 1, "stop the cluster service on a node, then power it off",
 	 ACCEPTED, leave_options, cli_run_change_command,
 	 CONFIRMED_CHANGE("ServerShutdown", "node", "server", "Shut down", "powered off")},
@@ -525,7 +534,8 @@ const struct cli_command cli_commands[] = {
 	{"fence on", "NODE", 1, 1, "switch a node on", NULL, fence_options, cli_fence_power_command,
 	 FENCE("FenceOn", "was switched on", NULL, NULL)},
 	{"fence reset", "NODE", 1, 1, "reset a node; its groups are not taken over by that", NULL,
-	 fence_order_options, cli_fence_power_command, FENCE("FenceReset", "was reset", "Reset", "reset")},
+	 fence_order_options, cli_fence_power_command,
+	 FENCE("FenceReset", "was reset", "Reset", "reset")},
 	{"fence cycle", "NODE", 1, 1,
 	 "switch a node off and on; its groups are not taken over by that", NULL,
 	 fence_order_options, cli_fence_power_command,

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* config check, show, export and diff; import, beside, changeover. */
+/*
+ * The commands `config check`, `show`, `export` and `diff`, and `import`, `beside` and
+ * `changeover`.
+ */
 #include "cli/call.h"
 
 #include "cli/config.h"
@@ -14,15 +17,16 @@
 #include <fcntl.h>
 #include <string.h>
 
-/* ---- how fast a failure could be detected, by what this node has measured ---- */
+/* ---- Suggesting a shorter detection time from this node's measurements ---- */
 
 #define MIN_OBSERVATION_US ((json_int_t)(7 * 86400 * USEC_PER_SEC))
-#define MARGIN	  4 /* times the longest pause between heartbeats */
-#define STEP_US	  10000
-#define MIN_DETECTION_US  30000 /* of detection_time */
+#define MARGIN		   4 /* Safety factor on the longest gap between heartbeats. */
+#define STEP_US		   10000
+#define MIN_DETECTION_US   30000 /* Smallest detection_time that is suggested. */
 
-/* The pauses of a node on its best link, since all others could fail but that one. */
-static void update_worst_heartbeat_gap(const json_t *server, json_int_t *worst_us, json_int_t *for_us)
+/* Uses the gap on the node's best link, because one working link is enough. */
+static void update_worst_heartbeat_gap(const json_t *server, json_int_t *worst_us,
+				       json_int_t *for_us)
 {
 	json_int_t best_us = 0, heard_us = 0;
 	const json_t *link;
@@ -68,7 +72,10 @@ static void show_detection_time_hint(const struct cli *cli)
 
 /* ---- check, import, show ---- */
 
-/* `hash` NULL: of what is in force. It comes in parts. */
+/*
+ * Fetches the configuration with this hash, or the active one if `hash` is NULL, in chunks. The
+ * caller frees it.
+ */
 static char *fetch_config_text(struct cli *cli, const char *hash)
 {
 	static const size_t capacity = CONFIG_TEXT_MAX + 1;
@@ -88,7 +95,7 @@ static char *fetch_config_text(struct cli *cli, const char *hash)
 		if (!*text || total >= capacity || at + strlen(text) >= capacity) {
 			if (reply)
 				(void)cli_report_error(cli, CLI_FAILED, "BadMessage",
-						  "the answer of holdfastd is incomplete");
+						       "the answer of holdfastd is incomplete");
 			free(all);
 			return NULL;
 		}
@@ -97,8 +104,10 @@ static char *fetch_config_text(struct cli *cli, const char *hash)
 	return all;
 }
 
-/* What holdfastd here runs with, as a file for another program. -1: none runs, or this user may not
- * read it. */
+/*
+ * Returns an inheritable descriptor with the local agent's active configuration, or -1 if no agent
+ * runs or this user may not read it.
+ */
 static int open_active_config(const struct cli *cli)
 {
 	struct cli quiet = cli_copy_quiet(cli);
@@ -111,7 +120,8 @@ static int open_active_config(const struct cli *cli)
 enum cli_exit cli_config_check(struct cli *cli, const struct cli_args *args)
 {
 	const char *how = cli->json ? "--json" : cli_has_option(args, "print") ? "--print" : NULL;
-	const char *verb = cli_has_option(args, "allow-missing-disks") ? "check-without-disks" : "check";
+	const char *verb =
+		cli_has_option(args, "allow-missing-disks") ? "check-without-disks" : "check";
 	char *argv[] = {(char *)TOOL, (char *)verb, tool_escape_file_arg(cli, args->arg[0]),
 			(char *)how,  NULL,	    NULL};
 	int fd = open_active_config(cli);
@@ -127,10 +137,12 @@ enum cli_exit cli_config_check(struct cli *cli, const struct cli_args *args)
 	tool_exec(cli, argv, NULL);
 }
 
-/* Becomes the program of the import: with `words`, the options that take no argument, and the
- * files. */
+/*
+ * Executes the import program with `fixed_args`, the options that take no argument, and the file
+ * names.
+ */
 static _Noreturn void exec_import_tool(struct cli *cli, const struct cli_args *args,
-				 const char *const *fixed_args)
+				       const char *const *fixed_args)
 {
 	const char *argv[CLI_OPTIONS_MAX + CLI_ARGS_MAX] = {"holdfast-import"};
 	char flags[CLI_OPTIONS_MAX][32];
@@ -138,7 +150,7 @@ static _Noreturn void exec_import_tool(struct cli *cli, const struct cli_args *a
 
 	if (access("/usr/bin/python3", X_OK) < 0)
 		cli_fail_exit(cli, CLI_FAILED, "NoPython",
-			 "%s needs Python. To install it: apt install python3", cli->command);
+			      "%s needs Python. To install it: apt install python3", cli->command);
 	while (*fixed_args)
 		argv[n++] = *fixed_args++;
 	for (size_t i = 0; args->options[i].name; i++) {
@@ -158,8 +170,8 @@ enum cli_exit cli_import_config(struct cli *cli, const struct cli_args *args)
 	const char *output = cli_option_value(args, "output");
 
 	exec_import_tool(cli, args,
-		   (const char *[]){output ? "--output" : NULL,
-				    output ? tool_escape_file_arg(cli, output) : NULL, NULL});
+			 (const char *[]){output ? "--output" : NULL,
+					  output ? tool_escape_file_arg(cli, output) : NULL, NULL});
 }
 
 enum cli_exit cli_observe_other_cluster(struct cli *cli, const struct cli_args *args)
@@ -168,12 +180,14 @@ enum cli_exit cli_observe_other_cluster(struct cli *cli, const struct cli_args *
 	char seconds[32];
 
 	(void)snprintf(seconds, sizeof seconds, "%.3f", (double)us / 1e6);
-	exec_import_tool(cli, args, (const char *[]){"--beside", us ? "--for" : NULL, seconds, NULL});
+	exec_import_tool(cli, args,
+			 (const char *[]){"--beside", us ? "--for" : NULL, seconds, NULL});
 }
 
 enum cli_exit cli_changeover(struct cli *cli, const struct cli_args *args)
 {
-	exec_import_tool(cli, args, (const char *[]){"--changeover", "--socket", cli->socket, NULL});
+	exec_import_tool(cli, args,
+			 (const char *[]){"--changeover", "--socket", cli->socket, NULL});
 }
 
 enum cli_exit cli_config_show(struct cli *cli, const struct cli_args *)
@@ -186,9 +200,10 @@ enum cli_exit cli_config_show(struct cli *cli, const struct cli_args *)
 	return CLI_OK;
 }
 
-/* ---- changes by other commands; export ---- */
+/* ---- Edits by other commands, and export ---- */
 
-json_t *config_edit_with_tool(struct cli *cli, const char *subcommand, const char *key, const char *value)
+json_t *config_edit_with_tool(struct cli *cli, const char *subcommand, const char *key,
+			      const char *value)
 {
 	char *argv[] = {(char *)TOOL, (char *)(uintptr_t)subcommand, NULL};
 	_cleanup_free_ char *text = fetch_config_text(cli, NULL);
@@ -207,7 +222,8 @@ void config_apply_text(struct cli *cli, const char *text)
 
 	fflush(cli->out);
 	r = in < 0 ? in
-		   : program_run_and_wait((char **)argv, in, devnull < 0 ? STDOUT_FILENO : devnull, -1);
+		   : program_run_and_wait((char **)argv, in, devnull < 0 ? STDOUT_FILENO : devnull,
+					  -1);
 	if (r != 0)
 		cli_flush_and_exit(cli, r < 0 ? CLI_FAILED : (enum cli_exit)r);
 }
@@ -249,23 +265,26 @@ static json_t *diff_config_texts(struct cli *cli, const char *from, const char *
 {
 	char *argv[] = {(char *)TOOL, (char *)"diff", NULL};
 
-	return json_object_get(tool_run_json(cli, argv, json_pack("{s:s, s:s}", "from", from, "to", to)),
-			       "differences");
+	return json_object_get(
+		tool_run_json(cli, argv, json_pack("{s:s, s:s}", "from", from, "to", to)),
+		"differences");
 }
 
 json_t *config_diff_prepared(struct cli *cli, const char *hash)
 {
-	_cleanup_free_ char *to = fetch_config_text(cli, hash), *from = to ? fetch_config_text(cli, NULL) : NULL;
+	_cleanup_free_ char *to = fetch_config_text(cli, hash),
+			    *from = to ? fetch_config_text(cli, NULL) : NULL;
 	const json_t *resolved;
 
 	if (!to || from)
 		return from ? diff_config_texts(cli, from, to) : NULL;
-	resolved = call_agent(cli, "GetConfig", NULL, CALL_TIMEOUT_US); /* the text is not UTF-8 */
+	/* The active text is not UTF-8, so use the resolved configuration. */
+	resolved = call_agent(cli, "GetConfig", NULL, CALL_TIMEOUT_US);
 	return resolved ? diff_config_texts(cli, field_get_string(resolved, "text"), to) : NULL;
 }
 
 static enum cli_exit diff_against_node(const struct cli *cli, const char *name, const char *local,
-				  json_t *result)
+				       json_t *result)
 {
 	struct cli other = cli_copy_nonfatal(cli);
 	json_t *remote, *lines;
@@ -275,13 +294,14 @@ static enum cli_exit diff_against_node(const struct cli *cli, const char *name, 
 	lines = remote ? diff_config_texts(&other, local, field_get_string(remote, "text")) : NULL;
 	(void)json_object_set(result, name, lines);
 	for (size_t i = 0; !cli->json && i < json_array_size(lines); i++)
-		text_printf(cli->out, "%s: %s\n", name, json_string_value(json_array_get(lines, i)));
+		text_printf(cli->out, "%s: %s\n", name,
+			    json_string_value(json_array_get(lines, i)));
 	return other.failure;
 }
 
-/* Exit code 0: no difference, 1: there are some. */
+/* Returns exit code 0 if there are no differences, and 1 if there are. */
 static enum cli_exit diff_against_all_nodes(struct cli *cli, const char *only, const char *local,
-			      const json_t *status, json_t *result)
+					    const json_t *status, json_t *result)
 {
 	const json_t *server, *lines;
 	enum cli_exit worst = CLI_OK;

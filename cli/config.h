@@ -2,18 +2,27 @@
 #ifndef HF_CLI_CONFIG_H
 #define HF_CLI_CONFIG_H
 
-/* The text of the configuration, for commands that change it. */
+/* Access to the configuration text, for commands that change it. */
 
 #include "cli/cli.h"
 
 #define CONFIG_TEXT_MAX (1024 * 1024)
 
-/* Sentences: what the configuration that the node has ready by this hash would change there. */
+/*
+ * Returns an array of sentences describing how the prepared configuration with this hash differs
+ * from the node's active one.
+ */
 json_t *config_diff_prepared(struct cli *cli, const char *hash);
-/* The configuration in force as holdfast-tool WORD changes it, which is told `key`: `value`. The
- * answer has it as "text". */
-json_t *config_edit_with_tool(struct cli *cli, const char *subcommand, const char *key, const char *value);
-/* Applies a text as a person would: every node checks it, and what runs goes on. */
+/*
+ * Passes the active configuration and `key`: `value` to `holdfast-tool SUBCOMMAND`, which edits it.
+ * The reply has the result in "text".
+ */
+json_t *config_edit_with_tool(struct cli *cli, const char *subcommand, const char *key,
+			      const char *value);
+/*
+ * Applies a text by running `holdfast config apply`: every node validates it, and running groups
+ * are not stopped.
+ */
 void config_apply_text(struct cli *cli, const char *text);
 
 #endif

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* disk init, status, dump and wipe: the quorum disk, without holdfastd. holdfast-disk does it. */
+/*
+ * The commands `disk init`, `status`, `dump` and `wipe`. They access the quorum disk through
+ * holdfast-disk and do not need the agent.
+ */
 #include "cli/call.h"
 #include "cli/render.h"
 #include "cli/text.h"
@@ -11,13 +14,13 @@
 #include <string.h>
 #include <unistd.h>
 
-#define LINKS	 "/dev/holdfast" /* made by udev, by the name in the label */
+#define LINKS	 "/dev/holdfast" /* udev creates links here, named after the disk's label. */
 #define NAME	 "quorum"
 #define ARGUMENT (PATH_MAX + 16)
 
-/* `more`: NAME=VALUE, ended by NULL. */
+/* `more` is a NULL-terminated list of NAME=VALUE arguments. */
 static json_t *run_disk_helper(struct cli *cli, const char *action, const char *device,
-		   const char *const more[])
+			       const char *const more[])
 {
 	char which[ARGUMENT];
 	char *argv[8] = {(char *)DISK_PROGRAM, (char *)action, which};
@@ -34,22 +37,23 @@ static json_t *run_disk_helper(struct cli *cli, const char *action, const char *
 
 /* ---- init, wipe ---- */
 
-/* As "option=NAME". */
+/* Validates the option's value and formats it as "option=NAME". */
 static void format_name_argument(struct cli *cli, const struct cli_args *args, const char *option,
-		      const char *default_name, char ret[64])
+				 const char *default_name, char ret[64])
 {
 	const char *name = cli_option_value(args, option);
 
 	if (name && parse_object_name(name) < 0)
-		cli_usage_error(cli, "--%s: '%s' is not a name: up to 31 letters, digits, _ - .", option,
-			  name);
+		cli_usage_error(cli, "--%s: '%s' is not a name: up to 31 letters, digits, _ - .",
+				option, name);
 	(void)snprintf(ret, 64, "%s=%s", option, name ? name : default_name);
 }
 
 enum cli_exit cli_disk_init(struct cli *cli, const struct cli_args *args)
 {
 	char name[64], cluster[64];
-	const char *more[] = {name, cluster, cli_has_option(args, "force") ? "force=true" : NULL, NULL};
+	const char *more[] = {name, cluster, cli_has_option(args, "force") ? "force=true" : NULL,
+			      NULL};
 	const char *device = args->arg[0];
 	json_t *made, *warning;
 
@@ -63,13 +67,13 @@ enum cli_exit cli_disk_init(struct cli *cli, const struct cli_args *args)
 	field_each (warning, made, "warnings")
 		text_printf(stderr, "warning: %s\n", json_string_value(warning));
 	text_printf(cli->out,
-		   "%s is the quorum disk of cluster %s now. Its line for holdfast.conf, on all "
-		   "nodes:\n\n"
-		   "quorum_disk = { device = \"" LINKS
-		   "/%s\"; id = \"%s\"; timeout = \"%us\"; };\n",
-		   device, field_get_string(made, "cluster"), field_get_string(made, "name"),
-		   field_get_string(made, "id"),
-		   (unsigned int)(field_get_int(made, "timeout_us") / 1000000));
+		    "%s is the quorum disk of cluster %s now. Its line for holdfast.conf, on all "
+		    "nodes:\n\n"
+		    "quorum_disk = { device = \"" LINKS
+		    "/%s\"; id = \"%s\"; timeout = \"%us\"; };\n",
+		    device, field_get_string(made, "cluster"), field_get_string(made, "name"),
+		    field_get_string(made, "id"),
+		    (unsigned int)(field_get_int(made, "timeout_us") / 1000000));
 	return CLI_OK;
 }
 
@@ -104,8 +108,8 @@ static void show_all_quorum_disks(struct cli *cli, const char *action, json_t *d
 
 	if (glob(LINKS "/*", 0, NULL, &links) != 0)
 		cli_fail_exit(cli, CLI_FAILED, "NoDisk",
-			 "there is no quorum disk in " LINKS
-			 ". Name the device, as in 'holdfast disk status /dev/sdb1'");
+			      "there is no quorum disk in " LINKS
+			      ". Name the device, as in 'holdfast disk status /dev/sdb1'");
 	cli->keep_going = true;
 	for (size_t i = 0; i < links.gl_pathc; i++)
 		show_quorum_disk(cli, action, links.gl_pathv[i], disks);

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * drill: a real failover, on purpose, with each step checked: is the cluster fit for it, what will
- * happen, do it, did it happen, put everything back. Steps are said as they end; the first that
- * fails ends the drill, but what the drill changed is put back all the same: if this program is
- * killed by the node that it has changed, which sees the connection end.
+ * `holdfast drill` causes a real failover and verifies each step: it checks the cluster, predicts
+ * the result, triggers the failover, checks the outcome and restores the previous state. The first
+ * failed step ends the drill, but its changes are still undone. If this program is killed, the
+ * affected node undoes the fault when the connection closes.
  */
 #include "cli/call.h"
 #include "cli/change.h"
@@ -22,17 +22,17 @@
 
 enum drill_method { DRILL_MOVE, DRILL_MONITOR, DRILL_SERVER, DRILL_MANUAL, DRILL_METHOD_COUNT_ };
 
-/* How the failover is caused: what the agent is told, and what mends it. */
+/* The ways to cause a failover, with the methods that inject and remove the fault. */
 static const struct {
 	const char *name;
-	const char *fault; /* as an option of `simulate`; NULL: it goes where the cluster says */
+	const char *fault; /* The matching option of `simulate`; NULL if no simulation is needed. */
 	const char *method, *begun, *undo, *undone;
 } drill_methods[DRILL_METHOD_COUNT_] = {
 	[DRILL_MOVE] = {"move", NULL, "GroupMove", "the group is moving", NULL, NULL},
 	[DRILL_MONITOR] = {"monitor", "fail", "MonitorFail", "the monitor reports an error",
-			 "MonitorUnfail", "the test failure has ended"},
+			   "MonitorUnfail", "the test failure has ended"},
 	[DRILL_SERVER] = {"server", "leave", "ServerStop", "the node is stopping", "ServerStart",
-			"the node is starting"},
+			  "the node is starting"},
 	[DRILL_MANUAL] = {"hand", "down", NULL, NULL, NULL, NULL},
 };
 
@@ -41,12 +41,13 @@ struct drill {
 	const struct cli_args *args;
 	const char *group;
 	enum drill_method method;
-	char from[64], to[64], expected[64]; /* servers */
+	char from[64], to[64], expected[64]; /* Node names. */
 	char monitor[64];
-	struct varlink_client *client; /* to `from`: the fault ends with it; NULL: there is none */
+	/* Connection to node `from`, or NULL. Closing it removes the fault. */
+	struct varlink_client *client;
 	uint64_t outage_us;
 	uint64_t timeout_us; /* of each step */
-	json_t *before;	     /* status */
+	json_t *before;	     /* Cluster status before the drill. */
 	json_t *steps;
 	unsigned int n;
 	bool failed;
@@ -73,7 +74,7 @@ static void copy_string(char *to, size_t size, const char *from)
 	snprintf(to, size, "%s", from);
 }
 
-/* ---- before ---- */
+/* ---- Preconditions ---- */
 
 static size_t count_failover_targets(const struct drill *d, const json_t *group)
 {
@@ -81,8 +82,10 @@ static size_t count_failover_targets(const struct drill *d, const json_t *group)
 	size_t n = 0;
 
 	field_each (server, d->before, "servers")
-		n += string_array_contains(field_get_array(group, "servers"), field_get_string(server, "name")) &&
-		     !field_equals(server, "name", d->from) && field_equals(server, "status", "Online") &&
+		n += string_array_contains(field_get_array(group, "servers"),
+					   field_get_string(server, "name")) &&
+		     !field_equals(server, "name", d->from) &&
+		     field_equals(server, "status", "Online") &&
 		     json_array_size(field_get_array(server, "critical_in_error")) == 0;
 	return n;
 }
@@ -94,12 +97,13 @@ static bool check_cluster_healthy(struct drill *d)
 
 	report_step(d, healthy, "the cluster is healthy", field_get_string(health, "text"));
 	if (field_equals(d->before, "mode", "suspended"))
-		report_step(d, false, "maintenance mode is off",
-		    "there is no failover in maintenance mode. To end it: holdfast cluster resume");
+		report_step(
+			d, false, "maintenance mode is off",
+			"there is no failover in maintenance mode. To end it: holdfast cluster resume");
 	if (field_get_int(d->before, "ratio") > 1)
 		report_step(d, false, "timeouts are as configured",
-		    "the times would not be the real ones. To restore them: holdfast "
-		    "toratio reset");
+			    "the times would not be the real ones. To restore them: holdfast "
+			    "toratio reset");
 	return !d->failed;
 }
 
@@ -116,15 +120,17 @@ static bool check_group_can_move(struct drill *d)
 	if (d->failed)
 		return false;
 	if (d->args->arg[1] && strcmp(d->args->arg[1], d->from) == 0) {
-		report_step(d, false, "the group can move to the given node", "it is online there already");
+		report_step(d, false, "the group can move to the given node",
+			    "it is online there already");
 		return false;
 	}
 	report_step(d, count_failover_targets(d, group) > 0, "another node can run the group",
-	    count_failover_targets(d, group) ? "" : "no other node of its list is available");
+		    count_failover_targets(d, group) ? ""
+						     : "no other node of its list is available");
 	return !d->failed;
 }
 
-/* A monitor whose recovery moves this group: of the group, or of a resource of it. */
+/* Finds a monitor whose recovery target is the group or one of its resources. */
 static bool find_recovery_monitor(struct drill *d)
 {
 	const char *requested = cli_option_value(d->args, "monitor");
@@ -136,24 +142,26 @@ static bool find_recovery_monitor(struct drill *d)
 
 		if (d->monitor[0] ||
 		    (requested && *requested ? !field_equals(m, "name", requested)
-				     : strcmp(target, d->group) != 0 &&
-					       !field_equals(resource, "group", d->group)))
+					     : strcmp(target, d->group) != 0 &&
+						       !field_equals(resource, "group", d->group)))
 			continue;
 		copy_string(d->monitor, sizeof d->monitor, field_get_string(m, "name"));
 	}
 	report_step(d, d->monitor[0], "a monitor recovers the group",
-	    d->monitor[0] ? d->monitor : "no monitor watches this group or a resource of it");
+		    d->monitor[0] ? d->monitor
+				  : "no monitor watches this group or a resource of it");
 	return !d->failed;
 }
 
-/* What the same code says will happen. A move goes where the cluster says, so it needs none. */
+/* Simulates the fault with the agent's own decision code. A plain move needs no simulation. */
 static bool predict_target_node(struct drill *d)
 {
 	char target[2 * sizeof d->from];
 	const json_t *reply, *group;
 
 	if (!drill_methods[d->method].fault) {
-		copy_string(d->expected, sizeof d->expected, d->args->arg[1] ? d->args->arg[1] : "");
+		copy_string(d->expected, sizeof d->expected,
+			    d->args->arg[1] ? d->args->arg[1] : "");
 		return true;
 	}
 	snprintf(target, sizeof target, "%s%s%s", d->monitor, *d->monitor ? "@" : "", d->from);
@@ -164,19 +172,22 @@ static bool predict_target_node(struct drill *d)
 	}
 	group = field_find_by_name(reply, "groups", d->group);
 	if (field_get_bool(group, "unreachable") && !field_equals(group, "after", d->from)) {
-		report_step(d, false, "expected node, by simulation", field_get_string(group, "text"));
+		report_step(d, false, "expected node, by simulation",
+			    field_get_string(group, "text"));
 		return false;
 	}
 	copy_string(d->expected, sizeof d->expected, field_get_string(group, "after"));
-	report_step(d, d->expected[0] && strcmp(d->expected, d->from) != 0, "expected node, by simulation",
-	    d->expected[0] ? d->expected : "none: the group would stay down");
+	report_step(d, d->expected[0] && strcmp(d->expected, d->from) != 0,
+		    "expected node, by simulation",
+		    d->expected[0] ? d->expected : "none: the group would stay down");
 	return !d->failed;
 }
 
 static bool confirm_drill(struct drill *d)
 {
-	d->failed |= confirm_unless_yes(d->cli, d->args, "Group %s will be interrupted on %s. Continue",
-			     d->group, d->from) != CLI_OK;
+	d->failed |=
+		confirm_unless_yes(d->cli, d->args, "Group %s will be interrupted on %s. Continue",
+				   d->group, d->from) != CLI_OK;
 	return !d->failed;
 }
 
@@ -188,7 +199,8 @@ static bool report_call_step(struct drill *d, bool ok, const json_t *reply, cons
 	return ok;
 }
 
-static bool call_and_report_step(struct drill *d, const char *method, json_t *parameters, const char *step)
+static bool call_and_report_step(struct drill *d, const char *method, json_t *parameters,
+				 const char *step)
 {
 	const json_t *reply = call_agent(d->cli, method, parameters, DRILL_TIMEOUT_US);
 
@@ -205,18 +217,18 @@ static bool connect_to_source_node(struct drill *d)
 	else
 		r = varlink_client_connect_host(d->cli->socket, d->from, error, &d->client);
 	if (!d->client)
-		report_step(d, false, "the node can be given commands", *error ? error : strerror(-r));
+		report_step(d, false, "the node can be given commands",
+			    *error ? error : strerror(-r));
 	return !d->failed;
 }
 
-/* Of the call that makes the fault, and of the one that mends it. */
+/* The same parameters serve to inject and to remove the fault. */
 static json_t *build_fault_parameters(const struct drill *d)
 {
 	return json_pack("{s:s, s:s*}", "server", d->from, "monitor",
 			 d->method == DRILL_MONITOR ? d->monitor : NULL);
 }
 
-/* One that is to be mended. */
 static bool inject_reversible_fault(struct drill *d)
 {
 	json_t *parameters = build_fault_parameters(d), *reply = NULL;
@@ -225,7 +237,8 @@ static bool inject_reversible_fault(struct drill *d)
 	if (!connect_to_source_node(d))
 		return false;
 	(void)json_object_set_new(parameters, "while_connected", json_true());
-	r = varlink_client_call(d->client, drill_methods[d->method].method, parameters, DRILL_TIMEOUT_US, &reply);
+	r = varlink_client_call(d->client, drill_methods[d->method].method, parameters,
+				DRILL_TIMEOUT_US, &reply);
 	if (r < 0)
 		(void)call_report_error(d->cli, d->client, r);
 	return report_call_step(d, r >= 0, reply, drill_methods[d->method].begun);
@@ -236,9 +249,10 @@ static bool trigger_failover(struct drill *d)
 	if (drill_methods[d->method].undo)
 		return inject_reversible_fault(d);
 	if (drill_methods[d->method].method)
-		return call_and_report_step(d, drill_methods[d->method].method,
-			    json_pack("{s:s, s:s*}", "group", d->group, "server", d->args->arg[1]),
-			    drill_methods[d->method].begun);
+		return call_and_report_step(
+			d, drill_methods[d->method].method,
+			json_pack("{s:s, s:s*}", "group", d->group, "server", d->args->arg[1]),
+			drill_methods[d->method].begun);
 	fprintf(d->cli->err,
 		"Now cut the power of %s, or its network, or whatever is to be tested.\n", d->from);
 	return true;
@@ -258,8 +272,9 @@ static bool is_online_elsewhere(struct drill *d, const json_t *status)
 }
 
 /*
- * Polls until the group is online elsewhere. The outage is what an operator sees: from the last
- * look at which it was online, or from the order, to the first at which it is again.
+ * Polls until the group is online on another node. The outage is measured as an operator would see
+ * it: from the last poll that showed the group online, or from the command, until it is online
+ * again.
  */
 static bool wait_for_failover(struct drill *d, ha_time requested_at)
 {
@@ -276,7 +291,8 @@ static bool wait_for_failover(struct drill *d, ha_time requested_at)
 			d->outage_us = ha_time_since(clock_boottime(), last_good);
 			return true;
 		}
-		if (field_equals(field_find_by_name(status, "groups", d->group), "status", "Online"))
+		if (field_equals(field_find_by_name(status, "groups", d->group), "status",
+				 "Online"))
 			last_good = clock_boottime();
 		(void)poll(NULL, 0, POLL_MS);
 	}
@@ -284,7 +300,9 @@ static bool wait_for_failover(struct drill *d, ha_time requested_at)
 	return false;
 }
 
-/* What the cluster says of it: how long nobody was served; 0: not known yet. */
+/*
+ * Returns the outage that the cluster has recorded for this failover, or 0 if it is not known yet.
+ */
 static uint64_t query_recorded_outage(const struct drill *d, struct varlink_client *client)
 {
 	_cleanup_json_ json_t *reply = NULL;
@@ -301,7 +319,9 @@ static uint64_t query_recorded_outage(const struct drill *d, struct varlink_clie
 	return 0;
 }
 
-/* A look each 50 ms is coarse: the nodes know better, as soon as their events have arrived here. */
+/*
+ * Polling every 50 ms is coarse, so use the nodes' own measurement once their events have arrived.
+ */
 static void wait_for_recorded_outage(struct drill *d)
 {
 	ha_time until = ha_time_add(clock_boottime(), RECORD_TIMEOUT_US);
@@ -310,12 +330,13 @@ static void wait_for_recorded_outage(struct drill *d)
 
 	if (!client)
 		return;
-	while (!(outage_us = query_recorded_outage(d, client)) && ha_time_before(clock_boottime(), until))
+	while (!(outage_us = query_recorded_outage(d, client)) &&
+	       ha_time_before(clock_boottime(), until))
 		(void)poll(NULL, 0, POLL_MS);
 	d->outage_us = outage_us ?: d->outage_us;
 }
 
-/* Groups that ran on other servers are to run there still. */
+/* Groups that ran on other nodes must still run there. */
 static void check_other_groups_unmoved(struct drill *d, const json_t *status)
 {
 	char detail[256] = "";
@@ -334,7 +355,7 @@ static void check_other_groups_unmoved(struct drill *d, const json_t *status)
 	report_step(d, !detail[0], "groups on other nodes kept running", detail);
 }
 
-/* A group that is online is of no use on a node that clients cannot reach (rules G16, A23). */
+/* An online group is useless on a node that clients cannot reach (G16, A23). */
 static void check_group_reachable(struct drill *d, const json_t *status)
 {
 	const json_t *group = field_find_by_name(status, "groups", d->group);
@@ -343,7 +364,8 @@ static void check_group_reachable(struct drill *d, const json_t *status)
 
 	if (field_equals(group, "service", "unreached") ||
 	    (field_equals(from, "arbiter", "good") && field_equals(to, "arbiter", "lost")))
-		report_step(d, false, "clients can reach the group", "for the reason: holdfast status");
+		report_step(d, false, "clients can reach the group",
+			    "for the reason: holdfast status");
 }
 
 static void verify_failover_result(struct drill *d)
@@ -356,7 +378,7 @@ static void verify_failover_result(struct drill *d)
 	report_step(d, true, "the group is online again", detail);
 	if (d->expected[0])
 		report_step(d, strcmp(d->expected, d->to) == 0, "it runs on the expected node",
-		    d->expected);
+			    d->expected);
 	status = call_get_status(d->cli);
 	if (!status)
 		return;
@@ -364,7 +386,7 @@ static void verify_failover_result(struct drill *d)
 	check_other_groups_unmoved(d, status);
 }
 
-/* ---- afterwards ---- */
+/* ---- Cleanup ---- */
 
 static bool wait_for_node_online(struct drill *d)
 {
@@ -373,7 +395,8 @@ static bool wait_for_node_online(struct drill *d)
 	while (ha_time_before(clock_boottime(), until)) {
 		_cleanup_json_ json_t *status = call_get_status(d->cli);
 
-		if (field_equals(field_find_by_name(status, "servers", d->from), "status", "Online")) {
+		if (field_equals(field_find_by_name(status, "servers", d->from), "status",
+				 "Online")) {
 			report_step(d, true, "the node is online", d->from);
 			return true;
 		}
@@ -383,7 +406,7 @@ static bool wait_for_node_online(struct drill *d)
 	return false;
 }
 
-/* A connection that has failed has ended it, too. */
+/* A connection error counts as success, because closing the connection also removes the fault. */
 static void remove_injected_fault(struct drill *d)
 {
 	_cleanup_json_ json_t *reply = NULL;
@@ -391,8 +414,8 @@ static void remove_injected_fault(struct drill *d)
 
 	if (!d->client)
 		return;
-	r = varlink_client_call(d->client, drill_methods[d->method].undo, build_fault_parameters(d), DRILL_TIMEOUT_US,
-			    &reply);
+	r = varlink_client_call(d->client, drill_methods[d->method].undo, build_fault_parameters(d),
+				DRILL_TIMEOUT_US, &reply);
 	if (r == -EREMOTEIO)
 		(void)call_report_error(d->cli, d->client, r);
 	(void)report_call_step(d, r != -EREMOTEIO, reply, drill_methods[d->method].undone);
@@ -403,25 +426,28 @@ static void remove_injected_fault(struct drill *d)
 
 static void move_group_back(struct drill *d)
 {
-	uint64_t outage_us = d->outage_us; /* of the way there */
+	uint64_t outage_us = d->outage_us; /* Preserve the outage of the actual failover. */
 	ha_time requested_at = clock_boottime();
 	char there[64];
 
 	if (!cli_has_option(d->args, "back"))
 		return;
-	if (d->method == DRILL_MANUAL && !wait_for_node_online(d)) /* whoever made the fault mends it */
+	/* The administrator has to repair a manual fault. */
+	if (d->method == DRILL_MANUAL && !wait_for_node_online(d))
 		return;
-	if (!call_and_report_step(d, "GroupMove", json_pack("{s:s, s:s}", "group", d->group, "server", d->from),
-		  "the group is moving back"))
+	if (!call_and_report_step(d, "GroupMove",
+				  json_pack("{s:s, s:s}", "group", d->group, "server", d->from),
+				  "the group is moving back"))
 		return;
 	copy_string(there, sizeof there, d->from);
-	copy_string(d->from, sizeof d->from, d->to); /* "elsewhere" is home now */
+	/* Makes wait_for_failover() wait for the move in the opposite direction. */
+	copy_string(d->from, sizeof d->from, d->to);
 	if (wait_for_failover(d, requested_at))
 		report_step(d, strcmp(d->to, there) == 0, "the group is back on", d->to);
 	d->outage_us = outage_us;
 }
 
-/* ---- the whole ---- */
+/* ---- The command ---- */
 
 static enum drill_method parse_drill_method(struct cli *cli, const char *by)
 {
@@ -433,8 +459,9 @@ static enum drill_method parse_drill_method(struct cli *cli, const char *by)
 
 static void run_drill_steps(struct drill *d)
 {
-	if (check_cluster_healthy(d) && check_group_can_move(d) && (d->method != DRILL_MONITOR || find_recovery_monitor(d)) &&
-	    predict_target_node(d) && confirm_drill(d)) {
+	if (check_cluster_healthy(d) && check_group_can_move(d) &&
+	    (d->method != DRILL_MONITOR || find_recovery_monitor(d)) && predict_target_node(d) &&
+	    confirm_drill(d)) {
 		ha_time requested_at = clock_boottime();
 
 		if (trigger_failover(d) && wait_for_failover(d, requested_at))

@@ -9,13 +9,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define PAGE	    1000 /* events of one answer; as many are shown if nothing else is said */
-#define FOLLOW_BACK 10
-#define TIMEOUT_US  (30 * USEC_PER_SEC)
-#define RECONNECT_MS    100 /* to follow again, */
-#define TRIES_MAX   50	/* so often */
-#define ORIGINS_MAX 64	/* nodes whose clocks are looked at, former ones among them */
-/* Of a clock that does not matter to who reads. */
+#define PAGE	     1000 /* Events per reply, and the number shown by default. */
+#define FOLLOW_BACK  10
+#define TIMEOUT_US   (30 * USEC_PER_SEC)
+#define RECONNECT_MS 100 /* Delay before reconnecting with --follow. */
+#define TRIES_MAX    50	 /* Maximum number of reconnection attempts. */
+#define ORIGINS_MAX  64	 /* Nodes whose clock skew is tracked, including former nodes. */
+/* A smaller clock skew is not worth a warning. */
 #define CLOCK_SKEW_US ((int64_t)(2 * USEC_PER_SEC))
 
 static const struct severity {
@@ -29,12 +29,12 @@ static const struct severity {
 #define SEVERITIES (sizeof(severities) / sizeof(*severities))
 
 struct filter {
-	size_t severity; /* index: this and worse */
+	size_t severity; /* Index of the lowest severity to show. */
 	uint64_t since, lines;
 	bool has_since, has_lines;
 };
 
-/* An unknown one, of a newer agent, counts as the worst: rather shown than hidden. */
+/* An unknown severity from a newer agent ranks highest, so that it is never hidden. */
 static size_t parse_severity(const char *name)
 {
 	size_t i = 0;
@@ -54,10 +54,9 @@ static void print_event(struct cli *cli, const json_t *event)
 		text_timestamp_ms(field_get_int(event, "here_wall_us")));
 	text_printf_color(cli->out, cli->color, color, "%-7s", severity);
 	text_printf(cli->out, "  %-10s  %s\n", field_get_string(event, "origin"),
-		   field_get_string(event, "message"));
+		    field_get_string(event, "message"));
 }
 
-/* The events that pass the filter. */
 static json_t *filter_events(const json_t *reply, const struct filter *filter)
 {
 	json_t *chosen = json_array(), *event;
@@ -68,12 +67,12 @@ static json_t *filter_events(const json_t *reply, const struct filter *filter)
 	return chosen;
 }
 
-/* ---- in the order in which they happened ---- */
+/* ---- Sorting by time ---- */
 
-/* Events of nodes that were away come later than others that are newer. */
+/* Events need sorting because those of a node that was absent arrive after newer ones. */
 struct timed_event {
 	json_t *event;
-	json_int_t wall_us; /* not before what its node did earlier */
+	json_int_t wall_us; /* Never earlier than the previous event of the same node. */
 	size_t i;
 };
 
@@ -81,7 +80,7 @@ struct timed_event {
 struct origin {
 	const char *name;
 	json_int_t wall_us;
-	int64_t ahead_us; /* its own clock */
+	int64_t ahead_us; /* How far the node's clock is ahead of ours. */
 };
 
 static int compare_event_times(const void *a, const void *b)
@@ -108,7 +107,7 @@ static void track_origin_clock(struct origin origins[ORIGINS_MAX], struct timed_
 		.name = name,
 		.wall_us = dated->wall_us,
 		.ahead_us = time_diff_saturated_us(field_get_int(dated->event, "here_wall_us"),
-				       field_get_int(dated->event, "wall_us")),
+						   field_get_int(dated->event, "wall_us")),
 	};
 }
 
@@ -120,10 +119,11 @@ static void warn_about_clock_skew(struct cli *cli, const struct origin origins[O
 		if (us > -CLOCK_SKEW_US && us < CLOCK_SKEW_US)
 			continue;
 		text_printf(cli->err,
-			   "holdfast: the clock of node %s is %s %s. The times shown are by the "
-			   "clock of this node\n",
-			   origins[i].name, text_duration(us < 0 ? time_diff_saturated_us(us, 0) : us),
-			   us < 0 ? "behind" : "ahead");
+			    "holdfast: the clock of node %s is %s %s. The times shown are by the "
+			    "clock of this node\n",
+			    origins[i].name,
+			    text_duration(us < 0 ? time_diff_saturated_us(us, 0) : us),
+			    us < 0 ? "behind" : "ahead");
 	}
 }
 
@@ -148,7 +148,7 @@ static void print_events_by_time(struct cli *cli, const json_t *events)
 		warn_about_clock_skew(cli, origins);
 }
 
-/* As they come, or `past`: those that there were. */
+/* Prints events in order of arrival, or sorted by time if `past` is set. */
 static void print_events(struct cli *cli, const json_t *events, bool past)
 {
 	if (past && !cli->json)
@@ -162,17 +162,16 @@ static void print_events(struct cli *cli, const json_t *events, bool past)
 			print_event(cli, event);
 	}
 	if (fflush(cli->out) != 0)
-		cli_flush_and_exit(cli, CLI_FAILED); /* nobody reads any more */
+		cli_flush_and_exit(cli, CLI_FAILED); /* The output has been closed. */
 }
 
-/* What was found so far, page by page. */
+/* The events collected so far, page by page. */
 struct event_backlog {
 	json_t *events;
-	uint64_t newest; /* number seen */
-	bool has_more;	 /* there are others, which were not asked for */
+	uint64_t newest; /* Highest event number seen. */
+	bool has_more;	 /* More events exist than were fetched. */
 };
 
-/* The number of an event of a reply. */
 static uint64_t get_event_number(const json_t *events, size_t i)
 {
 	json_int_t number = field_get_int(json_array_get(events, i), "number");
@@ -198,8 +197,9 @@ static json_t *fetch_event_page(struct cli *cli, const char *from, uint64_t numb
 	return call_agent(cli, "GetEvents", parameters, TIMEOUT_US);
 }
 
-/* From number filter->since on, upwards. */
-static void fetch_events_since(struct cli *cli, const struct filter *filter, struct event_backlog *past)
+/* Fetches all events after number filter->since, in ascending order. */
+static void fetch_events_since(struct cli *cli, const struct filter *filter,
+			       struct event_backlog *past)
 {
 	past->newest = filter->since;
 	do {
@@ -213,10 +213,11 @@ static void fetch_events_since(struct cli *cli, const struct filter *filter, str
 	} while (past->has_more);
 }
 
-/* From the newest one down, until there are as many as are wanted. */
-static void fetch_newest_events(struct cli *cli, const struct filter *filter, struct event_backlog *past)
+/* Fetches backwards from the newest event until enough have been collected. */
+static void fetch_newest_events(struct cli *cli, const struct filter *filter,
+				struct event_backlog *past)
 {
-	/* Who looks for errors wants to hear of all that there are. */
+	/* With a severity filter, all matching events are shown by default. */
 	uint64_t wanted = filter->has_lines ? filter->lines : filter->severity ? UINT64_MAX : PAGE;
 	uint64_t before = 0;
 
@@ -236,7 +237,7 @@ static void fetch_newest_events(struct cli *cli, const struct filter *filter, st
 	} while (past->has_more && json_array_size(past->events) < wanted);
 }
 
-/* Prints what there is. Returns the newest number that has been seen. */
+/* Returns the highest event number seen. */
 static uint64_t print_past_events(struct cli *cli, const struct filter *filter, bool stream)
 {
 	struct event_backlog past = {.events = json_array()};
@@ -257,9 +258,12 @@ static uint64_t print_past_events(struct cli *cli, const struct filter *filter, 
 	return past.newest;
 }
 
-/* What comes behind *since, as long as the connection lasts. 0: that was all; -errno. */
-static int stream_new_events(struct cli *cli, struct varlink_client *client, const struct filter *filter,
-		       uint64_t *since)
+/*
+ * Prints events after *since for as long as the connection lasts. Returns 0 at the end of the
+ * stream, or -errno.
+ */
+static int stream_new_events(struct cli *cli, struct varlink_client *client,
+			     const struct filter *filter, uint64_t *since)
 {
 	int r = varlink_client_call_more(
 		client, "GetEvents",
@@ -278,8 +282,9 @@ static int stream_new_events(struct cli *cli, struct varlink_client *client, con
 	return r;
 }
 
-/* A manager that dies is started again within a moment, and then tells what is missing. */
-static enum cli_exit follow_with_reconnect(struct cli *cli, const struct filter *filter, uint64_t since)
+/* If the manager dies, it is restarted quickly and then delivers the missed events. */
+static enum cli_exit follow_with_reconnect(struct cli *cli, const struct filter *filter,
+					   uint64_t since)
 {
 	for (unsigned int tries = 0;; tries++) {
 		_cleanup_client_ struct varlink_client *client = call_connect_agent(cli);
@@ -309,7 +314,7 @@ enum cli_exit cli_show_events(struct cli *cli, const struct cli_args *args)
 	filter.severity = severity ? parse_severity(severity) : 0;
 	if (filter.severity == SEVERITIES)
 		cli_usage_error(cli, "--severity: '%s' is none of info, notice, warning, error",
-			  severity);
+				severity);
 	cli->json_lines = stream;
 	if (stream && !filter.has_since && !filter.has_lines) {
 		filter.has_lines = true;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* A failover in a few lines; with --detail each step with its times. */
+/* `holdfast explain` summarizes a failover. With --detail it prints each step with its timing. */
 #include "cli/call.h"
 #include "include/status.h"
 #include "cli/text.h"
@@ -17,11 +17,11 @@ static void print_timeline_steps(FILE *out, const json_t *reply)
 	text_printf(out, "\n       at ms    step ms  %-*s  what\n", width, "node");
 	field_each (step, reply, "steps")
 		text_printf(out, "%12.3f %+10.3f  %-*s  %s\n", field_get_double(step, "at_ms"),
-			   field_get_double(step, "step_ms"), width, field_get_string(step, "origin"),
-			   field_get_string(step, "what"));
+			    field_get_double(step, "step_ms"), width,
+			    field_get_string(step, "origin"), field_get_string(step, "what"));
 }
 
-/* When it began, by the clock of the node that is asked. */
+/* The time is by the clock of the queried node. */
 static void print_start_time(FILE *out, const json_t *reply)
 {
 	const json_t *steps = field_get_array(reply, "steps");
@@ -31,7 +31,8 @@ static void print_start_time(FILE *out, const json_t *reply)
 	int64_t wall_us = field_get_int(field_get_object(last, "event"), "here_wall_us");
 
 	if (wall_us > 0 && ms >= 0 && ms < 1e12)
-		fprintf(out, "%s  ", text_timestamp(time_diff_saturated_us((int64_t)(ms * 1000), wall_us)));
+		fprintf(out, "%s  ",
+			text_timestamp(time_diff_saturated_us((int64_t)(ms * 1000), wall_us)));
 }
 
 static void print_bullet_list(FILE *out, const json_t *reply, const char *name)
@@ -42,7 +43,7 @@ static void print_bullet_list(FILE *out, const json_t *reply, const char *name)
 		text_printf(out, "  - %s\n", json_string_value(line));
 }
 
-/* Newest last, as in other lists of what happened. */
+/* Prints the newest failover last, like the other history lists. */
 static enum cli_exit list_failovers(struct cli *cli, const char *group)
 {
 	json_t *reply = call_agent(cli, "GetFailovers", NULL, TIMEOUT_US);
@@ -55,8 +56,8 @@ static enum cli_exit list_failovers(struct cli *cli, const char *group)
 
 		if (!group || field_equals(row, "group", group))
 			text_printf(cli->out, "%6lld  %s  %s\n", field_get_int(row, "number"),
-				   text_timestamp(field_get_int(row, "began_wall_us")),
-				   field_get_string(row, "title"));
+				    text_timestamp(field_get_int(row, "began_wall_us")),
+				    field_get_string(row, "title"));
 	}
 	return CLI_OK;
 }
@@ -74,7 +75,8 @@ enum cli_exit cli_explain_failover(struct cli *cli, const struct cli_args *args)
 		cli_usage_error(cli, "give either --list or --event, not both");
 	if (cli_has_option(args, "list"))
 		return list_failovers(cli, args->arg[0]);
-	if (!by_number) /* numbers are those of a node's own journal */
+	/* Event numbers refer to the local journal, so do not switch to another node. */
+	if (!by_number)
 		call_select_member(cli, cli->err);
 	reply = call_agent(cli, "Explain",
 			   json_pack("{s:s*, s:o*}", "group", args->arg[0], "number",

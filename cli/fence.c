@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* holdfast fence: what could switch servers off, and doing it by hand. */
+/* `holdfast fence`: shows the fence devices and runs fence actions manually. */
 #include "cli/call.h"
 #include "cli/change.h"
 #include "cli/render.h"
@@ -9,29 +9,29 @@
 #include <errno.h>
 #include <string.h>
 
-#define COMMAND_TIMEOUT_US      (300 * USEC_PER_SEC)
+#define COMMAND_TIMEOUT_US    (300 * USEC_PER_SEC)
 #define POWER_TEST_TIMEOUT_US (1200 * USEC_PER_SEC) /* the node has to boot */
 #define CONFIRM_OPTION	      "i-checked-that-it-is-off"
 
 /* ---- status ---- */
 
-/* `name` NULL: of all servers; else there is this one. */
+/* If `name` is not NULL, also verifies that this node exists. */
 static json_t *fetch_fence_status(struct cli *cli, const char *name)
 {
 	json_t *fencing = call_query_state(cli, "FenceStatus");
 
 	if (name && !field_find_by_name(fencing, "servers", name))
 		cli_fail_exit(cli, CLI_FAILED, "NoSuchServer",
-			 "there is no node '%s'. To list them: holdfast server list", name);
+			      "there is no node '%s'. To list them: holdfast server list", name);
 	return fencing;
 }
 
-/* One that could not be fenced, or is being. */
+/* Returns true if the node could not be fenced, or is being fenced. */
 static bool has_fencing_problem(const json_t *row)
 {
 	return field_equals(row, "check", "Error") || *field_get_string(row, "fault") ||
-	       (field_equals(row, "check", "Unknown") && field_equals(row, "verification", "unverified") &&
-		!field_get_bool(row, "self")) ||
+	       (field_equals(row, "check", "Unknown") &&
+		field_equals(row, "verification", "unverified") && !field_get_bool(row, "self")) ||
 	       field_equals(row, "state", "delayed") || field_equals(row, "state", "running") ||
 	       field_equals(row, "state", "failed");
 }
@@ -45,9 +45,10 @@ static enum cli_exit show_fence_status(struct cli *cli, const struct cli_args *a
 	enum cli_exit code = CLI_OK;
 	const json_t *row;
 
-	if (name) /* of a reply of ours alone */
-		(void)json_object_set_new(fencing, "servers",
-					  json_pack("[O]", field_find_by_name(fencing, "servers", name)));
+	if (name) /* We own the reply, so it can be modified. */
+		(void)json_object_set_new(
+			fencing, "servers",
+			json_pack("[O]", field_find_by_name(fencing, "servers", name)));
 	field_each (row, fencing, "servers")
 		code = has_fencing_problem(row) ? CLI_FAILED : code;
 	if (cli->json)
@@ -79,52 +80,58 @@ enum cli_exit cli_fence_history(struct cli *cli, const struct cli_args *args)
 	return CLI_OK;
 }
 
-/* ---- orders ---- */
+/* ---- Fence commands ---- */
 
 static const struct fence_command power_test = {"FencePowerTest", "passed the power-cycle test",
-					      "Test by cutting the power of",
-					      "switched off and on again"};
+						"Test by cutting the power of",
+						"switched off and on again"};
 
-/* "n2: level 1: bmc2: off: ok, powered off (0.21 s)" */
+/* Prints a line such as "n2: level 1: bmc2: off: ok, powered off (0.21 s)". */
 static void print_fence_step(struct cli *cli, const char *server, const json_t *step)
 {
 	FILE *f = cli_progress_stream(cli);
 	const char *text = field_get_string(step, "text");
 
 	text_printf(f, "%s: level %lld: %s: %s: %s%s%s (%.2f s)\n", server,
-		   field_get_int(step, "level"), field_get_string(step, "device"),
-		   field_get_string(step, "step"), field_get_bool(step, "ok") ? "ok" : "FAILED",
-		   *text ? ", " : "", text, field_get_double(step, "took_us") / 1e6);
+		    field_get_int(step, "level"), field_get_string(step, "device"),
+		    field_get_string(step, "step"), field_get_bool(step, "ok") ? "ok" : "FAILED",
+		    *text ? ", " : "", text, field_get_double(step, "took_us") / 1e6);
 	fflush(f);
 }
 
-/* Says how it ended; to programs in a list of their own, if there are several. */
+/*
+ * Prints the outcome as text. JSON output is left to the caller, which may combine several results.
+ */
 static enum cli_exit report_fence_result(struct cli *cli, const struct fence_command *command,
-				 const char *server, const json_t *reply)
+					 const char *server, const json_t *reply)
 {
 	const char *text = field_get_string(reply, "text");
 
 	if (!field_equals(reply, "result", "confirmed") && !field_equals(reply, "result", "done")) {
 		text_printf(cli->err, "holdfast: %s: %s: %s\n", server,
-			   field_equals(reply, "result", "failed") ? "failed" : "no result",
-			   *text ? text : "holdfastd stopped reporting");
+			    field_equals(reply, "result", "failed") ? "failed" : "no result",
+			    *text ? text : "holdfastd stopped reporting");
 		return CLI_FAILED;
 	}
 	if (!cli->json)
 		text_printf(cli->out, "%s: %s (%.2f s)\n", server, command->done,
-			   field_get_double(reply, "took_us") / 1e6);
+			    field_get_double(reply, "took_us") / 1e6);
 	if (!cli->json && *text && strcmp(command->method, "FenceReset") == 0)
 		text_printf(cli->out, "%s: %s\n", server, text);
 	return CLI_OK;
 }
 
-/* Steps as they come. *ret_last (NULL: it came to no result) is the caller's. */
-static enum cli_exit execute_fence_command(struct cli *cli, const struct cli_args *args, const char *server,
-			       json_t **ret_last)
+/*
+ * Prints the steps as they arrive. The caller owns *ret_last, which stays NULL if there was no
+ * result.
+ */
+static enum cli_exit execute_fence_command(struct cli *cli, const struct cli_args *args,
+					   const char *server, json_t **ret_last)
 {
 	const struct fence_command *command = args->userdata;
 	uint64_t usual_us = command == &power_test ? POWER_TEST_TIMEOUT_US : COMMAND_TIMEOUT_US;
-	ha_time deadline = ha_time_add(clock_boottime(), cli_option_duration_us(cli, args, "timeout", usual_us));
+	ha_time deadline = ha_time_add(clock_boottime(),
+				       cli_option_duration_us(cli, args, "timeout", usual_us));
 	json_t *level = command == &power_test && cli_has_option(args, "level")
 				? json_integer((json_int_t)cli_option_number(cli, args, "level"))
 				: NULL;
@@ -135,9 +142,10 @@ static enum cli_exit execute_fence_command(struct cli *cli, const struct cli_arg
 	if (!client)
 		return cli->failure;
 	r = varlink_client_call_more(client, command->method,
-				 json_pack("{s:s, s:o*}", "server", server, "level", level));
+				     json_pack("{s:s, s:o*}", "server", server, "level", level));
 	while (r >= 0 && !*field_get_string(last, "result")) {
-		r = varlink_client_next_reply(client, ha_time_since(deadline, clock_boottime()), &reply);
+		r = varlink_client_next_reply(client, ha_time_since(deadline, clock_boottime()),
+					      &reply);
 		if (r <= 0)
 			break;
 		if (field_get_object(reply, "step"))
@@ -174,7 +182,10 @@ static enum cli_exit fence_named_node(struct cli *cli, const struct cli_args *ar
 	return code;
 }
 
-/* All others that have devices: whoever is asked would not fence itself. */
+/*
+ * Tests all other nodes that have fence devices. The queried node is skipped because it never
+ * fences itself.
+ */
 static enum cli_exit test_all_nodes(struct cli *cli, const struct cli_args *args)
 {
 	json_t *fencing = fetch_fence_status(cli, NULL), *results = json_array();
@@ -187,7 +198,8 @@ static enum cli_exit test_all_nodes(struct cli *cli, const struct cli_args *args
 		const char *server = field_get_string(row, "name");
 		json_t *last = NULL;
 
-		if (json_array_size(field_get_array(row, "levels")) == 0 || field_get_bool(row, "self"))
+		if (json_array_size(field_get_array(row, "levels")) == 0 ||
+		    field_get_bool(row, "self"))
 			continue;
 		n++;
 		one = execute_fence_command(&nonfatal, args, server, &last);
@@ -197,7 +209,7 @@ static enum cli_exit test_all_nodes(struct cli *cli, const struct cli_args *args
 	}
 	if (n == 0)
 		cli_fail_exit(cli, CLI_FAILED, "NoDevice",
-			 "no other node has a fencing device in the configuration");
+			      "no other node has a fencing device in the configuration");
 	if (cli->json)
 		cli_print_json(cli, json_pack("{s:O}", "tests", results));
 	return code;
@@ -213,25 +225,26 @@ static void print_fence_devices(struct cli *cli, const json_t *target)
 		fputs(level_i > 0 ? ", else " : "  by ", cli->err);
 		field_each (device, level, "devices")
 			text_printf(cli->err, "%s%s", device_i > 0 ? " + " : "",
-				   field_get_string(device, "name"));
+				    field_get_string(device, "name"));
 	}
 	fputs(json_array_size(field_get_array(target, "levels")) > 0 ? "\n" : "", cli->err);
 }
 
-/* What will happen, and the question. */
+/* Shows the consequences and asks for confirmation. */
 static void confirm_fence_command(struct cli *cli, const struct cli_args *args)
 {
 	const struct fence_command *command = args->userdata;
 	const char *server = args->arg[0];
-	const json_t *target = field_find_by_name(fetch_fence_status(cli, server), "servers", server);
+	const json_t *target =
+		field_find_by_name(fetch_fence_status(cli, server), "servers", server);
 	const json_t *status = call_get_status(cli);
 
 	text_printf(cli->err, "  node %s will be %s at once; its programs are not stopped before\n",
-		   server, command->power);
+		    server, command->power);
 	print_fence_devices(cli, target);
 	if (field_get_bool(target, "member"))
 		text_printf(cli->err, "  To stop it cleanly instead: holdfast server shutdown %s\n",
-			   server);
+			    server);
 	(void)confirm_print_group_impact(cli, status, server, "down");
 	confirm_unless_yes(cli, args, "%s node %s", command->verb, server);
 }
@@ -250,9 +263,10 @@ static enum cli_exit test_by_power_cycle(struct cli *cli, const struct cli_args 
 	struct cli_args test = *args;
 
 	if (!args->arg[0])
-		cli_fail_exit(cli, CLI_USAGE, "Usage",
-			 "--power-cycle needs the name of a standby node: holdfast fence test NODE "
-			 "--power-cycle");
+		cli_fail_exit(
+			cli, CLI_USAGE, "Usage",
+			"--power-cycle needs the name of a standby node: holdfast fence test NODE "
+			"--power-cycle");
 	test.userdata = &power_test;
 	if (!cli_has_option(args, "yes"))
 		fputs("  If the devices are wired wrongly, another machine loses its power\n"
@@ -274,45 +288,48 @@ enum cli_exit cli_fence_test(struct cli *cli, const struct cli_args *args)
 
 static _Noreturn void fail_with_power_checklist(struct cli *cli, const char *server)
 {
-	text_printf(cli->err,
-		   "You are about to confirm that %s is off. Nothing will check that. If the node "
-		   "runs, its groups\n"
-		   "will run twice and destroy their data. Check at the machine itself that:\n"
-		   "  - it has no power (look at the machine, its power strip or its hypervisor; "
-		   "that it\n"
-		   "    does not answer is not enough, since a node that hangs may continue)\n"
-		   "  - or it was reset after the cluster lost it, and holdfastd has not started "
-		   "since\n"
-		   "  - nobody will switch it on without knowing\n"
-		   "Commands that it accepted since it lost contact with this node will be lost.\n",
-		   server);
+	text_printf(
+		cli->err,
+		"You are about to confirm that %s is off. Nothing will check that. If the node "
+		"runs, its groups\n"
+		"will run twice and destroy their data. Check at the machine itself that:\n"
+		"  - it has no power (look at the machine, its power strip or its hypervisor; "
+		"that it\n"
+		"    does not answer is not enough, since a node that hangs may continue)\n"
+		"  - or it was reset after the cluster lost it, and holdfastd has not started "
+		"since\n"
+		"  - nobody will switch it on without knowing\n"
+		"Commands that it accepted since it lost contact with this node will be lost.\n",
+		server);
 	cli_fail_exit(cli, CLI_USAGE, "NotConfirmed",
-		 "'fence confirm' needs --" CONFIRM_OPTION
-		 ": holdfast fence confirm %s --" CONFIRM_OPTION,
-		 server);
+		      "'fence confirm' needs --" CONFIRM_OPTION
+		      ": holdfast fence confirm %s --" CONFIRM_OPTION,
+		      server);
 }
 
 enum cli_exit cli_fence_confirm(struct cli *cli, const struct cli_args *args)
 {
 	const char *server = args->arg[0];
-	bool alive = field_get_bool(field_find_by_name(fetch_fence_status(cli, NULL), "servers", server), "alive");
+	bool alive = field_get_bool(
+		field_find_by_name(fetch_fence_status(cli, NULL), "servers", server), "alive");
 	const json_t *reply;
 
-	if (alive) /* whoever is about to say that it is off should know what speaks against it */
+	if (alive) /* Show the administrator any evidence that the node is still on. */
 		text_printf(cli->err,
-			   "Node %s answers on the network, so it probably has power. For the "
-			   "reason why it is missing: holdfast status\n",
-			   server);
+			    "Node %s answers on the network, so it probably has power. For the "
+			    "reason why it is missing: holdfast status\n",
+			    server);
 	if (!cli_has_option(args, CONFIRM_OPTION))
 		fail_with_power_checklist(cli, server);
-	if (alive && cli->interactive) /* it may be forged: no more than a question */
+	/* The network reply could be forged, so it only triggers a prompt. */
+	if (alive && cli->interactive)
 		confirm_prompt(cli, "--" CONFIRM_OPTION, "Confirm all the same that it is off");
 	reply = call_agent(cli, "FenceConfirm", json_pack("{s:s}", "server", server),
 			   60 * USEC_PER_SEC);
 	text_printf(cli->err,
-		   "holdfast: commands that %s accepted since it lost contact with this node are "
-		   "lost\n",
-		   server);
+		    "holdfast: commands that %s accepted since it lost contact with this node are "
+		    "lost\n",
+		    server);
 	if (cli->json)
 		return cli_print_json(cli, json_pack("{s:s, s:s}", "server", server, "answer",
 						     field_get_string(reply, "answer")));

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * A node knows of its own links how each one works, and of other pairs of nodes only whether
- * they hear each other at all. This file makes the most of it and no more.
+ * Derives the displayed state of each heartbeat path. A node knows the state of each of its own
+ * links, but for other pairs of nodes it knows only whether they reach each other.
  */
 #include "cli/render.h"
 
@@ -31,7 +31,8 @@ unsigned int heartbeat_link_count(const json_t *status)
 
 static bool is_node_offline(const json_t *server)
 {
-	return field_equals(server, "status", "Offline") || field_equals(server, "status", "Unknown");
+	return field_equals(server, "status", "Offline") ||
+	       field_equals(server, "status", "Unknown");
 }
 
 static const char *get_peer_link_status(const json_t *peer, unsigned int link)
@@ -46,12 +47,13 @@ static bool peer_link_has_status(const json_t *peer, unsigned int link, const ch
 	return strcmp(get_peer_link_status(peer, link), state) == 0;
 }
 
-/* How the link works with the peers that are up, but for one of them. */
+/* Counts of the online peers, except one, by the state of their link. */
 struct links {
 	size_t peers, good, bad;
 };
 
-static struct links count_peer_link_states(const json_t *status, const json_t *except, unsigned int link)
+static struct links count_peer_link_states(const json_t *status, const json_t *except,
+					   unsigned int link)
 {
 	struct links n = {0};
 	const json_t *peer;
@@ -66,7 +68,7 @@ static struct links count_peer_link_states(const json_t *status, const json_t *e
 	return n;
 }
 
-/* When nobody is up to be heard, the socket still tells whether the link works at this end. */
+/* If no peer is online, the socket still shows whether the local end of the link works. */
 static const char *get_link_socket_status(const json_t *status, unsigned int link)
 {
 	const json_t *server;
@@ -82,7 +84,6 @@ static const char *get_link_socket_status(const json_t *status, unsigned int lin
 	return used ? "Error" : "Unused";
 }
 
-/* This node's own end. */
 static const char *get_local_link_status(const json_t *status, unsigned int link)
 {
 	struct links n = count_peer_link_states(status, NULL, link);
@@ -100,15 +101,17 @@ static const char *get_lan_status(const json_t *status, const json_t *server, un
 		return render_normalize_status(field_get_string(server, "status"));
 	if (field_get_bool(server, "self"))
 		return get_local_link_status(status, link);
-	/* If this node hears nobody on that link, its own end is to blame, and of the peer only
-	 * this one pair is known to be broken. */
+	/*
+	 * If this node receives from no peer on the link, the local end is probably at fault. All
+	 * we know about the peer is that this one path is broken.
+	 */
 	others = count_peer_link_states(status, server, link);
 	if (peer_link_has_status(server, link, "Error") && others.good == 0 && others.peers > 0)
 		return "Caution";
 	return render_normalize_status(get_peer_link_status(server, link));
 }
 
-/* By the newest word of `from`. */
+/* Based on the latest report from `from`. */
 static char get_lan_map_symbol(const json_t *from, const json_t *to, unsigned int link)
 {
 	const json_t *number;
@@ -123,10 +126,11 @@ static char get_lan_map_symbol(const json_t *from, const json_t *to, unsigned in
 	return field_get_bool(from, "self") && peer_link_has_status(to, link, "Unused") ? '-' : 'x';
 }
 
-/* ---- kernels, and the quorum disk ---- */
+/* ---- BPF responders and the quorum disk ---- */
 
-/* A kernel may well answer on a server whose agent is dead. */
-static const char *get_bpf_responder_status(const json_t *status, const json_t *server, unsigned int link)
+/* A node's kernel can reply even if its agent is dead. */
+static const char *get_bpf_responder_status(const json_t *status, const json_t *server,
+					    unsigned int link)
 {
 	const json_t *row = find_link(server, link);
 	const char *state = row ? field_get_string(row, "kernel_status") : "Unused";
@@ -134,7 +138,8 @@ static const char *get_bpf_responder_status(const json_t *status, const json_t *
 	if (is_node_offline(server) && strcmp(state, "Normal") != 0)
 		return render_normalize_status(field_get_string(server, "status"));
 	if (field_get_bool(server, "self"))
-		return field_equals(field_get_object(status, "kernel"), "state", "on") ? "Normal" : "Error";
+		return field_equals(field_get_object(status, "kernel"), "state", "on") ? "Normal"
+										       : "Error";
 	return render_normalize_status(state);
 }
 
@@ -143,13 +148,14 @@ static const char *get_disk_heartbeat_status(const json_t *server)
 	const char *state = field_get_string(server, "disk_status");
 
 	return render_normalize_status(is_node_offline(server) && strcmp(state, "Normal") != 0
-					  ? field_get_string(server, "status")
-					  : state);
+					       ? field_get_string(server, "status")
+					       : state);
 }
 
-/* ---- all of them ---- */
+/* ---- All heartbeat types ---- */
 
-bool heartbeat_get_by_index(const json_t *status, unsigned int number, struct heartbeat_resource *ret)
+bool heartbeat_get_by_index(const json_t *status, unsigned int number,
+			    struct heartbeat_resource *ret)
 {
 	static const struct heartbeat_resource kinds[] = {
 		{.kind = HEARTBEAT_LAN, .type = "lanhb", .comment = "LAN Heartbeat"},
@@ -160,7 +166,8 @@ bool heartbeat_get_by_index(const json_t *status, unsigned int number, struct he
 	};
 	const json_t *kernel = field_get_object(status, "kernel");
 	const unsigned int links = heartbeat_link_count(status);
-	const unsigned int n[] = {links, kernel && !field_equals(kernel, "state", "off") ? links : 0,
+	const unsigned int n[] = {links,
+				  kernel && !field_equals(kernel, "state", "off") ? links : 0,
 				  field_get_object(status, "quorum_disk") ? 1 : 0};
 
 	for (size_t k = 0; k < sizeof n / sizeof *n; number -= n[k++]) {
@@ -180,11 +187,13 @@ const char *heartbeat_get_status(const json_t *status, const json_t *server, uns
 
 	if (!heartbeat_get_by_index(status, number, &h) || h.kind == HEARTBEAT_DISK)
 		return get_disk_heartbeat_status(server);
-	return (h.kind == HEARTBEAT_LAN ? get_lan_status : get_bpf_responder_status)(status, server, h.link);
+	return (h.kind == HEARTBEAT_LAN ? get_lan_status : get_bpf_responder_status)(status, server,
+										     h.link);
 }
 
-/* Of kernels and the disk a node knows only what it finds out itself. */
-char heartbeat_map_symbol(const json_t *status, const json_t *from, const json_t *to, unsigned int number)
+/* For BPF and disk heartbeats, a node knows only its own observations. */
+char heartbeat_map_symbol(const json_t *status, const json_t *from, const json_t *to,
+			  unsigned int number)
 {
 	const char *state;
 

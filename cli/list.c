@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* group list, resource list, monitor list, server list: one line each, the name first, for people,
- * awk and completions. Which columns there are stands in include/status_fields.h. */
+/*
+ * `group list`, `resource list`, `monitor list` and `server list`. Each object gets one line that
+ * starts with its name, to suit awk and shell completion. The columns are defined in
+ * include/status_fields.h.
+ */
 #include "cli/call.h"
 #include "cli/render.h"
 #include "cli/text.h"
@@ -10,7 +13,7 @@
 const struct render_kind cli_databases = {0, "Database", "database", "databases",
 					  fields_of_database};
 
-/* What a monitor says on each server, without blanks. */
+/* Prints the monitor's status on each node, separated by commas. */
 static void print_monitor_per_node(const struct render *render, const json_t *monitor)
 {
 	const json_t *server;
@@ -21,23 +24,25 @@ static void print_monitor_per_node(const struct render *render, const json_t *mo
 
 		if (!*state)
 			continue;
-		text_printf(render->out, "%s%s=", n++ > 0 ? "," : "", field_get_string(server, "name"));
+		text_printf(render->out, "%s%s=", n++ > 0 ? "," : "",
+			    field_get_string(server, "name"));
 		render_colored_status(render, state, 0);
 	}
 }
 
-/* "n1=complete,n2=copying 43 %" */
+/* Prints, for example, "n1=complete,n2=copying 43 %". */
 static void print_replica_states(const struct render *render, const json_t *volume)
 {
 	const json_t *replica;
 
 	field_each (replica, volume, "copies") {
-		text_printf(render->out, "%s%s=", replica_i ? "," : "", field_get_string(replica, "server"));
+		text_printf(render->out, "%s%s=", replica_i ? "," : "",
+			    field_get_string(replica, "server"));
 		render_replica_state(render, replica);
 	}
 }
 
-/* "osaka=active", "waiting" */
+/* Prints, for example, "osaka=active" or "waiting". */
 static void print_site_replication(const struct render *render, const json_t *volume)
 {
 	const json_t *pair = json_object_get(volume, "pair");
@@ -48,7 +53,7 @@ static void print_site_replication(const struct render *render, const json_t *vo
 		render_replica_state(render, pair);
 }
 
-/* `row` NULL: the title. */
+/* Prints the column heading if `row` is NULL. */
 static void print_cell(const struct render *render, const struct status_field *column,
 		       const json_t *row)
 {
@@ -66,9 +71,9 @@ static void print_cell(const struct render *render, const struct status_field *c
 		fputs(",self", render->out);
 }
 
-/* Columns that a cell takes without its colour. */
+/* Returns the width of a cell without color codes. */
 static size_t measure_cell_width(const struct render *render, const struct status_field *column,
-			 const json_t *row)
+				 const json_t *row)
 {
 	_cleanup_free_ char *text = NULL;
 	struct render plain = {.status = render->status};
@@ -81,7 +86,8 @@ static size_t measure_cell_width(const struct render *render, const struct statu
 	return fclose(plain.out) == 0 ? text_display_width(text) : 0;
 }
 
-void render_table(const struct render *render, const struct status_field *fields, const json_t *rows)
+void render_table(const struct render *render, const struct status_field *fields,
+		  const json_t *rows)
 {
 	size_t width[32] = {0}, n_rows = json_array_size(rows);
 	const struct status_field *last = NULL;
@@ -94,7 +100,8 @@ void render_table(const struct render *render, const struct status_field *fields
 			last = f;
 		}
 	for (size_t i = 0; i <= n_rows; i++) {
-		const json_t *row = i ? json_array_get(rows, i - 1) : NULL; /* first the titles */
+		/* The first line holds the headings. */
+		const json_t *row = i ? json_array_get(rows, i - 1) : NULL;
 
 		for (const struct status_field *f = fields; f <= last; f++) {
 			size_t n = f->column ? measure_cell_width(render, f, row) : 0;

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* node remove: the node stops, and the others take a configuration without it (docs/protocol.md,
- * J8). */
+/*
+ * `holdfast node remove` stops the node, then applies a configuration without it (docs/protocol.md,
+ * J8).
+ */
 #include "cli/call.h"
 #include "cli/change.h"
 #include "cli/config.h"
@@ -14,15 +16,15 @@
 #include <poll.h>
 #include <string.h>
 
-#define DOWN_CONFIRM_US  (30 * USEC_PER_SEC)
-#define FORGET_US (120 * USEC_PER_SEC) /* every node checks the configuration */
-#define POLL_MS	  100
+#define DOWN_CONFIRM_US (30 * USEC_PER_SEC)
+#define FORGET_US	(120 * USEC_PER_SEC) /* every node checks the configuration */
+#define POLL_MS		100
 
-/* ---- commands of this program ---- */
+/* ---- Running other holdfast commands ---- */
 
-/* With our own socket and host. What it prints for programs is left out unless it fails. */
+/* Passes on our socket and host. JSON output is suppressed unless the command fails. */
 static enum cli_exit run_subcommand(struct cli *cli, const char *a, const char *b, const char *c,
-			 const char *option)
+				    const char *option)
 {
 	const char *argv[12] = {"holdfast", a, b, c, "--yes", "--socket", cli->socket};
 	FILE *out = cli->json ? cli_capture_open() : cli->out;
@@ -46,12 +48,13 @@ static enum cli_exit run_subcommand(struct cli *cli, const char *a, const char *
 	return code;
 }
 
-/* ---- whether it can be removed ---- */
+/* ---- Checks ---- */
 
 static bool is_node_present(const json_t *server)
 {
 	return !field_equals(server, "state", "left") && !field_equals(server, "state", "silent") &&
-	       !field_equals(server, "state", "unknown") && !field_equals(server, "state", "mismatch");
+	       !field_equals(server, "state", "unknown") &&
+	       !field_equals(server, "state", "mismatch");
 }
 
 static bool is_node_confirmed_down(const json_t *server)
@@ -59,8 +62,10 @@ static bool is_node_confirmed_down(const json_t *server)
 	return !is_node_present(server) && !field_equals(server, "proof", "not-confirmed");
 }
 
-/* As the agents will judge it when the node has stopped already: every majority with it has a voter
- * in common with every one without it (rule J2). */
+/*
+ * Anticipates the check that the agents make after the node has stopped: every majority with the
+ * node must share a voter with every majority without it (J2).
+ */
 static bool has_too_many_votes(const json_t *status, const json_t *server)
 {
 	json_int_t all = field_get_int(status, "votes_total");
@@ -74,31 +79,33 @@ static void check_node_removable(struct cli *cli, const json_t *status, const ch
 
 	if (!server)
 		cli_fail_exit(cli, CLI_FAILED, "NoSuchNode",
-			 "there is no node %s. To list them: holdfast server list", name);
+			      "there is no node %s. To list them: holdfast server list", name);
 	if (json_array_size(json_object_get(status, "servers")) < 3)
 		cli_fail_exit(cli, CLI_FAILED, "TooFewNodes",
-			 "without %s only one node would be left, which is no cluster. To put "
-			 "another machine in its place: holdfast node replace %s",
-			 name, name);
+			      "without %s only one node would be left, which is no cluster. To put "
+			      "another machine in its place: holdfast node replace %s",
+			      name, name);
 	if (field_get_bool(server, "self"))
 		cli_fail_exit(cli, CLI_FAILED, "IsThisNode",
-			 "%s is the node that is asked. Run this on a node that stays", name);
-	if (!is_node_present(server) && !is_node_confirmed_down(server) && !field_equals(server, "state", "left"))
-		cli_fail_exit(cli, CLI_FAILED, "NotConfirmedOff",
-			 "%s is unreachable, and may still run groups. Start it; or, if it has no "
-			 "power: holdfast fence confirm %s",
-			 name, name);
+			      "%s is the node that is asked. Run this on a node that stays", name);
+	if (!is_node_present(server) && !is_node_confirmed_down(server) &&
+	    !field_equals(server, "state", "left"))
+		cli_fail_exit(
+			cli, CLI_FAILED, "NotConfirmedOff",
+			"%s is unreachable, and may still run groups. Start it; or, if it has no "
+			"power: holdfast fence confirm %s",
+			name, name);
 	if (has_too_many_votes(status, server))
 		cli_fail_exit(cli, CLI_FAILED, "TooManyVotes",
-			 "%s has %lld votes, too many to be removed in one step. First "
-			 "apply a configuration in which it has one vote less: holdfast "
-			 "config apply",
-			 name, (long long)field_get_int(server, "votes"));
+			      "%s has %lld votes, too many to be removed in one step. First "
+			      "apply a configuration in which it has one vote less: holdfast "
+			      "config apply",
+			      name, (long long)field_get_int(server, "votes"));
 }
 
-/* ---- doing it ---- */
+/* ---- Removal ---- */
 
-/* All know that it runs nothing, and go on without it. */
+/* Waits until the cluster has confirmed that the node runs nothing. */
 static void wait_until_confirmed_down(struct cli *cli, const char *name)
 {
 	ha_time end = ha_time_add(clock_boottime(), DOWN_CONFIRM_US);
@@ -108,18 +115,22 @@ static void wait_until_confirmed_down(struct cli *cli, const char *name)
 
 		if (!field_find_by_name(status, "servers", name))
 			cli_fail_exit(cli, CLI_FAILED, "NoSuchNode",
-				 "%s was removed by another command meanwhile", name);
+				      "%s was removed by another command meanwhile", name);
 		if (is_node_confirmed_down(field_find_by_name(status, "servers", name)))
 			return;
 		(void)poll(NULL, 0, POLL_MS);
 	} while (ha_time_before(clock_boottime(), end));
-	cli_fail_exit(cli, CLI_TIMEOUT, "NotConfirmedOff",
-		 "%s has stopped, but it is not confirmed that it runs nothing. Check: holdfast "
-		 "status",
-		 name);
+	cli_fail_exit(
+		cli, CLI_TIMEOUT, "NotConfirmedOff",
+		"%s has stopped, but it is not confirmed that it runs nothing. Check: holdfast "
+		"status",
+		name);
 }
 
-/* What is left of purged volumes waits for that node, and names it. By number: names are reused. */
+/*
+ * Entries of purged volumes that still wait for this node refer to it and must be dropped. They are
+ * addressed by number because names are reused.
+ */
 static void drop_purged_volumes(struct cli *cli, const json_t *reply)
 {
 	const json_t *id;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* postgres create and promote (docs/postgres.md). */
+/* `holdfast postgres create` and `promote` (docs/postgres.md). */
 #include "cli/call.h"
 #include "cli/change.h"
 #include "cli/config.h"
@@ -19,7 +19,7 @@
 
 #define VERSION_MIN 15
 #define POLL_MS	    100
-#define STUCK_US    (60 * USEC_PER_SEC) /* without any progress */
+#define STUCK_US    (60 * USEC_PER_SEC) /* Timeout while there is no progress. */
 #define LINE_SIZE   400
 
 struct postgres_plan {
@@ -28,9 +28,12 @@ struct postgres_plan {
 	uint64_t port, version;
 };
 
-/* ---- what it can know by itself ---- */
+/* ---- Detecting the local installation ---- */
 
-/* The first number of a file behind so many lines, or behind `key` at the start of a line. */
+/*
+ * Returns the first number in the file after skipping `lines` lines, or after `key`. Returns 0 if
+ * there is none.
+ */
 static uint64_t read_number_from_file(const char *path, int lines, const char *key)
 {
 	_cleanup_free_ char *text = NULL;
@@ -61,23 +64,24 @@ static void find_data_directory(struct cli *cli, const char *specified, struct p
 	globfree(&found);
 	if (specified ? !realpath(specified, plan->data) : n == 0)
 		cli_fail_exit(cli, CLI_FAILED, "NoData",
-			 "%s%s. Install PostgreSQL on both nodes: apt install postgresql",
-			 specified ? "there is no directory " : "this node has no PostgreSQL data",
-			 specified ? specified : "");
+			      "%s%s. Install PostgreSQL on both nodes: apt install postgresql",
+			      specified ? "there is no directory "
+					: "this node has no PostgreSQL data",
+			      specified ? specified : "");
 	if (!specified && n > 1)
 		cli_usage_error(cli,
-			  "this node has %zu data directories, such as %s. Choose one: "
-			  "--data-directory",
-			  n, plan->data);
+				"this node has %zu data directories, such as %s. Choose one: "
+				"--data-directory",
+				n, plan->data);
 	(void)snprintf(path, sizeof path, "%s/PG_VERSION", plan->data);
 	plan->version = read_number_from_file(path, 0, NULL);
 	if (plan->version < VERSION_MIN)
 		cli_fail_exit(cli, CLI_FAILED, "NoData",
-			 "%s has no data of PostgreSQL %d or newer that this user can read",
-			 plan->data, VERSION_MIN);
+			      "%s has no data of PostgreSQL %d or newer that this user can read",
+			      plan->data, VERSION_MIN);
 }
 
-/* That of the server that runs, else what its file says. */
+/* Prefers the port of the running server to the one in its configuration file. */
 static uint64_t find_server_port(const struct postgres_plan *plan)
 {
 	char path[PATH_MAX + 64];
@@ -93,7 +97,7 @@ static uint64_t find_server_port(const struct postgres_plan *plan)
 	return port ? port : 5432;
 }
 
-/* As a key of the resource, if it is not the usual one. */
+/* Formats the owner as a resource key, unless it is the default user. */
 static void find_data_owner(struct postgres_plan *plan)
 {
 	struct stat st;
@@ -111,7 +115,8 @@ static void choose_standby_node(struct cli *cli, const json_t *status, struct po
 
 	if (!field_get_bool(field_find_by_name(status, "servers", plan->self), "hosts"))
 		cli_fail_exit(cli, CLI_FAILED, "IsWitness",
-			 "%s runs no groups. Run this on the node that has the data", plan->self);
+			      "%s runs no groups. Run this on the node that has the data",
+			      plan->self);
 	field_each (server, status, "servers") {
 		if (!field_get_bool(server, "hosts") || field_get_bool(server, "self") ||
 		    (specified && !field_equals(server, "name", specified)))
@@ -120,8 +125,9 @@ static void choose_standby_node(struct cli *cli, const json_t *status, struct po
 		n++;
 	}
 	if (n != 1)
-		cli_usage_error(cli, "--standby needs the name of another node that can run groups. To "
-			       "list them: holdfast server list");
+		cli_usage_error(cli,
+				"--standby needs the name of another node that can run groups. To "
+				"list them: holdfast server list");
 }
 
 static void prompt_floating_ip(struct cli *cli, const char *specified, struct postgres_plan *plan)
@@ -137,7 +143,7 @@ static void prompt_floating_ip(struct cli *cli, const char *specified, struct po
 	}
 	if (!plan->address[0] || plan->address[strspn(plan->address, "0123456789abcdefABCDEF.:/")])
 		cli_usage_error(cli, "--address needs the floating IP of the database, such as "
-			       "10.0.0.100/24");
+				     "10.0.0.100/24");
 }
 
 /* ---- the configuration ---- */
@@ -165,7 +171,7 @@ static char *format_group_config(const struct postgres_plan *plan)
 }
 
 static void add_database_group(struct cli *cli, const struct cli_args *args, const json_t *status,
-		      struct postgres_plan *plan)
+			       struct postgres_plan *plan)
 {
 	_cleanup_free_ char *group = NULL;
 	const json_t *reply;
@@ -192,7 +198,7 @@ static void add_database_group(struct cli *cli, const struct cli_args *args, con
 	config_apply_text(cli, field_get_string(reply, "text"));
 }
 
-/* ---- until it stands ---- */
+/* ---- Waiting until the standby is ready ---- */
 
 static const json_t *find_replica(const json_t *database, const char *node, bool other)
 {
@@ -204,11 +210,15 @@ static const json_t *find_replica(const json_t *database, const char *node, bool
 	return NULL;
 }
 
-/* Which node has something against running the group, else what there is to say of the database. */
-static void format_creation_progress(const json_t *status, const json_t *database, const struct postgres_plan *plan,
-		     char ret[static LINE_SIZE])
+/*
+ * Names a node with an unmet prerequisite for the group, or else describes the state of the
+ * database.
+ */
+static void format_creation_progress(const json_t *status, const json_t *database,
+				     const struct postgres_plan *plan, char ret[static LINE_SIZE])
 {
-	const json_t *group = field_find_by_name(status, "groups", field_get_string(database, "group"));
+	const json_t *group =
+		field_find_by_name(status, "groups", field_get_string(database, "group"));
 	const json_t *obstacle = json_array_get(json_object_get(group, "obstacles"), 0);
 	const json_t *replica = find_replica(database, plan->self, true);
 
@@ -217,7 +227,8 @@ static void format_creation_progress(const json_t *status, const json_t *databas
 			       "something is wrong on %s; holdfast status says what",
 			       field_get_string(obstacle, "server"));
 	else if (field_equals(replica, "state", "copying") && field_get_int(replica, "percent"))
-		(void)snprintf(ret, LINE_SIZE, "copying to %s: %d %%", field_get_string(replica, "server"),
+		(void)snprintf(ret, LINE_SIZE, "copying to %s: %d %%",
+			       field_get_string(replica, "server"),
 			       (int)field_get_int(replica, "percent"));
 	else if (field_get_bool(database, "created"))
 		(void)snprintf(ret, LINE_SIZE, "%s", field_get_string(database, "message"));
@@ -231,18 +242,20 @@ static void promote_local_replica(struct cli *cli, const struct postgres_plan *p
 			       STUCK_US));
 }
 
-static enum cli_exit print_creation_result(struct cli *cli, const json_t *database, const struct postgres_plan *plan)
+static enum cli_exit print_creation_result(struct cli *cli, const json_t *database,
+					   const struct postgres_plan *plan)
 {
 	const char *primary = field_get_string(database, "current");
 
 	if (cli->json)
 		return cli_print_json(cli, json_pack("{s:O}", "database", database));
 	text_printf(cli->out,
-		   "database %s runs on %s, with a synchronous standby on %s.\n"
-		   "Let clients in by pg_hba.conf, on both nodes. To try a switch: holdfast group "
-		   "move %s --wait\n",
-		   plan->name, primary, field_get_string(find_replica(database, primary, true), "server"),
-		   field_get_string(database, "group"));
+		    "database %s runs on %s, with a synchronous standby on %s.\n"
+		    "Let clients in by pg_hba.conf, on both nodes. To try a switch: holdfast group "
+		    "move %s --wait\n",
+		    plan->name, primary,
+		    field_get_string(find_replica(database, primary, true), "server"),
+		    field_get_string(database, "group"));
 	return CLI_OK;
 }
 
@@ -254,13 +267,15 @@ static enum cli_exit wait_for_database_ready(struct cli *cli, const struct postg
 	while (ha_time_since(clock_boottime(), since) < STUCK_US) {
 		_cleanup_json_ json_t *status = call_get_status(cli);
 		const json_t *database = field_find_by_name(status, "databases", plan->name);
-		const json_t *group = field_find_by_name(status, "groups", field_get_string(database, "group"));
+		const json_t *group =
+			field_find_by_name(status, "groups", field_get_string(database, "group"));
 		char line[LINE_SIZE] = "";
 
 		if (database && !field_get_bool(database, "created") &&
 		    field_equals(find_replica(database, plan->self, false), "state", "old"))
 			promote_local_replica(cli, plan);
-		if (field_equals(database, "status", "Normal") && field_equals(group, "status", "Online"))
+		if (field_equals(database, "status", "Normal") &&
+		    field_equals(group, "status", "Online"))
 			return print_creation_result(cli, database, plan);
 		format_creation_progress(status, database, plan, line);
 		if (*line && strcmp(line, last_line) != 0) {
@@ -269,30 +284,31 @@ static enum cli_exit wait_for_database_ready(struct cli *cli, const struct postg
 			memcpy(last_line, line, sizeof last_line);
 			since = clock_boottime();
 		}
-		if (strncmp(line, "copying", 7) == 0) /* one percent may take long */
+		if (strncmp(line, "copying", 7) == 0) /* A single percent can take a long time. */
 			since = clock_boottime();
 		(void)poll(NULL, 0, POLL_MS);
 	}
 	cli_fail_exit(cli, CLI_TIMEOUT, "Timeout",
-		 "database %s is not complete yet%s%s. Holdfast keeps trying. To follow it "
-		 "again, repeat this command",
-		 plan->name, *last_line ? ": " : "", last_line);
+		      "database %s is not complete yet%s%s. Holdfast keeps trying. To follow it "
+		      "again, repeat this command",
+		      plan->name, *last_line ? ": " : "", last_line);
 }
 
-/* Whoever repeats the command may be on the wrong node. */
+/* An administrator who repeats the command may be on the wrong node. */
 static void confirm_using_local_data(struct cli *cli, const struct postgres_plan *plan)
 {
-	text_printf(cli->err,
-		   "Database %s will have the data of %s. On the other node, the data directory is "
-		   "renamed, and replaced by a copy.\n",
-		   plan->name, plan->self);
+	text_printf(
+		cli->err,
+		"Database %s will have the data of %s. On the other node, the data directory is "
+		"renamed, and replaced by a copy.\n",
+		plan->name, plan->self);
 	confirm_prompt(cli, "--yes", "Use these data");
 }
 
 enum cli_exit cli_postgres_create(struct cli *cli, const struct cli_args *args)
 {
 	struct postgres_plan plan = {.name = args->arg[0] ? args->arg[0] : "db",
-			    .standby = cli_option_value(args, "standby")};
+				     .standby = cli_option_value(args, "standby")};
 	const json_t *status, *database;
 
 	if (cli->host)
@@ -313,7 +329,7 @@ enum cli_exit cli_postgres_promote(struct cli *cli, const struct cli_args *args)
 {
 	if (!field_find_by_name(call_get_status(cli), "databases", args->arg[0]))
 		cli_fail_exit(cli, CLI_FAILED, "NoSuchDatabase",
-			 "there is no database '%s'. To list them: holdfast postgres list",
-			 args->arg[0]);
+			      "there is no database '%s'. To list them: holdfast postgres list",
+			      args->arg[0]);
 	return cli_volume_promote(cli, args);
 }

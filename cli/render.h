@@ -3,8 +3,8 @@
 #define HF_CLI_RENDER_H
 
 /*
- * Text from a Status object, in the layouts that scripts of clpstat's users parse. They are
- * fixed column by column: holdfast(8), OUTPUT.
+ * Renders a Status object as text, in the layouts that existing clpstat scripts parse. Their
+ * columns are fixed; see holdfast(8), OUTPUT.
  */
 
 #include "include/status.h"
@@ -24,114 +24,129 @@ enum render_part {
 	RENDER_ALL = (1 << 8) - 1,
 };
 
-/* What the parts are about. */
+/* Describes the object type of a part. */
 struct render_kind {
 	enum render_part part;
 	const char *title;		   /* "Server" */
-	const char *kind;		   /* of GetSettings; NULL: it has none */
-	const char *member;		   /* the list in the Status object; NULL: none */
-	const struct status_field *fields; /* of its objects */
+	const char *kind;		   /* The kind passed to GetSettings, or NULL. */
+	const char *member;		   /* Name of the list in the Status object, or NULL. */
+	const struct status_field *fields; /* Fields of its objects. */
 };
-extern const struct render_kind render_kinds[]; /* ended by part 0 */
-/* The objects of a kind that has a list, or the one of that name. The caller's. */
-json_t *render_select_objects(const json_t *status, const struct render_kind *kind, const char *name);
+extern const struct render_kind render_kinds[]; /* Terminated by an entry whose part is 0. */
+/*
+ * Returns a new array with all objects of the kind, or only the one called `name`. The caller owns
+ * it.
+ */
+json_t *render_select_objects(const json_t *status, const struct render_kind *kind,
+			      const char *name);
 
 struct render {
 	FILE *out;
 	bool color;
-	bool long_names;      /* not cut: the columns move */
-	bool detail;	      /* settings, counters */
-	unsigned int parts;   /* of render_info(); 0: all */
-	const char *only;     /* the one object that render_info() shows; NULL: all */
-	const json_t *status; /* in lists: what a row is a part of */
+	bool long_names;      /* Do not truncate names, even if columns shift. */
+	bool detail;	      /* Include settings and counters. */
+	unsigned int parts;   /* Parts that render_config_list() shows; 0 means all. */
+	const char *only;     /* the one object that render_config_list() shows; NULL: all */
+	const json_t *status; /* In lists, the Status object that contains the rows. */
 };
 
-/* The verdict line and what to know beside it, without the block that follows. */
+/* Prints the health line and its notes, without the summary block. */
 void render_health_report(const struct render *render, const json_t *status);
 void render_status_summary(const struct render *render, const json_t *status);
 void render_group_map(const struct render *render, const json_t *status);
 void render_heartbeat_map(const struct render *render, const json_t *status);
 void render_monitor_map(const struct render *render, const json_t *status);
 void render_config_list(const struct render *render, const json_t *status);
-/* Of a reply of FenceStatus; only about the server called `only`, NULL: all. */
+/* Renders a FenceStatus reply, limited to the node `render->only` if that is set. */
 void render_fence_status(const struct render *render, const json_t *fencing);
-/* Of a reply of FenceHistory. */
+/* Renders a FenceHistory reply. */
 void render_fence_history(const struct render *render, const json_t *reply);
-/* What stands on a quorum disk, as holdfast-disk tells it. */
+/* Renders the contents of a quorum disk as reported by holdfast-disk. */
 void render_quorum_disk(const struct render *render, const json_t *disk);
 
-/* A line each, the name first, under titles: the columns that `fields` have. */
+/* Prints a table with headings and one line per row, using the columns defined in `fields`. */
 void render_table(const struct render *render, const struct status_field *fields,
-		 const json_t *rows);
+		  const json_t *rows);
 
-/* ---- inside: render_*.c ---- */
+/* ---- Helpers shared by render_*.c ---- */
 
-/* The status if it is one of the twelve words, else "Unknown". */
+/* Returns the status if it is one of the twelve known states, and "Unknown" otherwise. */
 const char *render_normalize_status(const char *status);
-/* The word in its colour, filled up with blanks to `width`. */
+/* Prints a status in its color, padded to `width`. */
 void render_colored_status(const struct render *render, const char *status, size_t width);
-/* A member of the status as its type is shown; names with `between` them. */
-void render_field_value(const struct render *render, const struct status_field *field, const json_t *row,
-		  const char *between);
-/* " ====== TITLE ====" with this many '=' on either side; the end line without a title. */
+/* Prints a field according to its type. Lists of names are joined with `between`. */
+void render_field_value(const struct render *render, const struct status_field *field,
+			const json_t *row, const char *between);
+/*
+ * Prints a title with `left` and `right` '=' characters around it. The closing line has no title.
+ */
 void render_title(const struct render *render, size_t left, const char *title, size_t right);
 void render_closing_rule(const struct render *render);
-/* Of the configuration list: "   Label      : ", and all members that have a label, those for
- * `detail` or the others. */
+/* For the configuration list: print a label, or all labeled fields whose `detail` flag matches. */
 void render_label(const struct render *render, const char *text);
 void render_labeled_fields(const struct render *render, const struct status_field *fields,
-		   const json_t *row, bool detail);
-/* Of one monitor there: what it says where, and how its checks went. */
+			   const json_t *row, bool detail);
+/* Prints a monitor's status on each node, and the statistics of its checks. */
 void render_monitor_state(const struct render *render, const json_t *monitor, const json_t *status);
-/* What the monitor says on that server, "" if it is not configured there; *ret_row (may be NULL):
- * the row about that server, if there is one. */
-const char *render_get_monitor_status(const json_t *monitor, const json_t *server, const json_t **ret_row);
-/* "  Cluster : name" and the list "   *server0 : name". */
+/*
+ * Returns the monitor's status on a node, or "" if it is not configured there. If `ret_row` is not
+ * NULL, it receives the entry for that node, if any.
+ */
+const char *render_get_monitor_status(const json_t *monitor, const json_t *server,
+				      const json_t **ret_row);
+/* Print the line "Cluster : name" and the list of "*server0 : name" lines. */
 void render_cluster_line(const struct render *render, const json_t *status);
 void render_server_list(const struct render *render, const json_t *status);
-/* 'o' up, 'x' down, '-' unknown */
+/* Returns 'o' for up, 'x' for down and '-' for unknown. */
 char render_node_symbol(const json_t *server);
-/* How many columns of a name are shown where it has `width`. */
+/* Returns how many characters of a name are shown in a column of this width. */
 size_t render_name_width(const struct render *render, size_t width);
-/* Lines of the summary: "   *name .......: Online", "      name      : Normal           comment";
- * of the latter the name with its ':', or that and the status. */
+/*
+ * Print the lines of the summary: a heading ("*name .......: Online") or an item ("name : Normal
+ * comment"). The last two print only the start of an item.
+ */
 void render_summary_heading(const struct render *render, const json_t *object, const char *status);
 void render_summary_item(const struct render *render, const char *name, const char *status,
-		 const char *comment);
+			 const char *comment);
 void render_item_name(const struct render *render, const char *name);
 void render_item_status(const struct render *render, const char *name, const char *status);
 
-/* "complete", "copying 43 %, 2 min left": one copy of a volume, or that at another site. */
+/*
+ * Prints the state of a local or remote replica, such as "complete" or "copying 43 %, 2 min left".
+ */
 void render_replica_state(const struct render *render, const json_t *replica);
 
 /* ---- render_fence.c ---- */
 
-/* What the status says of the fencing of `server`; NULL: it has no device, and no order. */
+/* Returns the fencing status of `server`, or NULL if it has no device and is not being fenced. */
 const json_t *render_find_node_fencing(const json_t *status, const char *server);
-/* "n1 fences it, level 1 try 2": the order in `row`. False: there is none. */
+/* Describes the fence operation in `row`. Returns false if there is none. */
 bool render_fence_state(const struct render *render, const json_t *row);
-/* With the map of heartbeats: what the checks say, and the watchdog. */
+/* Prints the device checks and the watchdog, below the heartbeat map. */
 void render_fence_checks(const struct render *render, const json_t *status);
 
-/* ---- heartbeat.c: what this node knows of who hears whom ---- */
+/* ---- Heartbeat connectivity as seen by this node ---- */
 
 #define HEARTBEATS_MAX 8
 
-/* Heartbeats have numbers: first the links, then the kernel on each link, then the quorum disk. */
+/*
+ * Heartbeats are numbered: first the links, then the BPF responder on each link, then the quorum
+ * disk.
+ */
 struct heartbeat_resource {
 	enum { HEARTBEAT_LAN, HEARTBEAT_KERNEL, HEARTBEAT_DISK } kind;
 	const char *type, *comment;
 	unsigned int link;
 	char name[24]; /* "lanhb1" */
 };
-/* How many links there are. */
 unsigned int heartbeat_link_count(const json_t *status);
-/* False: there are not so many. */
-bool heartbeat_get_by_index(const json_t *status, unsigned int number, struct heartbeat_resource *ret);
-/* Whether the link of `server` works, its kernel answers, or it writes to the disk. */
+/* Returns false if `number` is out of range. */
+bool heartbeat_get_by_index(const json_t *status, unsigned int number,
+			    struct heartbeat_resource *ret);
+/* Returns the state of the link, BPF responder or disk heartbeat of `server`. */
 const char *heartbeat_get_status(const json_t *status, const json_t *server, unsigned int number);
-/* Whether `from` hears `to`: 'o', 'x', or '-' if it is not known here. */
+/* Returns 'o' if `from` receives this heartbeat from `to`, 'x' if not, and '-' if unknown. */
 char heartbeat_map_symbol(const json_t *status, const json_t *from, const json_t *to,
-		    unsigned int number);
+			  unsigned int number);
 
 #endif

@@ -49,9 +49,9 @@ void render_colored_status(const struct render *render, const char *status, size
 	fprintf(render->out, "%*s", blanks > 0 ? blanks : 0, "");
 }
 
-/* ---- members of the status ---- */
+/* ---- Status fields ---- */
 
-/* "yes|no" */
+/* `choices` holds the texts for true and false, as in "yes|no". */
 static void print_flag_text(FILE *out, const char *choices, bool flag)
 {
 	size_t n = strcspn(choices, "|");
@@ -62,8 +62,8 @@ static void print_flag_text(FILE *out, const char *choices, bool flag)
 		fputs(choices + n + (choices[n] == '|'), out);
 }
 
-void render_field_value(const struct render *render, const struct status_field *field, const json_t *row,
-		  const char *between)
+void render_field_value(const struct render *render, const struct status_field *field,
+			const json_t *row, const char *between)
 {
 	const json_t *value = json_object_get(row, field->name);
 	FILE *out = render->out;
@@ -85,7 +85,8 @@ void render_field_value(const struct render *render, const struct status_field *
 		fputs(text_duration(json_integer_value(value)), out);
 		break;
 	case STATUS_WALL:
-		fputs(json_integer_value(value) > 0 ? text_timestamp(json_integer_value(value)) : "-",
+		fputs(json_integer_value(value) > 0 ? text_timestamp(json_integer_value(value))
+						    : "-",
 		      out);
 		break;
 	case STATUS_NUMBER:
@@ -100,8 +101,8 @@ void render_field_value(const struct render *render, const struct status_field *
 	case STATUS_TEXT:
 	default:
 		text_put_escaped(out, json_string_length(value) == 0 && field->none
-				      ? field->none
-				      : field_get_string(row, field->name));
+					      ? field->none
+					      : field_get_string(row, field->name));
 	}
 }
 
@@ -122,7 +123,8 @@ static enum text_color get_replica_color(const char *state)
 void render_replica_state(const struct render *render, const json_t *replica)
 {
 	const char *state = field_get_string(replica, "state");
-	json_int_t percent = field_get_int(replica, "percent"), left = field_get_int(replica, "left_us");
+	json_int_t percent = field_get_int(replica, "percent"),
+		   left = field_get_int(replica, "left_us");
 	enum text_color color = get_replica_color(state);
 
 	text_printf_color(render->out, render->color, color, "%s", state);
@@ -160,8 +162,8 @@ void render_server_list(const struct render *render, const json_t *status)
 
 	field_each (server, status, "servers")
 		text_printf(render->out, "   %cserver%zu : %s\n",
-			   field_get_bool(server, "self") ? '*' : ' ', server_i,
-			   field_get_string(server, "name"));
+			    field_get_bool(server, "self") ? '*' : ' ', server_i,
+			    field_get_string(server, "name"));
 	fputc('\n', render->out);
 }
 
@@ -185,7 +187,9 @@ void render_summary_heading(const struct render *render, const json_t *object, c
 	size_t n;
 
 	fprintf(out, "   %c", field_get_bool(object, "self") ? '*' : ' ');
-	n = text_put_truncated(out, field_get_string(object, "name"), render_name_width(render, HEAD_WIDTH)) + 1;
+	n = text_put_truncated(out, field_get_string(object, "name"),
+			       render_name_width(render, HEAD_WIDTH)) +
+	    1;
 	fputc(' ', out);
 	if (n < HEAD_WIDTH)
 		text_put_repeated(out, '.', HEAD_WIDTH - n);
@@ -208,7 +212,7 @@ void render_item_status(const struct render *render, const char *name, const cha
 }
 
 void render_summary_item(const struct render *render, const char *name, const char *status,
-		 const char *comment)
+			 const char *comment)
 {
 	render_item_status(render, name, status);
 	text_printf(render->out, "%s\n", comment);

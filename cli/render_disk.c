@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* A quorum disk: who wrote what there, and when last. Of `dump`: all that is written there. */
+/* Renders a quorum disk: the last write of each node or, for `dump`, its complete contents. */
 #include "cli/render.h"
 #include "cli/text.h"
 #include "util/time.h"
@@ -9,13 +9,13 @@
 #define NAME_WIDTH 16
 #define DAY_US	   (24 * 3600 * (int64_t)USEC_PER_SEC)
 
-/* ---- status: a line a node ---- */
+/* ---- status: one line per node ---- */
 
-/* By its own clock; that of this node may be another one. */
+/* The timestamp comes from the writer's clock, which may differ from ours. */
 static int64_t get_record_age_us(const json_t *disk, const json_t *record)
 {
 	return time_diff_saturated_us(field_get_int(record, "written_wall_us"),
-			  field_get_int(disk, "now_wall_us"));
+				      field_get_int(disk, "now_wall_us"));
 }
 
 static const char *get_vote_text(const json_t *disk, const json_t *node)
@@ -27,7 +27,7 @@ static const char *get_vote_text(const json_t *disk, const json_t *node)
 	return get_record_age_us(disk, node) > us ? "expired" : "yes";
 }
 
-/* Long ago, or by a clock that goes before this one: the time itself. */
+/* Prints the absolute time instead if it is more than a day ago or in the future. */
 static void print_record_age(FILE *out, int64_t us, int64_t wall_us)
 {
 	char ago[TEXT_VALUE_SIZE + 8];
@@ -48,8 +48,10 @@ static void print_node_line(FILE *out, const json_t *disk, const json_t *node)
 		fputs("cannot be read\n", out);
 		return;
 	}
-	print_record_age(out, get_record_age_us(disk, node), field_get_int(node, "written_wall_us"));
-	text_printf(out, "  %-8s  %-7s  ", field_get_string(node, "mode"), get_vote_text(disk, node));
+	print_record_age(out, get_record_age_us(disk, node),
+			 field_get_int(node, "written_wall_us"));
+	text_printf(out, "  %-8s  %-7s  ", field_get_string(node, "mode"),
+		    get_vote_text(disk, node));
 	if (json_array_size(field_get_array(node, "reaches")) > 0)
 		text_put_joined(out, field_get_array(node, "reaches"), ", ");
 	else
@@ -66,7 +68,7 @@ static void print_node_table(FILE *out, const json_t *disk)
 		print_node_line(out, disk, node);
 }
 
-/* ---- dump: a paragraph a place ---- */
+/* ---- dump: one paragraph per slot ---- */
 
 static bool ends_with(const char *s, const char *end)
 {
@@ -75,15 +77,16 @@ static bool ends_with(const char *s, const char *end)
 	return n >= k && strcmp(s + n - k, end) == 0;
 }
 
-/* What this node has accepted: where each group is to run. */
+/* Prints the desired placement of each group, as accepted by this node. */
 static void print_group_placement(FILE *out, const json_t *slot)
 {
 	const json_t *group;
 
 	field_each (group, slot, "groups")
-		text_printf(out, "%s%s %s%s", group_i > 0 ? ", " : "", field_get_string(group, "name"),
-			   field_get_bool(group, "wanted") ? "on " : "stopped",
-			   field_get_bool(group, "wanted") ? field_get_string(group, "node") : "");
+		text_printf(out, "%s%s %s%s", group_i > 0 ? ", " : "",
+			    field_get_string(group, "name"),
+			    field_get_bool(group, "wanted") ? "on " : "stopped",
+			    field_get_bool(group, "wanted") ? field_get_string(group, "node") : "");
 }
 
 static void print_dump_value(FILE *out, const char *name, const json_t *value)
@@ -102,7 +105,7 @@ static void print_dump_value(FILE *out, const char *name, const json_t *value)
 		text_put_escaped(out, json_string_value(value));
 }
 
-/* "written_wall_us" is called "written". */
+/* Strips the unit suffix, so "written_wall_us" is shown as "written". */
 static void print_dump_label(FILE *out, const char *name)
 {
 	size_t n = strlen(name);
@@ -119,12 +122,13 @@ static void print_disk_slot(FILE *out, const json_t *slot)
 	const char *name;
 
 	text_printf(out, "\n%s of %s, place %d: %s\n", field_get_string(slot, "what"),
-		   field_get_string(slot, "node"), (int)field_get_int(slot, "place"),
-		   field_get_string(slot, "condition"));
+		    field_get_string(slot, "node"), (int)field_get_int(slot, "place"),
+		    field_get_string(slot, "condition"));
 	json_object_foreach ((json_t *)(uintptr_t)slot, name, value) {
 		size_t i = 0;
 
-		while (i < sizeof in_heading / sizeof *in_heading && strcmp(name, in_heading[i]) != 0)
+		while (i < sizeof in_heading / sizeof *in_heading &&
+		       strcmp(name, in_heading[i]) != 0)
 			i++;
 		if (i < sizeof in_heading / sizeof *in_heading)
 			continue;
@@ -142,8 +146,8 @@ void render_quorum_disk(const struct render *render, const json_t *disk)
 	const json_t *slot;
 
 	text_printf(render->out, "%s: quorum disk \"%s\" of cluster %s, id %s\n",
-		   field_get_string(disk, "device"), field_get_string(disk, "name"),
-		   field_get_string(disk, "cluster"), field_get_string(disk, "id"));
+		    field_get_string(disk, "device"), field_get_string(disk, "name"),
+		    field_get_string(disk, "cluster"), field_get_string(disk, "id"));
 	if (json_array_size(field_get_array(disk, "nodes")) > 0)
 		print_node_table(render->out, disk);
 	else if (json_array_size(field_get_array(disk, "places")) == 0)

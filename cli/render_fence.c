@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Fencing: who could be switched off by what, what the checks say, and what is being done. The
- * lines of a server are those of the summary, ':' in column 22; texts of devices stand below.
+ * Renders the fence devices of each node, the results of their checks, and fence operations in
+ * progress. As in the summary, the ':' is in column 22. Messages from devices appear below their
+ * line.
  */
 #include "cli/render.h"
 #include "cli/text.h"
@@ -9,10 +10,10 @@
 
 #include <string.h>
 
-#define TEXT_LEFT  23 /* of lines that go on */
+#define TEXT_LEFT  23 /* Indentation of continuation lines. */
 #define TEXT_RIGHT 80
 
-/* Below the line that it belongs to; none if it is empty. */
+/* Prints nothing if the text is empty. */
 static void print_indented_text(FILE *out, const char *text, size_t left)
 {
 	if (!*text)
@@ -22,7 +23,7 @@ static void print_indented_text(FILE *out, const char *text, size_t left)
 	fputc('\n', out);
 }
 
-/* ---- an order ---- */
+/* ---- Fence operations ---- */
 
 bool render_fence_state(const struct render *render, const json_t *row)
 {
@@ -34,7 +35,7 @@ bool render_fence_state(const struct render *render, const json_t *row)
 	by = *by ? by : "nobody";
 	if (strcmp(state, "delayed") == 0) {
 		text_printf(out, "to be fenced by %s %s%s", by, wait_us > 0 ? "in " : "at once",
-			   wait);
+			    wait);
 	} else if (strcmp(state, "running") == 0) {
 		text_printf(out, "being fenced by %s", by);
 		if (field_get_int(row, "level") > 0)
@@ -42,7 +43,7 @@ bool render_fence_state(const struct render *render, const json_t *row)
 				field_get_int(row, "try"));
 	} else if (strcmp(state, "failed") == 0) {
 		text_printf(out, "fencing by %s failed%s%s", by,
-			   wait_us > 0 ? ", next attempt in " : "", wait);
+			    wait_us > 0 ? ", next attempt in " : "", wait);
 	} else if (strcmp(state, "confirmed") == 0) {
 		text_printf(out, "fenced by %s", by);
 	} else {
@@ -74,8 +75,8 @@ static void print_watchdog_state(const struct render *render, const json_t *stat
 	text_printf(out, "\n  [watchdog : %s]\n", *state ? state : "unknown");
 	if (*field_get_string(watchdog, "device"))
 		text_printf(out, "    %s (%s), %g s\n", field_get_string(watchdog, "device"),
-			   field_get_string(watchdog, "identity"),
-			   field_get_double(watchdog, "timeout_us") / 1e6);
+			    field_get_string(watchdog, "identity"),
+			    field_get_double(watchdog, "timeout_us") / 1e6);
 	print_indented_text(out, field_get_string(watchdog, "text"), 4);
 }
 
@@ -85,7 +86,8 @@ void render_fence_checks(const struct render *render, const json_t *status)
 	size_t n = 0;
 
 	field_each (server, status, "servers") {
-		const json_t *row = render_find_node_fencing(status, field_get_string(server, "name"));
+		const json_t *row =
+			render_find_node_fencing(status, field_get_string(server, "name"));
 
 		if (!row)
 			continue;
@@ -105,8 +107,9 @@ void render_fence_checks(const struct render *render, const json_t *status)
 
 /* ---- fence status ---- */
 
-/* If the clock has been set back since, it was at a time that is still to come. */
-static void print_relative_time(const struct render *render, const json_t *fencing, json_int_t wall_us)
+/* Prints the absolute time if it is in the future, as happens after the clock was set back. */
+static void print_relative_time(const struct render *render, const json_t *fencing,
+				json_int_t wall_us)
 {
 	int64_t us = time_diff_saturated_us(wall_us, field_get_int(fencing, "now_wall_us"));
 
@@ -116,9 +119,9 @@ static void print_relative_time(const struct render *render, const json_t *fenci
 		fprintf(render->out, "%s ago", text_duration(us));
 }
 
-/* What this server's own check of one device said, and when. */
-static void print_device_check(const struct render *render, const json_t *fencing, const json_t *row,
-		   const char *label)
+/* Prints the result and time of the queried node's own check of one device. */
+static void print_device_check(const struct render *render, const json_t *fencing,
+			       const json_t *row, const char *label)
 {
 	json_int_t wall_us = field_get_int(row, "checked_wall_us");
 	json_int_t off_us = field_get_int(row, "longest_off_us");
@@ -138,7 +141,8 @@ static void print_device_check(const struct render *render, const json_t *fencin
 		print_indented_text(render->out, field_get_string(row, "text"), TEXT_LEFT);
 }
 
-static void print_fence_devices(const struct render *render, const json_t *fencing, const json_t *target)
+static void print_fence_devices(const struct render *render, const json_t *fencing,
+				const json_t *target)
 {
 	const json_t *level, *row;
 	char label[128];
@@ -184,7 +188,8 @@ static void print_verification_state(const struct render *render, const json_t *
 	}
 }
 
-static void print_fence_operation(const struct render *render, const json_t *fencing, const json_t *target)
+static void print_fence_operation(const struct render *render, const json_t *fencing,
+				  const json_t *target)
 {
 	const char *state = field_get_string(target, "state");
 	FILE *out = render->out;
@@ -203,17 +208,18 @@ static void print_fence_operation(const struct render *render, const json_t *fen
 	}
 }
 
-/* Incarnations are lives of an agent: they only grow. */
+/* Incarnations only increase, so a higher one than was fenced means that the node runs again. */
 static void print_down_confirmation(const struct render *render, const json_t *target)
 {
-	json_int_t off = field_get_int(target, "off"), incarnation = field_get_int(target, "incarnation");
+	json_int_t off = field_get_int(target, "off"),
+		   incarnation = field_get_int(target, "incarnation");
 	FILE *out = render->out;
 
 	if (off > 0) {
 		render_item_name(render, "state");
 		fprintf(out, "%s%s%s\n", off >= incarnation ? "" : "was ",
 			field_get_bool(target, "by_person") ? "confirmed off by an administrator"
-							: "fenced by its devices",
+							    : "fenced by its devices",
 			off >= incarnation ? "" : ", runs again");
 	}
 	if (field_get_bool(target, "waived")) {
@@ -222,7 +228,7 @@ static void print_down_confirmation(const struct render *render, const json_t *t
 	}
 }
 
-/* What only a person can do about it. */
+/* Tells the administrator what to do after fencing has failed. */
 static void print_failure_advice(const struct render *render, const json_t *target)
 {
 	char text[512];
@@ -248,8 +254,9 @@ static void print_takeover_policy(FILE *out, const json_t *fencing)
 		      out);
 	if (field_get_bool(fencing, "tie"))
 		fprintf(out, "  Now     : split into equal halves%s\n",
-			field_get_bool(fencing, "lease_by_half") ? "; groups that run here keep running"
-							     : "");
+			field_get_bool(fencing, "lease_by_half")
+				? "; groups that run here keep running"
+				: "");
 }
 
 void render_fence_status(const struct render *render, const json_t *fencing)
@@ -278,20 +285,24 @@ void render_fence_status(const struct render *render, const json_t *fencing)
 static void print_history_entry(const struct render *render, const json_t *row)
 {
 	bool ok = field_get_bool(row, "ok");
-	const char *result = !ok ? "failed" : field_equals(row, "order", "off") ? "confirmed" : "done";
+	const char *result = !ok				 ? "failed"
+			     : field_equals(row, "order", "off") ? "confirmed"
+								 : "done";
 	FILE *out = render->out;
 	const json_t *step;
 
 	text_printf(out, "%s  %-8s  %-6s  %-9s  %s, level %lld, %s\n",
-		   text_timestamp(field_get_int(row, "wall_us")), field_get_string(row, "server"),
-		   field_get_string(row, "order"), result, text_duration(field_get_int(row, "took_us")),
-		   field_get_int(row, "level"), field_get_string(row, "by"));
+		    text_timestamp(field_get_int(row, "wall_us")), field_get_string(row, "server"),
+		    field_get_string(row, "order"), result,
+		    text_duration(field_get_int(row, "took_us")), field_get_int(row, "level"),
+		    field_get_string(row, "by"));
 	if (render->detail || !ok)
 		print_indented_text(out, field_get_string(row, "text"), 21);
 	field_each (step, render->detail ? row : NULL, "steps") {
 		text_printf(out, "%-21s%s %s: %s, %s\n", "", field_get_string(step, "device"),
-			   field_get_string(step, "step"), field_get_bool(step, "ok") ? "ok" : "failed",
-			   text_duration(field_get_int(step, "took_us")));
+			    field_get_string(step, "step"),
+			    field_get_bool(step, "ok") ? "ok" : "failed",
+			    text_duration(field_get_int(step, "took_us")));
 		print_indented_text(out, field_get_string(step, "text"), 23);
 	}
 }

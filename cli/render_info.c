@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The configuration list: "[Server0 : name]", then "   Label      : value" with the ':' in column
- * 59. Scripts take the names from the lines that hold "Server", so no label may hold that word.
- * Which members are shown, and as what, stands in include/status_fields.h.
+ * The configuration list: "[Server0 : name]", followed by "Label : value" lines with the ':' in
+ * column 59. Scripts take node names from lines containing "Server", so no label may contain that
+ * word. The fields and their labels are defined in include/status_fields.h.
  */
 #include "cli/render.h"
 #include "cli/text.h"
@@ -23,7 +23,8 @@ const struct render_kind render_kinds[] = {
 	{0},
 };
 
-json_t *render_select_objects(const json_t *status, const struct render_kind *kind, const char *name)
+json_t *render_select_objects(const json_t *status, const struct render_kind *kind,
+			      const char *name)
 {
 	json_t *rows = json_array(), *row;
 
@@ -55,7 +56,7 @@ static bool has_nonempty_value(const json_t *value)
 }
 
 void render_labeled_fields(const struct render *render, const struct status_field *fields,
-		   const json_t *row, bool detail)
+			   const json_t *row, bool detail)
 {
 	for (const struct status_field *f = fields; f->name; f++) {
 		bool rare = f->rare || f->type == STATUS_LEFT;
@@ -69,8 +70,10 @@ void render_labeled_fields(const struct render *render, const struct status_fiel
 	}
 }
 
-/* What was set for the object, in the words of the file. A label may not hold "Server" (above);
- * the keys are in small letters. */
+/*
+ * Prints the object's settings under their configuration keys. The keys are lower case, so they
+ * cannot contain "Server" (see above).
+ */
 static void print_object_settings(const struct render *render, const json_t *row)
 {
 	_cleanup_free_ char *text = strdup(field_get_string(row, "settings"));
@@ -91,7 +94,7 @@ static void print_object_settings(const struct render *render, const json_t *row
 
 /* ---- servers and heartbeats ---- */
 
-/* A row about this link of any pair; all of them name this node's own address. */
+/* Returns this link's entry for any peer; all of them contain the local address. */
 static const json_t *find_link_by_number(const json_t *status, json_int_t number)
 {
 	const json_t *server, *link;
@@ -111,13 +114,15 @@ static void print_link_address(const struct render *render, json_int_t link, con
 	print_labeled_value(render, name, address);
 }
 
-static void print_node_addresses(const struct render *render, const json_t *status, const json_t *server)
+static void print_node_addresses(const struct render *render, const json_t *status,
+				 const json_t *server)
 {
 	unsigned int n = field_get_bool(server, "self") ? heartbeat_link_count(status) : 0;
 	const json_t *link;
 
 	for (unsigned int i = 0; i < n; i++)
-		print_link_address(render, i, field_get_string(find_link_by_number(status, i), "address"));
+		print_link_address(render, i,
+				   field_get_string(find_link_by_number(status, i), "address"));
 	field_each (link, server, "links") {
 		json_int_t number = field_get_int(link, "link");
 
@@ -141,10 +146,10 @@ static void print_heartbeat_list(const struct render *render, const json_t *stat
 
 /* ---- the list ---- */
 
-static void print_object_info(const struct render *render, const struct render_kind *kind, const json_t *row,
-		   const json_t *status)
+static void print_object_info(const struct render *render, const struct render_kind *kind,
+			      const json_t *row, const json_t *status)
 {
-	/* Who asks for these alone wants to know how they are. */
+	/* If only the cluster or only the monitors were requested, show their state as well. */
 	bool detail =
 		render->detail || (render->parts == kind->part &&
 				   (kind->part == RENDER_CLUSTER || kind->part == RENDER_MONITORS));
@@ -161,7 +166,8 @@ static void print_object_info(const struct render *render, const struct render_k
 	print_object_settings(render, row);
 }
 
-static void print_info_section(const struct render *render, const struct render_kind *kind, const json_t *status)
+static void print_info_section(const struct render *render, const struct render_kind *kind,
+			       const json_t *status)
 {
 	const json_t *row;
 

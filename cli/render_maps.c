@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The maps: groups by server, monitors by server, and who hears whom. */
+/* The group map, the monitor map and the heartbeat map. */
 #include "cli/render.h"
 
 #include "cli/text.h"
 
 #include <string.h>
 
-/* ---- a monitor: what it says where, how its checks went ---- */
+/* ---- Status and check statistics of a monitor ---- */
 
 static bool is_monitor_on_node(const json_t *monitor, const json_t *server)
 {
@@ -16,7 +16,8 @@ static bool is_monitor_on_node(const json_t *monitor, const json_t *server)
 		     : field_get_bool(server, "hosts");
 }
 
-const char *render_get_monitor_status(const json_t *monitor, const json_t *server, const json_t **ret_row)
+const char *render_get_monitor_status(const json_t *monitor, const json_t *server,
+				      const json_t **ret_row)
 {
 	const json_t *row;
 
@@ -38,7 +39,7 @@ static void print_counter(FILE *out, const json_t *entry, const char *member, co
 		fprintf(out, ", %lld %s%s", n, noun, n > 1 ? "s" : "");
 }
 
-/* What is to be known of a monitor on one server beside its status. */
+/* Prints the counters and flags of a monitor on one node. */
 static void render_monitor_counters(const struct render *render, const json_t *entry)
 {
 	FILE *out = render->out;
@@ -90,10 +91,11 @@ static char get_group_symbol(const char *status)
 	return strcmp(status, "Error") == 0 ? 'e' : '-';
 }
 
-/* The group is there, or is about to be. */
+/* Also true if the group is assigned to the node but not yet running. */
 static bool is_group_on_node(const json_t *group, const json_t *server)
 {
-	const char *current = field_get_string(group, "current"), *name = field_get_string(server, "name");
+	const char *current = field_get_string(group, "current"),
+		   *name = field_get_string(server, "name");
 
 	return strcmp(*current ? current : field_get_string(group, "owner"), name) == 0;
 }
@@ -109,11 +111,12 @@ void render_group_map(const struct render *render, const json_t *status)
 	field_each (server, status, "servers") {
 		fprintf(render->out, "    server%zu [%c] : ", server_i, render_node_symbol(server));
 		field_each (group, status, "groups") {
-			const char *state = render_normalize_status(field_get_string(group, "status"));
+			const char *state =
+				render_normalize_status(field_get_string(group, "status"));
 
 			if (strcmp(state, "Offline") != 0 && is_group_on_node(group, server))
 				text_printf(render->out, "%s[%c] ", field_get_string(group, "name"),
-					   get_group_symbol(state));
+					    get_group_symbol(state));
 		}
 		fputc('\n', render->out);
 	}
@@ -122,9 +125,12 @@ void render_group_map(const struct render *render, const json_t *status)
 
 /* ---- monitors ---- */
 
-/* What `monitor` says on that server; "-" if it is not configured there. The original's map calls a
- * monitor that is well Online. */
-static void print_monitor_cell(const struct render *render, const json_t *monitor, const json_t *server)
+/*
+ * Prints the monitor's status on the node, or "-" if it is not configured there. As in CLUSTERPRO's
+ * map, a healthy monitor is shown as Online.
+ */
+static void print_monitor_cell(const struct render *render, const json_t *monitor,
+			       const json_t *server)
 {
 	const json_t *row;
 	const char *state = render_get_monitor_status(monitor, server, &row);
@@ -148,7 +154,7 @@ void render_monitor_map(const struct render *render, const json_t *status)
 	field_each (monitor, status, "monitors") {
 		fputs(monitor_i > 0 ? "\n" : "", render->out);
 		text_printf(render->out, "  Monitor%zu [%s : ", monitor_i,
-			   field_get_string(monitor, "name"));
+			    field_get_string(monitor, "name"));
 		render_colored_status(render, field_get_string(monitor, "status"), 0);
 		fputs("]\n", render->out);
 		print_map_separator(render);
@@ -162,12 +168,12 @@ void render_monitor_map(const struct render *render, const json_t *status)
 	render_closing_rule(render);
 }
 
-/* ---- heartbeats: who hears whom on which link, and whose kernel answers this node ---- */
+/* ---- Heartbeats: reachability per link, and BPF responders ---- */
 
-#define NAME_WIDTH 7 /* "server0"; two more columns from server10 on */
+#define NAME_WIDTH 7 /* Width of "server0"; the column is wider from server10 on. */
 
-static void print_heartbeat_matrix(const struct render *render, const json_t *status, const json_t *from,
-			   unsigned int n)
+static void print_heartbeat_matrix(const struct render *render, const json_t *status,
+				   const json_t *from, unsigned int n)
 {
 	bool many = json_array_size(field_get_array(status, "servers")) > 10;
 	int width = many ? NAME_WIDTH + 1 : NAME_WIDTH;
@@ -202,20 +208,20 @@ static unsigned int print_heartbeat_legend(const struct render *render, const js
 		fprintf(render->out, "  HB%u : %s\n", n, h.name);
 	if (*reason)
 		text_printf(render->out, "  kernel support %s: %s\n",
-			   on ? "not on all interfaces" : "not available", reason);
+			    on ? "not on all interfaces" : "not available", reason);
 	return n;
 }
 
 /* ---- statistics ---- */
 
 static void print_link_counters(const struct render *render, const json_t *server, size_t number,
-			  const json_t *link)
+				const json_t *link)
 {
 	FILE *out = render->out;
 
 	text_printf(out, "\n  [lanhb%llu to server%zu : %s]\n",
-		   (unsigned long long)field_get_int(link, "link") + 1, number,
-		   field_get_string(link, "peer_address"));
+		    (unsigned long long)field_get_int(link, "link") + 1, number,
+		    field_get_string(link, "peer_address"));
 	fprintf(out,
 		"    lan    : sent %.0f, received %.0f, lost %.0f, late %.0f, duplicate %.0f, "
 		"errors %.0f\n",
@@ -223,12 +229,13 @@ static void print_link_counters(const struct render *render, const json_t *serve
 		field_get_double(link, "lost"), field_get_double(link, "late"),
 		field_get_double(link, "duplicate"), field_get_double(link, "send_errors"));
 	fprintf(out, "             round trip p50 %.3f ms, p99 %.3f ms, max %.3f ms\n",
-		field_get_double(link, "rtt_us_p50") / 1000, field_get_double(link, "rtt_us_p99") / 1000,
+		field_get_double(link, "rtt_us_p50") / 1000,
+		field_get_double(link, "rtt_us_p99") / 1000,
 		field_get_double(link, "rtt_us_max") / 1000);
 	if (!json_object_get(link, "kernel_status"))
 		return;
-	fprintf(out, "    kernel : probes %.0f, answers %.0f", field_get_double(link, "kernel_probes"),
-		field_get_double(link, "kernel_answers"));
+	fprintf(out, "    kernel : probes %.0f, answers %.0f",
+		field_get_double(link, "kernel_probes"), field_get_double(link, "kernel_answers"));
 	if (field_get_int(server, "kernel_rtt_us") > 0)
 		fprintf(out, ", newest round trip %.3f ms",
 			field_get_double(server, "kernel_rtt_us") / 1000);
@@ -244,19 +251,20 @@ static void print_bpf_counters(const struct render *render, const json_t *status
 	if (!kernel)
 		return;
 	text_printf(out, "\n  [kernel support : %s, %.0f interfaces]\n",
-		   field_get_string(kernel, "state"), field_get_double(kernel, "interfaces"));
-	json_object_foreach ((json_t *)(uintptr_t)field_get_object(kernel, "counters"), name, value) {
+		    field_get_string(kernel, "state"), field_get_double(kernel, "interfaces"));
+	json_object_foreach ((json_t *)(uintptr_t)field_get_object(kernel, "counters"), name,
+			     value) {
 		fputs("    ", out);
 		text_put_padded(out, name, 12, 12);
 		fprintf(out, ": %.0f\n", json_number_value(value));
 	}
 	field_each (p, kernel, "programs")
 		text_printf(out,
-			   "    %s: program %.0f, %.0f instructions, %.0f bytes of machine code, "
-			   "verifier %.0f in %.3f ms\n",
-			   field_get_string(p, "name"), field_get_double(p, "id"),
-			   field_get_double(p, "instructions"), field_get_double(p, "jited_bytes"),
-			   field_get_double(p, "verified"), field_get_double(p, "load_us") / 1000);
+			    "    %s: program %.0f, %.0f instructions, %.0f bytes of machine code, "
+			    "verifier %.0f in %.3f ms\n",
+			    field_get_string(p, "name"), field_get_double(p, "id"),
+			    field_get_double(p, "instructions"), field_get_double(p, "jited_bytes"),
+			    field_get_double(p, "verified"), field_get_double(p, "load_us") / 1000);
 }
 
 void render_heartbeat_map(const struct render *render, const json_t *status)

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The summary. Every ':' stands in column 22:
- *    *name .......: Online           	three blanks and '*' (this node) or a blank; name, a
- *					blank and dots fill 17 columns
- *       name      : Normal           comment	six blanks, name in 15 columns
- *     name        : Normal            		monitors: four blanks, name in 17 columns
+ * The status summary. Every ':' is in column 22:
+ *
+ *    *name ...........: Online          three blanks, then '*' (this node) or a blank;
+ *                                       name, a blank and dots fill 17 columns
+ *       name          : Normal comment  six blanks, name in 15 columns
+ *     name            : Normal          monitors: four blanks, name in 17 columns
  */
 #include "cli/render.h"
 
@@ -14,10 +15,11 @@
 #include <strings.h>
 
 #define HEAD_WIDTH    17
-#define MONITOR_WIDTH 18 /* of a monitor's status */
+#define MONITOR_WIDTH 18 /* Width of a monitor's status. */
 
-/* Whether the server could be switched off, and whether that is being done. */
-static void print_fencing_item(const struct render *render, const json_t *status, const json_t *server)
+/* Shows whether the node can be fenced, or is being fenced. */
+static void print_fencing_item(const struct render *render, const json_t *status,
+			       const json_t *server)
 {
 	const json_t *row = render_find_node_fencing(status, field_get_string(server, "name"));
 
@@ -26,8 +28,8 @@ static void print_fencing_item(const struct render *render, const json_t *status
 	render_item_status(render, "fence", field_get_string(row, "check"));
 	if (!render_fence_state(render, row))
 		text_printf(render->out, "Fencing devices%s%s",
-			   *field_get_string(row, "verification") ? ", " : "",
-			   field_get_string(row, "verification"));
+			    *field_get_string(row, "verification") ? ", " : "",
+			    field_get_string(row, "verification"));
 	fputc('\n', render->out);
 }
 
@@ -40,7 +42,8 @@ static void print_node_section(const struct render *render, const json_t *status
 	field_each (server, status, "servers") {
 		render_summary_heading(render, server, field_get_string(server, "status"));
 		for (unsigned int i = 0; heartbeat_get_by_index(status, i, &h); i++)
-			render_summary_item(render, h.name, heartbeat_get_status(status, server, i), h.comment);
+			render_summary_item(render, h.name, heartbeat_get_status(status, server, i),
+					    h.comment);
 		print_fencing_item(render, status, server);
 	}
 }
@@ -58,15 +61,16 @@ static void print_group_section(const struct render *render, const json_t *statu
 		text_printf(render->out, "%s\n", *current ? current : "None");
 		field_each (name, group, "resources") {
 			const char *text = json_string_value(name);
-			const json_t *resource = field_find_by_name(status, "resources", text ? text : "");
+			const json_t *resource =
+				field_find_by_name(status, "resources", text ? text : "");
 
 			render_summary_item(render, text, field_get_string(resource, "status"),
-				    field_get_string(resource, "comment"));
+					    field_get_string(resource, "comment"));
 		}
 	}
 }
 
-/* As long as there are any. */
+/* The section is omitted if there are no volumes. */
 static void print_volume_section(const struct render *render, const json_t *status)
 {
 	const json_t *volume, *replica;
@@ -83,8 +87,9 @@ static void print_volume_section(const struct render *render, const json_t *stat
 		replica = json_object_get(volume, "pair");
 		if (!json_is_object(replica))
 			continue;
-		render_item_name(render, *field_get_string(replica, "site") ? field_get_string(replica, "site")
-								     : "(no site yet)");
+		render_item_name(render, *field_get_string(replica, "site")
+						 ? field_get_string(replica, "site")
+						 : "(no site yet)");
 		render_replica_state(render, replica);
 		fputc('\n', render->out);
 	}
@@ -141,7 +146,7 @@ void render_status_summary(const struct render *render, const json_t *status)
 	render_closing_rule(render);
 }
 
-/* ---- before it: the verdict, and what a person should know ---- */
+/* ---- The health line and notes that precede the summary ---- */
 
 static void print_health_line(const struct render *render, const char *level, const char *text)
 {
@@ -150,17 +155,17 @@ static void print_health_line(const struct render *render, const char *level, co
 								 : TEXT_BAD;
 	size_t n = strlen(level);
 
-	if (n > 0 && strncasecmp(text, level, n) == 0) /* the sentence begins with it */
+	if (n > 0 && strncasecmp(text, level, n) == 0) /* The text already starts with the level. */
 		level = "";
 	else if (n == 0)
 		level = "unknown";
 	text_printf_color(render->out, render->color, color, "%s%s%s", level,
-			 *level && *text ? ": " : "", text);
+			  *level && *text ? ": " : "", text);
 	fputc('\n', render->out);
 }
 
 static void print_note_lines(const struct render *render, const json_t *texts, const char *bullet,
-		  const char *except)
+			     const char *except)
 {
 	for (size_t i = 0; i < json_array_size(texts); i++) {
 		const char *text = json_string_value(json_array_get(texts, i));
@@ -177,7 +182,7 @@ static void print_members_line(const struct render *render, const json_t *status
 
 	if (!view) {
 		text_printf(out, "  members: none, node %s is not in the cluster\n",
-			   field_get_string(status, "self"));
+			    field_get_string(status, "self"));
 		return;
 	}
 	fputs("  members: ", out);
@@ -187,7 +192,7 @@ static void print_members_line(const struct render *render, const json_t *status
 		field_get_bool(status, "quorate") ? "quorum" : "no quorum");
 	if (render->detail)
 		text_printf(out, ", epoch %lld of %s", field_get_int(view, "epoch"),
-			   field_get_string(view, "coordinator"));
+			    field_get_string(view, "coordinator"));
 	fputs(")\n", out);
 }
 
@@ -197,7 +202,7 @@ static void print_lease_line(const struct render *render, const json_t *status)
 	FILE *out = render->out;
 
 	text_printf(out, "  node %s may %srun groups", field_get_string(status, "self"),
-		   valid ? "" : "not ");
+		    valid ? "" : "not ");
 	if (render->detail && valid)
 		fprintf(out, " for %.0f ms more", field_get_double(status, "lease_left_us") / 1000);
 	if (render->detail)
@@ -217,9 +222,9 @@ static void print_arbiter_lines(const struct render *render, const json_t *statu
 		bool known = !field_equals(arbiter, "status", "Unknown");
 
 		text_printf(out, "  arbiter %s: %s", field_get_string(arbiter, "address"),
-			   field_equals(arbiter, "status", "Normal") ? "answers"
-			   : known				 ? "no answer"
-								 : "not asked yet");
+			    field_equals(arbiter, "status", "Normal") ? "answers"
+			    : known				      ? "no answer"
+								      : "not asked yet");
 		if (known)
 			fprintf(out, " since %s",
 				text_timestamp(field_get_int(arbiter, "since_wall_us")));
@@ -241,10 +246,10 @@ static void print_quorum_disk_line(const struct render *render, const json_t *st
 	if (!disk)
 		return;
 	text_printf(out, "  quorum disk %s: %s%s%s", field_get_string(disk, "device"),
-		   field_equals(disk, "status", "Normal")  ? "answers"
-		   : field_equals(disk, "status", "Error") ? "not usable"
-						       : "not read yet",
-		   *problem ? ": " : "", problem);
+		    field_equals(disk, "status", "Normal")  ? "answers"
+		    : field_equals(disk, "status", "Error") ? "not usable"
+							    : "not read yet",
+		    *problem ? ": " : "", problem);
 	if (json_array_size(voted_for) > 0) {
 		fputs(", its vote is with ", out);
 		text_put_joined(out, voted_for, ", ");
@@ -256,12 +261,13 @@ static void print_quorum_disk_line(const struct render *render, const json_t *st
 	fputc('\n', out);
 }
 
-/* Without details only what is wrong. */
+/* Without --detail, only problems are shown. */
 static void print_bpf_support_line(const struct render *render, const json_t *status)
 {
 	const json_t *kernel = field_get_object(status, "kernel"), *problem;
 	const char *reason = field_get_string(kernel, "reason");
-	bool on = field_equals(kernel, "state", "on"), refused = field_equals(kernel, "state", "refused");
+	bool on = field_equals(kernel, "state", "on"),
+	     refused = field_equals(kernel, "state", "refused");
 	json_int_t n = field_get_int(kernel, "interfaces");
 	FILE *out = render->out;
 
@@ -275,7 +281,7 @@ static void print_bpf_support_line(const struct render *render, const json_t *st
 	}
 	field_each (problem, kernel, "unenforced")
 		text_printf(out, "  floating IPs are not protected if holdfastd hangs: %s\n",
-			   field_get_string(problem, "reason"));
+			    field_get_string(problem, "reason"));
 }
 
 static void print_daemon_line(const struct render *render, const json_t *status)
@@ -283,8 +289,8 @@ static void print_daemon_line(const struct render *render, const json_t *status)
 	static const struct {
 		const char *field, *good, *bad;
 	} checks[] = {{"realtime", "real-time priority", "no real-time priority"},
-		     {"memory_locked", "memory locked", "memory not locked"},
-		     {"store_ok", "state directory ok", "state directory cannot be written"}};
+		      {"memory_locked", "memory locked", "memory not locked"},
+		      {"store_ok", "state directory ok", "state directory cannot be written"}};
 	const char *before = "  holdfastd: ";
 
 	for (size_t i = 0; i < sizeof checks / sizeof *checks; i++) {
@@ -298,7 +304,7 @@ static void print_daemon_line(const struct render *render, const json_t *status)
 	fputs(*before == ',' ? "\n" : "", render->out);
 }
 
-/* Where a group cannot go, and what it waits for. */
+/* Lists the nodes on which each group has failed, and the confirmation it waits for. */
 static void print_group_problems(const struct render *render, const json_t *status)
 {
 	const json_t *group;
@@ -306,18 +312,19 @@ static void print_group_problems(const struct render *render, const json_t *stat
 
 	field_each (group, status, "groups") {
 		const json_t *failed = field_get_array(group, "failed_on");
-		bool stated = field_get_object(group, "blocked"); /* its reason is among those above */
+		/* The reason has already been printed above. */
+		bool stated = field_get_object(group, "blocked");
 		const char *where = stated ? "" : field_get_string(group, "may_run_on");
 		bool has_failed = json_array_size(failed) > 0;
 
 		if (!has_failed && !*where)
 			continue;
 		text_printf(out, "  - group %s: %s", field_get_string(group, "name"),
-			   has_failed ? "failed on " : "");
+			    has_failed ? "failed on " : "");
 		text_put_joined(out, failed, ", ");
 		if (*where)
-			text_printf(out, "%swaits until %s is confirmed off", has_failed ? "; " : "",
-				   where);
+			text_printf(out, "%swaits until %s is confirmed off",
+				    has_failed ? "; " : "", where);
 		fputc('\n', out);
 	}
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Finds the command and its options on the command line. */
+/* Parses the command line, prints help and dispatches the command. */
 #include "cli/cli.h"
 #include "util/distance.h"
 
@@ -59,7 +59,7 @@ static void print_help_overview(FILE *f)
 	fputs("\n'holdfast COMMAND --help' shows more. Manual: holdfast(8).\n", f);
 }
 
-/* ---- guessing what was meant ---- */
+/* ---- Suggestions for typing errors ---- */
 
 struct guess {
 	const char *name;
@@ -77,28 +77,34 @@ static void update_best_guess(struct guess *guess, const char *arg, const char *
 }
 
 static void guess_from_options(struct guess *guess, const char *arg,
-			     const struct cli_option *options)
+			       const struct cli_option *options)
 {
 	for (const struct cli_option *o = options; o && o->name; o++)
 		update_best_guess(guess, arg, o->name);
 }
 
-#define NO_GUESS ((struct guess){NULL, 3}) /* further away is no typing error */
+/* An edit distance of 3 or more is not treated as a typing error. */
+#define NO_GUESS ((struct guess){NULL, 3})
 
 static _Noreturn void fail_unknown_option(struct cli *cli, const struct cli_command *command,
-				     const char *arg)
+					  const char *arg)
 {
 	struct guess guess = NO_GUESS;
 
 	guess_from_options(&guess, arg, command ? command->options : NULL);
 	guess_from_options(&guess, arg, cli_common_options);
 	if (guess.name)
-		cli_usage_error(cli, "unknown option '--%s'; did you mean '--%s'?", arg, guess.name);
+		cli_usage_error(cli, "unknown option '--%s'; did you mean '--%s'?", arg,
+				guess.name);
 	cli_usage_error(cli, "unknown option '--%s'", arg);
 }
 
-/* Whether `command` is "first" or "first second", or with `second` NULL begins so. */
-static bool matches_command(const struct cli_command *command, const char *first, const char *second)
+/*
+ * Returns true if the command's name is "first" or "first second". If `second` is NULL, any second
+ * word matches.
+ */
+static bool matches_command(const struct cli_command *command, const char *first,
+			    const char *second)
 {
 	size_t n = strlen(first);
 
@@ -118,7 +124,8 @@ static _Noreturn void fail_unknown_command(struct cli *cli, const char *first, c
 	for (c = cli_commands; c->name && !matches_command(c, first, NULL); c++)
 		;
 	if (c->name && !second)
-		cli_usage_error(cli, "'%s' needs one more word, as in 'holdfast %s'", first, c->name);
+		cli_usage_error(cli, "'%s' needs one more word, as in 'holdfast %s'", first,
+				c->name);
 	snprintf(text, sizeof(text), "%.60s%s%.60s", first, second && c->name ? " " : "",
 		 second && c->name ? second : "");
 	for (const struct cli_command *k = cli_commands; k->name; k++)
@@ -128,19 +135,19 @@ static _Noreturn void fail_unknown_command(struct cli *cli, const char *first, c
 	cli_usage_error(cli, "unknown command '%s'", text);
 }
 
-/* ---- reading the line ---- */
+/* ---- Parsing ---- */
 
-/* The command line while it is read. */
+/* State of the command line parser. */
 struct cmdline {
 	int at;
 	char *const *argv;
-	const char *positional[2 + CLI_ARGS_MAX + 1]; /* what is no option: command and arguments */
+	const char *positional[2 + CLI_ARGS_MAX + 1]; /* The command words and arguments. */
 	unsigned int n_positional;
 	bool help, version, options_ended;
 };
 
-static void apply_common_option(struct cli *cli, struct cmdline *line, const struct cli_option *option,
-		       const char *value)
+static void apply_common_option(struct cli *cli, struct cmdline *line,
+				const struct cli_option *option, const char *value)
 {
 	if (strcmp(option->name, "json") == 0)
 		cli->json = true;
@@ -158,9 +165,9 @@ static void apply_common_option(struct cli *cli, struct cmdline *line, const str
 		cli_usage_error(cli, "--socket needs a path");
 }
 
-/* The argument of an option: behind its '=', in the rest of a short one, or the next word. */
-static const char *parse_option_value(struct cli *cli, struct cmdline *line, const struct cli_option *option,
-			      const char *attached)
+/* An option's argument follows '=', is attached to a short option, or is the next word. */
+static const char *parse_option_value(struct cli *cli, struct cmdline *line,
+				      const struct cli_option *option, const char *attached)
 {
 	if (!option->argument && attached)
 		cli_usage_error(cli, "option '--%s' takes no argument", option->name);
@@ -168,28 +175,29 @@ static const char *parse_option_value(struct cli *cli, struct cmdline *line, con
 		return attached ? attached : "";
 	if (!line->argv[line->at + 1])
 		cli_usage_error(cli, "option '--%s' needs an argument: %s", option->name,
-			  option->argument);
+				option->argument);
 	return line->argv[++line->at];
 }
 
-/* By its name, as in "--name=value", or by its letter. */
+/* Matches by long name, as in "--name=value", or by letter. */
 static const struct cli_option *find_option(const struct cli_option *options, const char *arg)
 {
 	size_t n = strcspn(arg + 2, "=");
 
 	for (const struct cli_option *o = options; o && o->name; o++)
 		if (arg[1] == '-' ? strlen(o->name) == n && memcmp(o->name, arg + 2, n) == 0
-				   : o->letter == arg[1])
+				  : o->letter == arg[1])
 			return o;
 	return NULL;
 }
 
 static void parse_option(struct cli *cli, struct cmdline *line, const struct cli_command *command,
-			struct cli_args *args)
+			 struct cli_args *args)
 {
 	const char *arg = line->argv[line->at], *attached = arg[2] ? arg + 2 : NULL, *value;
 	const struct cli_option *specific = find_option(command ? command->options : NULL, arg);
-	const struct cli_option *option = specific ? specific : find_option(cli_common_options, arg);
+	const struct cli_option *option =
+		specific ? specific : find_option(cli_common_options, arg);
 
 	if (!command && strcmp(arg, "--version") == 0) {
 		line->version = true;
@@ -224,7 +232,8 @@ static const struct cli_command *find_command(const struct cmdline *line, unsign
 	return NULL;
 }
 
-static void parse_positional_arg(struct cli *cli, struct cmdline *line, const struct cli_command *command)
+static void parse_positional_arg(struct cli *cli, struct cmdline *line,
+				 const struct cli_command *command)
 {
 	unsigned int max = command ? command->args_max + (strchr(command->name, ' ') ? 2 : 1) : 2;
 
@@ -233,9 +242,9 @@ static void parse_positional_arg(struct cli *cli, struct cmdline *line, const st
 	line->positional[line->n_positional++] = line->argv[line->at];
 }
 
-/* Reads the whole line. NULL: there is no command on it (then it is not needed). */
+/* Returns NULL if the command line contains no command. */
 static const struct cli_command *parse_command_line(struct cli *cli, struct cmdline *line,
-					   struct cli_args *args)
+						    struct cli_args *args)
 {
 	const struct cli_command *command = NULL;
 	unsigned int n = 0;
@@ -264,7 +273,8 @@ static const struct cli_command *parse_command_line(struct cli *cli, struct cmdl
 	args->options = command->options;
 	args->userdata = command->userdata;
 	if (!line->help && line->n_positional - n < command->args_min)
-		cli_usage_error(cli, "'%s' needs an argument: %s", command->name, command->arguments);
+		cli_usage_error(cli, "'%s' needs an argument: %s", command->name,
+				command->arguments);
 	return command;
 }
 
@@ -291,7 +301,10 @@ enum cli_exit cli_print_help(struct cli *cli, const struct cli_args *args)
 			print_command_help(cli->out, c);
 			return CLI_OK;
 		}
-		/* the first word of several commands, which stand together */
+		/*
+		 * The argument is the first word of several commands, which are adjacent in the
+		 * table.
+		 */
 		for (; c->name && matches_command(c, args->arg[0], NULL); c++)
 			print_command_summary(cli->out, c);
 		return CLI_OK;
@@ -313,7 +326,7 @@ static bool supports_escape_sequences(FILE *out)
 	return is_terminal(out) && term && *term && strcmp(term, "dumb") != 0;
 }
 
-/* `given->with` are the words of the command line. */
+/* `input->userdata` is the argument vector. */
 static enum cli_exit execute_command_line(struct cli *cli, const struct cli_args *input)
 {
 	const char *socket = getenv("HOLDFAST_SOCKET");
@@ -343,7 +356,8 @@ enum cli_exit cli_run_in_child(char **argv, FILE *in, FILE *out, FILE *err)
 {
 	struct cli cli = {.in = in, .out = out, .err = err};
 
-	return cli_call_in_child(&cli, execute_command_line, &(struct cli_args){.userdata = argv}, true);
+	return cli_call_in_child(&cli, execute_command_line, &(struct cli_args){.userdata = argv},
+				 true);
 }
 
 void cli_main(char **argv, FILE *in, FILE *out, FILE *err)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* setup, join, node replace: holdfast-setup does it; then the state of the cluster is shown. */
+/* `setup`, `join` and `node replace` run holdfast-setup and then show the cluster status. */
 #include "cli/call.h"
 
 #include "cli/cli.h"
@@ -12,11 +12,11 @@
 #include <errno.h>
 #include <string.h>
 
-#define PROGRAM "holdfast-setup"
+#define PROGRAM		   "holdfast-setup"
 #define HEALTHY_TIMEOUT_US (90 * USEC_PER_SEC)
-#define POLL_US (USEC_PER_SEC / 2)
+#define POLL_US		   (USEC_PER_SEC / 2)
 
-/* Quietly: it is not there at once. */
+/* Errors are suppressed because the agent takes a moment to start. */
 static bool is_cluster_healthy(const struct cli *cli)
 {
 	struct cli quiet = cli_copy_quiet(cli);
@@ -38,7 +38,7 @@ static enum cli_exit show_status_when_healthy(struct cli *cli)
 	cli_fail_exit(cli, CLI_FAILED, "Error", "to see the cluster: holdfast status");
 }
 
-/* The new machine is there; now the others take the configuration that has it. */
+/* The new machine is ready, so the other nodes can apply the configuration that includes it. */
 static enum cli_exit apply_config_with_new_node(struct cli *cli)
 {
 	char *argv[] = {(char *)"holdfast", (char *)"config",
@@ -48,11 +48,11 @@ static enum cli_exit apply_config_with_new_node(struct cli *cli)
 	fflush(cli->out);
 	(void)execv("/proc/self/exe", argv);
 	cli_fail_exit(cli, CLI_FAILED, "Error",
-		 "to bring the new node in: holdfast config apply "
-		 "/etc/holdfast/holdfast.conf.next");
+		      "to bring the new node in: holdfast config apply "
+		      "/etc/holdfast/holdfast.conf.next");
 }
 
-/* As "name=value", ended by a NULL. */
+/* Appends "name=value" to the NULL-terminated vector. */
 static void append_argument(char **argv, const char *name, const char *value)
 {
 	while (*argv)
@@ -69,8 +69,9 @@ enum cli_exit cli_run_setup_tool(struct cli *cli, const struct cli_args *args)
 	enum cli_exit code;
 
 	if (cli->host || cli->json)
-		cli_usage_error(cli, "'%s' is interactive and works on this machine only: it has no --%s",
-			  cli->command, cli->host ? "host" : "json");
+		cli_usage_error(
+			cli, "'%s' is interactive and works on this machine only: it has no --%s",
+			cli->command, cli->host ? "host" : "json");
 	if (args->arg[1])
 		cli_reject_key_argument(cli, "'holdfast join ADDRESS', which asks for it");
 	append_argument(argv, asks ? "address" : "node", args->arg[0]);
@@ -78,14 +79,16 @@ enum cli_exit cli_run_setup_tool(struct cli *cli, const struct cli_args *args)
 		append_argument(argv, o->name, cli_option_value(args, o->name));
 	if (asks && !cli->interactive && !cli_has_option(args, "yes"))
 		cli_usage_error(cli,
-			  "'%s' asks questions. Without a terminal, to take what it "
-			  "proposes: --yes",
-			  cli->command);
+				"'%s' asks questions. Without a terminal, to take what it "
+				"proposes: --yes",
+				cli->command);
 	code = tool_run_and_wait(cli, argv);
 	if (code == CLI_OK && adds)
 		return apply_config_with_new_node(cli);
-	/* Without systemd it was said what to start. */
-	return code == CLI_OK && access("/run/systemd/system", F_OK) == 0 ? show_status_when_healthy(cli) : code;
+	/* Without systemd, holdfast-setup has already told the user what to start. */
+	return code == CLI_OK && access("/run/systemd/system", F_OK) == 0
+		       ? show_status_when_healthy(cli)
+		       : code;
 }
 
 /* ---- the key of the cluster ---- */
@@ -98,11 +101,11 @@ enum cli_exit cli_generate_cluster_key(struct cli *cli, const struct cli_args *a
 	int r = hb_keys_generate(file, rotate, error);
 
 	if (r == -EEXIST)
-		cli_fail_exit(cli, CLI_FAILED, "Exists", "'%s' exists. To add a new key to it: --rotate",
-			 file);
+		cli_fail_exit(cli, CLI_FAILED, "Exists",
+			      "'%s' exists. To add a new key to it: --rotate", file);
 	if (r < 0)
-		cli_fail_exit(cli, r == -EACCES || r == -EPERM ? CLI_DENIED : CLI_FAILED, "Error", "%s",
-			 *error ? error : strerror(-r));
+		cli_fail_exit(cli, r == -EACCES || r == -EPERM ? CLI_DENIED : CLI_FAILED, "Error",
+			      "%s", *error ? error : strerror(-r));
 	if (cli->json)
 		return cli_print_json(cli,
 				      json_pack("{s:s, s:b}", "file", file, "rotated", rotate));

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* site: other clusters, and which of two sites is active. */
+/* `holdfast site`: pairing with other clusters, and choosing the active site. */
 #include "cli/call.h"
 #include "cli/change.h"
 #include "cli/render.h"
@@ -10,7 +10,8 @@
 #include <poll.h>
 #include <string.h>
 
-#define ACCEPT_TIMEOUT_US (180 * USEC_PER_SEC) /* the other site answers, every node agrees */
+/* Allows for the other site to reply and for all nodes to agree. */
+#define ACCEPT_TIMEOUT_US (180 * USEC_PER_SEC)
 #define CONNECT_US	  (30 * USEC_PER_SEC)
 #define POLL_MS		  200
 
@@ -23,7 +24,7 @@ static void print_site_messages(const struct cli *cli, const json_t *sites)
 	field_each (site, sites, "sites")
 		if (*field_get_string(site, "message"))
 			text_printf(cli->out, "%s: %s\n", field_get_string(site, "name"),
-				   field_get_string(site, "message"));
+				    field_get_string(site, "message"));
 }
 
 enum cli_exit cli_site_list(struct cli *cli, const struct cli_args *)
@@ -44,11 +45,12 @@ enum cli_exit cli_site_list(struct cli *cli, const struct cli_args *)
 
 static enum cli_exit create_site_pairing_key(struct cli *cli)
 {
-	return call_and_print_key(cli, "SiteStart", NULL, ACCEPT_TIMEOUT_US,
-			    "At the other cluster, within 24 hours: holdfast site pair --key");
+	return call_and_print_key(
+		cli, "SiteStart", NULL, ACCEPT_TIMEOUT_US,
+		"At the other cluster, within 24 hours: holdfast site pair --key");
 }
 
-/* The site with this number, when it is connected or the time is over. */
+/* Returns the site's status once it is connected or the timeout has passed. */
 static json_t *wait_for_site_connected(struct cli *cli, json_int_t id)
 {
 	ha_time end = ha_time_add(clock_boottime(), CONNECT_US);
@@ -81,8 +83,8 @@ static enum cli_exit pair_site_with_key(struct cli *cli, const struct cli_args *
 		return cli_print_json(cli, json_pack("{s:O}", "site", site));
 	if (!field_equals(site, "state", "connected"))
 		cli_fail_exit(cli, CLI_FAILED, "NotConnected",
-			 "paired with %s, but there is no connection yet: %s",
-			 field_get_string(site, "name"), field_get_string(site, "message"));
+			      "paired with %s, but there is no connection yet: %s",
+			      field_get_string(site, "name"), field_get_string(site, "message"));
 	text_printf(cli->out, "paired with %s\n", field_get_string(site, "name"));
 	return CLI_OK;
 }
@@ -92,7 +94,8 @@ enum cli_exit cli_site_pair(struct cli *cli, const struct cli_args *args)
 	if (args->arg[0])
 		cli_reject_key_argument(cli, "--key");
 	call_select_member(cli, cli->err);
-	return cli_has_option(args, "key") ? pair_site_with_key(cli, args) : create_site_pairing_key(cli);
+	return cli_has_option(args, "key") ? pair_site_with_key(cli, args)
+					   : create_site_pairing_key(cli);
 }
 
 /* ---- remove ---- */
@@ -108,11 +111,11 @@ enum cli_exit cli_site_remove(struct cli *cli, const struct cli_args *args)
 	if (cli->json)
 		return cli_print_json(cli, reply);
 	text_printf(cli->out, "site %s: removed here. Remove it at the other cluster, too\n",
-		   args->arg[0]);
+		    args->arg[0]);
 	return CLI_OK;
 }
 
-/* ---- which one is active ---- */
+/* ---- The active site ---- */
 
 enum cli_exit cli_site_status(struct cli *cli, const struct cli_args *)
 {
@@ -123,12 +126,12 @@ enum cli_exit cli_site_status(struct cli *cli, const struct cli_args *)
 		return cli_print_json(cli, reply);
 	field_each (site, reply, "sites")
 		text_printf(cli->out, "%-20s %s%s\n", field_get_string(site, "name"),
-			   field_get_string(site, "status"),
-			   field_get_bool(site, "self") ? " (this site)" : "");
+			    field_get_string(site, "status"),
+			    field_get_bool(site, "self") ? " (this site)" : "");
 	if (*field_get_string(reply, "message"))
 		text_printf(cli->out, "%s\n", field_get_string(reply, "message"));
 	text_printf(cli->out, "If a site is lost, the other one becomes active %s\n",
-		   field_get_bool(reply, "failover") ? "by itself" : "only by command");
+		    field_get_bool(reply, "failover") ? "by itself" : "only by command");
 	return field_equals(reply, "status", "unknown") ? CLI_FAILED : CLI_OK;
 }
 
@@ -151,7 +154,7 @@ enum cli_exit cli_site_failover(struct cli *cli, const struct cli_args *args)
 	if (cli->json)
 		return cli_print_json(cli, reply);
 	text_printf(cli->out, "a lost site is %s\n",
-		   on ? "replaced by itself again, where site.failover says so"
-		      : "not replaced by itself any more");
+		    on ? "replaced by itself again, where site.failover says so"
+		       : "not replaced by itself any more");
 	return CLI_OK;
 }

@@ -15,7 +15,7 @@
 #define WATCH_DEFAULT_US (2 * USEC_PER_SEC)
 #define WATCH_MIN_US	 (100 * USEC_PER_MSEC)
 
-/* Draws over what is there: clearing the screen first would flicker. */
+/* Overwrites the previous frame, because clearing the screen first would flicker. */
 static void redraw_screen(FILE *out, const char *text)
 {
 	fputs("\x1b[H", out);
@@ -29,7 +29,10 @@ static void redraw_screen(FILE *out, const char *text)
 	fputs("\x1b[J", out);
 }
 
-/* One picture, with the agent's absence as a picture too. */
+/*
+ * Draws one frame in a child process, so that an error such as a missing agent is displayed as a
+ * frame too.
+ */
 static void draw_watch_frame(struct cli *cli, const struct cli_args *args, cli_function *draw)
 {
 	_cleanup_free_ char *text = NULL;
@@ -37,7 +40,7 @@ static void draw_watch_frame(struct cli *cli, const struct cli_args *args, cli_f
 
 	inner.out = cli_capture_open();
 	if (!inner.out)
-		return; /* no memory now: the next round tries again */
+		return; /* Out of memory; the next frame tries again. */
 	inner.json_lines = true;
 	if (!cli->json) {
 		inner.err = inner.out;
@@ -58,14 +61,15 @@ static void draw_watch_frame(struct cli *cli, const struct cli_args *args, cli_f
 enum cli_exit cli_show_or_watch(struct cli *cli, const struct cli_args *args, cli_function *draw)
 {
 	const char *text = cli_option_value(args, "watch");
-	uint64_t us = text && *text ? cli_option_duration_us(cli, args, "watch", 0) : WATCH_DEFAULT_US;
+	uint64_t us =
+		text && *text ? cli_option_duration_us(cli, args, "watch", 0) : WATCH_DEFAULT_US;
 	struct timespec pause = {(time_t)(us / USEC_PER_SEC), (long)(us % USEC_PER_SEC) * 1000};
 
 	if (!text)
 		return draw(cli, args);
 	if (us < WATCH_MIN_US)
 		cli_usage_error(cli, "--watch: at least 0.1 seconds");
-	for (;;) { /* until a signal ends the program, or nobody reads any more */
+	for (;;) { /* Runs until a signal arrives or the output is closed. */
 		draw_watch_frame(cli, args, draw);
 		if (fflush(cli->out) != 0)
 			return CLI_FAILED;
@@ -78,21 +82,30 @@ enum cli_exit cli_show_or_watch(struct cli *cli, const struct cli_args *args, cl
 struct view_option {
 	const char *name;
 	void (*render)(const struct render *render, const json_t *status);
-	unsigned int parts; /* of render_info() */
+	unsigned int parts; /* Parts for render_config_list(). */
 };
 
-/* The maps begin with their title, as those who parse them expect; the verdict is for people. */
+/*
+ * The maps start with their title, as scripts expect. Only the summary is preceded by the health
+ * line.
+ */
 static const struct view_option views[] = {
-	{"summary", render_status_summary, 0},		 {"groups", render_group_map, 0},
-	{"heartbeats", render_heartbeat_map, 0},	 {"monitors", render_monitor_map, 0},
-	{"info", render_config_list, RENDER_ALL},	 {"cl", render_config_list, RENDER_CLUSTER},
-	{"vol", render_config_list, RENDER_VOLUMES},	 {"sv", render_config_list, RENDER_SERVERS},
-	{"hb", render_config_list, RENDER_HEARTBEATS},	 {"grp", render_config_list, RENDER_GROUPS},
-	{"rsc", render_config_list, RENDER_RESOURCES},	 {"mon", render_config_list, RENDER_MONITORS},
+	{"summary", render_status_summary, 0},
+	{"groups", render_group_map, 0},
+	{"heartbeats", render_heartbeat_map, 0},
+	{"monitors", render_monitor_map, 0},
+	{"info", render_config_list, RENDER_ALL},
+	{"cl", render_config_list, RENDER_CLUSTER},
+	{"vol", render_config_list, RENDER_VOLUMES},
+	{"sv", render_config_list, RENDER_SERVERS},
+	{"hb", render_config_list, RENDER_HEARTBEATS},
+	{"grp", render_config_list, RENDER_GROUPS},
+	{"rsc", render_config_list, RENDER_RESOURCES},
+	{"mon", render_config_list, RENDER_MONITORS},
 	{"xcl", render_config_list, RENDER_EXCLUSIONS},
 };
 
-/* What a view is about if it is about one kind; else the row without a kind at the end. */
+/* Returns the view's object kind, or the terminating entry if it does not show exactly one kind. */
 static const struct render_kind *get_view_object_kind(const struct view_option *view)
 {
 	const struct render_kind *kind = render_kinds;
@@ -110,13 +123,14 @@ static const struct view_option *parse_view_option(struct cli *cli, const struct
 		if (!cli_has_option(args, views[i].name))
 			continue;
 		if (chosen)
-			cli_usage_error(cli, "choose one of --%s and --%s", chosen->name, views[i].name);
+			cli_usage_error(cli, "choose one of --%s and --%s", chosen->name,
+					views[i].name);
 		chosen = &views[i];
 	}
 	chosen = chosen ? chosen : &views[0];
 	if (args->arg[0] && !get_view_object_kind(chosen)->member)
-		cli_usage_error(cli, "--%s takes no name: '%s' is one argument too many", chosen->name,
-			  args->arg[0]);
+		cli_usage_error(cli, "--%s takes no name: '%s' is one argument too many",
+				chosen->name, args->arg[0]);
 	return chosen;
 }
 
@@ -130,12 +144,12 @@ static enum cli_exit health_to_exit_code(const json_t *status)
 	for (size_t i = 0; i < sizeof(levels) / sizeof(*levels); i++)
 		if (field_equals(field_get_object(status, "verdict"), "level", levels[i].level))
 			return levels[i].code;
-	return CLI_UNSAFE; /* "unprotected", or a word that this command does not know */
+	return CLI_UNSAFE; /* "unprotected", or a level that this version does not know. */
 }
 
-/* Puts the settings of the objects of one kind beside what the status says of them. */
+/* Adds the settings of all objects of one kind to their status entries. */
 static void merge_object_settings(struct cli *cli, json_t *status, const struct render_kind *kind,
-			 const char *name)
+				  const char *name)
 {
 	json_t *parameters = json_pack("{s:s, s:s*}", "kind", kind->kind, "name", name);
 	const json_t *reply = call_agent(cli, "GetSettings", parameters, CALL_TIMEOUT_US), *object;
@@ -144,19 +158,21 @@ static void merge_object_settings(struct cli *cli, json_t *status, const struct 
 		json_t *row = status;
 
 		if (kind->member)
-			row = field_find_by_name(status, kind->member, field_get_string(object, "name"));
+			row = field_find_by_name(status, kind->member,
+						 field_get_string(object, "name"));
 		if (row)
 			(void)json_object_set(row, "settings", json_object_get(object, "text"));
 	}
 }
 
-/* What would protect a cluster better in which nothing is wrong. */
+/* Suggests how a healthy cluster could be protected better. */
 static void print_protection_advice(FILE *out, const json_t *status)
 {
 	const char *watchdog = field_get_string(field_get_object(status, "watchdog"), "state");
 	bool fencing = json_array_size(field_get_array(status, "fencing")) > 0;
+	/* The arbiter acts as the tiebreaker. */
 	bool arbiter = json_array_size(field_get_array(status, "arbiters")) > 0 && !fencing &&
-		       json_array_size(field_get_array(status, "servers")) == 2; /* it has a vote */
+		       json_array_size(field_get_array(status, "servers")) == 2;
 	const char *programs = arbiter ? "fencing, a third node or a quorum disk" : NULL;
 	bool link = heartbeat_link_count(status) == 1;
 
@@ -171,7 +187,7 @@ static void print_protection_advice(FILE *out, const json_t *status)
 		programs ? programs : "", programs ? ", before it runs programs" : "");
 }
 
-/* Asks once and prints to cli->out. */
+/* Queries the status once and prints it to cli->out. */
 static enum cli_exit print_status_view(struct cli *cli, const struct cli_args *args)
 {
 	const struct view_option *view = parse_view_option(cli, args);
@@ -183,16 +199,18 @@ static enum cli_exit print_status_view(struct cli *cli, const struct cli_args *a
 				      .detail = cli_has_option(args, "detail"),
 				      .parts = view->parts,
 				      .only = name};
-	/* maps begin with their title, as those who parse them expect */
+	/* Maps must start with their title, so their notices go to stderr. */
 	FILE *notice = view->render == render_status_summary && !cli->json ? cli->out : cli->err;
-	json_t *status = call_get_display_status(cli, cli_has_option(args, "local") ? NULL : notice);
+	json_t *status =
+		call_get_display_status(cli, cli_has_option(args, "local") ? NULL : notice);
 
 	if (name && !field_find_by_name(status, kind->member, name))
-		cli_fail_exit(cli, CLI_FAILED, "NoSuchObject", "there is no %s '%s'", kind->kind, name);
+		cli_fail_exit(cli, CLI_FAILED, "NoSuchObject", "there is no %s '%s'", kind->kind,
+			      name);
 	for (const struct render_kind *k = render_kinds; k->part && render.detail; k++)
 		if (k->kind && view->parts & k->part)
 			merge_object_settings(cli, status, k, name);
-	if (cli->json) { /* of one kind only its list */
+	if (cli->json) { /* If one kind was selected, print only its list. */
 		json_t *rows = kind->member ? render_select_objects(status, kind, name) : NULL;
 
 		cli_print_json(cli,
@@ -209,6 +227,6 @@ static enum cli_exit print_status_view(struct cli *cli, const struct cli_args *a
 
 enum cli_exit cli_show_status(struct cli *cli, const struct cli_args *args)
 {
-	(void)parse_view_option(cli, args); /* a wrong command line is no picture */
+	(void)parse_view_option(cli, args); /* Report usage errors before --watch starts. */
 	return cli_show_or_watch(cli, args, print_status_view);
 }

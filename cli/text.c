@@ -13,7 +13,7 @@
 
 #define CHAR_TEXT_SIZE 16
 
-/* Whether a terminal may be told it: no controls, line separators or marks of direction. */
+/* Rejects control characters, line separators and bidirectional marks. */
 static bool is_safe_for_terminal(uint32_t c)
 {
 	static const struct {
@@ -28,7 +28,10 @@ static bool is_safe_for_terminal(uint32_t c)
 	return true;
 }
 
-/* Writes how the next character of `s` is shown. Returns its bytes in `s`; *ret_width columns. */
+/*
+ * Writes the displayed form of the next character to `out`. Returns the number of bytes consumed,
+ * and the columns in *ret_width.
+ */
 static size_t escape_next_char(const char *s, char out[CHAR_TEXT_SIZE], size_t *ret_width)
 {
 	uint32_t c;
@@ -93,7 +96,10 @@ void text_put_padded(FILE *f, const char *s, size_t max, size_t width)
 		text_put_repeated(f, ' ', width - n);
 }
 
-/* One conversion, with what it takes of `args`. Returns its length. */
+/*
+ * Prints one conversion and consumes its arguments. Returns the length of the conversion
+ * specification.
+ */
 static size_t print_conversion(FILE *f, const char *format, va_list *args)
 {
 	size_t n = 1 + strspn(format + 1, "*+-.0123456789lz");

@@ -15,8 +15,8 @@
 static enum cli_exit report_exec_failure(struct cli *cli, const char *name, int r)
 {
 	return cli_report_error(cli, CLI_FAILED, "NoTool",
-			   "cannot run %s (part of the package, in libexec/holdfast): %s", name,
-			   strerror(-r));
+				"cannot run %s (part of the package, in libexec/holdfast): %s",
+				name, strerror(-r));
 }
 
 static int create_input_memfd(const json_t *input)
@@ -35,7 +35,10 @@ void tool_exec(struct cli *cli, char *const argv[], const json_t *input)
 	fflush(NULL);
 	if (r >= 0 && fd >= 0 && (!input || dup2(fd, STDIN_FILENO) >= 0))
 		(void)execv(path, argv);
-	cli_flush_and_exit(cli, report_exec_failure(cli, argv[0], r < 0 ? r : fd < 0 ? fd : -errno));
+	cli_flush_and_exit(cli, report_exec_failure(cli, argv[0],
+						    r < 0    ? r
+						    : fd < 0 ? fd
+							     : -errno));
 }
 
 enum cli_exit tool_run_and_wait(struct cli *cli, char *const argv[])
@@ -59,10 +62,11 @@ json_t *tool_run_json(struct cli *cli, char *const argv[], const json_t *input)
 		(void)report_exec_failure(cli, argv[0], r);
 	else if (error)
 		(void)cli_report_error(cli, CLI_FAILED, field_get_string(error, "name"), "%s",
-				  field_get_string(error, "message"));
+				       field_get_string(error, "message"));
 	else if (r > 0 || !reply)
 		(void)cli_report_error(cli, CLI_FAILED, "ToolFailed", "%s %s", argv[0],
-				  r > 0 ? "did not succeed" : "printed something that is not JSON");
+				       r > 0 ? "did not succeed"
+					     : "printed something that is not JSON");
 	return r == 0 && !error ? reply : NULL;
 }
 
@@ -76,9 +80,9 @@ char *tool_escape_file_arg(struct cli *cli, const char *name)
 	return path;
 }
 
-/* ---- simulate: the tool plays what would happen, with the code that decides in the agent ---- */
+/* ---- simulate: holdfast-tool predicts the outcome with the agent's decision code ---- */
 
-/* What `simulate` wants to know: configuration and status of the agent. */
+/* Returns the agent's configuration and status. */
 static json_t *fetch_simulation_input(struct cli *cli)
 {
 	_cleanup_json_ json_t *status = NULL, *config = NULL;
@@ -86,8 +90,8 @@ static json_t *fetch_simulation_input(struct cli *cli)
 	call_select_member(cli, cli->err);
 	status = call_get_status(cli);
 	config = status ? call_agent(cli, "GetConfig", NULL, CALL_TIMEOUT_US) : NULL;
-	return config ? json_pack("{s:s, s:O}", "config", field_get_string(config, "text"), "status",
-				  status)
+	return config ? json_pack("{s:s, s:O}", "config", field_get_string(config, "text"),
+				  "status", status)
 		      : NULL;
 }
 
@@ -109,23 +113,28 @@ static json_t *load_simulation_input(struct cli *cli, const char *path)
 	json_t *state = json_load_file(path, 0, &error);
 
 	if (!state)
-		cli_fail_exit(cli, CLI_USAGE, "BadState", "%s:%d: %s", path, error.line, error.text);
+		cli_fail_exit(cli, CLI_USAGE, "BadState", "%s:%d: %s", path, error.line,
+			      error.text);
 	return state;
 }
 
 static enum cli_exit save_simulation_input(struct cli *cli, const char *path, const json_t *state)
 {
-	/* it has all that the configuration has, also what only root may see */
+	/*
+	 * Mode 0600, because the state contains the whole configuration, including parts that only
+	 * root may see.
+	 */
 	_cleanup_close_ int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
 
 	if (fd < 0 || json_dumpfd(state, fd, JSON_INDENT(1)) < 0)
 		cli_fail_exit(cli, CLI_FAILED, "CannotWrite", "cannot write %s: %s", path,
-			 strerror(errno));
+			      strerror(errno));
 	return CLI_OK;
 }
 
-/* What the tool is to know of the command line, as OPTION=VALUE. */
-static _Noreturn void exec_simulator(struct cli *cli, const struct cli_args *args, const json_t *state)
+/* Passes our options to the tool as OPTION=VALUE. */
+static _Noreturn void exec_simulator(struct cli *cli, const struct cli_args *args,
+				     const json_t *state)
 {
 	char *argv[CLI_OPTIONS_MAX + 4] = {(char *)TOOL, (char *)"simulate"};
 	size_t n = 2;

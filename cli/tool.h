@@ -2,8 +2,10 @@
 #ifndef HF_CLI_TOOL_H
 #define HF_CLI_TOOL_H
 
-/* Programs that do the work, and need no agent: holdfast-tool, for files (tools/tools.h), and
- * holdfast-disk. argv[0] is the name. */
+/*
+ * Runs the helper programs that work without an agent: holdfast-tool for configuration files
+ * (tools/tools.h), and holdfast-disk. argv[0] is the program's name.
+ */
 
 #include "cli/cli.h"
 
@@ -11,25 +13,32 @@
 
 #define TOOL "holdfast-tool"
 
-/* Becomes the program, with `input` (NULL: none) as JSON on its standard input. */
+/*
+ * Replaces this process with the program. `input`, unless NULL, is passed as JSON on its standard
+ * input.
+ */
 _Noreturn void tool_exec(struct cli *cli, char *const argv[], const json_t *input);
 
-/* Runs it with our own standard input and output, and returns its exit status. */
+/* Runs the program with our standard input and output, and returns its exit status. */
 enum cli_exit tool_run_and_wait(struct cli *cli, char *const argv[]);
 
-/* Runs it likewise and reads one JSON object from its standard output; its standard error is ours.
- * If the object has a member "error", that is a cli_trouble(). */
+/*
+ * Runs the program and parses one JSON object from its standard output; it inherits our standard
+ * error. An "error" field in the object is reported through cli_report_error().
+ */
 json_t *tool_run_json(struct cli *cli, char *const argv[], const json_t *input);
 
 void config_print_detection_hint(FILE *out, const json_t *status);
 
 cli_function cli_run_setup_tool, cli_node_remove;
 
-/* What would become of the groups, by the code that decides in the agent. `fault` is an option of
- * `simulate`, and `what` its value. */
+/*
+ * Predicts what happens to the groups, using the agent's decision code. `fault` is an option of
+ * `simulate`, and `value` is its argument.
+ */
 json_t *tool_simulate_fault(struct cli *cli, const char *fault, const char *value);
 
-/* A file name that begins with '-' must not become an option. */
+/* Returns the file name in a static buffer, prefixed with "./" if it would look like an option. */
 char *tool_escape_file_arg(struct cli *cli, const char *name);
 
 #endif

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* volume create, resize, snapshot, snapshots, delete, restore, promote, heal; pair, pause, resume,
- * switch, unpair. What takes long is a job, which --wait follows. */
+/* The `holdfast volume` commands. Long operations run as jobs, which --wait follows. */
 #include "cli/call.h"
 #include "cli/change.h"
 #include "cli/config.h"
@@ -19,17 +18,18 @@
 #define ACCEPT_TIMEOUT_US    (120 * USEC_PER_SEC) /* every node checks the configuration */
 #define WAIT_TIMEOUT_US	     (24 * 3600 * USEC_PER_SEC)
 #define POLL_US		     (USEC_PER_SEC)
-#define SNAPSHOTS_TIMEOUT_US (30 * USEC_PER_SEC) /* other nodes are asked */
-#define IDLE_POLLS		     5 /* without progress, until it says what it waits for */
-#define MESSAGE_SIZE	     320
+#define SNAPSHOTS_TIMEOUT_US (30 * USEC_PER_SEC) /* Allows for querying other nodes. */
+/* Polls without progress after which the volume's problem is shown. */
+#define IDLE_POLLS   5
+#define MESSAGE_SIZE 320
 
-/* ---- where volumes are kept, for the first one: the configuration says so from then on ---- */
+/* ---- Storage location, which is written to the configuration for the first volume ---- */
 
-/* Has the cluster keep volumes in a volume group, "vg0" or, with a thin pool, "vg0/pool". */
+/* Configures the volume group, as "vg0" or with a thin pool as "vg0/pool". */
 static void configure_volume_storage(struct cli *cli, const char *location)
 {
-	const char *text =
-		field_get_string(config_edit_with_tool(cli, "storage", "storage", location), "text");
+	const char *text = field_get_string(
+		config_edit_with_tool(cli, "storage", "storage", location), "text");
 
 	if (*text)
 		config_apply_text(cli, text);
@@ -55,7 +55,8 @@ static void print_job_progress(const struct volume_job *ctx, const char *text)
 static enum cli_exit report_job_result(const struct volume_job *ctx, const json_t *job, bool waited)
 {
 	const char *message = field_get_string(job, "message");
-	bool failed = field_equals(job, "state", "failed"), done = field_equals(job, "state", "succeeded");
+	bool failed = field_equals(job, "state", "failed"),
+	     done = field_equals(job, "state", "succeeded");
 
 	if (ctx->cli->json)
 		cli_print_json(ctx->cli, json_pack("{s:s, s:s, s:I, s:b, s:b, s:s*}", "command",
@@ -64,14 +65,14 @@ static enum cli_exit report_job_result(const struct volume_job *ctx, const json_
 						   "reason", failed ? message : NULL));
 	else if (failed)
 		cli_fail_exit(ctx->cli, CLI_FAILED, "Failed", "%s failed: %s", ctx->cli->command,
-			 *message ? message : "for the reason: holdfast events");
+			      *message ? message : "for the reason: holdfast events");
 	if (failed)
 		cli_flush_and_exit(ctx->cli, CLI_FAILED);
 	print_job_progress(ctx, waited ? "done" : "accepted by the cluster");
 	return CLI_OK;
 }
 
-/* Who waits is told what is wrong with the volume, and what to do; `said` is the last of it. */
+/* Prints the volume's problem and the advice for it, unless that repeats `last_shown`. */
 static void print_volume_problem(const struct volume_job *ctx, char last_shown[static MESSAGE_SIZE])
 {
 	struct cli nonfatal = cli_copy_nonfatal(ctx->cli);
@@ -84,7 +85,8 @@ static void print_volume_problem(const struct volume_job *ctx, char last_shown[s
 		return;
 	(void)snprintf(last_shown, MESSAGE_SIZE, "%s", problem);
 	if (!ctx->cli->json)
-		text_printf(ctx->cli->out, "%s\n", last_shown); /* it names the volume */
+		/* The message already names the volume. */
+		text_printf(ctx->cli->out, "%s\n", last_shown);
 	fflush(ctx->cli->out);
 }
 
@@ -115,29 +117,33 @@ static enum cli_exit wait_for_job(const struct volume_job *ctx)
 			print_volume_problem(ctx, problem);
 		if (!ha_time_before(clock_boottime(), ctx->deadline))
 			cli_fail_exit(ctx->cli, CLI_TIMEOUT, "Timeout",
-				 "volume %s: not finished in time. It continues. Check: "
-				 "holdfast volume list",
-				 ctx->name);
+				      "volume %s: not finished in time. It continues. Check: "
+				      "holdfast volume list",
+				      ctx->name);
 	}
 }
 
-/* Takes over `parameters`. `wait`: also without --wait, for what is done soon. */
+/*
+ * Takes ownership of `parameters`. Set `wait` for short jobs that are awaited even without --wait.
+ */
 static enum cli_exit submit_job(struct cli *cli, const struct cli_args *args, const char *method,
-			  json_t *parameters, bool wait)
+				json_t *parameters, bool wait)
 {
 	uint64_t us = cli_option_duration_us(cli, args, "timeout",
-			       cli_has_option(args, "wait") ? WAIT_TIMEOUT_US : ACCEPT_TIMEOUT_US);
+					     cli_has_option(args, "wait") ? WAIT_TIMEOUT_US
+									  : ACCEPT_TIMEOUT_US);
 	struct volume_job ctx = {
 		.cli = cli, .name = args->arg[0], .deadline = ha_time_add(clock_boottime(), us)};
 
 	call_select_member(cli, cli->err);
 	us = us < ACCEPT_TIMEOUT_US ? us : ACCEPT_TIMEOUT_US;
 	ctx.job = field_get_int(call_agent(cli, method, parameters, us), "job");
-	return wait || cli_has_option(args, "wait") ? wait_for_job(&ctx) : report_job_result(&ctx, NULL, false);
+	return wait || cli_has_option(args, "wait") ? wait_for_job(&ctx)
+						    : report_job_result(&ctx, NULL, false);
 }
 
-static enum cli_exit submit_volume_job(struct cli *cli, const struct cli_args *args, const char *method,
-			   json_t *parameters)
+static enum cli_exit submit_volume_job(struct cli *cli, const struct cli_args *args,
+				       const char *method, json_t *parameters)
 {
 	return submit_job(cli, args, method, parameters, false);
 }
@@ -153,7 +159,7 @@ static json_int_t parse_size_argument(struct cli *cli, const char *text)
 	return (json_int_t)bytes;
 }
 
-/* "n1,n2" */
+/* Converts a list such as "n1,n2" to a JSON array. */
 static json_t *split_node_list(const char *names)
 {
 	_cleanup_free_ char *copy = strdup(names);
@@ -167,15 +173,16 @@ static json_t *split_node_list(const char *names)
 
 enum cli_exit cli_volume_create(struct cli *cli, const struct cli_args *args)
 {
-	const char *nodes = cli_option_value(args, "nodes"), *storage = cli_option_value(args, "volume-group");
+	const char *nodes = cli_option_value(args, "nodes"),
+		   *storage = cli_option_value(args, "volume-group");
 	json_int_t bytes = parse_size_argument(cli, args->arg[1]);
 
 	if (storage)
 		configure_volume_storage(cli, storage);
 	return submit_volume_job(cli, args, "VolumeCreate",
-		     json_pack("{s:s, s:I, s:b, s:o*}", "name", args->arg[0], "bytes", bytes,
-			       "thin", cli_has_option(args, "thin"), "servers",
-			       nodes ? split_node_list(nodes) : NULL));
+				 json_pack("{s:s, s:I, s:b, s:o*}", "name", args->arg[0], "bytes",
+					   bytes, "thin", cli_has_option(args, "thin"), "servers",
+					   nodes ? split_node_list(nodes) : NULL));
 }
 
 enum cli_exit cli_volume_resize(struct cli *cli, const struct cli_args *args)
@@ -183,19 +190,21 @@ enum cli_exit cli_volume_resize(struct cli *cli, const struct cli_args *args)
 	json_int_t bytes = parse_size_argument(cli, args->arg[1]);
 
 	return submit_volume_job(cli, args, "VolumeModify",
-		     json_pack("{s:s, s:I}", "volume", args->arg[0], "bytes", bytes));
+				 json_pack("{s:s, s:I}", "volume", args->arg[0], "bytes", bytes));
 }
 
 enum cli_exit cli_volume_move(struct cli *cli, const struct cli_args *args)
 {
 	const char *volume = args->arg[0], *from = args->arg[1], *to = args->arg[2];
 
-	confirm_unless_yes(cli, args,
+	confirm_unless_yes(
+		cli, args,
 		"Move the copy of volume %.40s from %.40s to %.40s (until the new one is "
 		"complete, the volume has only one complete copy)",
 		volume, from, to);
-	return submit_volume_job(cli, args, "VolumeMove",
-		     json_pack("{s:s, s:s, s:s}", "volume", volume, "from", from, "to", to));
+	return submit_volume_job(
+		cli, args, "VolumeMove",
+		json_pack("{s:s, s:s, s:s}", "volume", volume, "from", from, "to", to));
 }
 
 /* ---- snapshots ---- */
@@ -217,14 +226,15 @@ enum cli_exit cli_volume_list_snapshots(struct cli *cli, const struct cli_args *
 	if (cli->json)
 		return cli_print_json(cli, reply);
 	text_printf(cli->out, "%-*s  %-*s  CREATED              SIZE      NODES\n", volumes,
-		   "VOLUME", names, "SNAPSHOT");
+		    "VOLUME", names, "SNAPSHOT");
 	field_each (snapshot, reply, "snapshots") {
 		json_int_t bytes = field_get_int(snapshot, "bytes");
 
 		text_printf(cli->out, "%-*s  %-*s  %s  %-8s  ", volumes,
-			   field_get_string(snapshot, "volume"), names, field_get_string(snapshot, "name"),
-			   text_timestamp(field_get_int(snapshot, "created_wall_us")),
-			   bytes > 0 ? text_bytes(bytes) : "-");
+			    field_get_string(snapshot, "volume"), names,
+			    field_get_string(snapshot, "name"),
+			    text_timestamp(field_get_int(snapshot, "created_wall_us")),
+			    bytes > 0 ? text_bytes(bytes) : "-");
 		text_put_joined(cli->out, field_get_array(snapshot, "servers"), ",");
 		fputc('\n', cli->out);
 	}
@@ -243,20 +253,22 @@ static const json_t *find_snapshot(struct cli *cli, const char *volume, const ch
 
 	field_each (other, reply, "snapshots")
 		if (other != snapshot && field_equals(other, "name", name))
-			cli_fail_exit(cli, CLI_FAILED, "AmbiguousSnapshot",
-				 "volume %s has two snapshots %s, of different times (or the "
-				 "clocks of its nodes differed): holdfast volume snapshots %s. To "
-				 "use one, first stop the node that has the other: holdfast server "
-				 "stop NODE",
-				 volume, name, volume);
+			cli_fail_exit(
+				cli, CLI_FAILED, "AmbiguousSnapshot",
+				"volume %s has two snapshots %s, of different times (or the "
+				"clocks of its nodes differed): holdfast volume snapshots %s. To "
+				"use one, first stop the node that has the other: holdfast server "
+				"stop NODE",
+				volume, name, volume);
 	if (!snapshot)
-		cli_fail_exit(cli, CLI_FAILED, "NoSuchSnapshot",
-			 "volume %s has no snapshot %s. To list them: holdfast volume snapshots %s",
-			 volume, name, volume);
+		cli_fail_exit(
+			cli, CLI_FAILED, "NoSuchSnapshot",
+			"volume %s has no snapshot %s. To list them: holdfast volume snapshots %s",
+			volume, name, volume);
 	return snapshot;
 }
 
-/* On the node that is asked, if it has the snapshot. */
+/* Mounts on the queried node if it has the snapshot, and otherwise on a node that does. */
 static enum cli_exit mount_snapshot(struct cli *cli, const struct cli_args *args, const char *path)
 {
 	const json_t *snapshot, *nodes;
@@ -266,7 +278,8 @@ static enum cli_exit mount_snapshot(struct cli *cli, const struct cli_args *args
 	if (path[0] != '/')
 		cli_usage_error(cli, "--mount: '%s' is no full path", path);
 	snapshot = find_snapshot(cli, args->arg[0], args->arg[1]);
-	target = *cli; /* only now: outside of the cluster, a member was asked */
+	/* Copy only now, because find_snapshot() may have switched to a cluster member. */
+	target = *cli;
 	nodes = field_get_array(snapshot, "servers");
 	on = field_get_string(call_get_status(cli), "self");
 	if (!string_array_contains(nodes, on))
@@ -279,8 +292,9 @@ static enum cli_exit mount_snapshot(struct cli *cli, const struct cli_args *args
 		return cli_print_json(cli, json_pack("{s:s, s:s, s:s, s:s}", "volume", args->arg[0],
 						     "snapshot", args->arg[1], "server", on, "path",
 						     path));
-	text_printf(cli->out, "snapshot %s can be read on %s in %s. To end that, there: umount %s\n",
-		   args->arg[1], on, path, path);
+	text_printf(cli->out,
+		    "snapshot %s can be read on %s in %s. To end that, there: umount %s\n",
+		    args->arg[1], on, path, path);
 	return CLI_OK;
 }
 
@@ -293,13 +307,17 @@ static bool is_timestamp_name(const char *name)
 }
 
 enum prune_mode {
-	PRUNE_COUNT_ONLY, /* all but the newest */
+	PRUNE_COUNT_ONLY, /* Counts the old snapshots, except the newest. */
 	PRUNE_KEEP_NEWEST,
 	PRUNE_ALL
 };
 
-/* The snapshots called by a time before `oldest`. A removal goes on after its answer. */
-static size_t prune_old_snapshots(struct cli *cli, const char *volume, const char *oldest, enum prune_mode mode)
+/*
+ * Counts or removes the timestamp-named snapshots older than `oldest`. A removal continues in the
+ * background after the reply.
+ */
+static size_t prune_old_snapshots(struct cli *cli, const char *volume, const char *oldest,
+				  enum prune_mode mode)
 {
 	_cleanup_json_ json_t *list = fetch_snapshots(cli, volume);
 	const char *newest = "";
@@ -329,15 +347,17 @@ static size_t prune_old_snapshots(struct cli *cli, const char *volume, const cha
 }
 
 /*
- * One called by the time (UTC), and none called so that is older than `keep_us`. Old ones go first,
- * since a volume has so many at most and its pool may be full; but never the last one before there
- * is another.
+ * Creates a snapshot named after the UTC time, and removes such snapshots older than `keep_us`. Old
+ * ones are removed first because the number of snapshots is limited and the pool may be full. The
+ * newest is kept until its successor exists.
  */
-static enum cli_exit rotate_snapshots(struct cli *cli, const struct cli_args *args, uint64_t keep_us)
+static enum cli_exit rotate_snapshots(struct cli *cli, const struct cli_args *args,
+				      uint64_t keep_us)
 {
 	time_t since = (time_t)((clock_wall_us() - keep_us) / USEC_PER_SEC);
 	ha_time until = ha_time_add(clock_boottime(), ACCEPT_TIMEOUT_US);
-	struct cli nonfatal = cli_copy_nonfatal(cli); /* the new one is made even if old ones stay */
+	/* Create the new snapshot even if removing old ones fails. */
+	struct cli nonfatal = cli_copy_nonfatal(cli);
 	char oldest[TIME_NAME_SIZE];
 	struct tm tm;
 	size_t n;
@@ -349,7 +369,7 @@ static enum cli_exit rotate_snapshots(struct cli *cli, const struct cli_args *ar
 		n = prune_old_snapshots(&nonfatal, args->arg[0], oldest, PRUNE_COUNT_ONLY);
 	}
 	submit_job(cli, args, "VolumeSnapshot",
-	     json_pack("{s:s, s:b}", "volume", args->arg[0], "delete", false), true);
+		   json_pack("{s:s, s:b}", "volume", args->arg[0], "delete", false), true);
 	(void)prune_old_snapshots(cli, args->arg[0], oldest, PRUNE_ALL);
 	return CLI_OK;
 }
@@ -370,8 +390,8 @@ enum cli_exit cli_volume_snapshot(struct cli *cli, const struct cli_args *args)
 		cli_usage_error(cli, "--delete does not go with --mount");
 	return path ? mount_snapshot(cli, args, path)
 		    : submit_volume_job(cli, args, "VolumeSnapshot",
-			    json_pack("{s:s, s:s*, s:b}", "volume", args->arg[0], "name",
-				      args->arg[1], "delete", remove));
+					json_pack("{s:s, s:s*, s:b}", "volume", args->arg[0],
+						  "name", args->arg[1], "delete", remove));
 }
 
 enum cli_exit cli_volume_delete(struct cli *cli, const struct cli_args *args)
@@ -379,9 +399,10 @@ enum cli_exit cli_volume_delete(struct cli *cli, const struct cli_args *args)
 	bool purge = cli_has_option(args, "purge");
 
 	confirm_unless_yes(cli, args, "Stop volume %.40s and %s", args->arg[0],
-		purge ? "remove its data for good" : "delete it (it can be restored for 8 hours)");
+			   purge ? "remove its data for good"
+				 : "delete it (it can be restored for 8 hours)");
 	return submit_volume_job(cli, args, "VolumeDelete",
-		     json_pack("{s:s, s:b}", "volume", args->arg[0], "purge", purge));
+				 json_pack("{s:s, s:b}", "volume", args->arg[0], "purge", purge));
 }
 
 enum cli_exit cli_volume_restore(struct cli *cli, const struct cli_args *args)
@@ -389,13 +410,14 @@ enum cli_exit cli_volume_restore(struct cli *cli, const struct cli_args *args)
 	const char *volume = args->arg[0], *name = args->arg[1];
 	const json_t *snapshot = name ? find_snapshot(cli, volume, name) : NULL;
 
-	if (snapshot) /* what would be lost is said first */
-		confirm_unless_yes(cli, args,
+	if (snapshot) /* Warn about the data that will be replaced. */
+		confirm_unless_yes(
+			cli, args,
 			"Give volume %.40s the data of %s back, and keep what was written since "
 			"then only as another snapshot",
 			volume, text_timestamp(field_get_int(snapshot, "created_wall_us")));
 	submit_job(cli, args, "VolumeRestore",
-	     json_pack("{s:s, s:s*}", "volume", volume, "snapshot", name), name != NULL);
+		   json_pack("{s:s, s:s*}", "volume", volume, "snapshot", name), name != NULL);
 	if (snapshot && !cli->json)
 		fputs("The data are written when its group starts, before anything uses them.\n",
 		      cli->out);
@@ -409,8 +431,9 @@ enum cli_exit cli_volume_heal_split_brain(struct cli *cli, const struct cli_args
 	if (!keep)
 		cli_usage_error(cli, "--keep: the node or site whose data are kept is missing");
 	return submit_volume_job(cli, args, "VolumeHeal",
-		     json_pack("{s:s, s:s, s:b}", "volume", args->arg[0], "keep", keep,
-			       "accept_data_loss", cli_has_option(args, "accept-data-loss")));
+				 json_pack("{s:s, s:s, s:b}", "volume", args->arg[0], "keep", keep,
+					   "accept_data_loss",
+					   cli_has_option(args, "accept-data-loss")));
 }
 
 enum cli_exit cli_volume_promote(struct cli *cli, const struct cli_args *args)
@@ -421,7 +444,7 @@ enum cli_exit cli_volume_promote(struct cli *cli, const struct cli_args *args)
 		json_pack("{s:b}", "accept_data_loss", cli_has_option(args, "accept-data-loss")));
 }
 
-/* ---- with another site ---- */
+/* ---- Replication to another site ---- */
 
 static bool is_volume_paired(struct cli *cli, const char *name)
 {
@@ -434,15 +457,16 @@ static bool is_volume_paired(struct cli *cli, const char *name)
 
 static enum cli_exit create_volume_pairing_key(struct cli *cli, const struct cli_args *args)
 {
-	return call_and_print_key(
-		cli, "PairStart",
-		json_pack("{s:s, s:s*}", "volume", args->arg[0], "mode", cli_option_value(args, "mode")),
-		ACCEPT_TIMEOUT_US,
-		"At the other site, for the volume that is to be the copy: "
-		"holdfast volume pair NAME --key --overwrite");
+	return call_and_print_key(cli, "PairStart",
+				  json_pack("{s:s, s:s*}", "volume", args->arg[0], "mode",
+					    cli_option_value(args, "mode")),
+				  ACCEPT_TIMEOUT_US,
+				  "At the other site, for the volume that is to be the copy: "
+				  "holdfast volume pair NAME --key --overwrite");
 }
 
-static enum cli_exit pair_volume_with_key(struct cli *cli, const struct cli_args *args, bool overwrite)
+static enum cli_exit pair_volume_with_key(struct cli *cli, const struct cli_args *args,
+					  bool overwrite)
 {
 	char key[KEY_SIZE];
 	json_t *parameters;
@@ -456,7 +480,8 @@ static enum cli_exit pair_volume_with_key(struct cli *cli, const struct cli_args
 
 enum cli_exit cli_volume_pair(struct cli *cli, const struct cli_args *args)
 {
-	const char *mode = cli_option_value(args, "mode"), *when_cut = cli_option_value(args, "when-cut");
+	const char *mode = cli_option_value(args, "mode"),
+		   *when_cut = cli_option_value(args, "when-cut");
 	bool overwrite = cli_has_option(args, "overwrite");
 
 	if (args->arg[1])
@@ -470,17 +495,18 @@ enum cli_exit cli_volume_pair(struct cli *cli, const struct cli_args *args)
 		cli_usage_error(cli, "--overwrite goes with --key");
 	if ((mode || when_cut) && is_volume_paired(cli, args->arg[0]))
 		return submit_volume_job(cli, args, "PairModify",
-			     json_pack("{s:s, s:s*, s:s*}", "volume", args->arg[0], "mode", mode,
-				       "when_cut", when_cut));
+					 json_pack("{s:s, s:s*, s:s*}", "volume", args->arg[0],
+						   "mode", mode, "when_cut", when_cut));
 	if (when_cut)
 		cli_usage_error(cli, "--when-cut is for a volume that is paired");
 	return create_volume_pairing_key(cli, args);
 }
 
-static enum cli_exit set_replication_paused(struct cli *cli, const struct cli_args *args, bool pause)
+static enum cli_exit set_replication_paused(struct cli *cli, const struct cli_args *args,
+					    bool pause)
 {
 	return submit_volume_job(cli, args, "PairModify",
-		     json_pack("{s:s, s:b}", "volume", args->arg[0], "paused", pause));
+				 json_pack("{s:s, s:b}", "volume", args->arg[0], "paused", pause));
 }
 
 enum cli_exit cli_volume_pause(struct cli *cli, const struct cli_args *args)
@@ -496,12 +522,14 @@ enum cli_exit cli_volume_resume(struct cli *cli, const struct cli_args *args)
 enum cli_exit cli_volume_switch_site(struct cli *cli, const struct cli_args *args)
 {
 	return submit_volume_job(cli, args, "PairSwitch",
-		     json_pack("{s:s, s:b}", "volume", args->arg[0], "accept_data_loss",
-			       cli_has_option(args, "accept-data-loss")));
+				 json_pack("{s:s, s:b}", "volume", args->arg[0], "accept_data_loss",
+					   cli_has_option(args, "accept-data-loss")));
 }
 
 enum cli_exit cli_volume_unpair(struct cli *cli, const struct cli_args *args)
 {
-	confirm_unless_yes(cli, args, "End the copying of volume %.40s to another site", args->arg[0]);
-	return submit_volume_job(cli, args, "PairRemove", json_pack("{s:s}", "volume", args->arg[0]));
+	confirm_unless_yes(cli, args, "End the copying of volume %.40s to another site",
+			   args->arg[0]);
+	return submit_volume_job(cli, args, "PairRemove",
+				 json_pack("{s:s}", "volume", args->arg[0]));
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Addresses: of links, of what monitors ask, of etcd, and URLs with one in them. */
+/* Value types for addresses and URLs: node links, monitor targets and etcd endpoints. */
 #include "config/internal.h"
 #include "util/address.h"
 #include "util/parse.h"
@@ -8,7 +8,7 @@
 #include <errno.h>
 #include <string.h>
 
-/* Why no host can have this address for itself, or NULL. */
+/* Explains why this address cannot belong to a host, or returns NULL if it can. */
 static const char *host_address_problem(int family, const union config_address *address)
 {
 	uint32_t v4 = ntohl(address->v4.s_addr);
@@ -39,16 +39,17 @@ int config_address_parse(const char *text, union config_address *ret, const char
 	return family;
 }
 
-/* The family of an address that a program can connect to, or -EINVAL. */
-static int parse_host_address(const char *text, union config_address *ret, struct config_errmsg *errmsg)
+/* Parses an address that a program can connect to. Returns its family or -EINVAL. */
+static int parse_host_address(const char *text, union config_address *ret,
+			      struct config_errmsg *errmsg)
 {
 	const char *problem = NULL;
 	int family = config_address_parse(text, ret, &problem);
 
 	if (family < 0)
 		return config_set_errmsg(errmsg, "%.60s is not an IPv4 or IPv6 address%s", text,
-				      strpbrk(text, "/%") ? ". Remove the prefix or zone"
-							  : ". Host names are not supported");
+					 strpbrk(text, "/%") ? ". Remove the prefix or zone"
+							     : ". Host names are not supported");
 	if (problem)
 		return config_set_errmsg(errmsg, "%s cannot be used: %s", text, problem);
 	if (family == AF_INET6 && IN6_IS_ADDR_LINKLOCAL(&ret->v6))
@@ -62,7 +63,8 @@ static int parse_host_address(const char *text, union config_address *ret, struc
 
 /* ---- links of nodes ---- */
 
-static int parse_link_address(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
+static int parse_link_address(const struct config_slot *slot, const char *text,
+			      struct config_errmsg *errmsg)
 {
 	struct node_config *node = slot->object;
 	struct sockaddr_storage *link = &node->link[node->n_links];
@@ -95,10 +97,11 @@ static void print_links(struct config_slot *slot)
 		config_put_list_element(slot, config_format_link(&node->link[i], text));
 }
 
-/* ---- what monitors ask ---- */
+/* ---- monitor targets ---- */
 
-/* As everybody writes it, so that two spellings of one are one. */
-static int parse_canonical_address(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
+/* Stores the canonical form, so that different spellings of an address compare equal. */
+static int parse_canonical_address(const struct config_slot *slot, const char *text,
+				   struct config_errmsg *errmsg)
 {
 	bool list = slot->key->type == &config_type_addresses;
 	char *const *words = list ? *(char ***)slot->field : NULL;
@@ -117,8 +120,9 @@ static int parse_canonical_address(const struct config_slot *slot, const char *t
 
 #define URL_EXAMPLE "such as \"http://10.0.0.9:8080/health\" or \"http://[fd00::9]/\""
 
-/* The host of an URL without its brackets. `*at` goes behind it. */
-static int parse_url_host(const char **at, char out[INET6_ADDRSTRLEN + 1], struct config_errmsg *errmsg)
+/* Extracts the host of a URL without its brackets, and advances `*at` past it. */
+static int parse_url_host(const char **at, char out[INET6_ADDRSTRLEN + 1],
+			  struct config_errmsg *errmsg)
 {
 	bool bracket = **at == '[';
 	const char *start = *at + bracket;
@@ -130,7 +134,8 @@ static int parse_url_host(const char **at, char out[INET6_ADDRSTRLEN + 1], struc
 			"a URL with a user name or password is not supported. Use a monitor of "
 			"type \"script\"");
 	if (bracket && start[n] != ']')
-		return config_set_errmsg(errmsg, "the closing bracket of the IPv6 address is missing");
+		return config_set_errmsg(errmsg,
+					 "the closing bracket of the IPv6 address is missing");
 	if (!bracket && memrchr(start, ':', authority_len) != memchr(start, ':', authority_len))
 		return config_set_errmsg(errmsg, "an IPv6 address needs brackets, " URL_EXAMPLE);
 	if (n == 0 || n > INET6_ADDRSTRLEN)
@@ -143,7 +148,7 @@ static int parse_url_host(const char **at, char out[INET6_ADDRSTRLEN + 1], struc
 	return 0;
 }
 
-/* The port of an URL, if there is one. `*at` goes behind it. */
+/* Validates the optional port of a URL, and advances `*at` past it. */
 static int parse_url_port(const char **at, struct config_errmsg *errmsg)
 {
 	char port[8];
@@ -160,7 +165,8 @@ static int parse_url_port(const char **at, struct config_errmsg *errmsg)
 	return 0;
 }
 
-static int parse_http_url(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
+static int parse_http_url(const struct config_slot *slot, const char *text,
+			  struct config_errmsg *errmsg)
 {
 	char host[INET6_ADDRSTRLEN + 1];
 	const char *at = text + strlen("http://");
@@ -182,15 +188,17 @@ static int parse_http_url(const struct config_slot *slot, const char *text, stru
 	if (r < 0)
 		return r;
 	if (*at != '/')
-		return config_set_errmsg(errmsg, "the address must be followed by a path, " URL_EXAMPLE);
+		return config_set_errmsg(errmsg,
+					 "the address must be followed by a path, " URL_EXAMPLE);
 	for (const char *p = at; *p; p++)
 		if (*p <= ' ' || *p > '~' || *p == '#')
-			return config_set_errmsg(errmsg, "blanks, # and characters beyond ASCII must be "
-						   "written as %%XX in a path");
+			return config_set_errmsg(errmsg,
+						 "blanks, # and characters beyond ASCII must be "
+						 "written as %%XX in a path");
 	return config_set_text(slot, text);
 }
 
-/* What follows the path can be a token. */
+/* The query string may contain a token, so it is treated as a secret. */
 static void print_url(struct config_slot *slot)
 {
 	const char *url = *(char *const *)slot->field;
@@ -205,16 +213,18 @@ static void print_url(struct config_slot *slot)
 
 /* ---- members of etcd ---- */
 
-static int parse_etcd_endpoint(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
+static int parse_etcd_endpoint(const struct config_slot *slot, const char *text,
+			       struct config_errmsg *errmsg)
 {
 	size_t n = strlen(text);
 
 	if ((strncmp(text, "http://", 7) != 0 && strncmp(text, "https://", 8) != 0) ||
 	    n >= ETCD_URL_SIZE || strpbrk(text, " \t@") || text[n - 1] == '/')
-		return config_set_errmsg(errmsg,
-				      "must be a URL such as \"https://192.0.2.20:2379\", with at "
-				      "most %d characters",
-				      ETCD_URL_SIZE - 1);
+		return config_set_errmsg(
+			errmsg,
+			"must be a URL such as \"https://192.0.2.20:2379\", with at "
+			"most %d characters",
+			ETCD_URL_SIZE - 1);
 	return config_append_string(slot, text);
 }
 

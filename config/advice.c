@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What can work as it is written, but is hardly what was meant; and what an unknown key may have
- * been meant for. Nothing here finds an error. */
+/*
+ * Warnings about settings that are valid but probably unintended, and suggestions for unknown keys.
+ * Nothing in this file reports an error.
+ */
 #include "config/internal.h"
 #include "include/resource.h"
 #include "util/distance.h"
@@ -8,7 +10,7 @@
 
 #include <string.h>
 
-/* ---- keys that nobody knows ---- */
+/* ---- unknown keys ---- */
 
 bool config_get_key_table(size_t i, struct config_keys *ret)
 {
@@ -57,7 +59,10 @@ bool config_get_key_table(size_t i, struct config_keys *ret)
 	return true;
 }
 
-/* How far a name is from that of a key; 0: it has a word more in front, or more letters behind. */
+/*
+ * Scores how far `name` is from `key`; lower is closer. Returns 0 if the key is the name with a
+ * prefix word, 1 if the key starts with the name, and otherwise 1 plus the edit distance.
+ */
 static size_t key_name_distance(const char *name, const char *key)
 {
 	size_t n = strlen(name), key_len = strlen(key);
@@ -67,8 +72,9 @@ static size_t key_name_distance(const char *name, const char *key)
 	return n > 3 && strncmp(key, name, n) == 0 ? 1 : 1 + edit_distance(name, key);
 }
 
-/* Where else there is a key of this name, best with the same kind of objects. */
-static bool find_key_in_other_section(enum config_section section, const char *name, struct config_keys *ret)
+/* Finds a key table that has this key, preferring another type within the same section. */
+static bool find_key_in_other_section(enum config_section section, const char *name,
+				      struct config_keys *ret)
 {
 	struct config_keys keys;
 	bool found = false;
@@ -85,7 +91,7 @@ static bool find_key_in_other_section(enum config_section section, const char *n
 }
 
 void config_suggest_key(enum config_section section, const void *object, const char *name,
-		      char ret[CONFIG_HINT_SIZE])
+			char ret[CONFIG_HINT_SIZE])
 {
 	const struct config_key *best = NULL;
 	size_t best_distance = strlen(name) / 3 + 3;
@@ -96,11 +102,11 @@ void config_suggest_key(enum config_section section, const void *object, const c
 			best = key;
 			best_distance = key_name_distance(name, key->name);
 		}
-	/* the same name elsewhere tells more than one that is only like it */
+	/* An exact match in another section is a better hint than a similar name in this one. */
 	if ((!best || best_distance > 0) && find_key_in_other_section(section, name, &other))
-		(void)snprintf(ret, CONFIG_HINT_SIZE, "This key belongs to %s%s%s%s", other.location,
-			       other.type ? " of type \"" : "", other.type ? other.type : "",
-			       other.type ? "\"" : "");
+		(void)snprintf(ret, CONFIG_HINT_SIZE, "This key belongs to %s%s%s%s",
+			       other.location, other.type ? " of type \"" : "",
+			       other.type ? other.type : "", other.type ? "\"" : "");
 	else if (best)
 		(void)snprintf(ret, CONFIG_HINT_SIZE, "Did you mean \"%s\"?", best->name);
 	else
@@ -114,7 +120,7 @@ static bool has_secret_argument(char *const *argv)
 	for (size_t i = 1; argv && argv[0] && argv[i]; i++) {
 		size_t n = strcspn(argv[i], "=");
 
-		/* --password x, or anything with password=x */
+		/* Matches "--password x", and any argument that contains "password=x". */
 		if (config_contains_secret(argv[i]) ||
 		    (argv[i][0] == '-' && !argv[i][n] && argv[i + 1] &&
 		     config_is_secret_name(argv[i], n)))
@@ -123,7 +129,7 @@ static bool has_secret_argument(char *const *argv)
 	return false;
 }
 
-/* Everybody on a machine can read the arguments of its programs. */
+/* Every user on a machine can read the arguments of its processes. */
 static void warn_secret_in_command(const struct config_slot *slot, struct config_report *report)
 {
 	char *const *argv = *(char ***)slot->field;
@@ -135,7 +141,7 @@ static void warn_secret_in_command(const struct config_slot *slot, struct config
 			       argv[0]);
 }
 
-/* A node that could hold groups and has no device: nothing acts on its own BMC there. */
+/* Finds a node that can run groups but has no fencing device, and so cannot reach its own BMC. */
 static const struct node_config *find_node_without_fencing(const struct config *config)
 {
 	for (uint8_t i = 0; i < config->n_nodes; i++)
@@ -144,7 +150,7 @@ static const struct node_config *find_node_without_fencing(const struct config *
 	return NULL;
 }
 
-/* Whether this configuration has what the action needs. */
+/* Warns if the configuration lacks the device that a final action needs. */
 static void warn_unusable_final_action(const struct config_slot *slot, struct config_report *report)
 {
 	const struct node_config *unfenced = find_node_without_fencing(slot->config);
@@ -152,7 +158,8 @@ static void warn_unusable_final_action(const struct config_slot *slot, struct co
 	char reason[NAME_SIZE + 64] = "";
 
 	if (action == FINAL_WATCHDOG_RESET && !slot->config->watchdog.device)
-		(void)snprintf(reason, sizeof reason, "this node has no watchdog. Set watchdog in agent");
+		(void)snprintf(reason, sizeof reason,
+			       "this node has no watchdog. Set watchdog in agent");
 	else if (action == FINAL_IO_FENCE)
 		(void)snprintf(reason, sizeof reason, "this version has no device for this action");
 	else if (action >= FINAL_BMC_RESET && action <= FINAL_BMC_NMI && unfenced)
@@ -178,15 +185,16 @@ static void warn_about_field(const struct config_slot *slot, struct config_repor
 
 /* ---- groups ---- */
 
-/* Rule G21: who is followed goes there all the same. */
+/* The group that this one follows may move to a node where this one cannot run (rule G21). */
 static void warn_colocation_node_gap(const struct config *config, const struct group_config *group,
-			      struct config_report *report)
+				     struct config_report *report)
 {
 	for (uint8_t k = 0; !group->start_wait_continue && k < group->n_start_after; k++) {
 		const struct group_config *other = &config->groups[group->start_after[k]];
 		node_mask exclusive = group_node_mask(other) & ~group_node_mask(group);
 
-		if (!exclusive || exclusive == group_node_mask(other)) /* that was said */
+		/* Having no node in common is already reported as an error. */
+		if (!exclusive || exclusive == group_node_mask(other))
 			continue;
 		config_warning(report, CONFIG_GROUP, group,
 			       "is down while group \"%s\" runs on node \"%s\", because they share "
@@ -196,7 +204,8 @@ static void warn_colocation_node_gap(const struct config *config, const struct g
 	}
 }
 
-static void warn_wait_for_manual_group(const struct config *config, uint16_t i, struct config_report *report)
+static void warn_wait_for_manual_group(const struct config *config, uint16_t i,
+				       struct config_report *report)
 {
 	const struct group_config *group = &config->groups[i];
 
@@ -230,8 +239,10 @@ static void warn_about_group(const struct config *config, uint16_t i, struct con
 	warn_wait_for_manual_group(config, i, report);
 }
 
-/* Groups are not spread by themselves: all start on the first node of their list. Of two that is
- * what people want, one node works and one waits. */
+/*
+ * Groups are not balanced automatically: each starts on the first node of its list. With only two
+ * groups, an active and a standby node is usually the intent, so we warn from three on.
+ */
 static void warn_groups_not_spread(const struct config *config, struct config_report *report)
 {
 	const struct group_config *first = config->n_groups ? &config->groups[0] : NULL;
@@ -247,8 +258,9 @@ static void warn_groups_not_spread(const struct config *config, struct config_re
 			       config->n_groups - 1U, config->nodes[first->nodes[0]].name);
 }
 
-static void warn_exclusion_too_few_nodes(const struct config *config, const struct exclusion_config *exclusion,
-			    struct config_report *report)
+static void warn_exclusion_too_few_nodes(const struct config *config,
+					 const struct exclusion_config *exclusion,
+					 struct config_report *report)
 {
 	node_mask nodes = 0;
 	unsigned int n = 0;
@@ -272,8 +284,9 @@ static void warn_exclusion_too_few_nodes(const struct config *config, const stru
 
 /* ---- monitors ---- */
 
-static void warn_critical_on_only_node(const struct config *config, const struct monitor_config *monitor,
-			   struct config_report *report)
+static void warn_critical_on_only_node(const struct config *config,
+				       const struct monitor_config *monitor,
+				       struct config_report *report)
 {
 	for (uint16_t i = 0; monitor->critical && i < config->n_groups; i++) {
 		const struct group_config *group = &config->groups[i];
@@ -290,7 +303,7 @@ static void warn_critical_on_only_node(const struct config *config, const struct
 }
 
 static void warn_about_monitor(const struct config *config, const struct monitor_config *monitor,
-			  struct config_report *report)
+			       struct config_report *report)
 {
 	warn_critical_on_only_node(config, monitor, report);
 	if (monitor->recovery == RECOVER_NOTHING && monitor->restarts)
@@ -320,7 +333,10 @@ static uint64_t abs_difference(uint64_t a, uint64_t b)
 	return a > b ? a - b : b - a;
 }
 
-/* By how much the orders of two nodes against each other are apart, whichever holds more. */
+/*
+ * Returns the smallest gap between the times at which two nodes fence each other, whichever of them
+ * gets the priority delay.
+ */
 static uint64_t min_fence_delay_gap(const struct config *config, uint8_t a, uint8_t b)
 {
 	uint64_t da = config->nodes[a].fence_delay_us, db = config->nodes[b].fence_delay_us;
@@ -339,7 +355,8 @@ static void warn_mutual_fencing_race(const struct config *config, struct config_
 		for (uint8_t b = (uint8_t)(a + 1); b < config->n_nodes; b++) {
 			uint64_t us = min_fence_delay_gap(config, a, b);
 
-			if (config->nodes[a].witness || config->nodes[b].witness || us >= best_distance)
+			if (config->nodes[a].witness || config->nodes[b].witness ||
+			    us >= best_distance)
 				continue;
 			best_distance = us;
 			at[0] = a;
@@ -366,7 +383,7 @@ static void warn_about_fencing(const struct config *config, struct config_report
 		warn_mutual_fencing_race(config, report);
 }
 
-/* No error: it may be what the watchdogs of other nodes need. */
+/* This is only a warning, because the watchdogs of other nodes may need the margin. */
 static void warn_long_lease_margin(const struct config *config, struct config_report *report)
 {
 	const struct timing_config *t = &config->timing;
@@ -383,7 +400,7 @@ static void warn_long_lease_margin(const struct config *config, struct config_re
 
 /* ---- sites ---- */
 
-/* Who may write there can keep both sites from being active. */
+/* An attacker who can write to etcd can prevent both sites from being active. */
 static void warn_insecure_etcd(const struct local_site_config *site, struct config_report *report)
 {
 	for (size_t i = 0; i < ETCD_MEMBERS_MAX && site->etcd && site->etcd[i]; i++) {
@@ -419,9 +436,10 @@ static void warn_about_sites(const struct config *config, struct config_report *
 				"(holdfast site promote)");
 }
 
-/* ---- all of it ---- */
+/* ---- entry point ---- */
 
-void config_add_warnings(const struct config *config, unsigned int parts, struct config_report *report)
+void config_add_warnings(const struct config *config, unsigned int parts,
+			 struct config_report *report)
 {
 	if (parts & CHECK_CLUSTER)
 		warn_long_lease_margin(config, report);

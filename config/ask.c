@@ -1,19 +1,23 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What follows from a configuration: who can be trusted to end what runs, and how long it takes. */
+/*
+ * Properties derived from a configuration: which mechanism stops the resources of a lost node, and
+ * how long that takes.
+ */
 #include "config/internal.h"
 #include "include/resource.h"
 
-/* ---- two halves ---- */
+/* ---- even splits ---- */
 
 bool config_has_quorum_disk(const struct config *config)
 {
 	return config->quorum_disk.device;
 }
 
-/* For whom one counts: protocol.md, rule A1. */
+/* The conditions under which an arbiter has a vote (protocol.md, rule A1). */
 bool config_has_arbiter(const struct config *config)
 {
-	const struct node_config *a = config_get_present_node(config, 0), *b = config_get_present_node(config, 1);
+	const struct node_config *a = config_get_present_node(config, 0),
+				 *b = config_get_present_node(config, 1);
 
 	return config->arbiters && !config_has_quorum_disk(config) &&
 	       config->takeover == TAKEOVER_LEASE && config_count_nodes(config) == 2 &&
@@ -54,7 +58,7 @@ bool config_relies_on_leases(const struct config *config)
 	return leases;
 }
 
-/* ... of this group. */
+/* Like config_relies_on_leases(), for one group. */
 static bool group_relies_on_leases(const struct config *config, uint16_t group)
 {
 	const struct group_config *g = &config->groups[group];
@@ -98,18 +102,24 @@ uint64_t config_fence_level_timeout_us(const struct config *config, uint8_t node
 	return longest;
 }
 
-/* ---- what only an agent, or a watchdog, ends ---- */
+/* ---- resources that only the agent or a watchdog stops ---- */
 
-/* Rule K18: the kernel ends what it does with the lease. Not where two may have a lease at once
- * (A5), nor where a group has to stop though the lease goes on (Z3). */
-static bool is_cut_off_at_lease_expiry(const struct config *config, const struct resource_config *resource)
+/*
+ * Returns true if the kernel cuts this resource off when the lease expires (rule K18). That is not
+ * enough if two nodes can hold a lease at once (A5), or if the group must stop while the node's
+ * lease continues (Z3).
+ */
+static bool is_cut_off_at_lease_expiry(const struct config *config,
+				       const struct resource_config *resource)
 {
 	return resource_is_isolated(resource) && config->kernel_support != KERNEL_SUPPORT_OFF &&
-	       !config_has_arbiter(config) && !config_group_needs_site_lease(config, resource->group);
+	       !config_has_arbiter(config) &&
+	       !config_group_needs_site_lease(config, resource->group);
 }
 
-/* As if no server had a watchdog. */
-static struct config_unenforced unenforced_without_watchdog(const struct config *config, uint16_t group)
+/* Finds the unenforced resources of a group, assuming that no node has a watchdog. */
+static struct config_unenforced unenforced_without_watchdog(const struct config *config,
+							    uint16_t group)
 {
 	struct config_unenforced found = {false, false};
 
@@ -124,7 +134,8 @@ static struct config_unenforced unenforced_without_watchdog(const struct config 
 		if (!resource->fip)
 			found.programs = true;
 		else if (config->kernel_support == KERNEL_SUPPORT_OFF)
-			found.addresses = true; /* else the kernel drops what is theirs (K3) */
+			/* Otherwise the BPF filter drops their packets (K3). */
+			found.addresses = true;
 	}
 	return found;
 }
@@ -142,20 +153,27 @@ bool config_waits_for_watchdogs(const struct config *config)
 	for (uint16_t g = 0; isolated && g < config->n_groups; g++) {
 		struct config_unenforced found = unenforced_without_watchdog(config, g);
 
-		/* also if a person has accepted that: with a watchdog there is no risk */
+		/*
+		 * This holds even if the administrator has accepted the risk: with a watchdog there
+		 * is none.
+		 */
 		if (found.addresses || found.programs)
 			return true;
 	}
-	return !isolated; /* it ends addresses where the kernel cannot (K15) */
+	return !isolated; /* The watchdog takes addresses down where BPF cannot (K15). */
 }
 
-/* Rule W3: whoever has a lease at the last sign to its watchdog is reset before the wait of its
- * grants is over. The clock of a watchdog is a clock too. */
+/*
+ * A node that held a lease when it last fed its watchdog must be reset before the other nodes stop
+ * waiting for that lease (rule W3). The watchdog's clock can drift too.
+ */
 uint64_t config_watchdog_margin_us(const struct config *config,
 				   const struct watchdog_config *watchdog)
 {
-	/* twice: the kernel gives a device one timeout more when its last descriptor is closed
-	 * without a good-bye, as by a killed agent where systemd does not keep it */
+	/*
+	 * Twice the timeout: the kernel grants one more period when the last descriptor is closed
+	 * without the magic character, as when the agent is killed and systemd holds no copy.
+	 */
 	uint64_t us = 2 * watchdog->timeout_us;
 
 	if (!watchdog->device || !config_waits_for_watchdogs(config))
@@ -174,8 +192,11 @@ struct config_unenforced config_find_unenforced(const struct config *config, uin
 {
 	struct config_unenforced found = unenforced_without_watchdog(config, group);
 
-	/* The server is reset before anybody takes over (W3): it ends addresses too. But where both
-	 * may go on alone, nobody need hang for programs to run twice (A1). */
+	/*
+	 * The watchdog resets the node before any takeover (W3), which also removes its addresses.
+	 * With an arbiter, however, both nodes may continue on their own, so programs can run twice
+	 * without any node hanging (A1).
+	 */
 	if (config_watchdog_enforces(config))
 		found = (struct config_unenforced){.programs = found.programs &&
 							       config_has_arbiter(config)};
@@ -242,7 +263,7 @@ uint64_t config_site_margin_us(const struct config *config)
 	return config->watchdog.device && watchdog > margin ? watchdog : margin;
 }
 
-/* As core/site.c has it, with the timeout ratio 1. */
+/* The same calculation as in core/site.c, with a timeout multiplier of 1. */
 uint64_t config_site_takeover_wait_us(const struct config *config)
 {
 	const struct timing_config *t = &config->timing;

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What the numbers of a configuration add up to when a node is lost (protocol.md D3, V3, Q1). */
+/*
+ * Computes and prints the failover times that result from a configuration when a node is lost
+ * (protocol.md D3, V3, Q1).
+ */
 #include "config/internal.h"
 #include "include/pair.h"
 #include "include/resource.h"
@@ -9,10 +12,13 @@
 #include <string.h>
 #include <sys/param.h>
 
-/* Vectors are sent at once when they change: a few one-way trips on a LAN. */
+/* A changed heartbeat is sent immediately, so a view change takes a few one-way trips on a LAN. */
 #define VIEW_TYPICAL_US (2 * USEC_PER_MSEC)
 
-/* `after` counts from the last beat that was heard: sent up to one interval before the cut. */
+/*
+ * `after` counts from the last heartbeat received, which was sent up to one interval before the
+ * failure.
+ */
 static struct config_span span_after_last_heartbeat(uint64_t after, uint64_t interval)
 {
 	return (struct config_span){
@@ -22,11 +28,11 @@ static struct config_span span_after_last_heartbeat(uint64_t after, uint64_t int
 	};
 }
 
-/* A BMC or a power strip needs some seconds; the status shows how long the last one took. */
+/* A BMC or PDU needs a few seconds. The status shows how long the last fencing took. */
 #define FENCE_BEST_US	 (1 * USEC_PER_SEC)
 #define FENCE_TYPICAL_US (5 * USEC_PER_SEC)
 
-/* Rules X7 and X10, for the node that takes longest. */
+/* Uses the node that takes longest to fence (rules X7 and X10). */
 static void compute_fence_times(const struct config *config, struct config_failover_times *times)
 {
 	bool tie = config_fencing_breaks_tie(config) && config_is_even_split_possible(config);
@@ -49,23 +55,26 @@ static void compute_fence_times(const struct config *config, struct config_failo
 	fenced->best_us += first < FENCE_BEST_US ? first : FENCE_BEST_US;
 	fenced->typical_us += first < FENCE_TYPICAL_US ? first : FENCE_TYPICAL_US;
 	if (tie) {
-		/* the lost node is usually the one that holds more */
+		/* The lost node is usually the one that runs more groups. */
 		fenced->typical_us += config->fencing.priority_us;
 		fenced->worst_us += config->fencing.priority_us + delay;
 	}
 	times->last_level = *fenced;
-	times->last_level.typical_us += before; /* what does not answer takes all its time */
+	/* A level that does not respond uses up its whole timeout. */
+	times->last_level.typical_us += before;
 	times->last_level.worst_us += last;
 	fenced->worst_us += first;
 }
 
-/* A claim takes two rounds on the disk, and may wait for one. Each may take as long as there
- * is between two of them. */
-#define ROUND_TYPICAL_US (10 * USEC_PER_MSEC)
-#define CLAIM_ROUNDS	 3
-#define LOCK_TIMEOUT_ROUNDS	 5
+/*
+ * Acquiring the disk lock takes two I/O cycles, and may first have to wait for one. Each can take
+ * as long as the interval between cycles.
+ */
+#define ROUND_TYPICAL_US    (10 * USEC_PER_MSEC)
+#define CLAIM_ROUNDS	    3
+#define LOCK_TIMEOUT_ROUNDS 5
 
-/* One node less leaves exactly half of the votes, and the disk decides. */
+/* Returns true if losing one node can leave exactly half of the votes, so that the disk decides. */
 static bool qdisk_breaks_tie(const struct config *config)
 {
 	uint32_t total = 0, most = 0;
@@ -77,7 +86,10 @@ static bool qdisk_breaks_tie(const struct config *config)
 	return config_has_quorum_disk(config) && 2 * most == total;
 }
 
-/* docs/disk.md, B10a: who did not run the groups waits a moment, then claims. */
+/*
+ * The node that did not run the groups waits briefly before it claims the disk (docs/disk.md,
+ * B10a).
+ */
 static void compute_qdisk_times(const struct config *config, struct config_failover_times *times)
 {
 	const struct timing_config *t = &config->timing;
@@ -86,9 +98,11 @@ static void compute_qdisk_times(const struct config *config, struct config_failo
 
 	times->view.typical_us += 2 * t->interval_us + 2 * ROUND_TYPICAL_US;
 	times->view.worst_us += 2 * t->interval_us + claim;
-	times->disk_lock_wait_us = hold + hold * t->drift_ppm / 1000000 + t->lease_margin_us; /* B6, 1 */
+	/* B6, 1 */
+	times->disk_lock_wait_us = hold + hold * t->drift_ppm / 1000000 + t->lease_margin_us;
 	times->solo_start_us =
-		MAX(t->startup_wait_us, times->disk_lock_wait_us + t->timeout_us + claim) + t->interval_us;
+		MAX(t->startup_wait_us, times->disk_lock_wait_us + t->timeout_us + claim) +
+		t->interval_us;
 }
 
 static bool all_groups_have_fip(const struct config *config)
@@ -114,10 +128,11 @@ static uint64_t probe_duration_us(const struct timing_config *t, uint64_t lease,
 }
 
 /*
- * Rule A9: probing begins with the first heartbeat that is overdue. At worst only the other node
- * notices the silence, and says so a timeout later.
+ * Probing starts with the first overdue heartbeat (rule A9). In the worst case only the other node
+ * notices the loss, and reports it one timeout later.
  */
-static void compute_arbiter_times(const struct config *config, uint64_t lease, struct config_failover_times *times)
+static void compute_arbiter_times(const struct config *config, uint64_t lease,
+				  struct config_failover_times *times)
 {
 	const struct timing_config *t = &config->timing;
 	uint64_t probing = probe_duration_us(t, lease, PAIR_ROUNDS_CLEAN);
@@ -127,8 +142,8 @@ static void compute_arbiter_times(const struct config *config, uint64_t lease, s
 	times->lease.best_us = noticed + probing + t->interval_us / 4;
 	times->lease.typical_us = noticed + probing + t->interval_us * 3 / 4;
 	times->lease.worst_us = t->timeout_us + probing + 2 * t->interval_us;
-	times->solo_start_us = t->startup_wait_us + t->timeout_us + probe_duration_us(t, lease, sweep) +
-			  3 * t->interval_us;
+	times->solo_start_us = t->startup_wait_us + t->timeout_us +
+			       probe_duration_us(t, lease, sweep) + 3 * t->interval_us;
 }
 
 void config_compute_failover_times(const struct config *config, struct config_failover_times *ret)
@@ -138,10 +153,12 @@ void config_compute_failover_times(const struct config *config, struct config_fa
 	struct config_failover_times times = {0};
 
 	times.detection = span_after_last_heartbeat(t->timeout_us, t->interval_us);
-	times.detection.worst_us += t->interval_us; /* the last look was just before */
+	/* The previous check may have run just before the timeout. */
+	times.detection.worst_us += t->interval_us;
 	times.view = times.detection;
 	times.view.typical_us += VIEW_TYPICAL_US;
-	times.view.worst_us += 2 * t->interval_us; /* proposal and acceptance each lost once */
+	/* The proposal and the acceptance are each lost once. */
+	times.view.worst_us += 2 * t->interval_us;
 	if (qdisk_breaks_tie(config))
 		compute_qdisk_times(config, &times);
 	times.lease = span_after_last_heartbeat(lease, t->interval_us);
@@ -149,7 +166,7 @@ void config_compute_failover_times(const struct config *config, struct config_fa
 		compute_arbiter_times(config, lease, &times);
 	times.takeover.best_us = MAX(times.view.best_us, times.lease.best_us);
 	times.takeover.typical_us = MAX(times.view.typical_us, times.lease.typical_us);
-	/* The order to the new owner lost once. */
+	/* The assignment to the new owner is lost once. */
 	times.takeover.worst_us = MAX(times.view.worst_us, times.lease.worst_us) + t->interval_us;
 	if (config->takeover == TAKEOVER_FENCE) {
 		compute_fence_times(config, &times);
@@ -178,7 +195,7 @@ uint64_t config_group_max_start_us(const struct config *config, uint16_t group, 
 	return last;
 }
 
-/* Tenths of milliseconds: "1261.2". */
+/* Prints milliseconds with one decimal: "1261.2". */
 static void print_ms(uint64_t us, FILE *out)
 {
 	uint64_t tenths = (us + 50) / 100;
@@ -200,7 +217,8 @@ static void print_span_line(const char *label, const struct config_span *span, F
 	(void)fputc('\n', out);
 }
 
-static void print_node_failure_times(const struct config *config, const struct config_failover_times *times, FILE *out)
+static void print_node_failure_times(const struct config *config,
+				     const struct config_failover_times *times, FILE *out)
 {
 	char label[80], text[DURATION_STRLEN];
 
@@ -211,12 +229,14 @@ static void print_node_failure_times(const struct config *config, const struct c
 	print_span_line(label, &times->detection, out);
 	print_span_line("they have formed a cluster without it", &times->view, out);
 	if (config->takeover == TAKEOVER_FENCE) {
-		print_span_line("its first fencing level has confirmed it off", &times->fenced, out);
+		print_span_line("its first fencing level has confirmed it off", &times->fenced,
+				out);
 		print_span_line("or its last level, if all others fail", &times->last_level, out);
 	} else {
-		print_span_line(config_has_arbiter(config) ? "probes for its IPs have gone unanswered"
-						      : "its lease has expired",
-			   &times->lease, out);
+		print_span_line(config_has_arbiter(config)
+					? "probes for its IPs have gone unanswered"
+					: "its lease has expired",
+				&times->lease, out);
 	}
 	print_span_line("its groups start on other nodes", &times->takeover, out);
 	if (config->takeover == TAKEOVER_FENCE)
@@ -226,8 +246,8 @@ static void print_node_failure_times(const struct config *config, const struct c
 			"level works\n");
 }
 
-static void print_group_downtime(const struct config *config, uint16_t i, const struct config_failover_times *times,
-			FILE *out)
+static void print_group_downtime(const struct config *config, uint16_t i,
+				 const struct config_failover_times *times, FILE *out)
 {
 	const struct group_config *group = &config->groups[i];
 	char text[DURATION_STRLEN];
@@ -245,13 +265,14 @@ static void print_group_downtime(const struct config *config, uint16_t i, const 
 	(void)fputc('\n', out);
 }
 
-static void print_group_names(const struct config *config, const uint16_t *groups, uint8_t n, FILE *out)
+static void print_group_names(const struct config *config, const uint16_t *groups, uint8_t n,
+			      FILE *out)
 {
 	for (uint8_t k = 0; k < n; k++)
 		(void)fprintf(out, "%s %s", k ? "," : "", config->groups[groups[k]].name);
 }
 
-/* Waits for other groups come on top of all that: rule G13 knows no exception for failovers. */
+/* Waits for other groups add to these times, because rule G13 also applies to failovers. */
 static void print_start_waits(const struct config *config, FILE *out)
 {
 	const struct group_config *group;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Two configurations: whether one may take the place of the other. */
+/* Determines what it takes to replace one configuration with another. */
 #include "config/change.h"
 #include "include/deciders.h"
 #include "include/volume.h"
@@ -12,8 +12,8 @@
 
 /* ---- the values of one object ---- */
 
-int config_collect_values(const struct config *config, enum config_section section, const void *object,
-		     enum key_filter filter, struct key_values *ret)
+int config_collect_values(const struct config *config, enum config_section section,
+			  const void *object, enum key_filter filter, struct key_values *ret)
 {
 	struct config_printer printer = {.config = config,
 					 .out = open_memstream(&ret->text, &ret->size)};
@@ -41,7 +41,8 @@ const char *config_find_value(const struct key_values *values, const char *key)
 
 /* ---- objects ---- */
 
-bool config_get_item(const struct config *c, enum config_section section, size_t i, struct config_item *ret)
+bool config_get_item(const struct config *c, enum config_section section, size_t i,
+		     struct config_item *ret)
 {
 	const struct resource_config *resource = &c->resources[i < RESOURCES_MAX ? i : 0];
 
@@ -71,7 +72,7 @@ bool config_find_item(const struct config *config, enum config_section section,
 }
 
 bool config_has_same_order(const struct config *from, const struct config *to,
-		       enum config_section section)
+			   enum config_section section)
 {
 	struct config_item a, b;
 	size_t i = 0;
@@ -82,7 +83,7 @@ bool config_has_same_order(const struct config *from, const struct config *to,
 	return !config_get_item(from, section, i, &a) && !config_get_item(to, section, i, &b);
 }
 
-/* ---- who decides ---- */
+/* ---- tiebreakers ---- */
 
 static bool strings_equal(const char *a, const char *b)
 {
@@ -97,19 +98,24 @@ static bool string_lists_equal(char *const *a, char *const *b)
 	return !(a && *a) && !(b && *b);
 }
 
-/* All that etcd is asked with: a wrong certificate is as bad as a wrong address. */
-static bool etcd_settings_equal(const struct local_site_config *a, const struct local_site_config *b)
+/*
+ * Compares all connection settings, because a wrong certificate is as harmful as a wrong address.
+ */
+static bool etcd_settings_equal(const struct local_site_config *a,
+				const struct local_site_config *b)
 {
 	return string_lists_equal(a->etcd, b->etcd) && strings_equal(a->etcd_ca, b->etcd_ca) &&
 	       strings_equal(a->etcd_certificate, b->etcd_certificate) &&
-	       strings_equal(a->etcd_key, b->etcd_key) && strings_equal(a->etcd_user, b->etcd_user) &&
+	       strings_equal(a->etcd_key, b->etcd_key) &&
+	       strings_equal(a->etcd_user, b->etcd_user) &&
 	       strings_equal(a->etcd_password_file, b->etcd_password_file);
 }
 
 unsigned int config_changed_tiebreakers(const struct config *from, const struct config *to)
 {
-	bool arbiter = config_has_arbiter(to) &&
-		       (!config_has_arbiter(from) || !string_lists_equal(from->arbiters, to->arbiters));
+	bool arbiter =
+		config_has_arbiter(to) &&
+		(!config_has_arbiter(from) || !string_lists_equal(from->arbiters, to->arbiters));
 	bool etcd = to->site.etcd && !etcd_settings_equal(&from->site, &to->site);
 	bool disk =
 		config_has_quorum_disk(to) && strcmp(from->quorum_disk.id, to->quorum_disk.id) != 0;
@@ -118,9 +124,12 @@ unsigned int config_changed_tiebreakers(const struct config *from, const struct 
 	       (disk ? TIEBREAKER_DISK : 0U);
 }
 
-/* ---- what has to stop ---- */
+/* ---- resources that must stop ---- */
 
-/* How it is stopped, not what: a wrong stop program can be put right. */
+/*
+ * These keys say how a resource is operated, not which object it is. A broken stop program can thus
+ * be corrected.
+ */
 static bool is_method_key(const char *key)
 {
 	static const char *const keys[] = {"depends", "start",	 "stop",  "user",
@@ -132,7 +141,10 @@ static bool is_method_key(const char *key)
 	return false;
 }
 
-/* To stop another unit, file system or address does not stop what was started (C4). */
+/*
+ * If the unit, file system or address changed, stopping the new one would not stop the one that was
+ * started (C4).
+ */
 static bool is_different_resource(const struct key_values *from, const struct key_values *to)
 {
 	for_each_value(name, from) if (!is_method_key(name) &&
@@ -141,7 +153,8 @@ static bool is_different_resource(const struct key_values *from, const struct ke
 	return false;
 }
 
-enum config_resource_change config_classify_change(const struct config *from, const struct config *to, uint16_t resource)
+enum config_resource_change config_classify_change(const struct config *from,
+						   const struct config *to, uint16_t resource)
 {
 	_cleanup_values_ struct key_values a = {0}, b = {0};
 	struct config_item items[2];
@@ -149,7 +162,7 @@ enum config_resource_change config_classify_change(const struct config *from, co
 	if (!config_get_item(from, CONFIG_RESOURCE, resource, &items[0]) ||
 	    !config_find_item(to, CONFIG_RESOURCE, &items[0], &items[1]))
 		return CONFIG_RESOURCE_REMOVED;
-	/* without memory to know it, it counts as changed */
+	/* If we run out of memory, assume that it changed. */
 	if (config_collect_values(from, CONFIG_RESOURCE, items[0].object, KEYS_NOT_LIVE, &a) < 0 ||
 	    config_collect_values(to, CONFIG_RESOURCE, items[1].object, KEYS_NOT_LIVE, &b) < 0)
 		return CONFIG_RESOURCE_CHANGED;
@@ -159,7 +172,7 @@ enum config_resource_change config_classify_change(const struct config *from, co
 }
 
 void config_find_affected_groups(const struct config *from, const struct config *to,
-		     uint8_t ret[GROUPS_MAX / 8])
+				 uint8_t ret[GROUPS_MAX / 8])
 {
 	memset(ret, 0, GROUPS_MAX / 8);
 	for (uint16_t i = 0; i < from->n_resources; i++) {
@@ -170,10 +183,10 @@ void config_find_affected_groups(const struct config *from, const struct config 
 	}
 }
 
-/* ---- what a process that runs cannot take ---- */
+/* ---- changes that need a restart ---- */
 
 static int print_restart_key_changes(const struct config *from, const struct config *to,
-			 enum config_section section, size_t i, FILE *out)
+				     enum config_section section, size_t i, FILE *out)
 {
 	const void *a = config_get_object(from, section, i), *b = config_get_object(to, section, i);
 	_cleanup_values_ struct key_values old = {0}, new = {0};
@@ -181,14 +194,15 @@ static int print_restart_key_changes(const struct config *from, const struct con
 	if (config_collect_values(from, section, a, KEYS_NEED_RESTART, &old) < 0 ||
 	    config_collect_values(to, section, b, KEYS_NEED_RESTART, &new) < 0)
 		return -ENOMEM;
-	for_each_value(name, &old) if (strcmp(next_string(name), config_find_value(&new, name)) != 0)(
-		void) fprintf(out, "%s of %s%s%s\n", name, config_section_to_string(section),
-			      section == CONFIG_NODE ? " " : "",
-			      section == CONFIG_NODE ? (const char *)a : "");
+	for_each_value(name, &old) if (strcmp(next_string(name), config_find_value(&new, name)) !=
+				       0)(void)
+		fprintf(out, "%s of %s%s%s\n", name, config_section_to_string(section),
+			section == CONFIG_NODE ? " " : "",
+			section == CONFIG_NODE ? (const char *)a : "");
 	return 0;
 }
 
-/* Who was there keeps the number; new ones come behind (docs/protocol.md, J1). */
+/* Existing nodes must keep their IDs; new nodes are appended (docs/protocol.md, J1). */
 static bool are_node_ids_preserved(const struct config *from, const struct config *to)
 {
 	for (uint8_t n = 0; n < from->n_nodes; n++)
@@ -197,9 +211,11 @@ static bool are_node_ids_preserved(const struct config *from, const struct confi
 	return true;
 }
 
-char *config_list_restart_reasons(const struct config *from, const struct config *to, bool hot_restart)
+char *config_list_restart_reasons(const struct config *from, const struct config *to,
+				  bool hot_restart)
 {
-	bool same = hot_restart ? are_node_ids_preserved(from, to) : config_has_same_order(from, to, CONFIG_NODE);
+	bool same = hot_restart ? are_node_ids_preserved(from, to)
+				: config_has_same_order(from, to, CONFIG_NODE);
 	bool takeover = from->takeover != to->takeover;
 	char *text = NULL;
 	size_t size;
@@ -213,11 +229,15 @@ char *config_list_restart_reasons(const struct config *from, const struct config
 		(void)fputs("takeover of cluster\n", out);
 	if (strcmp(from->quorum_disk.id, to->quorum_disk.id) != 0)
 		(void)fputs("id of quorum_disk\n", out);
-	else if (!hot_restart && !takeover && config_fencing_breaks_tie(from) != config_fencing_breaks_tie(to))
+	else if (!hot_restart && !takeover &&
+		 config_fencing_breaks_tie(from) != config_fencing_breaks_tie(to))
 		(void)fputs(
 			"fencing of equal halves: a node now has fencing devices, or has none\n",
 			out);
-	/* docs/protocol.md, J9: where leases are no proof, nobody waits for a watchdog */
+	/*
+	 * Where lease expiry does not confirm that a node is down, no node waits for a watchdog
+	 * (docs/protocol.md, J9).
+	 */
 	if (!takeover && (config_relies_on_watchdogs(from) != config_relies_on_watchdogs(to) ||
 			  (config_relies_on_watchdogs(to) &&
 			   from->timing.lease_margin_us != to->timing.lease_margin_us)))
@@ -239,9 +259,9 @@ char *config_list_restart_reasons(const struct config *from, const struct config
 	return NULL;
 }
 
-/* ---- where the copies of volumes are ---- */
+/* ---- location of volume replicas ---- */
 
-/* The volume group of LVM may have been renamed. */
+/* The LVM volume group may simply have been renamed. */
 static bool exists_in_volume_group(const struct volume_config *volume, const char *group)
 {
 	char path[sizeof "/dev//hf-" + VOLUME_LVM_SIZE + 12];
@@ -251,7 +271,7 @@ static bool exists_in_volume_group(const struct volume_config *volume, const cha
 }
 
 void config_check_storage_change(const struct config *from, const struct config *to, uint8_t node,
-			  struct config_report *report)
+				 struct config_report *report)
 {
 	const char *was = from->storage.volume_group, *is = to->storage.volume_group;
 
@@ -273,10 +293,10 @@ void config_check_storage_change(const struct config *from, const struct config 
 	}
 }
 
-/* ---- each node's own business ---- */
+/* ---- node-local settings ---- */
 
 void config_check_local_watchdog(const struct config *config, const struct config *local,
-			       struct config_report *report)
+				 struct config_report *report)
 {
 	uint64_t min_margin = config_watchdog_margin_us(config, &local->watchdog);
 	char is[DURATION_STRLEN], must[DURATION_STRLEN];
@@ -295,13 +315,14 @@ void config_check_local_watchdog(const struct config *config, const struct confi
 			"the file of this node, restart holdfastd, and try again");
 }
 
-static int copy_local_field(const struct config_key *key, struct config *config, const struct config *local)
+static int copy_local_field(const struct config_key *key, struct config *config,
+			    const struct config *local)
 {
 	char **mine = config_get_field(key, config);
 	char *const *theirs = config_get_field(key, (struct config *)(uintptr_t)local);
 	char *copy;
 
-	if (!key->type->free) { /* a number */
+	if (!key->type->free) { /* A number, which is not allocated. */
 		bool same = memcmp(mine, theirs, key->type->width) == 0;
 
 		memcpy(mine, theirs, key->type->width);
@@ -321,7 +342,10 @@ int config_keep_local_settings(struct config *config, const struct config *local
 {
 	static const enum config_section sections[] = {CONFIG_AGENT, CONFIG_WATCHDOG,
 						       CONFIG_QUORUM_DISK};
-	/* which disk it is decides the cluster; what it is called here, this node */
+	/*
+	 * The ID of the quorum disk is cluster-wide. Its device path is local, and is kept only if
+	 * the ID is unchanged.
+	 */
 	bool same_disk = strcmp(config->quorum_disk.id, local->quorum_disk.id) == 0;
 	int changed = 0;
 

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What no value alone shows: whether names and addresses are distinct, whether a majority is
- * possible, and whether every takeover has something that enforces its proof (protocol.md Q1). */
+/*
+ * Validation across values: names and addresses must be unique, a majority must be possible, and
+ * every takeover needs a mechanism that guarantees that the lost node has stopped (protocol.md Q1).
+ */
 #include "config/internal.h"
 #include "include/deciders.h"
 
@@ -14,13 +16,16 @@
 #include <inttypes.h>
 #include <string.h>
 
-/* ---- what groups ask of each other: waits (rule G13) and exclusions (rule G11) ---- */
+/* ---- constraints between groups: ordering (rule G13) and exclusions (rule G11) ---- */
 
-/* ---- waits on the same node ---- */
+/* ---- colocation ---- */
 
-/* Adds the groups that must be online on a node before `group` can be, and those that these need
- * there in turn. */
-static void collect_colocated_groups(const struct config *config, uint16_t group, bool colocated[GROUPS_MAX])
+/*
+ * Marks `group` and, transitively, all groups that must be online on the same node before it can
+ * start.
+ */
+static void collect_colocated_groups(const struct config *config, uint16_t group,
+				     bool colocated[GROUPS_MAX])
 {
 	uint16_t stack[GROUPS_MAX] = {group}, n = 1;
 
@@ -38,7 +43,8 @@ static void collect_colocated_groups(const struct config *config, uint16_t group
 }
 
 static void check_colocation_has_node(const struct config *config, uint16_t group,
-			      const bool colocated[GROUPS_MAX], struct config_report *report)
+				      const bool colocated[GROUPS_MAX],
+				      struct config_report *report)
 {
 	const struct group_config *at = &config->groups[group];
 	node_mask common = group_node_mask(at);
@@ -56,8 +62,9 @@ static void check_colocation_has_node(const struct config *config, uint16_t grou
 	}
 }
 
-static void check_colocation_vs_exclusions(const struct config *config, uint16_t group, const bool colocated[GROUPS_MAX],
-			struct config_report *report)
+static void check_colocation_vs_exclusions(const struct config *config, uint16_t group,
+					   const bool colocated[GROUPS_MAX],
+					   struct config_report *report)
 {
 	const char *name = config->groups[group].name;
 
@@ -82,7 +89,8 @@ static void check_colocation_vs_exclusions(const struct config *config, uint16_t
 	}
 }
 
-static void check_group_colocation(const struct config *config, uint16_t i, struct config_report *report)
+static void check_group_colocation(const struct config *config, uint16_t i,
+				   struct config_report *report)
 {
 	const struct group_config *group = &config->groups[i];
 	bool colocated[GROUPS_MAX] = {false};
@@ -94,8 +102,12 @@ static void check_group_colocation(const struct config *config, uint16_t i, stru
 	check_colocation_vs_exclusions(config, i, colocated, report);
 }
 
-/* Rule G40: its instances start on nodes where nothing else of the group runs. */
-static void check_clone_dependencies(const struct config *config, uint16_t i, struct config_report *report)
+/*
+ * Clone instances also start on nodes where nothing else of the group runs, so a clone may depend
+ * only on clones (rule G40).
+ */
+static void check_clone_dependencies(const struct config *config, uint16_t i,
+				     struct config_report *report)
 {
 	const struct resource_config *r = &config->resources[i];
 
@@ -120,10 +132,10 @@ static void check_ordering_constraints(const struct config *config, struct confi
 		check_group_colocation(config, i, report);
 }
 
-/* ---- whether monitors can do what they are there for ---- */
+/* ---- monitors ---- */
 
 static void check_monitor_nodes(const struct config *config, const struct monitor_config *monitor,
-			 struct config_report *report)
+				struct config_report *report)
 {
 	uint16_t index = config_get_monitor_group(config, monitor);
 	unsigned int node;
@@ -140,9 +152,10 @@ static void check_monitor_nodes(const struct config *config, const struct monito
 	}
 }
 
-/* ---- steps ---- */
+/* ---- recovery steps ---- */
 
-static void check_monitor_final_action(const struct monitor_config *monitor, struct config_report *report)
+static void check_monitor_final_action(const struct monitor_config *monitor,
+				       struct config_report *report)
 {
 	bool object = monitor->recovery == RECOVER_RESOURCE || monitor->recovery == RECOVER_GROUP;
 
@@ -156,7 +169,10 @@ static void check_monitor_final_action(const struct monitor_config *monitor, str
 			     "a group or resource");
 }
 
-/* Rules M8, M9: it has to say something of nodes where its group is not. */
+/*
+ * A monitor that controls placement must also work on nodes where its group does not run (rules M8,
+ * M9).
+ */
 static void check_monitor_gate(const struct monitor_config *monitor, struct config_report *report)
 {
 	if (monitor->gate && (monitor->timing || monitor->type == MONITOR_FIP))
@@ -167,7 +183,7 @@ static void check_monitor_gate(const struct monitor_config *monitor, struct conf
 					     : "A floating IP is only where it runs");
 }
 
-/* ---- what it looks at ---- */
+/* ---- monitor targets ---- */
 
 static bool strings_set_and_equal(const char *a, const char *b)
 {
@@ -175,11 +191,11 @@ static bool strings_set_and_equal(const char *a, const char *b)
 }
 
 static void check_monitor_watchdog(const struct config *config, uint16_t index,
-			   struct config_report *report)
+				   struct config_report *report)
 {
 	const struct monitor_config *monitor = &config->monitors[index];
 
-	/* It is fed once an interval, after a good check. */
+	/* The watchdog is fed once per interval, after a successful check. */
 	if (monitor->watchdog && monitor->timeout_us < monitor->interval_us + USEC_PER_SEC)
 		config_error(report, CONFIG_MONITOR, monitor,
 			     "watchdog = \"%.100s\" could reset a healthy node. Set timeout at "
@@ -202,7 +218,8 @@ static void check_monitor_watchdog(const struct config *config, uint16_t index,
 	}
 }
 
-static void check_monitor_settings(const struct config *config, uint16_t i, struct config_report *report)
+static void check_monitor_settings(const struct config *config, uint16_t i,
+				   struct config_report *report)
 {
 	const struct monitor_config *monitor = &config->monitors[i];
 
@@ -223,7 +240,7 @@ static void check_all_monitors(const struct config *config, struct config_report
 		check_monitor_settings(config, i, report);
 }
 
-/* ---- whether a quorum disk has anything to decide (docs/disk.md) ---- */
+/* ---- quorum disk (docs/disk.md) ---- */
 
 bool config_is_even_split_possible(const struct config *config)
 {
@@ -280,9 +297,12 @@ static void check_quorum_disk(const struct config *config, struct config_report 
 				    format_duration(must, config->timing.timeout_us));
 }
 
-/* ---- an arbiter (protocol.md, rule A1): what cannot be one ---- */
+/* ---- arbiter (protocol.md, rule A1) ---- */
 
-/* With more nodes or with fencing it has no vote, and only guides placement (rule A23). */
+/*
+ * With more than two nodes or with fencing, the arbiter has no vote and only guides placement (rule
+ * A23).
+ */
 static void check_arbiter_applicable(const struct config *config, struct config_report *report)
 {
 	unsigned int line = config_cluster_key_line(config, "arbiter");
@@ -302,8 +322,12 @@ static void check_arbiter_applicable(const struct config *config, struct config_
 				    "have the same number of votes. Remove witness and votes");
 }
 
-/* What makes this address useless as an arbiter, for the end of a sentence; NULL: nothing. */
-static const char *arbiter_address_problem(const struct config *config, const char *address, const char **name)
+/*
+ * Describes why the address cannot be an arbiter, or returns NULL if it can. The text, followed by
+ * *name, completes a sentence.
+ */
+static const char *arbiter_address_problem(const struct config *config, const char *address,
+					   const char **name)
 {
 	char text[INET6_ADDRSTRLEN];
 
@@ -313,7 +337,8 @@ static const char *arbiter_address_problem(const struct config *config, const ch
 	for (uint8_t n = 0; n < config->n_nodes; n++)
 		for (uint8_t k = 0; k < config->nodes[n].n_links; k++) {
 			*name = config->nodes[n].name;
-			if (strcmp(config_format_link(&config->nodes[n].link[k], text), address) == 0)
+			if (strcmp(config_format_link(&config->nodes[n].link[k], text), address) ==
+			    0)
 				return "an address of node ";
 		}
 	for (uint16_t i = 0; i < config->n_resources; i++) {
@@ -339,7 +364,10 @@ static void check_arbiter_ping_rate(const struct config *config, struct config_r
 		"runs alone. Set detection_time = \"240ms\" or longer");
 }
 
-/* Which addresses can be an arbiter, and for whom; needs groups. */
+/*
+ * Checks the arbiter addresses and whether this cluster can use an arbiter. The groups must have
+ * been parsed.
+ */
 static void check_arbiter(const struct config *config, struct config_report *report)
 {
 	if (!config->arbiters)
@@ -358,7 +386,7 @@ static void check_arbiter(const struct config *config, struct config_report *rep
 }
 
 static void check_unique_names(const struct config *config, enum config_section section,
-			struct config_report *report)
+			       struct config_report *report)
 {
 	const char *name, *other;
 
@@ -375,9 +403,12 @@ static void check_unique_names(const struct config *config, enum config_section 
 
 /* ---- nodes ---- */
 
-/* The node before `node`, or `node` itself with a lower link number, that has this address. */
+/*
+ * Returns an earlier node that has the same address, or `node` itself if an earlier link has it, or
+ * NULL.
+ */
 static const struct node_config *find_duplicate_link(const struct config *config,
-					   const struct node_config *node, uint8_t link)
+						     const struct node_config *node, uint8_t link)
 {
 	for (const struct node_config *other = config->nodes; other <= node; other++) {
 		uint8_t n = other == node ? link : other->n_links;
@@ -390,7 +421,7 @@ static const struct node_config *find_duplicate_link(const struct config *config
 }
 
 static void check_node_links(const struct config *config, const struct node_config *node,
-			struct config_report *report)
+			     struct config_report *report)
 {
 	const struct node_config *first = config_get_present_node(config, 0);
 	char text[INET6_ADDRSTRLEN];
@@ -419,7 +450,7 @@ static void check_node_links(const struct config *config, const struct node_conf
 }
 
 static void check_node_settings(const struct config *config, const struct node_config *node,
-		       struct config_report *report)
+				struct config_report *report)
 {
 	if (node->removed) {
 		if (node->n_links || node->n_fence_levels)
@@ -459,7 +490,7 @@ static struct votes count_votes(const struct config *config)
 	return votes;
 }
 
-/* Of two equal halves one goes on. */
+/* Returns true if one half can continue after an even split. */
 static bool has_even_split_tiebreaker(const struct config *config)
 {
 	return config_fencing_breaks_tie(config) || config_has_quorum_disk(config);
@@ -484,7 +515,7 @@ static void check_quorum_votes(const struct config *config, struct config_report
 		return;
 	if (config->arbiters && config->takeover == TAKEOVER_LEASE &&
 	    config_count_nodes(config) == 2)
-		return; /* config_check_arbiter() says what is wrong */
+		return; /* check_arbiter() reports any problem. */
 	if (votes.voters == 2 && config->takeover == TAKEOVER_FENCE &&
 	    config_relies_on_leases(config) && !has_even_split_tiebreaker(config))
 		config_report_error(
@@ -526,13 +557,14 @@ static void check_all_nodes(const struct config *config, struct config_report *r
 
 /* ---- groups and resources ---- */
 
-static void check_lease_enforcement(const struct config *config, uint16_t i, struct config_report *report)
+static void check_lease_enforcement(const struct config *config, uint16_t i,
+				    struct config_report *report)
 {
 	const struct group_config *group = &config->groups[i];
 	struct config_unenforced found = config_find_unenforced(config, i);
 	const char *subject = found.addresses && found.programs ? "its addresses and programs"
-			   : found.addresses		     ? "its addresses"
-							     : "its programs";
+			      : found.addresses			? "its addresses"
+								: "its programs";
 	const char *when = "holdfastd hangs or is killed";
 	const char *remedy =
 		config->takeover == TAKEOVER_FENCE
@@ -543,17 +575,17 @@ static void check_lease_enforcement(const struct config *config, uint16_t i, str
 
 	if (!found.addresses && !found.programs)
 		return;
-	/* Nobody waits for a program to stop on a node that has lost its lease. */
+	/* The other nodes do not wait for programs to stop on a node that has lost its lease. */
 	if (found.programs)
 		when = "a node loses its network and they stop slowly, or if holdfastd hangs";
 	if (found.programs && config_has_arbiter(config)) {
 		when = "the nodes cannot reach each other";
 		remedy = "Set takeover = \"fence\" with fencing devices, or use a quorum_disk "
-		       "instead of the arbiter, with a watchdog on every node";
+			 "instead of the arbiter, with a watchdog on every node";
 	}
 	if (!found.programs && config->takeover == TAKEOVER_LEASE)
 		remedy = "Remove kernel_support = \"off\", set takeover = \"fence\" with fencing "
-		       "devices, or configure a watchdog on every node";
+			 "devices, or configure a watchdog on every node";
 	if (group->accept_split_brain_risk)
 		config_warning(report, CONFIG_GROUP, group,
 			       "%s could be active on two nodes at once if %s. This risk is "
@@ -566,7 +598,10 @@ static void check_lease_enforcement(const struct config *config, uint16_t i, str
 			     subject, when, remedy);
 }
 
-/* The gateway's exposed process may operate, and nobody who may do only that may become root. */
+/*
+ * The exposed process of the API server has the operate permission, which must not lead to root
+ * access.
+ */
 static void check_access_groups(const struct config *config, struct config_report *report)
 {
 	static const char *const keys[VARLINK_ACCESS_ADMIN] = {
@@ -582,10 +617,10 @@ static void check_access_groups(const struct config *config, struct config_repor
 				admin, keys[i]);
 }
 
-/* ---- all of it ---- */
+/* ---- entry points ---- */
 
 void config_check_each_field(const struct config *config, enum config_section section,
-			 config_field_check *check, struct config_report *report)
+			     config_field_check *check, struct config_report *report)
 {
 	const void *object;
 
@@ -606,7 +641,7 @@ static void run_type_check(const struct config_slot *slot, struct config_report 
 }
 
 static void check_parsed_parts(const struct config *config, unsigned int parts,
-			struct config_report *report)
+			       struct config_report *report)
 {
 	if (parts & CHECK_CLUSTER) {
 		config_check_timing(config, report);
@@ -649,7 +684,7 @@ static void check_parsed_parts(const struct config *config, unsigned int parts,
 }
 
 static void check_and_add_warnings(const struct config *config, unsigned int parts,
-			     struct config_report *report)
+				   struct config_report *report)
 {
 	check_parsed_parts(config, parts, report);
 	config_add_warnings(config, parts, report);

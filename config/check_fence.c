@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Whether the fencing that is configured can prove what takeovers wait for (docs/fencing.md). */
+/*
+ * Checks that the configured fencing can confirm that a node is down, as failover requires
+ * (docs/fencing.md).
+ */
 #include "config/internal.h"
 
 #include <string.h>
 
-/* Whether another node may be asked to take over what this one holds. */
+/* Returns true if the node can run a group that could fail over to another node. */
 static bool node_has_failover_groups(const struct config *config, uint8_t node)
 {
 	for (uint16_t g = 0; g < config->n_groups; g++)
@@ -16,8 +19,12 @@ static bool node_has_failover_groups(const struct config *config, uint8_t node)
 
 /* ---- devices ---- */
 
-/* Metadata do not tell it of these. Any value of network_fencing switches it on, even "0". */
-static void check_device_cuts_power(const struct fence_device_config *device, struct config_report *report)
+/*
+ * The metadata of these agents does not reveal that they only cut the network. Any value of
+ * network_fencing enables it, even "0".
+ */
+static void check_device_cuts_power(const struct fence_device_config *device,
+				    struct config_report *report)
 {
 	if (config_fence_agent_is(device, "fence_aws_vpc_net"))
 		config_error(report, CONFIG_DEVICE, device,
@@ -31,10 +38,13 @@ static void check_device_cuts_power(const struct fence_device_config *device, st
 			     "node is off. Without that key fence_azure_arm switches the power");
 }
 
-/* A device that fences by reservations would find no key of the node, and cut off nobody. */
+/*
+ * With the wrong cluster name, SCSI fencing would not find the node's reservation key and would cut
+ * off nothing.
+ */
 static void check_scsi_cluster_name(const struct config *config,
-			       const struct fence_device_config *device,
-			       struct config_report *report)
+				    const struct fence_device_config *device,
+				    struct config_report *report)
 {
 	const char *name = config_get_fence_parameter(device, "cluster");
 
@@ -46,7 +56,8 @@ static void check_scsi_cluster_name(const struct config *config,
 }
 
 /* Without one of these keys, fence_pve takes the name of the target for the Proxmox host. */
-static void check_proxmox_host_set(const struct fence_device_config *device, struct config_report *report)
+static void check_proxmox_host_set(const struct fence_device_config *device,
+				   struct config_report *report)
 {
 	static const char *const keys[] = {"pve_node",	    "pve-node", "pve_node_auto",
 					   "pve-node-auto", "nodename", "node_name"};
@@ -72,13 +83,14 @@ static void check_fence_device(const struct config *config, uint8_t i, struct co
 
 /* ---- levels ---- */
 
-/* What one device of a level acts on. */
+/* The machine or outlet that one device of a level acts on. */
 struct target {
 	const struct fence_device_config *device;
-	const char *plug, *address, *port; /* NULL: not said */
+	const char *plug, *address, *port; /* NULL if not set. */
 };
 
-static const char *first_set_parameter(const struct fence_device_config *device, const char *const *names)
+static const char *first_set_parameter(const struct fence_device_config *device,
+				       const char *const *names)
 {
 	const char *value = NULL;
 
@@ -89,7 +101,7 @@ static const char *first_set_parameter(const struct fence_device_config *device,
 
 static struct target resolve_outlet_target(const struct fence_outlet *outlet)
 {
-	/* `port` is the old name of `plug`, and `ipport` what others call a port. */
+	/* `port` is the old name of `plug`; the network port is called `ipport`. */
 	static const char *const plugs[] = {"plug", "port", NULL},
 				 *const addresses[] = {"ip", "ipaddr", NULL},
 				 *const ports[] = {"ipport", NULL};
@@ -119,8 +131,8 @@ static bool paths_equal(const char *a, const char *b)
 }
 
 /*
- * Both devices select a machine behind their address, and not the same one. If only one of them
- * selects, the agent's default may be that very machine.
+ * Returns true if both devices select a machine behind their address, and the selections differ. If
+ * only one selects a machine, the other agent's default could be the same machine.
  */
 static bool selects_different_machines(const struct target *a, const struct target *b)
 {
@@ -143,7 +155,7 @@ static bool selects_different_machines(const struct target *a, const struct targ
 	return false;
 }
 
-/* Whether an order to one certainly acts on what the other stands for. */
+/* Returns true if an action on one target certainly affects the other. */
 static bool is_same_fence_target(const struct target *a, const struct target *b)
 {
 	if (!strings_equal(a->plug, b->plug))
@@ -151,7 +163,8 @@ static bool is_same_fence_target(const struct target *a, const struct target *b)
 	if (a->plug && a->device == b->device)
 		return true;
 	return a->address && b->address && strcmp(a->address, b->address) == 0 &&
-	       strings_equal(a->port, b->port) && strings_equal(a->device->agent, b->device->agent) &&
+	       strings_equal(a->port, b->port) &&
+	       strings_equal(a->device->agent, b->device->agent) &&
 	       !selects_different_machines(a, b);
 }
 
@@ -162,7 +175,7 @@ struct node_target {
 };
 
 static void check_target_not_shared(const struct node_target *a, const struct node_target *b,
-			 struct config_report *report)
+				    struct config_report *report)
 {
 	const struct fence_device_config *da = a->target.device, *db = b->target.device;
 
@@ -190,7 +203,7 @@ static void check_target_not_shared(const struct node_target *a, const struct no
 }
 
 static void check_levels_disjoint(const struct config *config, const struct node_target *a,
-			   const struct node_target *b, struct config_report *report)
+				  const struct node_target *b, struct config_report *report)
 {
 	struct fence_outlet of_a[FENCE_LEVEL_DEVICES_MAX], of_b[FENCE_LEVEL_DEVICES_MAX];
 	uint8_t n_a = config_list_fence_outlets(config, a->level, of_a);
@@ -207,16 +220,17 @@ static void check_levels_disjoint(const struct config *config, const struct node
 }
 
 static void check_nodes_fenced_separately(const struct config *config, const struct node_config *a,
-			    const struct node_config *b, struct config_report *report)
+					  const struct node_config *b, struct config_report *report)
 {
 	for (uint8_t i = 0; i < a->n_fence_levels; i++)
 		for (uint8_t k = 0; k < b->n_fence_levels; k++)
-			check_levels_disjoint(config, &(struct node_target){a, &a->fence[i], {NULL}},
-				       &(struct node_target){b, &b->fence[k], {NULL}}, report);
+			check_levels_disjoint(
+				config, &(struct node_target){a, &a->fence[i], {NULL}},
+				&(struct node_target){b, &b->fence[k], {NULL}}, report);
 }
 
 static void check_outlet_limits(const struct config *config, const struct node_config *node,
-			  struct config_report *report)
+				struct config_report *report)
 {
 	struct fence_outlet outlets[FENCE_LEVEL_DEVICES_MAX];
 
@@ -229,9 +243,12 @@ static void check_outlet_limits(const struct config *config, const struct node_c
 					    node->name, FENCE_LEVEL_DEVICES_MAX, FENCE_PLUG_MAX);
 }
 
-/* ---- all of it ---- */
+/* ---- entry point ---- */
 
-/* Without one of these, takeover = "fence" would wait for a person for ever. */
+/*
+ * With takeover = "fence", a node without a fencing level would block failover until an
+ * administrator intervenes.
+ */
 static void check_nodes_have_fencing(const struct config *config, struct config_report *report)
 {
 	for (uint8_t i = 0; i < config->n_nodes; i++) {
@@ -253,7 +270,8 @@ void config_check_fencing(const struct config *config, struct config_report *rep
 		check_outlet_limits(config, &config->nodes[n], report);
 	for (uint8_t a = 0; a < config->n_nodes; a++)
 		for (uint8_t b = (uint8_t)(a + 1); b < config->n_nodes; b++)
-			check_nodes_fenced_separately(config, &config->nodes[a], &config->nodes[b], report);
+			check_nodes_fenced_separately(config, &config->nodes[a], &config->nodes[b],
+						      report);
 	if (config->takeover == TAKEOVER_FENCE)
 		check_nodes_have_fencing(config, report);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* File systems of different groups that are mounted in one another, or in one place (rule G31). */
+/* Checks for nested or identical mount points in different groups (rule G31). */
 #include "config/internal.h"
 
 #include <string.h>
@@ -15,7 +15,7 @@ static bool groups_can_share_node(const struct config *config, uint16_t a, uint1
 	return group_node_mask(&config->groups[a]) & group_node_mask(&config->groups[b]);
 }
 
-/* Rule G21: it runs only where the other one does, and stops before it. */
+/* Returns true if `group` runs only where `other` runs, and stops before it (rule G21). */
 static bool group_follows_group(const struct config *config, uint16_t group, uint16_t other)
 {
 	bool colocated[GROUPS_MAX] = {false}, again = true;
@@ -37,8 +37,8 @@ static bool group_follows_group(const struct config *config, uint16_t group, uin
 	return colocated[other];
 }
 
-static void check_mount_pair(const struct config *config, const struct config_mounts *m, uint16_t inner,
-		       uint16_t outer, struct config_report *report)
+static void check_mount_pair(const struct config *config, const struct config_mounts *m,
+			     uint16_t inner, uint16_t outer, struct config_report *report)
 {
 	const struct resource_config *r = &config->resources[inner];
 	const struct resource_config *outer_resource = &config->resources[outer];
@@ -47,7 +47,8 @@ static void check_mount_pair(const struct config *config, const struct config_mo
 	if (same && r->group == outer_resource->group && inner > outer)
 		config_error(report, CONFIG_RESOURCE, r, "resource \"%s\" has the same mount_point",
 			     outer_resource->name);
-	if (r->group == outer_resource->group || !groups_can_share_node(config, r->group, outer_resource->group))
+	if (r->group == outer_resource->group ||
+	    !groups_can_share_node(config, r->group, outer_resource->group))
 		return;
 	if (same && inner > outer)
 		config_error(report, CONFIG_RESOURCE, r,
@@ -61,8 +62,8 @@ static void check_mount_pair(const struct config *config, const struct config_mo
 			"%.100s is on the file system of group \"%s\" (resource \"%s\"), which "
 			"can be on another node. Put both in one group, or set start_after = "
 			"\"%s\" and start_after_same_node = true",
-			m->path[inner], config->groups[outer_resource->group].name, outer_resource->name,
-			config->groups[outer_resource->group].name);
+			m->path[inner], config->groups[outer_resource->group].name,
+			outer_resource->name, config->groups[outer_resource->group].name);
 }
 
 void config_check_mounts(const struct config *config, struct config_report *report)

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Whether the times that are set fit together: of heartbeats, of the watchdog, of two sites. */
+/*
+ * Checks that the configured times for heartbeats, the watchdog and site failover are consistent.
+ */
 #include "config/internal.h"
 #include "util/parse.h"
 
@@ -8,28 +10,28 @@
 /* ---- heartbeats and leases ---- */
 
 struct bound {
-	const char *key, *other; /* `other` gives the limit */
+	const char *key, *other; /* The limit is derived from the key `other`. */
 	uint64_t value, limit, other_value;
-	bool is_upper; /* the limit is an upper one */
+	bool is_upper;
 	const char *reason;
 };
 
 static void check_timing_bound(const struct config *config, const struct bound *bound,
-			struct config_report *report)
+			       struct config_report *report)
 {
 	char value[DURATION_STRLEN], limit[DURATION_STRLEN], other[DURATION_STRLEN];
 	unsigned int line = config_cluster_key_line(config, bound->key);
 
 	if (bound->is_upper ? bound->value <= bound->limit : bound->value >= bound->limit)
 		return;
-	/* One of the two was set: that is the line to show. */
+	/* Report the line of whichever of the two keys is set in the file. */
 	if (line == 0)
 		line = config_cluster_key_line(config, bound->other);
-	config_report_error(report, line,
-			    "cluster: %s = \"%s\" must be at %s \"%s\" with %s = \"%s\": %s",
-			    bound->key, format_duration(value, bound->value),
-			    bound->is_upper ? "most" : "least", format_duration(limit, bound->limit),
-			    bound->other, format_duration(other, bound->other_value), bound->reason);
+	config_report_error(
+		report, line, "cluster: %s = \"%s\" must be at %s \"%s\" with %s = \"%s\": %s",
+		bound->key, format_duration(value, bound->value),
+		bound->is_upper ? "most" : "least", format_duration(limit, bound->limit),
+		bound->other, format_duration(other, bound->other_value), bound->reason);
 }
 
 static void check_late_warning(const struct config *config, struct config_report *report)

@@ -1,13 +1,16 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What replicated volumes need of the rest of the file (docs/volumes.md). */
+/*
+ * Checks that the rest of the configuration meets the needs of replicated volumes
+ * (docs/volumes.md).
+ */
 #include "config/internal.h"
 #include "include/volume.h"
 
 #include <string.h>
 
-/* What no two of them may have. */
+/* The ID must have been assigned, and must not map to the TCP port of another volume. */
 static void check_volume_id(const struct config *config, const struct volume_config *volume,
-		      struct config_report *report)
+			    struct config_report *report)
 {
 	if (volume->id > config->managed.last_id)
 		config_error(report, CONFIG_VOLUME, volume, "id is above last_id in managed");
@@ -19,7 +22,7 @@ static void check_volume_id(const struct config *config, const struct volume_con
 }
 
 static void check_volume_storage(const struct config *config, const struct volume_config *volume,
-			  struct config_report *report)
+				 struct config_report *report)
 {
 	const struct storage_config *storage = &config->storage;
 
@@ -33,7 +36,7 @@ static void check_volume_storage(const struct config *config, const struct volum
 }
 
 static void check_site_replication(const struct config *config, const struct pair_config *pair,
-		       struct config_report *report)
+				   struct config_report *report)
 {
 	int volume = config_find_object(config, CONFIG_VOLUME, pair->name);
 
@@ -50,7 +53,10 @@ static void check_site_replication(const struct config *config, const struct pai
 		config_error(report, CONFIG_PAIR, pair, "there is no site \"%s\"", pair->site);
 }
 
-/* Rule U11: the row that says which copy is complete must be one. */
+/*
+ * The record of which replica is in sync must never diverge, which an arbiter cannot guarantee
+ * (rule U11).
+ */
 static void check_no_arbiter_with_volumes(const struct config *config, struct config_report *report)
 {
 	if (config_has_arbiter(config) && config_count_core_volumes(config))
@@ -62,9 +68,10 @@ static void check_no_arbiter_with_volumes(const struct config *config, struct co
 			config->n_volumes ? "volume" : "database");
 }
 
-/* Somewhere both its group and its data can be. */
-static void check_group_has_replica_node(const struct config *config, const struct resource_config *r,
-			struct config_report *report)
+/* At least one node must be able to run the group and have a replica of the volume. */
+static void check_group_has_replica_node(const struct config *config,
+					 const struct resource_config *r,
+					 struct config_report *report)
 {
 	const struct group_config *group = &config->groups[r->group];
 	const struct volume_config *volume = &config->volumes[r->volume];
@@ -78,13 +85,15 @@ static void check_group_has_replica_node(const struct config *config, const stru
 			     volume->name);
 }
 
-/* A file system on a volume that nobody starts before it. */
-static void check_mount_depends_on_volume(const struct config *config, uint16_t index, struct config_report *report)
+/* A file system on a volume must depend on the resource that starts the volume. */
+static void check_mount_depends_on_volume(const struct config *config, uint16_t index,
+					  struct config_report *report)
 {
 	const struct resource_config *r = &config->resources[index], *backing;
 	const struct volume_config *volume = config_get_resource_volume(config, index);
-	uint16_t i = volume ? config_get_volume_resource(config, (uint8_t)(volume - config->volumes))
-			    : UINT16_MAX;
+	uint16_t i =
+		volume ? config_get_volume_resource(config, (uint8_t)(volume - config->volumes))
+		       : UINT16_MAX;
 
 	if (!volume || r->volume != UINT8_MAX || i == UINT16_MAX)
 		return;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Loading of a configuration from beginning to end. */
+/* Builds a configuration from text, derives its default times, and frees it. */
 #include "config/internal.h"
 #include "include/config_take.h"
 #include "include/resource.h"
@@ -8,7 +8,7 @@
 #include <string.h>
 #include <sys/param.h>
 
-/* What its keys allocated. */
+/* Frees the values that were allocated for the object's keys. */
 static void free_object_fields(enum config_section section, void *object)
 {
 	const struct config_key *key = NULL;
@@ -31,7 +31,7 @@ struct config *config_free(struct config *config)
 		     i++)
 			free_object_fields(CONFIG_LEVEL, object);
 	for (enum config_section s = CONFIG_FILE; s < CONFIG_SECTION_COUNT_; s++)
-		if (!config_section_is_list(s)) /* also of one that is not whole */
+		if (!config_section_is_list(s)) /* The section may have been parsed only in part. */
 			free_object_fields(s, config);
 		else
 			for (size_t i = 0;
@@ -46,7 +46,7 @@ static void config_freep(struct config **config)
 	(void)config_free(*config);
 }
 
-/* ---- times: one number, the detection time, gives all others ---- */
+/* ---- default times, all derived from the detection time ---- */
 
 #define SMALL_CLUSTER_NODES 8
 
@@ -63,10 +63,10 @@ static void set_default_u32(uint32_t *field, uint32_t v)
 }
 
 /*
- * Short where a failover that was not needed costs little, and nothing but our own kernel programs
- * has to answer in time: floating IPs, and a majority that decides. What else a failover does takes
- * seconds anyway (start programs, switch a machine off), and many nodes would send each other too
- * many heartbeats. Who sets single times sets them for 1 s.
+ * The default is short (250 ms) if a needless failover is cheap and only our BPF programs have to
+ * respond in time: floating IPs only, with quorum by majority. Otherwise it is 1 s, because
+ * starting programs or fencing takes seconds anyway, and a large cluster would send too many
+ * heartbeats. Individually configured times also assume 1 s.
  */
 static uint64_t default_detection_us(const struct config *config)
 {
@@ -84,7 +84,10 @@ static uint64_t default_detection_us(const struct config *config)
 	return MS(250);
 }
 
-/* A missing heartbeat is asked for again at once (protocol.md, D6), so a few do. */
+/*
+ * A few heartbeats per timeout are enough, because a missing one is requested again immediately
+ * (protocol.md, D6).
+ */
 static uint64_t default_interval_us(uint64_t detection_us)
 {
 	uint64_t us = MAX(detection_us / 10, MS(50)), max_us = detection_us / 5;
@@ -99,8 +102,11 @@ void config_derive_timing(struct timing_config *t)
 	set_default_u64(&t->interval_us, default_interval_us(d));
 	set_default_u64(&t->timeout_us, d);
 	set_default_u64(&t->stall_timeout_us, MAX(SECONDS(5), t->timeout_us));
-	/* Longer than the silence that counts as failure, so that detection and not the lease is
-	 * what a node with late beats runs into; by little, since a takeover waits for it. */
+	/*
+	 * The lease is longer than the failure timeout, so that a node with late heartbeats hits
+	 * failure detection before its lease expires. It is only slightly longer, because a
+	 * takeover waits for it.
+	 */
 	set_default_u64(&t->lease_us, d + MAX(t->interval_us, d / 5));
 	set_default_u64(&t->lease_margin_us, MAX(MS(2), t->lease_us / 20));
 	set_default_u32(&t->drift_ppm, CONFIG_DRIFT_PPM);
@@ -116,8 +122,8 @@ void config_derive_timing(struct timing_config *t)
 
 /* ---- loading ---- */
 
-int config_build_from_text(const char *text, const struct config_checker *checker, struct config **ret,
-		struct config_report *report)
+int config_build_from_text(const char *text, const struct config_checker *checker,
+			   struct config **ret, struct config_report *report)
 {
 	_cleanup_(config_freep) struct config *config = calloc(1, sizeof *config);
 	unsigned int parts = 0;
@@ -134,7 +140,8 @@ int config_build_from_text(const char *text, const struct config_checker *checke
 		config->timing.detection_us = default_detection_us(config);
 	config_derive_timing(&config->timing);
 	min_margin = config_watchdog_margin_us(config, &config->watchdog);
-	if (config_cluster_key_line(config, "lease_margin") == 0 && config->timing.lease_margin_us < min_margin)
+	if (config_cluster_key_line(config, "lease_margin") == 0 &&
+	    config->timing.lease_margin_us < min_margin)
 		config->timing.lease_margin_us = min_margin;
 	if (checker)
 		checker->check(config, parts, report);

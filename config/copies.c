@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Where the copies of volumes and databases are, and which links they use (docs/volumes.md). */
+/* Queries about the replicas of volumes and databases, and the links they use (docs/volumes.md). */
 #include "config/internal.h"
 #include "include/copies.h"
 #include "include/resource.h"
@@ -7,7 +7,8 @@
 
 #include <string.h>
 
-const struct volume_config *config_get_resource_volume(const struct config *config, uint16_t resource)
+const struct volume_config *config_get_resource_volume(const struct config *config,
+						       uint16_t resource)
 {
 	const struct resource_config *r = &config->resources[resource];
 	const struct config_key *key = config_key_find(CONFIG_RESOURCE, r, "device");
@@ -33,17 +34,19 @@ static bool node_has_name(const struct config *config, uint8_t node, const char 
 	return name && strcmp(config->nodes[node].name, name) == 0;
 }
 
-enum config_replica_role config_get_replica_role(const struct config *config, const struct volume_config *volume,
-				uint8_t node)
+enum config_replica_role config_get_replica_role(const struct config *config,
+						 const struct volume_config *volume, uint8_t node)
 {
 	if (memchr(volume->nodes, node, volume->n_nodes))
 		return CONFIG_REPLICA_ACTIVE;
 	if (node_has_name(config, node, volume->to))
 		return CONFIG_REPLICA_INCOMING;
-	return node_has_name(config, node, volume->from) ? CONFIG_REPLICA_OUTGOING : CONFIG_REPLICA_NONE;
+	return node_has_name(config, node, volume->from) ? CONFIG_REPLICA_OUTGOING
+							 : CONFIG_REPLICA_NONE;
 }
 
-enum config_move_phase config_get_move_phase(const struct config *config, const struct volume_config *volume)
+enum config_move_phase config_get_move_phase(const struct config *config,
+					     const struct volume_config *volume)
 {
 	if (!volume->from)
 		return CONFIG_MOVE_NONE;
@@ -85,13 +88,13 @@ void config_collect_databases(struct config *config, struct config_report *repor
 	}
 }
 
-/* ---- links between copies ---- */
+/* ---- replication links ---- */
 
-/* With fewer leading bits in common an address is of another network. */
+/* Addresses with a shorter common prefix are assumed to be in different networks. */
 #define SAME_NETWORK_BITS 16
 
 static unsigned int common_prefix_bits(const struct sockaddr_storage *link,
-				const struct net_fip_config *fip)
+				       const struct net_fip_config *fip)
 {
 	const uint8_t *a = link->ss_family == AF_INET6
 				   ? ((const struct sockaddr_in6 *)link)->sin6_addr.s6_addr
@@ -106,7 +109,10 @@ static unsigned int common_prefix_bits(const struct sockaddr_storage *link,
 	return n;
 }
 
-/* Bit k: clients reach a floating IP by link k, as far as the addresses tell. */
+/*
+ * Returns a mask with bit k set if, judging by the addresses, clients reach a floating IP through
+ * link k.
+ */
 static uint8_t find_client_links(const struct config *config, uint8_t node)
 {
 	uint8_t mask = 0;
@@ -129,7 +135,7 @@ static uint8_t find_client_links(const struct config *config, uint8_t node)
 }
 
 uint8_t config_rank_replica_links(const struct config *config, const struct volume_config *volume,
-			  uint8_t ret[static LINKS_MAX])
+				  uint8_t ret[static LINKS_MAX])
 {
 	uint8_t clients = find_client_links(config, volume->nodes[0]), n = 0;
 	int first = config->storage.link - 1;

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What the core needs to know of a configuration, and the hashes by which nodes compare it. */
+/*
+ * Converts a configuration into the form that the core uses, and computes the hashes by which nodes
+ * compare configurations.
+ */
 #include "config/internal.h"
 #include "include/resource.h"
 #include "util/hash.h"
@@ -7,7 +10,7 @@
 #include <errno.h>
 #include <string.h>
 
-#define OFFLOAD_US		     (250 * USEC_PER_MSEC)
+#define OFFLOAD_US		(250 * USEC_PER_MSEC)
 #define OFFLOAD_INTERVAL_MAX_US (20 * USEC_PER_MSEC)
 
 /* ---- hashes ---- */
@@ -17,7 +20,10 @@ static uint64_t hash_text(uint64_t hash, const char *text)
 	return hash64(hash, text, strlen(text) + 1);
 }
 
-/* What votes, proofs and beats mean: nodes that differ in it must not form a view (rule C3). */
+/*
+ * Hashes the settings that define votes, down confirmation and heartbeats. Nodes that differ in
+ * them must not form a view (rule C3).
+ */
 static uint64_t compute_safety_hash(const struct config *config)
 {
 	uint64_t hash = hash_text(HASH64_INIT, config->cluster_name);
@@ -25,9 +31,12 @@ static uint64_t compute_safety_hash(const struct config *config)
 	hash = hash64_u64(hash, config->port);
 	hash = hash64_u64(hash, config->takeover);
 	hash = hash64_u64(hash, config_fencing_breaks_tie(config));
-	/* on two disks both halves could have the vote; how long it lasts is written with it */
+	/*
+	 * With two different disks, both halves could win the vote. The lock's timeout is stored on
+	 * the disk, so it need not be hashed.
+	 */
 	hash = hash_text(hash, config->quorum_disk.id);
-	/* Rule W3: the wait of one must be longer than the watchdog of another. */
+	/* Each node must wait longer than the watchdog of any other node takes (rule W3). */
 	hash = hash64_u64(hash,
 			  config_relies_on_watchdogs(config) ? config->timing.lease_margin_us : 0);
 	hash = hash64_u64(hash, config->n_links);
@@ -41,7 +50,7 @@ static uint64_t compute_safety_hash(const struct config *config)
 	return hash;
 }
 
-/* What indexes on the wire mean (rule C3). */
+/* Hashes the order of objects, which gives the indexes on the wire their meaning (rule C3). */
 static uint64_t compute_objects_hash(const struct config *config)
 {
 	uint64_t hash = hash64_u64(HASH64_INIT, config->n_groups);
@@ -58,18 +67,22 @@ static uint64_t compute_objects_hash(const struct config *config)
 		hash = hash_text(hash, config->monitors[i].name);
 	for (uint8_t i = 0; i < config->n_volumes; i++) {
 		hash = hash_text(hash, config->volumes[i].name);
-		hash = hash64_u64(hash, config->volumes[i].id); /* another one of that name */
+		/* Distinguishes a new volume that reuses the name. */
+		hash = hash64_u64(hash, config->volumes[i].id);
 	}
 	for (uint8_t i = 0; i < config->n_databases; i++)
 		hash = hash64_u64(hash, config->databases[i].id);
 	return hash;
 }
 
-/* Of a key that a later version has besides, and that is not set, its nodes and those of this one
- * hold the same. */
+/*
+ * Keys with default values are omitted, so a later version that adds a key computes the same hash
+ * as long as that key is not set.
+ */
 int config_compute_hashes(struct config *config)
 {
-	struct config_printer printer = {.config = config, .shared_only = true, .omit_defaults = true};
+	struct config_printer printer = {
+		.config = config, .shared_only = true, .omit_defaults = true};
 	_cleanup_free_ char *text = config_print_with_options(&printer, CONFIG_FILE, config);
 
 	if (!text)
@@ -100,7 +113,8 @@ static void fencing_to_core(const struct config *config, struct core_config *ret
 		ret->nodes[i].unverified_levels = (uint8_t)((1U << node->n_fence_levels) - 1);
 		ret->nodes[i].storage_levels = config_storage_fence_levels(config, i);
 		for (uint8_t l = 0; l < node->n_fence_levels; l++)
-			ret->nodes[i].fence_timeout_us[l] = config_fence_level_timeout_us(config, i, l);
+			ret->nodes[i].fence_timeout_us[l] =
+				config_fence_level_timeout_us(config, i, l);
 	}
 }
 
@@ -109,8 +123,10 @@ static void monitor_to_core(const struct config *config, const struct monitor_co
 {
 	memcpy(ret, monitor, sizeof *ret);
 	ret->gated_group = config_get_monitor_group(config, monitor);
-	ret->lag_us = monitor->interval_us + USEC_PER_SEC; /* nodes do not check at once */
-	if (ret->gate) { /* it has no other consequence (rules M8, M9) */
+	/* Nodes do not run their checks simultaneously. */
+	ret->lag_us = monitor->interval_us + USEC_PER_SEC;
+	/* A monitor that controls placement triggers no recovery (rules M8, M9). */
+	if (ret->gate) {
 		ret->recovery = RECOVER_NOTHING;
 		ret->final = FINAL_NONE;
 	}
@@ -119,7 +135,7 @@ static void monitor_to_core(const struct config *config, const struct monitor_co
 				 (monitor->before_final ? 1 << RECOVERY_FINAL : 0));
 }
 
-/* Objects of the file begin with what the core knows of them. */
+/* Each configuration object starts with the struct that the core uses. */
 static void objects_to_core(const struct config *config, struct core_config *ret)
 {
 	ret->n_groups = config->n_groups;
@@ -131,9 +147,9 @@ static void objects_to_core(const struct config *config, struct core_config *ret
 	for (uint16_t i = 0; i < config->n_resources; i++) {
 		memcpy(&ret->resources[i], &config->resources[i], sizeof ret->resources[i]);
 		ret->resources[i].address = config->resources[i].fip;
-		ret->resources[i].reset_if_blocking = resource_uses_reservation(&config->resources[i]) &&
-						      config->watchdog.device &&
-						      config->resources[i].stop_final == FINAL_NONE;
+		ret->resources[i].reset_if_blocking =
+			resource_uses_reservation(&config->resources[i]) &&
+			config->watchdog.device && config->resources[i].stop_final == FINAL_NONE;
 	}
 	for (uint16_t i = 0; i < config->n_monitors; i++)
 		monitor_to_core(config, &config->monitors[i], &ret->monitors[i]);
@@ -165,7 +181,7 @@ static void volumes_to_core(const struct config *config, struct core_config *ret
 		struct core_volume_config *volume = &ret->volumes[ret->n_volumes++];
 
 		*volume = (struct core_volume_config){.replica_nodes = node_bit(nodes[0]) |
-								node_bit(nodes[1]),
+								       node_bit(nodes[1]),
 						      .resource = database->resource,
 						      .database = true,
 						      .id = database->id};
@@ -191,12 +207,14 @@ static void site_to_core(const struct config *config, struct core_config *ret)
 }
 
 /*
- * docs/kernel.md, K19: where beats are few, a lull saves nothing worth its rules. An agent that
- * hangs in its sleep is found so much later, which has to be little beside stall_timeout.
+ * Returns 0 if heartbeat offload is not worthwhile because heartbeats are infrequent
+ * (docs/kernel.md, K19). An agent that hangs while idle is detected later by this period, so it
+ * must be small compared with stall_timeout.
  */
 static uint64_t compute_offload_period_us(const struct core_config *core)
 {
-	uint64_t us = core->stall_timeout_us / 4 < OFFLOAD_US ? core->stall_timeout_us / 4 : OFFLOAD_US;
+	uint64_t us =
+		core->stall_timeout_us / 4 < OFFLOAD_US ? core->stall_timeout_us / 4 : OFFLOAD_US;
 
 	return core->interval_us <= OFFLOAD_INTERVAL_MAX_US && us >= 2 * core->timeout_us ? us : 0;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What is between two configurations, in sentences. */
+/* Describes the differences between two configurations as text. */
 #include "config/change.h"
 
 #include <errno.h>
@@ -9,8 +9,9 @@ struct report {
 	size_t n, dropped;
 };
 
-/* Begins a line about an object, if there is room for one. */
-static bool start_difference_line(struct report *report, enum config_section section, const struct config_item *item)
+/* Starts a line about an object. Returns false if the line limit has been reached. */
+static bool start_difference_line(struct report *report, enum config_section section,
+				  const struct config_item *item)
 {
 	if (report->n == CONFIG_DIFFERENCES_MAX) {
 		report->dropped++;
@@ -26,8 +27,8 @@ static bool start_difference_line(struct report *report, enum config_section sec
 }
 
 static int print_item_differences(const struct config *from, const struct config *to,
-			enum config_section section, const struct config_item items[2],
-			struct report *report)
+				  enum config_section section, const struct config_item items[2],
+				  struct report *report)
 {
 	_cleanup_values_ struct key_values a = {0}, b = {0};
 
@@ -38,7 +39,8 @@ static int print_item_differences(const struct config *from, const struct config
 	{
 		const char *old = next_string(name), *new = config_find_value(&b, name);
 
-		if (!*old || strcmp(old, new) == 0 || !start_difference_line(report, section, &items[0]))
+		if (!*old || strcmp(old, new) == 0 ||
+		    !start_difference_line(report, section, &items[0]))
 			continue;
 		(void)fprintf(report->out, ": %s: %s%s%s\n", name, old, *new ? " -> " : " removed",
 			      new);
@@ -49,8 +51,8 @@ static int print_item_differences(const struct config *from, const struct config
 	return 0;
 }
 
-static int print_added_item(const struct config *to, enum config_section section, const struct config_item *item,
-		     struct report *report)
+static int print_added_item(const struct config *to, enum config_section section,
+			    const struct config_item *item, struct report *report)
 {
 	_cleanup_values_ struct key_values values = {0};
 	const char *separator = ": ";
@@ -72,7 +74,7 @@ static int print_added_item(const struct config *to, enum config_section section
 }
 
 static int print_section_differences(const struct config *from, const struct config *to,
-			   enum config_section section, struct report *report)
+				     enum config_section section, struct report *report)
 {
 	struct config_item items[2];
 	int r = 0;
@@ -100,7 +102,9 @@ char *config_format_differences(const struct config *from, const struct config *
 		return NULL;
 	for (enum config_section s = CONFIG_CLUSTER; r >= 0 && s < CONFIG_SECTION_COUNT_; s++)
 		r = print_section_differences(from, to, s, &report);
-	/* The same objects in another order: then their numbers are others, and the hash is too. */
+	/*
+	 * The same objects in a different order have different indexes, and thus a different hash.
+	 */
 	if (report.n == 0 && from->hash != to->hash)
 		for (enum config_section s = CONFIG_CLUSTER; s < CONFIG_SECTION_COUNT_; s++)
 			if (!config_has_same_order(from, to, s))

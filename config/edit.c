@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The lists of nodes and groups in a file that people have written: all else stays as it is,
- * comments too. */
+/*
+ * Edits the lists of nodes and groups in the text of a configuration file, preserving everything
+ * else, including comments.
+ */
 #include "config/internal.h"
 #include "util/conftext.h"
 
@@ -8,7 +10,6 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Behind white space and comments. */
 static const char *skip_space_and_comments(const char *at)
 {
 	while (at && (isspace((unsigned char)*at) || *at == '#' || *at == '/'))
@@ -23,7 +24,10 @@ static bool token_is_name(const char *at, const char *word)
 	return strncmp(at, word, n) == 0 && conftext_token_end(at) == at + n;
 }
 
-/* The string from `at` to `end`, if it is not one of several that belong together. */
+/*
+ * Compares the string token from `at` to `end` with `text`. A token that is concatenated with a
+ * following string does not match.
+ */
 static bool token_is_string(const char *at, const char *end, const char *text)
 {
 	size_t n = strlen(text);
@@ -33,18 +37,18 @@ static bool token_is_string(const char *at, const char *end, const char *text)
 }
 
 struct entry {
-	const char *begin, *end; /* its brackets; NULL: there is none */
+	const char *begin, *end; /* The extent including the braces; NULL if there is no entry. */
 };
 
 struct scan {
-	const char *list; /* "nodes" or "groups" */
-	const char *open; /* its bracket */
-	const char *name; /* of the entry; NULL: the last one */
-	const char *last_name; /* the newest one; "" behind its value */
+	const char *list;      /* "nodes" or "groups" */
+	const char *open;      /* The opening bracket of the list. */
+	const char *name;      /* The entry to find; NULL for the last one. */
+	const char *last_name; /* The most recent name token; "" after its value. */
 	int depth;
-	bool inside; /* the list */
-	bool matches;  /* the entry at hand */
-	bool closed;  /* the list has an end */
+	bool inside;  /* The scan is inside the list. */
+	bool matches; /* The current entry is the one to find. */
+	bool closed;  /* The end of the list was found. */
 	struct entry current, found;
 };
 
@@ -68,11 +72,13 @@ static struct scan scan_list_for_entry(const char *text, const char *list, const
 {
 	struct scan s = {.list = list, .name = name, .last_name = ""};
 
-	for (const char *at = skip_space_and_comments(text), *end; *at; at = skip_space_and_comments(end)) {
+	for (const char *at = skip_space_and_comments(text), *end; *at;
+	     at = skip_space_and_comments(end)) {
 		end = conftext_token_end(at);
 		if (end && *at == '"') {
-			s.matches |= name && s.inside && s.depth == 2 && token_is_name(s.last_name, "name") &&
-				   token_is_string(at, end, name);
+			s.matches |= name && s.inside && s.depth == 2 &&
+				     token_is_name(s.last_name, "name") &&
+				     token_is_string(at, end, name);
 			s.last_name = "";
 		} else if (isalnum((unsigned char)*at)) {
 			s.last_name = at;
@@ -86,7 +92,7 @@ static struct scan scan_list_for_entry(const char *text, const char *list, const
 	return s;
 }
 
-/* None also if the list is in a file that this one includes. */
+/* Also finds nothing if the list is in an included file. */
 static struct entry find_node_entry(const char *text, const char *name)
 {
 	struct scan s = scan_list_for_entry(text, "nodes", name);
@@ -133,7 +139,7 @@ char *config_text_add_group(const char *text, const char *entry)
 		return NULL;
 	if (s.closed)
 		at = s.found.end ? s.found.end : s.open + 1;
-	else /* there is no list yet: before what agents write */
+	else /* There is no list yet, so create it before the managed part. */
 		at = text + strlen(text) - strlen(managed);
 	if (asprintf(&more, "%s\n\t%s%s",
 		     !s.closed	   ? "\ngroups = ("

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What a configuration needs of this machine. Looks at files, and asks the arbiters. */
+/*
+ * Checks a configuration against the local machine, which involves accessing files and pinging the
+ * arbiters. Also loads configuration files.
+ */
 #include "config/internal.h"
 
 #include "include/deciders.h"
@@ -19,8 +22,10 @@
 
 /* ---- the kernel ---- */
 
-/* Whether this machine lets a BPF program in at all: the shortest one, which is attached to nothing
- * and gone at once. */
+/*
+ * Tests whether BPF programs can be loaded at all, using a minimal one that is never attached.
+ * Returns 0 or -errno.
+ */
 static int try_load_bpf_program(void)
 {
 	const struct bpf_insn program[] = {
@@ -36,7 +41,8 @@ static int try_load_bpf_program(void)
 	long fd;
 
 	if (geteuid() != 0)
-		return 0; /* others are refused everywhere, which says nothing about the agent */
+		/* Unprivileged users are always refused, which says nothing about the agent. */
+		return 0;
 	fd = syscall(SYS_bpf, BPF_PROG_LOAD, &attr, sizeof attr);
 	if (fd < 0)
 		return -errno;
@@ -72,7 +78,7 @@ void config_check_quorum_device(const struct config *config, struct config_repor
 			config->quorum_disk.device, strerror(errno));
 }
 
-/* ---- whether the arbiters answer; waits for them ---- */
+/* ---- reachability of the arbiters; these checks block ---- */
 
 /* Together with a running holdfastd, the node sends fewer than 50 pings a second (rule A20). */
 #define CHECK_PING_GAP_MS 70
@@ -91,7 +97,7 @@ static bool is_local_address(const struct sockaddr_storage *to)
 }
 
 void config_ping_arbiters(const struct config *config, bool must_answer,
-			 struct config_report *report)
+			  struct config_report *report)
 {
 	bool any = false;
 
@@ -100,8 +106,9 @@ void config_ping_arbiters(const struct config *config, bool must_answer,
 		unsigned int percent;
 
 		if (address_parse(*a, &to) < 0)
-			continue; /* it was checked */
-		percent = is_local_address(&to) ? 0 : echo_measure_reply_rate(&to, CHECK_PING_GAP_MS);
+			continue; /* Parsing has already validated the address. */
+		percent =
+			is_local_address(&to) ? 0 : echo_measure_reply_rate(&to, CHECK_PING_GAP_MS);
 		any |= percent > 0;
 		if (is_local_address(&to))
 			config_report_warning(
@@ -131,7 +138,7 @@ void config_ping_arbiters(const struct config *config, bool must_answer,
 				    "the address in arbiter");
 }
 
-/* An interface that this machine lacks may be one with neighbours on the nodes. */
+/* If this machine lacks the interface, assume that it supports neighbour discovery on the nodes. */
 static bool can_probe_fip(const struct ifaddrs *all, const struct net_fip_config *fip)
 {
 	for (const struct ifaddrs *i = all; i; i = i->ifa_next)
@@ -168,9 +175,9 @@ void config_check_fips_probeable(const struct config *config, struct config_repo
 	freeifaddrs(all);
 }
 
-/* ---- files that values name ---- */
+/* ---- files named in the configuration ---- */
 
-/* `beside` it stands the account that runs it; else it is root. */
+/* The key's related field, if any, names the user that runs the command; the default is root. */
 static void check_command_executable(const struct config_slot *slot, struct config_report *report)
 {
 	char *const *argv = *(char ***)slot->field;
@@ -187,7 +194,7 @@ static void check_command_executable(const struct config_slot *slot, struct conf
 }
 
 static void check_secret_file(const struct config_slot *slot, const char *path,
-		       struct config_report *report)
+			      struct config_report *report)
 {
 	const char *section_name = config_section_to_string(slot->section);
 	struct stat st;
@@ -230,7 +237,8 @@ static bool is_fence_agent_installed(const char *agent)
 	return false;
 }
 
-static void check_fence_agent_installed(const struct config_slot *slot, struct config_report *report)
+static void check_fence_agent_installed(const struct config_slot *slot,
+					struct config_report *report)
 {
 	static const char ours[] = "fence_holdfast_";
 	const char *agent = *(char **)slot->field;
@@ -258,20 +266,23 @@ static void check_field_on_machine(const struct config_slot *slot, struct config
 		type->check_local(slot, report);
 }
 
-/* No service hangs on scripts: they are refused when somebody wants to run one. */
+/*
+ * This is only a warning, because no service depends on these scripts. They are rejected when they
+ * are run.
+ */
 static void check_script_dir_perms(const struct config *config, struct config_report *report)
 {
 	char errmsg[SECRET_ERRMSG_SIZE];
 
 	if (secret_check_dir_perms(config->script_directory, errmsg) == -EINVAL)
-		config_report_warning(report, 0,
-				      "script_directory: %s. No script can be run from there", errmsg);
+		config_report_warning(
+			report, 0, "script_directory: %s. No script can be run from there", errmsg);
 }
 
-/* ---- all of it ---- */
+/* ---- entry points ---- */
 
 void config_check_local_machine(const struct config *config, mode_t mode,
-			       struct config_report *report)
+				struct config_report *report)
 {
 	if (mode & (S_IWGRP | S_IWOTH))
 		config_report_warning(
@@ -297,8 +308,8 @@ void config_check_local_machine(const struct config *config, mode_t mode,
 	config_report_sort(report);
 }
 
-static int load_and_check_file(const char *path, bool wait, struct config **ret, struct config_report *report,
-		     char **ret_text)
+static int load_and_check_file(const char *path, bool wait, struct config **ret,
+			       struct config_report *report, char **ret_text)
 {
 	_cleanup_free_ char *text = NULL;
 	mode_t mode = 0;
@@ -316,7 +327,7 @@ static int load_and_check_file(const char *path, bool wait, struct config **ret,
 }
 
 int config_load_with_text(const char *path, struct config **ret, struct config_report *report,
-		     char **ret_text)
+			  char **ret_text)
 {
 	return load_and_check_file(path, true, ret, report, ret_text);
 }

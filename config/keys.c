@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Every key there is, one row each, but for those of single types of resources (resource/) and of
- * monitors (monitors.c). */
+/*
+ * The tables of all configuration keys, except those specific to a resource type (resource/) or a
+ * monitor type (config/monitors.c).
+ */
 #include "config/internal.h"
 
-#define STRINGIFY_(x)   #x
-#define STRINGIFY(x)    STRINGIFY_(x)
+#define STRINGIFY_(x) #x
+#define STRINGIFY(x)  STRINGIFY_(x)
 #define LIST(s, f, n) AT(s, f), AUX_AT(s, n)
 #define ID_MAX	      999999999 /* nine digits */
 
@@ -312,7 +314,7 @@ static const struct config_key own_site[] = {
 	{.name = NULL},
 };
 
-/* ---- what agents write ---- */
+/* ---- sections written by the agents ---- */
 
 static const struct config_key managed[] = {
 	{KEY("uuid", text), AT(config, managed.uuid), .required = true,

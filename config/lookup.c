@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Questions to the tables of keys: those of a section, and those of a type. */
+/* Lookups in the key tables of sections and types, and the value type of the key `type`. */
 #include "config/internal.h"
 #include "include/resource.h"
 
@@ -7,7 +7,8 @@
 #include <errno.h>
 #include <string.h>
 
-static const struct config_key *get_type_specific_keys(enum config_section section, const void *object)
+static const struct config_key *get_type_specific_keys(enum config_section section,
+						       const void *object)
 {
 	const struct resource_config *resource = object;
 
@@ -26,7 +27,8 @@ const struct config_key *config_key_next(enum config_section section, const void
 		return key;
 	while (end->name)
 		end++;
-	key = key == end ? get_type_specific_keys(section, object) : NULL; /* those of its type come last */
+	/* The type-specific keys follow the common ones. */
+	key = key == end ? get_type_specific_keys(section, object) : NULL;
 	return key && key->name ? key : NULL;
 }
 
@@ -43,13 +45,14 @@ const struct config_key *config_key_find(enum config_section section, const void
 
 void *config_get_field(const struct config_key *key, void *object)
 {
-	return (char *)(key->in_priv ? ((struct resource_config *)object)->priv : object) + key->offset;
+	return (char *)(key->in_priv ? ((struct resource_config *)object)->priv : object) +
+	       key->offset;
 }
 
 struct config_slot config_make_slot(const struct config *config, enum config_section section,
-			       const struct config_key *key, const void *object)
+				    const struct config_key *key, const void *object)
 {
-	void *at = (void *)(uintptr_t)object; /* slots are for reading and for writing */
+	void *at = (void *)(uintptr_t)object; /* Slots are used for both reading and writing. */
 
 	return (struct config_slot){.config = config,
 				    .section = section,
@@ -69,7 +72,7 @@ unsigned int config_cluster_key_line(const struct config *config, const char *na
 
 /* ---- the key `type` ---- */
 
-/* NULL: there are fewer. */
+/* Returns NULL if `i` is out of range. */
 static const char *get_type_name(enum config_section section, size_t i)
 {
 	if (section == CONFIG_MONITOR)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The last part of the file, which agents write: as text, and what follows from it. People change
- * it by commands, such as `holdfast volume create`.
+ * The managed part at the end of the file, which the agents write: its text, and the groups that it
+ * implies. Administrators change it through commands such as `holdfast volume create`.
  */
 #include "config/read.h"
 
@@ -11,7 +11,7 @@
 
 /* ---- as text ---- */
 
-/* Where it begins; the end of the text if it has none. */
+/* Returns the start of the managed part, or the end of the text if there is none. */
 static const char *find_managed_part(const char *text)
 {
 	const char *line = text, *before = text;
@@ -24,7 +24,7 @@ static const char *find_managed_part(const char *text)
 		line++;
 	}
 	return strncmp(before, CONFIG_MANAGED_HEADER, strlen(CONFIG_MANAGED_HEADER)) == 0 ? before
-										      : line;
+											  : line;
 }
 
 char *config_replace_managed_part(const char *text, const char *from)
@@ -41,8 +41,9 @@ char *config_replace_managed_part(const char *text, const char *from)
 
 char *config_print_managed(const struct config *config)
 {
-	return config_print_with_options(&(struct config_printer){.config = config, .managed_only = true},
-			       CONFIG_FILE, config);
+	return config_print_with_options(
+		&(struct config_printer){.config = config, .managed_only = true}, CONFIG_FILE,
+		config);
 }
 
 char *config_print_file(const struct config *config)
@@ -54,7 +55,7 @@ char *config_print_file(const struct config *config)
 	return all && managed ? config_replace_managed_part(all, managed) : NULL;
 }
 
-/* ---- groups that only volumes need ---- */
+/* ---- implicit groups for volumes ---- */
 
 bool config_group_is_implicit(const struct group_config *group)
 {
@@ -69,7 +70,7 @@ static const char *lookup_string_or_empty(const config_setting_t *object, const 
 	return text;
 }
 
-/* Whether a resource of the file is this volume. */
+/* Returns true if the file defines a resource for this volume. */
 static bool has_resource_for_volume(const config_setting_t *groups, const char *volume)
 {
 	for (int g = 0; g < config_setting_length(groups); g++) {
@@ -123,11 +124,12 @@ void config_add_implicit_groups(config_setting_t *root)
 	if (!groups)
 		groups = config_setting_add(root, "groups", CONFIG_TYPE_LIST);
 	if (!groups || config_setting_type(groups) != CONFIG_TYPE_LIST)
-		return; /* whoever reads it says what is wrong */
+		return; /* The parser reports the error. */
 	for (int i = 0; i < config_setting_length(volumes); i++) {
 		const config_setting_t *volume = config_setting_get_elem(volumes, (unsigned int)i);
 
-		if (*lookup_string_or_empty(volume, "name") && !*lookup_string_or_empty(volume, "deleted") &&
+		if (*lookup_string_or_empty(volume, "name") &&
+		    !*lookup_string_or_empty(volume, "deleted") &&
 		    !has_resource_for_volume(groups, lookup_string_or_empty(volume, "name")))
 			add_implicit_volume_group(groups, volume);
 	}

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The types of monitors as the file has them: their names and keys. */
+/* The names and configuration keys of the monitor types. */
 #include "config/internal.h"
 
 /* clang-format off */

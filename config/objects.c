@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Where the objects of each section of the file lie in struct config. */
+/* Maps each section of the file to the location of its objects in struct config. */
 #include "config/internal.h"
 
 #include "include/config.h"
@@ -9,9 +9,14 @@
 
 static const struct {
 	const char *word;
-	size_t array, size, count, line; /* size 0: there is one, whose keys are in struct config */
-	uint8_t width;			 /* of the count, in bytes */
-	size_t there; /* a path that is set if there is one; 0: there always is */
+	/*
+	 * `size` is 0 for a section that occurs once; its keys are stored directly in struct
+	 * config.
+	 */
+	size_t array, size, count, line;
+	uint8_t width; /* Size of the count field in bytes. */
+	/* Offset of a string that is set if the section is present; 0 if it is always present. */
+	size_t there;
 } layouts[CONFIG_SECTION_COUNT_] = {
 #define ONE(w) .word = (w)
 #define LIST(w, in, list, n, type)                                                    \
@@ -39,7 +44,7 @@ static const struct {
 	[CONFIG_STORAGE] = {ONE("storage"), .there = offsetof(struct config, storage.volume_group),
 			    .line = offsetof(struct config, storage.line)},
 	[CONFIG_LOCAL_SITE] = {ONE("site"), .there = offsetof(struct config, site.address),
-			     .line = offsetof(struct config, site.line)},
+			       .line = offsetof(struct config, site.line)},
 	[CONFIG_MANAGED] = {ONE("managed"), .there = offsetof(struct config, managed.uuid),
 			    .line = offsetof(struct config, managed.line)},
 	[CONFIG_VOLUME] = {LIST("volume", config, volumes, n_volumes, volume_config)},
@@ -90,10 +95,12 @@ static size_t count_section_objects(const void *parent, enum config_section sect
 
 void *config_get_object(const void *parent, enum config_section section, size_t i)
 {
-	char *at = (char *)(uintptr_t)parent; /* who has it const does not write */
+	/* A caller that passes a const parent must not write to the result. */
+	char *at = (char *)(uintptr_t)parent;
 
-	return i < count_section_objects(parent, section) ? at + layouts[section].array + i * layouts[section].size
-					  : NULL;
+	return i < count_section_objects(parent, section)
+		       ? at + layouts[section].array + i * layouts[section].size
+		       : NULL;
 }
 
 void *config_object_add(void *parent, enum config_section section)
@@ -119,7 +126,8 @@ unsigned int config_get_line(enum config_section section, const void *object)
 		       : 0;
 }
 
-static int find_object_by_name(const struct config *config, enum config_section section, const char *name)
+static int find_object_by_name(const struct config *config, enum config_section section,
+			       const char *name)
 {
 	const char *found;
 
@@ -136,7 +144,7 @@ int config_find_object(const struct config *config, enum config_section section,
 	return section == CONFIG_NODE && i >= 0 && config->nodes[i].removed ? -ENOENT : i;
 }
 
-/* ---- nodes that were removed, and others ---- */
+/* ---- nodes, some of which may have been removed ---- */
 
 int config_find_node_slot(const struct config *config, const char *name)
 {
@@ -160,7 +168,7 @@ uint8_t config_count_nodes(const struct config *config)
 	return count;
 }
 
-/* ---- the names of objects, for event_format() ---- */
+/* ---- the names of objects, for event_format_message() ---- */
 
 const char *config_node_name(const struct config *config, uint8_t node)
 {
@@ -180,12 +188,15 @@ static const char *lookup_object_name(void *userdata, enum event_name_kind kind,
 	    index < config_count_core_volumes(config))
 		return config->resources[config->databases[index - config->n_volumes].resource]
 			.name;
-	return config_get_object(config, sections[kind], index); /* begins with its name */
+	/* Every object starts with its name. */
+	return config_get_object(config, sections[kind], index);
 }
 
 struct event_names config_event_names(const struct config *config)
 {
 	return (struct event_names){
-		.name = lookup_object_name, .userdata = (void *)(uintptr_t)config, /* only read */
+		/* The callback only reads it. */
+		.name = lookup_object_name,
+		.userdata = (void *)(uintptr_t)config,
 	};
 }

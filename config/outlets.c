@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Which outlets a level of fence devices acts on. */
+/* Expands a fencing level into the outlets that it acts on. */
 #include "include/config.h"
 
 #include <string.h>
@@ -27,9 +27,11 @@ struct outlets {
 	uint8_t n;
 };
 
-/* `plug` has `length` bytes. False: it does not fit. */
-static bool add_outlet(struct outlets *outlets, const struct fence_device_config *device, const char *plug,
-		size_t length)
+/*
+ * `plug` is `length` bytes long. Duplicates are skipped. Returns false if the outlet does not fit.
+ */
+static bool add_outlet(struct outlets *outlets, const struct fence_device_config *device,
+		       const char *plug, size_t length)
 {
 	struct fence_outlet outlet = {.device = device};
 
@@ -46,9 +48,9 @@ static bool add_outlet(struct outlets *outlets, const struct fence_device_config
 	return true;
 }
 
-/* False also for an empty entry, for which an agent might act on its default outlet. */
+/* Also returns false for an empty entry, for which an agent might act on its default outlet. */
 static bool add_outlets_from_list(struct outlets *outlets, const struct fence_device_config *device,
-		     const char *list, const char *separator)
+				  const char *list, const char *separator)
 {
 	for (;;) {
 		const char *next = strstr(list, separator), *end = next ? next : strchr(list, '\0');
@@ -66,13 +68,14 @@ static bool add_outlets_from_list(struct outlets *outlets, const struct fence_de
 }
 
 static bool add_device_outlets(struct outlets *outlets, const struct fence_device_config *device,
-		    const char *plug)
+			       const char *plug)
 {
 	const char *separator = config_get_fence_parameter(device, "plug_separator");
 	const char *list = plug ? plug : config_get_fence_parameter(device, "plug");
 
 	if (!list)
-		list = config_get_fence_parameter(device, "port"); /* the former name of `plug` */
+		/* `port` is the old name of `plug`. */
+		list = config_get_fence_parameter(device, "port");
 	if (!separator || !*separator)
 		separator = ",";
 	if (list && strstr(list, separator))
@@ -80,14 +83,16 @@ static bool add_device_outlets(struct outlets *outlets, const struct fence_devic
 	return add_outlet(outlets, device, plug ? plug : "", plug ? strlen(plug) : 0);
 }
 
-uint8_t config_list_fence_outlets(const struct config *config, const struct fence_level_config *level,
-			     struct fence_outlet ret[FENCE_LEVEL_DEVICES_MAX])
+uint8_t config_list_fence_outlets(const struct config *config,
+				  const struct fence_level_config *level,
+				  struct fence_outlet ret[FENCE_LEVEL_DEVICES_MAX])
 {
 	struct outlets outlets = {.all = ret};
 
 	for (uint8_t i = 0; i < level->n_devices; i++)
-		if (!add_device_outlets(&outlets, &config->fencing.devices[level->devices[i].device],
-			     level->devices[i].plug))
+		if (!add_device_outlets(&outlets,
+					&config->fencing.devices[level->devices[i].device],
+					level->devices[i].plug))
 			return 0;
 	return outlets.n;
 }

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * From the library's tree to struct config, by the tables of keys. First all objects of a part of
- * the file are found, with their names; then their keys are read, which may name others.
+ * Converts the libconfig tree into a struct config, using the key tables. Each part of the file is
+ * read in two passes: the first registers all objects with their names, and the second reads their
+ * keys, which may refer to other objects.
  */
 #include "config/read.h"
 #include "include/resource.h"
@@ -11,10 +12,11 @@
 #include <errno.h>
 #include <string.h>
 
-/* One { } of the file. */
+/* One { } block of the file. */
 struct object {
 	enum config_section section;
-	const config_setting_t *setting; /* NULL: not in the file, all is at its default */
+	/* NULL if the block is absent, so that all keys have their defaults. */
+	const config_setting_t *setting;
 	void *dest;
 	char label[80]; /* "node \"n1\"" */
 };
@@ -26,7 +28,7 @@ struct object {
 struct parser {
 	struct config *config;
 	struct config_report *report;
-	const struct config_checker *checker; /* NULL: there is none */
+	const struct config_checker *checker; /* May be NULL. */
 	size_t n, n_read;
 	struct object objects[OBJECTS_MAX];
 };
@@ -44,22 +46,24 @@ static const config_setting_t *get_member_setting(const struct object *object, c
 }
 
 static void read_key_value(struct parser *parser, const struct object *object,
-		       const struct config_key *key, const config_setting_t *setting)
+			   const struct config_key *key, const config_setting_t *setting)
 {
-	struct config_slot slot = config_make_slot(parser->config, object->section, key, object->dest);
+	struct config_slot slot =
+		config_make_slot(parser->config, object->section, key, object->dest);
 
 	config_read_value(&slot, object->label, setting, parser->report);
 }
 
 static void read_key_default(struct parser *parser, const struct object *object,
-			 const struct config_key *key)
+			     const struct config_key *key)
 {
-	struct config_slot slot = config_make_slot(parser->config, object->section, key, object->dest);
+	struct config_slot slot =
+		config_make_slot(parser->config, object->section, key, object->dest);
 
 	config_read_default(&slot, parser->report);
 }
 
-/* What the object does not say: defaults, and keys that it must have. */
+/* Applies the defaults of absent keys, and reports absent keys that are required. */
 static void handle_missing_keys(struct parser *parser, const struct object *object)
 {
 	const struct config_key *key = NULL;
@@ -77,7 +81,7 @@ static void handle_missing_keys(struct parser *parser, const struct object *obje
 }
 
 static void report_unknown_key(struct parser *parser, const struct object *object,
-			   const config_setting_t *setting)
+			       const config_setting_t *setting)
 {
 	const char *name = config_setting_name(setting);
 	char hint[CONFIG_HINT_SIZE] = "";
@@ -88,8 +92,10 @@ static void report_unknown_key(struct parser *parser, const struct object *objec
 			    object->label, name, hint);
 }
 
-/* The type of an object says which other keys it has. False: the type is not known, and nothing
- * else is read. */
+/*
+ * The type determines which other keys an object has. Returns false if it is missing or unknown; no
+ * other key is read then.
+ */
 static bool read_type_key(struct parser *parser, const struct object *object)
 {
 	const struct config_key *key = config_key_find(object->section, object->dest, "type");
@@ -130,7 +136,7 @@ static void read_object_keys(struct parser *parser, const struct object *object)
 /* ---- finding objects ---- */
 
 static void register_child_objects(struct parser *parser, const struct object *parent,
-			 const struct config_key *key);
+				   const struct config_key *key);
 
 static void set_object_label(struct object *object, const struct object *parent, int i)
 {
@@ -148,12 +154,16 @@ static void set_object_label(struct object *object, const struct object *parent,
 		(void)snprintf(object->label, sizeof object->label, "%s \"%.*s\"", section_name,
 			       NAME_SIZE - 1, config_setting_get_string(name));
 	else
-		(void)snprintf(object->label, sizeof object->label, "%s number %d", section_name, i);
+		(void)snprintf(object->label, sizeof object->label, "%s number %d", section_name,
+			       i);
 }
 
-/* Puts an object in its place, so that others can name it before its keys are read. */
-static void allocate_object(struct parser *parser, struct object *object, const struct object *parent,
-			 int i)
+/*
+ * Creates the object in the configuration, so that other objects can refer to it before its keys
+ * are read.
+ */
+static void allocate_object(struct parser *parser, struct object *object,
+			    const struct object *parent, int i)
 {
 	bool level = object->section == CONFIG_LEVEL;
 	const config_setting_t *name = get_member_setting(object, "name");
@@ -170,9 +180,9 @@ static void allocate_object(struct parser *parser, struct object *object, const 
 			(uint16_t)((struct group_config *)parent->dest - parser->config->groups);
 }
 
-/* `i`: its place in a list, from 1; 0: there is one of its kind. */
+/* `i` is the position in the list, counted from 1, or 0 for a section that occurs once. */
 static void register_object(struct parser *parser, const struct object *parent,
-		       const struct config_key *key, const config_setting_t *setting, int i)
+			    const struct config_key *key, const config_setting_t *setting, int i)
 {
 	struct object *object = &parser->objects[parser->n];
 
@@ -193,7 +203,7 @@ static void register_object(struct parser *parser, const struct object *parent,
 }
 
 static void register_list_objects(struct parser *parser, const struct object *parent,
-			const struct config_key *key, const config_setting_t *list)
+				  const struct config_key *key, const config_setting_t *list)
 {
 	const void *container = key->section == CONFIG_LEVEL ? parent->dest : parser->config;
 	int n = config_check_list_length(key, parent->label, list, parser->report);
@@ -212,7 +222,7 @@ static void register_list_objects(struct parser *parser, const struct object *pa
 }
 
 static void register_child_objects(struct parser *parser, const struct object *parent,
-			 const struct config_key *key)
+				   const struct config_key *key)
 {
 	const config_setting_t *setting = get_member_setting(parent, key->name);
 
@@ -227,9 +237,9 @@ static void register_child_objects(struct parser *parser, const struct object *p
 			key->name, key->name);
 }
 
-/* ---- what follows from several keys ---- */
+/* ---- values derived from several keys ---- */
 
-/* The socket lies in run_directory unless it is set. */
+/* By default the socket is in run_directory. */
 static void set_default_socket_path(struct parser *parser)
 {
 	struct config *config = parser->config;
@@ -257,7 +267,10 @@ static void set_default_group_nodes(const struct config *config, struct group_co
 			group->nodes[group->n_nodes++] = i;
 }
 
-/* Where a monitor checks unless the file says it: where what it is for can be. */
+/*
+ * By default a monitor runs on the nodes of its group, or on all nodes except witnesses if it has
+ * no group.
+ */
 static node_mask default_monitor_nodes(const struct config *config, uint16_t group)
 {
 	node_mask mask = 0;
@@ -270,7 +283,10 @@ static node_mask default_monitor_nodes(const struct config *config, uint16_t gro
 	return mask;
 }
 
-/* A monitor checks always, or only while its target is online; that is also what it recovers. */
+/*
+ * A monitor checks either always or only while its target is online. By default the target is also
+ * the object that it recovers.
+ */
 static void derive_monitor_defaults(struct parser *parser, const struct object *object)
 {
 	struct monitor_config *m = object->dest;
@@ -296,11 +312,13 @@ static void derive_monitor_defaults(struct parser *parser, const struct object *
 	if (!m->timing)
 		m->active_group = m->active_resource = UINT16_MAX;
 	if (m->nodes == 0)
-		m->nodes = default_monitor_nodes(parser->config, config_get_monitor_group(parser->config, m));
+		m->nodes = default_monitor_nodes(parser->config,
+						 config_get_monitor_group(parser->config, m));
 }
 
-/* What is left of a list when those who were removed are out of it: not all nodes instead. */
-static void check_not_all_nodes_removed(struct parser *parser, const struct object *object, bool any)
+/* A list that names only removed nodes must not silently turn into the default of all nodes. */
+static void check_not_all_nodes_removed(struct parser *parser, const struct object *object,
+					bool any)
 {
 	const config_setting_t *nodes = get_member_setting(object, "nodes");
 
@@ -338,15 +356,17 @@ static void read_object(struct parser *parser, const struct object *object)
 		set_default_socket_path(parser);
 	if (object->section == CONFIG_GROUP && group->n_nodes == 0)
 		set_default_group_nodes(parser->config, group);
-	/* what is wrong already would only be said again, in other words */
+	/* After an error, this would only report the same problem again in other words. */
 	if (object->section == CONFIG_MONITOR && parser->report->errors == before)
 		derive_monitor_defaults(parser, object);
 }
 
-/* ---- all of it ---- */
+/* ---- entry point ---- */
 
-/* By parts, each of which may name what stands in those before it. Returns those that can be
- * checked. */
+/*
+ * Reads the file in parts, each of which may refer to earlier ones. Returns the mask of the parts
+ * that are free of errors and can be validated.
+ */
 static unsigned int read_all_parts(struct parser *parser, const config_setting_t *root)
 {
 	static const struct {
@@ -369,8 +389,9 @@ static unsigned int read_all_parts(struct parser *parser, const config_setting_t
 	read_object_keys(parser, &file);
 	for (size_t i = 0; i < sizeof parts / sizeof *parts; i++) {
 		for (size_t k = 0; parts[i].keys[k]; k++)
-			register_child_objects(parser, &file,
-				     config_key_find(CONFIG_FILE, NULL, parts[i].keys[k]));
+			register_child_objects(
+				parser, &file,
+				config_key_find(CONFIG_FILE, NULL, parts[i].keys[k]));
 		while (parser->n_read < parser->n)
 			read_object(parser, &parser->objects[parser->n_read++]);
 		first = config_get_present_node(parser->config, 0);
@@ -383,7 +404,8 @@ static unsigned int read_all_parts(struct parser *parser, const config_setting_t
 			config_collect_databases(parser->config, report);
 		if (report->errors == before)
 			good |= parts[i].check;
-		if (parts[i].check != CHECK_GROUPS) /* monitors are about groups */
+		/* Monitors refer to groups, so errors in the groups also count for the monitors. */
+		if (parts[i].check != CHECK_GROUPS)
 			before = report->errors;
 	}
 	return good;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Files that have keys only, such as holdfast-rest.conf. */
+/* Flat configuration files, which have keys but no sections, such as holdfast-rest.conf. */
 #include "config/read.h"
 #include "util/conftext.h"
 
@@ -21,8 +21,8 @@ static const struct config_key *find_plain_key(const struct config_plain *plain,
 	return key->name ? key : NULL;
 }
 
-static void read_plain_keys(const struct config_plain *plain, const config_setting_t *root, void *object,
-		       struct config_report *report)
+static void read_plain_keys(const struct config_plain *plain, const config_setting_t *root,
+			    void *object, struct config_report *report)
 {
 	int n = config_setting_length(root);
 

@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The resolved configuration in the file's own syntax. It is also what the hash is made of. */
+/*
+ * Prints the resolved configuration in the syntax of the file. The configuration hash is computed
+ * over this text.
+ */
 #include "config/internal.h"
 
 #include <string.h>
 
-/* `value`: as it was printed, "[ \"n1\" ]". */
+/* `value` is in printed form, such as "[ \"n1\" ]". */
 static bool is_default_value(const struct config_key *key, const char *value)
 {
 	const char *c = key->default_value;
@@ -15,8 +18,9 @@ static bool is_default_value(const struct config_key *key, const char *value)
 	return c && !*c;
 }
 
-/* Takes back what was printed since `start`. */
-static void unprint_if_default(const struct config_printer *p, const struct config_key *key, long start)
+/* Discards the output since `start` if it shows the key's default value. */
+static void unprint_if_default(const struct config_printer *p, const struct config_key *key,
+			       long start)
 {
 	const char *value;
 
@@ -45,7 +49,7 @@ void config_print_key(const struct config_printer *p, const struct config_key *k
 }
 
 static void print_object_keys(const struct config_printer *p, enum config_section section,
-		       const void *object, int depth)
+			      const void *object, int depth)
 {
 	const struct config_key *key = NULL;
 
@@ -57,9 +61,9 @@ static void print_object_keys(const struct config_printer *p, enum config_sectio
 
 #define TABS "\t\t\t\t"
 
-/* Object `i` of those that `parent` has by `key`; NULL: no more of them are printed. */
+/* Returns the i-th child of `parent` under `key`, or NULL if there are no more to print. */
 static const void *get_child_object(const struct config_printer *p, const struct config_key *key,
-				const void *parent, size_t i)
+				    const void *parent, size_t i)
 {
 	const struct config *config = p->config;
 	const struct resource_config *resource;
@@ -68,8 +72,9 @@ static const void *get_child_object(const struct config_printer *p, const struct
 
 	if (key->section == CONFIG_WATCHDOG && (p->shared_only || !config->watchdog.device))
 		return NULL;
-	if (key->section == CONFIG_GROUP && p->omit_implicit && object && config_group_is_implicit(object))
-		return NULL; /* and so are the groups behind it */
+	if (key->section == CONFIG_GROUP && p->omit_implicit && object &&
+	    config_group_is_implicit(object))
+		return NULL; /* Implicit groups come last, so all later groups are implicit too. */
 	if (key->section != CONFIG_RESOURCE)
 		return object;
 	for (size_t k = 0; (resource = config_get_object(config, CONFIG_RESOURCE, k)); k++)
@@ -80,7 +85,7 @@ static const void *get_child_object(const struct config_printer *p, const struct
 
 /* "key = { ... };", or "key = ( { ... }, { ... } );"; nothing if there are no such objects. */
 static void print_child_objects(const struct config_printer *p, const struct config_key *key,
-			  const void *parent, int depth)
+				const void *parent, int depth)
 {
 	const bool list = config_section_is_list(key->section);
 	const void *object = get_child_object(p, key, parent, 0);
@@ -107,7 +112,8 @@ static void print_child_objects(const struct config_printer *p, const struct con
 
 /* ---- as a text ---- */
 
-char *config_print_with_options(struct config_printer *p, enum config_section section, const void *object)
+char *config_print_with_options(struct config_printer *p, enum config_section section,
+				const void *object)
 {
 	size_t size;
 
@@ -122,7 +128,8 @@ char *config_print_with_options(struct config_printer *p, enum config_section se
 		if (!p->managed_only || key->section >= CONFIG_MANAGED)
 			print_child_objects(p, key, p->config, 0);
 	if (fclose(p->out) == 0) {
-		p->text[size] = '\0'; /* a default that was dropped may stand behind it */
+		/* A discarded default may still be in the buffer after the end. */
+		p->text[size] = '\0';
 		return p->text;
 	}
 	free(p->text);
@@ -131,5 +138,6 @@ char *config_print_with_options(struct config_printer *p, enum config_section se
 
 char *config_print(const struct config *config)
 {
-	return config_print_with_options(&(struct config_printer){.config = config}, CONFIG_FILE, config);
+	return config_print_with_options(&(struct config_printer){.config = config}, CONFIG_FILE,
+					 config);
 }

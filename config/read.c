@@ -9,10 +9,10 @@
 
 #define SHOWN_MAX 60
 
-/* ---- a file, and the library's tree of it ---- */
+/* ---- reading a file into a libconfig tree ---- */
 
 static int load_text_file(const char *path, bool wait, char **ret_text, mode_t *ret_mode,
-		     struct config_report *report)
+			  struct config_report *report)
 {
 	_cleanup_free_ char *text = NULL;
 	size_t size = 0;
@@ -44,8 +44,9 @@ int config_text_load_input(const char *path, char **ret_text, mode_t *ret_mode,
 	return load_text_file(path, true, ret_text, ret_mode, report);
 }
 
-/* The line that the library stumbled over, without what surrounds it. */
-static void report_syntax_error(const char *text, const config_t *tree, struct config_report *report)
+/* Quotes the offending line, unless it may contain a secret. */
+static void report_syntax_error(const char *text, const config_t *tree,
+				struct config_report *report)
 {
 	int line = config_error_line(tree);
 	size_t n;
@@ -73,7 +74,7 @@ int config_read_tree(const char *text, config_t *ret, struct config_report *repo
 	bool ended = text[0] && text[strlen(text) - 1] == '\n';
 	_cleanup_free_ char *lines = NULL;
 
-	/* The library takes a comment without a line end for a syntax error. */
+	/* libconfig treats a comment without a final newline as a syntax error. */
 	if (asprintf(&lines, "%s%s", text, ended ? "" : "\n") < 0) {
 		lines = NULL;
 		config_report_error(report, 0, "out of memory");
@@ -103,11 +104,12 @@ static enum config_kind get_setting_kind(const config_setting_t *setting)
 	case CONFIG_TYPE_LIST:
 		return KIND_LIST;
 	default:
-		return KIND_GROUP; /* and floating point numbers: neither is a value anywhere */
+		/* Floating-point numbers also end up here; no key accepts them. */
+		return KIND_GROUP;
 	}
 }
 
-/* The value as it stands in the file, shortened. */
+/* Formats a shortened form of the value for error messages. */
 static void format_setting_value(const config_setting_t *setting, char out[SHOWN_MAX])
 {
 	switch (config_setting_type(setting)) {
@@ -134,19 +136,20 @@ static void format_setting_value(const config_setting_t *setting, char out[SHOWN
 	}
 }
 
-static int validate_and_parse_text(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
+static int validate_and_parse_text(const struct config_slot *slot, const char *text,
+				   struct config_errmsg *errmsg)
 {
 	const struct config_type *type = slot->key->type;
 
 	if (config_is_valid_text(text, type->any_text) && strlen(text) <= CONFIG_TEXT_MAX)
 		return type->parse(slot, text, errmsg);
-	return config_set_errmsg(errmsg,
-			      "must be UTF-8 text without control characters, of at most %d bytes",
-			      CONFIG_TEXT_MAX);
+	return config_set_errmsg(
+		errmsg, "must be UTF-8 text without control characters, of at most %d bytes",
+		CONFIG_TEXT_MAX);
 }
 
 static void read_scalar_value(const struct config_slot *slot, const char *label, const char *text,
-		      const config_setting_t *setting, struct config_report *report)
+			      const config_setting_t *setting, struct config_report *report)
 {
 	struct config_errmsg errmsg = {""};
 	char shown[SHOWN_MAX];
@@ -162,8 +165,8 @@ static void read_scalar_value(const struct config_slot *slot, const char *label,
 			    slot->key->name, shown, r == -ENOMEM ? "out of memory" : errmsg.text);
 }
 
-int config_check_list_length(const struct config_key *key, const char *label, const config_setting_t *list,
-		 struct config_report *report)
+int config_check_list_length(const struct config_key *key, const char *label,
+			     const config_setting_t *list, struct config_report *report)
 {
 	int n = config_setting_length(list);
 
@@ -179,7 +182,7 @@ int config_check_list_length(const struct config_key *key, const char *label, co
 }
 
 static void read_list_value(const struct config_slot *slot, const char *label,
-		      const config_setting_t *list, struct config_report *report)
+			    const config_setting_t *list, struct config_report *report)
 {
 	int n = config_check_list_length(slot->key, label, list, report);
 
@@ -188,7 +191,8 @@ static void read_list_value(const struct config_slot *slot, const char *label,
 		char shown[SHOWN_MAX];
 
 		if (get_setting_kind(element) == KIND_STRING) {
-			read_scalar_value(slot, label, config_setting_get_string(element), element, report);
+			read_scalar_value(slot, label, config_setting_get_string(element), element,
+					  report);
 			continue;
 		}
 		format_setting_value(element, shown);
@@ -198,9 +202,9 @@ static void read_list_value(const struct config_slot *slot, const char *label,
 	}
 }
 
-/* Texts by name: each is read as "name=text". */
+/* Reads a group of strings, passing each to the parser as "name=text". */
 static void read_name_value_group(const struct config_slot *slot, const char *label,
-		       const config_setting_t *group, struct config_report *report)
+				  const config_setting_t *group, struct config_report *report)
 {
 	int n = config_check_list_length(slot->key, label, group, report);
 
@@ -230,7 +234,7 @@ void config_read_value(const struct config_slot *slot, const char *label,
 	format_setting_value(setting, shown);
 	if (key->type->hidden && kind == KIND_STRING)
 		(void)snprintf(shown, sizeof shown, "(not shown)");
-	/* one word may stand for a list of one */
+	/* A single string is accepted as a list with one element. */
 	if (!(kind & key->type->kinds) ||
 	    (kind == KIND_GROUP && !config_setting_is_group(setting)) ||
 	    (kind == KIND_STRING && (key->type->kinds & KIND_LIST) && key->min > 1))
@@ -243,8 +247,8 @@ void config_read_value(const struct config_slot *slot, const char *label,
 		read_name_value_group(slot, label, setting, report);
 	else
 		read_scalar_value(slot, label,
-			  kind == KIND_STRING ? config_setting_get_string(setting) : shown, setting,
-			  report);
+				  kind == KIND_STRING ? config_setting_get_string(setting) : shown,
+				  setting, report);
 }
 
 void config_read_default(const struct config_slot *slot, struct config_report *report)
@@ -257,7 +261,7 @@ void config_read_default(const struct config_slot *slot, struct config_report *r
 
 	while (r == 0 && (word = strsep(&rest, list ? " " : "")))
 		r = slot->key->type->parse(slot, word, &errmsg);
-	assert(r == 0 || r == -ENOMEM); /* the defaults of the table are good */
+	assert(r == 0 || r == -ENOMEM); /* The defaults in the tables are always valid. */
 	if (r < 0)
 		config_report_error(report, 0, "out of memory");
 }

@@ -2,25 +2,34 @@
 #ifndef HF_CONFIG_READ_H
 #define HF_CONFIG_READ_H
 
-/* A file's text, then the values of its keys: for parse.c, and for files that have keys only. */
+/*
+ * Reads the text of a file and the values of its keys. Shared by config/parse.c and config/plain.c.
+ */
 
 #include "config/internal.h"
 
 #include <libconfig.h>
 
-/* 0 with *ret, which config_destroy() frees; -EINVAL: why is in `report`. The text has passed
- * conftext_check(). */
+/*
+ * Parses text that has passed conftext_precheck(). Returns 0 and *ret, which the caller frees with
+ * config_destroy(), or -EINVAL with the reason in `report`.
+ */
 _must_check_ int config_read_tree(const char *text, config_t *ret, struct config_report *report);
-/* What the file has there into the field. `label`: of the object, for `report`. */
+/* Parses a setting into the slot's field. `label` names the object in error messages. */
 void config_read_value(const struct config_slot *slot, const char *label,
 		       const config_setting_t *setting, struct config_report *report);
-/* What the table has for a file that does not say it. */
+/* Parses the key's default value into the slot's field. */
 void config_read_default(const struct config_slot *slot, struct config_report *report);
-/* How many elements of a list are looked at: as many as there may be. */
-int config_check_list_length(const struct config_key *key, const char *label, const config_setting_t *list,
-		 struct config_report *report);
-/* To a file that was read: a group of the same name for each volume that no resource of it is.
- * Nobody writes it down, so it comes and goes with the volume. */
+/*
+ * Checks the length of a list, and returns the number of elements to read, at most the key's
+ * maximum.
+ */
+int config_check_list_length(const struct config_key *key, const char *label,
+			     const config_setting_t *list, struct config_report *report);
+/*
+ * Adds to the parsed tree a group named after each volume that no resource represents. Such a group
+ * is never written to the file, so it appears and disappears with its volume.
+ */
 void config_add_implicit_groups(config_setting_t *root);
 
 #endif

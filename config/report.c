@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The list of what is wrong with a configuration. */
+/* Collects the errors and warnings found in a configuration. */
 #include "config/internal.h"
 #include "include/config_take.h"
 #include "util/log.h"
@@ -8,7 +8,7 @@
 #include <stdarg.h>
 #include <string.h>
 
-/* A message may quote the file: what is not plain ASCII must reach neither terminals nor JSON. */
+/* A message may quote the file, and only printable ASCII may reach a terminal or JSON. */
 static void replace_non_ascii(char *text)
 {
 	for (; *text; text++)
@@ -61,7 +61,8 @@ void config_report_sort(struct config_report *report)
 	}
 }
 
-const char *config_report_first_error(const struct config_report *report, char ret[CONFIG_BRIEF_SIZE])
+const char *config_report_first_error(const struct config_report *report,
+				      char ret[CONFIG_BRIEF_SIZE])
 {
 	const struct config_problem *p = report->problem, *end = p + report->n;
 

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The list of what is wrong, as those give it out who have checked a configuration: for people, as
- * JSON, and for holdfastd. */
+/* Formats a configuration report as text, as JSON, or in the line format for holdfastd. */
 #include "config/internal.h"
 #include "include/config_take.h"
 
@@ -46,7 +45,8 @@ char *config_report_to_lines(const struct config_report *report)
 	for (size_t i = 0; i < report->n; i++)
 		(void)fprintf(out, "%c %u %s\n", report->problem[i].warning ? 'w' : 'e',
 			      report->problem[i].line, report->problem[i].text);
-	if (report->truncated && report->errors) /* all of those above may be warnings */
+	/* All the problems listed so far may be warnings. */
+	if (report->truncated && report->errors)
 		(void)fputs("e 0 there are more problems\n", out);
 	if (fclose(out) == 0)
 		return lines;

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Parameters and secrets: a secret stands in a file of its own, never in the configuration. */
+/*
+ * Value types for agent parameters and secrets. A secret is always stored in its own file, never in
+ * the configuration.
+ */
 #include "config/internal.h"
 
 #include <errno.h>
@@ -8,8 +11,10 @@
 #define NAME_LEN_MAX  63
 #define VALUE_LEN_MAX 1023
 
-/* A part of a name of a parameter tells that its value is a secret; the end of one that it is only
- * where to find it. */
+/*
+ * Certain substrings and suffixes mark a name as secret, unless it ends in a suffix such as
+ * "_file", which only says where the secret is stored.
+ */
 bool config_is_secret_name(const char *name, size_t n)
 {
 	static const char *const parts[] = {"passw",	 "passphrase", "passcode", "secret",
@@ -17,7 +22,8 @@ bool config_is_secret_name(const char *name, size_t n)
 	static const char *const ends[] = {"_key", "-key", "_kg", "-kg", "k_g"};
 	static const char *const files[] = {"_file", "_script", "_path",
 					    "-file", "-script", "-path"};
-	char text[CONFIG_TEXT_MAX + 1]; /* also of a whole line */
+	/* Large enough for a whole line, which callers also pass. */
+	char text[CONFIG_TEXT_MAX + 1];
 
 	(void)snprintf(text, sizeof text, "%.*s", (int)(n < sizeof text ? n : sizeof text - 1),
 		       name);
@@ -52,18 +58,20 @@ bool config_contains_secret(const char *text)
 	return url && memchr(url + 3, '@', strcspn(url + 3, "/"));
 }
 
-/* Of fence agents, which have parameters of ours too and take less. */
+/*
+ * Fence agents have stricter rules: Holdfast sets some of their parameters, and values are shorter.
+ */
 static bool is_fence_agent_key(const struct config_slot *slot)
 {
 	return slot->key->type == &config_type_fence_parameters ||
 	       slot->key->type == &config_type_fence_secrets;
 }
 
-/* Length of the name in "name=value", or an error. */
+/* Validates the name in "name=value". Returns its length or -EINVAL. */
 static int parse_parameter_name(const struct config_slot *slot, const char *text,
 				struct config_errmsg *errmsg)
 {
-	/* Said by us in each order. */
+	/* Holdfast passes these itself with every fence action. */
 	static const char *const ours[] = {"action", "option", "nodename"};
 	static const char allowed[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
 				      "0123456789_-";
@@ -77,13 +85,15 @@ static int parse_parameter_name(const struct config_slot *slot, const char *text
 			n < 40 ? (int)n : 40, text, NAME_LEN_MAX);
 	for (size_t i = 0; is_fence_agent_key(slot) && i < sizeof ours / sizeof *ours; i++)
 		if (strlen(ours[i]) == n && strncmp(ours[i], text, n) == 0)
-			return config_set_errmsg(
-				errmsg, "\"%s\" is set by Holdfast. Remove this parameter", ours[i]);
+			return config_set_errmsg(errmsg,
+						 "\"%s\" is set by Holdfast. Remove this parameter",
+						 ours[i]);
 	return (int)n;
 }
 
 /* `text` is "name=value". */
-static int parse_parameter(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
+static int parse_parameter(const struct config_slot *slot, const char *text,
+			   struct config_errmsg *errmsg)
 {
 	int n = parse_parameter_name(slot, text, errmsg);
 	bool named = n >= 0 && config_is_secret_name(text, (size_t)n);
@@ -98,12 +108,13 @@ static int parse_parameter(const struct config_slot *slot, const char *text, str
 			"{ %.*s = \"/etc/holdfast/...\"; }",
 			n, text, named ? "is" : "has", n, text);
 	if (is_fence_agent_key(slot) && strlen(text + n + 1) > VALUE_LEN_MAX)
-		return config_set_errmsg(errmsg, "the value of \"%.*s\" is longer than %d bytes", n, text,
-				      VALUE_LEN_MAX);
+		return config_set_errmsg(errmsg, "the value of \"%.*s\" is longer than %d bytes", n,
+					 text, VALUE_LEN_MAX);
 	return config_append_string(slot, text);
 }
 
-static int parse_secret_path(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
+static int parse_secret_path(const struct config_slot *slot, const char *text,
+			     struct config_errmsg *errmsg)
 {
 	int n = parse_parameter_name(slot, text, errmsg);
 
@@ -116,12 +127,12 @@ static int parse_secret_path(const struct config_slot *slot, const char *text, s
 			"the secret in its first line. The secret itself must not be in this file",
 			n, text);
 	if (strlen(text + n + 1) > VALUE_LEN_MAX)
-		return config_set_errmsg(errmsg, "the path of \"%.*s\" is longer than %d bytes", n, text,
-				      VALUE_LEN_MAX);
+		return config_set_errmsg(errmsg, "the path of \"%.*s\" is longer than %d bytes", n,
+					 text, VALUE_LEN_MAX);
 	return config_append_string(slot, text);
 }
 
-/* Resource agents are many, and which of their parameters hold a secret only they know. */
+/* Hides all parameters of resource agents, because we cannot know which of them are secret. */
 static void print_name_value_group(struct config_slot *slot)
 {
 	char *const *entries = *(char *const *const *)slot->field;
@@ -152,8 +163,9 @@ static bool has_parameter_named(char *const *entries, const char *entry)
 	return false;
 }
 
-/* `beside` the secrets stand the parameters. */
-static void check_secrets_not_duplicated(const struct config_slot *slot, struct config_report *report)
+/* The related field of `secrets` is `parameters`. */
+static void check_secrets_not_duplicated(const struct config_slot *slot,
+					 struct config_report *report)
 {
 	char *const *entries = *(char ***)slot->field;
 
@@ -167,7 +179,9 @@ static void check_secrets_not_duplicated(const struct config_slot *slot, struct 
 
 /* ---- types ---- */
 
-#define NAMED .kinds = KIND_GROUP, .hidden = true, .print = print_name_value_group, .free = config_free_string_list
+#define NAMED                                                                 \
+	.kinds = KIND_GROUP, .hidden = true, .print = print_name_value_group, \
+	.free = config_free_string_list
 #define PARAMETERS                                                                          \
 	.expect = "parameters by name, such as { ip = \"10.0.0.11\"; username = \"ha\"; }", \
 	.parse = parse_parameter, NAMED

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Objects that wait for others of their kind: there are no circles, and resources stand in an order
- * in which they can be started. */
+/* Dependencies between objects: detects cycles, and sorts resources into start order. */
 #include "config/internal.h"
 
 #include "include/resource.h"
@@ -9,16 +8,16 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* ---- circles ---- */
+/* ---- cycles ---- */
 
 struct graph {
 	const struct config *config;
 	enum config_section section;
-	const struct config_key *key; /* the list of those that an object waits for */
-	bool remaining[RESOURCES_MAX];     /* in a circle, or leads to one */
+	const struct config_key *key;  /* The key that lists an object's dependencies. */
+	bool remaining[RESOURCES_MAX]; /* The object is in a cycle or depends on one. */
 };
 
-/* The first that `i` waits for of those that are left; UINT16_MAX: none. */
+/* Returns the first dependency of object `i` that is still in the graph, or UINT16_MAX. */
 static uint16_t first_remaining_dependency(const struct graph *graph, uint16_t i)
 {
 	const char *object = config_get_object(graph->config, graph->section, i);
@@ -31,7 +30,7 @@ static uint16_t first_remaining_dependency(const struct graph *graph, uint16_t i
 	return UINT16_MAX;
 }
 
-/* Takes away one after the other that waits for none of those that are left. */
+/* Repeatedly removes objects that have no remaining dependency, and returns the number left. */
 static uint16_t remove_acyclic_objects(struct graph *graph)
 {
 	uint16_t n = 0, left;
@@ -42,7 +41,8 @@ static uint16_t remove_acyclic_objects(struct graph *graph)
 	for (left = n; again;) {
 		again = false;
 		for (uint16_t i = 0; i < n; i++)
-			if (graph->remaining[i] && first_remaining_dependency(graph, i) == UINT16_MAX) {
+			if (graph->remaining[i] &&
+			    first_remaining_dependency(graph, i) == UINT16_MAX) {
 				graph->remaining[i] = false;
 				left--;
 				again = true;
@@ -52,7 +52,7 @@ static uint16_t remove_acyclic_objects(struct graph *graph)
 }
 
 bool config_check_cycle(const struct config *config, enum config_section section, const char *key,
-			 struct config_report *report)
+			struct config_report *report)
 {
 	struct graph graph = {config, section, config_key_find(section, config, key), {false}};
 	uint16_t left = remove_acyclic_objects(&graph), start = 0, at;
@@ -64,7 +64,8 @@ bool config_check_cycle(const struct config *config, enum config_section section
 	while (!graph.remaining[start])
 		start++;
 	while (left-- > 0)
-		start = first_remaining_dependency(&graph, start); /* now it is surely inside */
+		/* After this many steps we are certainly inside the cycle. */
+		start = first_remaining_dependency(&graph, start);
 	at = start;
 	do {
 		n += snprintf(path + n, sizeof path - (size_t)n, "%s -> ",
@@ -83,12 +84,13 @@ bool config_check_cycle(const struct config *config, enum config_section section
 
 struct sequence {
 	uint16_t n;
-	uint16_t old[RESOURCES_MAX]; /* in the new order, the old indexes */
-	uint16_t new[RESOURCES_MAX]; /* the reverse */
+	uint16_t old[RESOURCES_MAX]; /* Maps new indexes to old ones. */
+	uint16_t new[RESOURCES_MAX]; /* Maps old indexes to new ones. */
 	bool placed[RESOURCES_MAX];
 };
 
-static bool are_dependencies_placed(const struct resource_config *resource, const struct sequence *sequence)
+static bool are_dependencies_placed(const struct resource_config *resource,
+				    const struct sequence *sequence)
 {
 	for (uint8_t i = 0; i < resource->n_deps; i++)
 		if (!sequence->placed[resource->deps[i]])
@@ -96,14 +98,18 @@ static bool are_dependencies_placed(const struct resource_config *resource, cons
 	return true;
 }
 
-/* Places the first resource of the group that can be started next. Taking the first one each time
- * keeps the order of the file wherever no dependency speaks against it. */
-static bool place_next_resource(const struct config *config, uint16_t group, struct sequence *sequence)
+/*
+ * Places the first resource of the group whose dependencies are all placed. Always taking the first
+ * one preserves the order of the file wherever the dependencies allow.
+ */
+static bool place_next_resource(const struct config *config, uint16_t group,
+				struct sequence *sequence)
 {
 	for (uint16_t i = 0; i < config->n_resources; i++) {
 		const struct resource_config *resource = &config->resources[i];
 
-		if (resource->group != group || sequence->placed[i] || !are_dependencies_placed(resource, sequence))
+		if (resource->group != group || sequence->placed[i] ||
+		    !are_dependencies_placed(resource, sequence))
 			continue;
 		sequence->placed[i] = true;
 		sequence->new[i] = sequence->n;
@@ -150,13 +156,13 @@ void config_sort_resources(struct config *config, struct config_report *report)
 	memcpy(config->resources, sorted, sequence.n * sizeof *sorted);
 }
 
-/* ---- file systems in one another ---- */
+/* ---- nested mounts ---- */
 
 /*
- * File systems that are mounted in one another, and programs that lie on one. What is around has to
- * be there first, and to go last: else the inner one is hidden, and data land on the wrong disk.
- * Within a group the paths tell that order; between groups it has to be configured
- * (check_mounts.c, rule G31).
+ * A file system must be mounted before, and unmounted after, the mounts and programs inside it.
+ * Otherwise the inner mount is hidden and data goes to the wrong disk. Within a group, this order
+ * is derived from the paths; between groups it must be configured (config/check_mounts.c, rule
+ * G31).
  */
 
 void config_free_mounts(struct config_mounts **m)
@@ -178,7 +184,10 @@ const char *config_get_mount_point(const struct resource_config *resource)
 	return get_resource_string(resource, "mount_point");
 }
 
-/* "srv-my\x2ddb.mount" is mounted on /srv/my-db. Allocated; NULL: it is another unit. */
+/*
+ * Converts a unit name such as "srv-my\x2ddb.mount" to /srv/my-db. The caller frees the result.
+ * Returns NULL for other unit types.
+ */
 static char *mount_unit_to_path(const char *unit)
 {
 	size_t n = strlen(unit), suffix = strlen(".mount"), to = 0;
@@ -205,7 +214,8 @@ struct config_mounts *config_collect_mounts(const struct config *config)
 
 	for (uint16_t i = 0; m && i < config->n_resources; i++) {
 		const struct resource_config *r = &config->resources[i];
-		const char *point = get_resource_string(r, "mount_point"), *unit = get_resource_string(r, "unit");
+		const char *point = get_resource_string(r, "mount_point"),
+			   *unit = get_resource_string(r, "unit");
 
 		m->path[i] = point ? strdup(point) : unit ? mount_unit_to_path(unit) : NULL;
 	}
@@ -227,9 +237,9 @@ static bool resource_depends_on(const struct resource_config *r, uint16_t other)
 	return false;
 }
 
-/* The innermost mount of its group in which `path` lies; UINT16_MAX: none. */
+/* Returns the innermost mount in the resource's group that contains `path`, or UINT16_MAX. */
 static uint16_t find_enclosing_mount(const struct config *config, const struct config_mounts *m,
-			    uint16_t index, const char *path)
+				     uint16_t index, const char *path)
 {
 	uint16_t found = UINT16_MAX;
 
@@ -242,8 +252,8 @@ static uint16_t find_enclosing_mount(const struct config *config, const struct c
 	return found;
 }
 
-static void add_mount_dependency(struct config *config, const struct config_mounts *m, uint16_t index,
-		       const char *path, struct config_report *report)
+static void add_mount_dependency(struct config *config, const struct config_mounts *m,
+				 uint16_t index, const char *path, struct config_report *report)
 {
 	uint16_t enclosing = find_enclosing_mount(config, m, index, path);
 	struct resource_config *r = &config->resources[index];
@@ -274,7 +284,8 @@ void config_add_mount_dependencies(struct config *config, struct config_report *
 
 		if (m->path[i])
 			add_mount_dependency(config, m, i, m->path[i], report);
-		for (unsigned int k = 0; r->type->get_prerequisite && r->type->get_prerequisite(r, k, need); k++)
+		for (unsigned int k = 0;
+		     r->type->get_prerequisite && r->type->get_prerequisite(r, k, need); k++)
 			if (strncmp(need, program, strlen(program)) == 0)
 				add_mount_dependency(config, m, i, need + strlen(program), report);
 	}

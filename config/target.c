@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What is started and watched on a node: interfaces, units, processes, programs, fence agents. */
+/*
+ * Value types that name things on a node: interfaces, systemd units, processes, commands and fence
+ * agents.
+ */
 #include "config/internal.h"
 
 #include <errno.h>
@@ -7,7 +10,7 @@
 #include <string.h>
 
 #define UNIT_LEN_MAX  255
-#define COMM_LEN_MAX  15 /* what the kernel keeps of the name of a process */
+#define COMM_LEN_MAX  15 /* The kernel truncates process names to this length. */
 #define AGENT_LEN_MAX 255
 #define DIGITS	      "0123456789"
 #define LETTERS	      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
@@ -22,8 +25,9 @@ bool config_is_valid_interface(const char *text)
 	       strcmp(text, "..") != 0;
 }
 
-/* As an array, a text or one of a list, by the type of the key. */
-static int parse_interface(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
+/* Stores the name as a character array, a string or a list element, depending on the key's type. */
+static int parse_interface(const struct config_slot *slot, const char *text,
+			   struct config_errmsg *errmsg)
 {
 	const struct config_type *type = slot->key->type;
 	char *const *words = type == &config_type_interfaces ? *(char ***)slot->field : NULL;
@@ -52,14 +56,14 @@ static void print_interface_name(struct config_slot *slot)
 
 /* ---- systemd ---- */
 
-/* The first `n_started` are kinds that can be started and stopped. */
+/* The first SUFFIXES_STARTABLE entries are the unit types that can be started and stopped. */
 static const char *const unit_suffixes[] = {".service", ".socket", ".mount", ".automount",
 					    ".swap",	".target", ".path",  ".timer",
 					    ".device",	".slice",  ".scope"};
 #define SUFFIXES_STARTABLE 8
-#define SUFFIXES_ALL	 (sizeof unit_suffixes / sizeof *unit_suffixes)
+#define SUFFIXES_ALL	   (sizeof unit_suffixes / sizeof *unit_suffixes)
 
-/* `suffix` with a name of at least one letter before it. */
+/* At least one character must precede the suffix. */
 static bool unit_has_suffix(const char *text, const char *suffix)
 {
 	size_t n = strlen(text), k = strlen(suffix);
@@ -80,14 +84,17 @@ static int check_unit_name(const char *text, size_t n_suffixes, struct config_er
 			errmsg, "the type of the unit is missing, such as in \"%.100s.service\"",
 			text);
 	if (i >= n_suffixes)
-		return config_set_errmsg(errmsg, "units of this type cannot be started and stopped");
+		return config_set_errmsg(errmsg,
+					 "units of this type cannot be started and stopped");
 	if (text[n - strlen(unit_suffixes[i]) - 1] == '@')
-		return config_set_errmsg(errmsg, "a template cannot be used without an instance, such as "
-					   "\"name@instance.service\"");
+		return config_set_errmsg(errmsg,
+					 "a template cannot be used without an instance, such as "
+					 "\"name@instance.service\"");
 	return 0;
 }
 
-static int parse_unit_name(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
+static int parse_unit_name(const struct config_slot *slot, const char *text,
+			   struct config_errmsg *errmsg)
 {
 	bool started = slot->key->type == &config_type_unit;
 	int r = check_unit_name(text, started ? SUFFIXES_STARTABLE : SUFFIXES_ALL, errmsg);
@@ -97,7 +104,8 @@ static int parse_unit_name(const struct config_slot *slot, const char *text, str
 
 /* ---- programs ---- */
 
-static int parse_process_name(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
+static int parse_process_name(const struct config_slot *slot, const char *text,
+			      struct config_errmsg *errmsg)
 {
 	size_t n = strlen(text);
 
@@ -116,7 +124,8 @@ static int parse_process_name(const struct config_slot *slot, const char *text, 
 	return config_set_text(slot, text);
 }
 
-static int parse_fence_agent(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
+static int parse_fence_agent(const struct config_slot *slot, const char *text,
+			     struct config_errmsg *errmsg)
 {
 	size_t n = strlen(text);
 	bool name = strspn(text, LETTERS DIGITS "._-") == n && text[0] != '.' && text[0] != '-';
@@ -129,7 +138,8 @@ static int parse_fence_agent(const struct config_slot *slot, const char *text, s
 	return config_set_text(slot, text);
 }
 
-static int parse_command_word(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
+static int parse_command_word(const struct config_slot *slot, const char *text,
+			      struct config_errmsg *errmsg)
 {
 	if (!*(char ***)slot->field && text[0] != '/')
 		return config_set_errmsg(
@@ -142,7 +152,8 @@ static void print_command(struct config_slot *slot)
 	char *const *words = *(char *const *const *)slot->field;
 
 	for (size_t i = 0; words && words[i]; i++)
-		config_put_list_element(slot, slot->hide_secrets && i > 0 ? CONFIG_HIDDEN : words[i]);
+		config_put_list_element(slot,
+					slot->hide_secrets && i > 0 ? CONFIG_HIDDEN : words[i]);
 }
 
 /* ---- types ---- */

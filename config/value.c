@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Values that mean the same wherever they stand: names, paths, numbers, durations, words. */
+/* The basic value types: names, paths, numbers, durations and keywords. */
 #include "config/internal.h"
 
 #include "util/parse.h"
@@ -11,7 +11,7 @@
 #include <string.h>
 #include <sys/un.h>
 
-/* ---- texts of the file, and how fields are written back ---- */
+/* ---- validating and quoting strings ---- */
 
 bool config_is_valid_text(const char *text, bool any_text)
 {
@@ -46,7 +46,7 @@ void config_print_quoted(const char *text, FILE *out)
 
 /* ---- fields ---- */
 
-/* Before the first thing that is printed of a key. */
+/* Prints "key = " before the first output for a key. */
 static void print_key_prefix(struct config_slot *slot)
 {
 	if (!slot->started && slot->depth >= 0)
@@ -157,12 +157,13 @@ static void print_char_array(struct config_slot *slot)
 	config_put_text(slot, slot->field);
 }
 
-/* Clients choose it, and some want more than a name has. */
+/* Storage clients choose account names, and some need more than an object name allows. */
 static int parse_account_name(const struct config_slot *slot, const char *text,
 			      struct config_errmsg *errmsg)
 {
 	if (!*text || strlen(text) >= ACCOUNT_SIZE)
-		return config_set_errmsg(errmsg, "a name must have 1 to %d bytes", ACCOUNT_SIZE - 1);
+		return config_set_errmsg(errmsg, "a name must have 1 to %d bytes",
+					 ACCOUNT_SIZE - 1);
 	(void)snprintf(slot->field, ACCOUNT_SIZE, "%s", text);
 	return 0;
 }
@@ -180,43 +181,49 @@ static int parse_name_value(const struct config_slot *slot, const char *text,
 	return 0;
 }
 
-static int parse_comment(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
+static int parse_comment(const struct config_slot *slot, const char *text,
+			 struct config_errmsg *errmsg)
 {
 	enum { SIZE = sizeof((struct group_config *)NULL)->comment };
 
 	if (strlen(text) >= SIZE)
-		return config_set_errmsg(errmsg, "the text has %zu bytes, but at most %d are allowed",
-				      strlen(text), SIZE - 1);
+		return config_set_errmsg(errmsg,
+					 "the text has %zu bytes, but at most %d are allowed",
+					 strlen(text), SIZE - 1);
 	(void)snprintf(slot->field, SIZE, "%s", text);
 	return 0;
 }
 
-static int parse_path(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
+static int parse_path(const struct config_slot *slot, const char *text,
+		      struct config_errmsg *errmsg)
 {
 	size_t max = slot->key->type == &config_type_socket ? SOCKET_LEN_MAX : PATH_LEN_MAX;
 
 	if (text[0] != '/')
 		return config_set_errmsg(errmsg, "must be a full path, beginning with /");
 	if (strlen(text) > max)
-		return config_set_errmsg(errmsg, "the path has %zu bytes, but at most %zu are allowed",
-				      strlen(text), max);
+		return config_set_errmsg(errmsg,
+					 "the path has %zu bytes, but at most %zu are allowed",
+					 strlen(text), max);
 	return config_set_text(slot, text);
 }
 
-static int parse_system_account(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
+static int parse_system_account(const struct config_slot *slot, const char *text,
+				struct config_errmsg *errmsg)
 {
 	if (parse_object_name(text) < 0)
 		return config_set_errmsg(errmsg, "not a valid name of an account or group");
 	return config_set_text(slot, text);
 }
 
-static int parse_disk_id(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
+static int parse_disk_id(const struct config_slot *slot, const char *text,
+			 struct config_errmsg *errmsg)
 {
 	if (strlen(text) != DISK_ID_SIZE - 1 ||
 	    strspn(text, "0123456789abcdef") != DISK_ID_SIZE - 1)
-		return config_set_errmsg(errmsg,
-				      "must be the 16 digits that 'holdfast disk init' prints, and "
-				      "'holdfast disk status' shows");
+		return config_set_errmsg(
+			errmsg, "must be the 16 digits that 'holdfast disk init' prints, and "
+				"'holdfast disk status' shows");
 	(void)snprintf(slot->field, DISK_ID_SIZE, "%s", text);
 	return 0;
 }
@@ -233,14 +240,15 @@ static uint64_t load_slot_number(const struct config_slot *slot)
 	return config_load_number(slot->field, slot->key->type->width);
 }
 
-static int parse_number(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
+static int parse_number(const struct config_slot *slot, const char *text,
+			struct config_errmsg *errmsg)
 {
 	const struct config_key *key = slot->key;
 	uint64_t v;
 
 	if (parse_u64(text, key->min, key->max, &v) < 0)
 		return config_set_errmsg(errmsg, "must be a number from %" PRIu64 " to %" PRIu64,
-				      key->min, key->max);
+					 key->min, key->max);
 	store_slot_number(slot, v);
 	return 0;
 }
@@ -250,7 +258,8 @@ static void print_number(struct config_slot *slot)
 	config_put_unquoted(slot, "%" PRIu64, load_slot_number(slot));
 }
 
-static int parse_percent(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
+static int parse_percent(const struct config_slot *slot, const char *text,
+			 struct config_errmsg *errmsg)
 {
 	const struct config_key *key = slot->key;
 	char digits[8];
@@ -273,7 +282,8 @@ static void print_percent(struct config_slot *slot)
 	config_put_unquoted(slot, "\"%" PRIu64 "%%\"", load_slot_number(slot));
 }
 
-static int parse_duration(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
+static int parse_duration(const struct config_slot *slot, const char *text,
+			  struct config_errmsg *errmsg)
 {
 	const struct config_key *key = slot->key;
 	char min[DURATION_STRLEN], max[DURATION_STRLEN];
@@ -286,11 +296,12 @@ static int parse_duration(const struct config_slot *slot, const char *text, stru
 			"must be a number with a unit (us, ms, s, m, h, d), such as \"500ms\"");
 	if (r < 0 || us < key->min || us > key->max)
 		return config_set_errmsg(errmsg, "must be from \"%s\" to \"%s\"",
-				      format_duration(min, key->min),
-				      format_duration(max, key->max));
+					 format_duration(min, key->min),
+					 format_duration(max, key->max));
 	if (us % key->type->unit)
 		return config_set_errmsg(errmsg, "must be a whole number of %s",
-				      key->type->unit == USEC_PER_SEC ? "seconds" : "milliseconds");
+					 key->type->unit == USEC_PER_SEC ? "seconds"
+									 : "milliseconds");
 	store_slot_number(slot, us / key->type->unit);
 	return 0;
 }
@@ -299,19 +310,21 @@ static void print_duration(struct config_slot *slot)
 {
 	char text[DURATION_STRLEN];
 
-	config_put_text(slot, format_duration(text, load_slot_number(slot) * slot->key->type->unit));
+	config_put_text(slot,
+			format_duration(text, load_slot_number(slot) * slot->key->type->unit));
 }
 
-static int parse_failovers(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
+static int parse_failovers(const struct config_slot *slot, const char *text,
+			   struct config_errmsg *errmsg)
 {
 	const struct config_key *key = slot->key;
 	uint64_t v = FAILOVERS_NODES;
 
 	if (strcmp(text, "nodes") != 0 && parse_u64(text, key->min, key->max, &v) < 0)
 		return config_set_errmsg(errmsg,
-				      "must be a number from %" PRIu64 " to %" PRIu64
-				      ", or \"nodes\" for the number of nodes of the group",
-				      key->min, key->max);
+					 "must be a number from %" PRIu64 " to %" PRIu64
+					 ", or \"nodes\" for the number of nodes of the group",
+					 key->min, key->max);
 	store_slot_number(slot, v);
 	return 0;
 }
@@ -324,11 +337,12 @@ static void print_failovers(struct config_slot *slot)
 		print_number(slot);
 }
 
-/* ---- words ---- */
+/* ---- booleans and keywords ---- */
 
-static int parse_bool(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
+static int parse_bool(const struct config_slot *slot, const char *text,
+		      struct config_errmsg *errmsg)
 {
-	(void)errmsg; /* the library has seen to it that it is a boolean */
+	(void)errmsg; /* libconfig has already verified that it is a boolean. */
 	*(bool *)slot->field = strcmp(text, "true") == 0;
 	return 0;
 }
@@ -344,7 +358,8 @@ static const char *const gates[] = {
 	[LOCATION_PREFERRED] = "prefer",
 };
 
-static int parse_gate(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
+static int parse_gate(const struct config_slot *slot, const char *text,
+		      struct config_errmsg *errmsg)
 {
 	for (size_t i = 0; i < sizeof gates / sizeof *gates; i++)
 		if (strcmp(text, gates[i]) == 0) {
@@ -364,7 +379,7 @@ static void print_gate(struct config_slot *slot)
 		config_put_unquoted(slot, "%s", gates[gate]);
 }
 
-/* The number of a word; or -EINVAL, and `why` lists all that there are. */
+/* Returns the index of a keyword, or -EINVAL with the valid keywords listed in `errmsg`. */
 static int find_keyword(const char *const *words, const char *text, struct config_errmsg *errmsg)
 {
 	char list[sizeof errmsg->text - 16] = "";
@@ -383,7 +398,8 @@ static int find_keyword(const char *const *words, const char *text, struct confi
 	return config_set_errmsg(errmsg, "must be %s", list);
 }
 
-int config_parse_keyword(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
+int config_parse_keyword(const struct config_slot *slot, const char *text,
+			 struct config_errmsg *errmsg)
 {
 	int i = find_keyword(slot->key->type->choices, text, errmsg);
 
@@ -398,8 +414,9 @@ void config_print_keyword(struct config_slot *slot)
 	config_put_text(slot, slot->key->type->choices[load_slot_number(slot)]);
 }
 
-/* Word i is the bit of value 1 << i. */
-static int parse_keyword_set(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
+/* Keyword i is stored as the bit 1 << i. */
+static int parse_keyword_set(const struct config_slot *slot, const char *text,
+			     struct config_errmsg *errmsg)
 {
 	int i = find_keyword(slot->key->type->choices, text, errmsg);
 
@@ -420,7 +437,7 @@ static void print_keyword_set(struct config_slot *slot)
 
 /* ---- final actions ---- */
 
-/* Which there are, by the type of the key. */
+/* The allowed actions depend on the key's type. */
 static bool is_final_action_allowed(const struct config_type *type, enum final_action action)
 {
 	if (type == &config_type_quorum_loss)
@@ -441,7 +458,8 @@ static const char *final_action_keyword(const struct config_type *type, enum fin
 		       : final_action_to_string(action);
 }
 
-static int parse_final_action(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
+static int parse_final_action(const struct config_slot *slot, const char *text,
+			      struct config_errmsg *errmsg)
 {
 	const struct config_type *type = slot->key->type;
 	char list[sizeof errmsg->text - 24] = "";
@@ -465,7 +483,8 @@ static int parse_final_action(const struct config_slot *slot, const char *text, 
 
 static void print_final_action(struct config_slot *slot)
 {
-	config_put_text(slot, final_action_keyword(slot->key->type, (enum final_action)load_slot_number(slot)));
+	config_put_text(slot, final_action_keyword(slot->key->type,
+						   (enum final_action)load_slot_number(slot)));
 }
 
 /* ---- types ---- */
@@ -479,18 +498,20 @@ static void print_final_action(struct config_slot *slot)
 #define DURATION(w, u)                                                                           \
 	.expect = "a duration in quotes, such as \"500ms\"", .kinds = KIND_STRING | KIND_NUMBER, \
 	.width = (w), .unit = (u), .parse = parse_duration, .print = print_duration
-#define WORD(w, ...)                                                                           \
-	STRING("a word in quotes"), .width = (w), .parse = config_parse_keyword,                  \
-				    .print = config_print_keyword, .choices = (const char *const[]) \
-	{                                                                                      \
-		__VA_ARGS__, NULL                                                              \
+#define WORD(w, ...)                                                             \
+	STRING("a word in quotes"), .width = (w), .parse = config_parse_keyword, \
+				    .print = config_print_keyword,               \
+				    .choices = (const char *const[])             \
+	{                                                                        \
+		__VA_ARGS__, NULL                                                \
 	}
-#define FINAL                                                                             \
+#define FINAL                                                                                    \
 	STRING("a word in quotes, such as \"reboot\""), .width = 1, .parse = parse_final_action, \
 							.print = print_final_action
 
 TYPE(name, STRING("a name in quotes"), .parse = parse_name_value, .print = print_char_array);
-TYPE(account_name, STRING("a name in quotes"), .parse = parse_account_name, .print = print_char_array);
+TYPE(account_name, STRING("a name in quotes"), .parse = parse_account_name,
+     .print = print_char_array);
 TYPE(comment, STRING("a text in quotes"), .parse = parse_comment, .print = print_char_array);
 TYPE(path, STRING("a path in quotes"), .parse = parse_path, TEXT);
 TYPE(socket, STRING("a path in quotes"), .parse = parse_path, TEXT);
@@ -525,7 +546,8 @@ TYPE(wait_end, WORD(1, "cancel", "continue"));
 TYPE(exclusion, WORD(1, "normal", "absolute"));
 TYPE(method, WORD(sizeof(enum disk_method), "space", "read", "write"));
 TYPE(stop_wait, .expect = "a list of the words \"cluster\", \"server\" and \"group\"",
-     .kinds = KIND_LIST | KIND_STRING, .width = 1, .parse = parse_keyword_set, .print = print_keyword_set,
+     .kinds = KIND_LIST | KIND_STRING, .width = 1, .parse = parse_keyword_set,
+     .print = print_keyword_set,
      .choices = (const char *const[]){"cluster", "server", "group", NULL});
 TYPE(quorum_loss, FINAL);
 TYPE(start_final, FINAL);

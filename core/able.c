@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Which nodes could take a group, and what keeps others from it (rules G5, G11, G16, M8). */
+/*
+ * Decides which nodes are eligible to run a group, and why the others are not (G5, G11, G16, M8).
+ */
 #include "core/internal.h"
 
 static bool exclusion_includes_group(const struct core_exclusion_config *rule, uint16_t group)
@@ -7,14 +9,15 @@ static bool exclusion_includes_group(const struct core_exclusion_config *rule, u
 	return rule->groups[group / 8] & 1U << group % 8;
 }
 
-/* The group may use that node, or may still be there. */
+/* Whether the group is assigned to the node, or may still be running there. */
 static bool group_occupies_node(const struct core *c, uint16_t group, unsigned int node)
 {
 	return c->desired.groups[group].owner == node ||
 	       c->peers[node].groups[group].state != GROUP_OFFLINE;
 }
 
-static bool violates_exclusion(const struct core *c, uint16_t group, unsigned int node, bool absolute)
+static bool violates_exclusion(const struct core *c, uint16_t group, unsigned int node,
+			       bool absolute)
 {
 	for (uint8_t i = 0; i < c->cfg.n_exclusions; i++) {
 		const struct core_exclusion_config *rule = &c->cfg.exclusions[i];
@@ -22,7 +25,8 @@ static bool violates_exclusion(const struct core *c, uint16_t group, unsigned in
 		if (rule->absolute != absolute || !exclusion_includes_group(rule, group))
 			continue;
 		for (uint16_t g = 0; g < c->cfg.n_groups; g++)
-			if (g != group && exclusion_includes_group(rule, g) && group_occupies_node(c, g, node))
+			if (g != group && exclusion_includes_group(rule, g) &&
+			    group_occupies_node(c, g, node))
 				return true;
 	}
 	return false;
@@ -33,7 +37,8 @@ bool exclusion_separates_groups(const struct core *c, uint16_t group, uint16_t o
 	for (uint8_t i = 0; i < c->cfg.n_exclusions; i++) {
 		const struct core_exclusion_config *rule = &c->cfg.exclusions[i];
 
-		if (rule->absolute && exclusion_includes_group(rule, group) && exclusion_includes_group(rule, other))
+		if (rule->absolute && exclusion_includes_group(rule, group) &&
+		    exclusion_includes_group(rule, other))
 			return true;
 	}
 	return false;
@@ -59,7 +64,10 @@ bool placement_lacks_disk_lock(const struct core *c, unsigned int node)
 				: !node_mask_has(d->writers, node) || !d->seen[node].slot.lock_us;
 }
 
-/* The node can get no lease; also since something of its is not proven stopped (rule L8). */
+/*
+ * Whether the node cannot get a lease. One reason is a group that is not confirmed stopped there,
+ * because a lease begins only when all groups are OFFLINE (L8).
+ */
 static bool node_cannot_get_lease(const struct core *c, unsigned int node)
 {
 	bool leased = c->peers[node].header.lease_epoch != 0;
@@ -87,7 +95,10 @@ bool placement_is_recorded_off(const struct core *c, unsigned int node)
 	return false;
 }
 
-/* A candidate, leaving aside monitors, exclusion rules, and whether its agent stalls (K11). */
+/*
+ * Whether the node could run the group, ignoring monitors, exclusion rules and an unresponsive
+ * daemon (K11).
+ */
 static bool is_available_if_responsive(const struct core *c, uint16_t group, unsigned int node)
 {
 	return node_mask_has(local_hb(c)->installed.members, node) && c->cfg.nodes[node].hosts &&
@@ -101,18 +112,19 @@ static bool is_node_available(const struct core *c, uint16_t group, unsigned int
 	return is_available_if_responsive(c, group, node) && !c->peers[node].unresponsive;
 }
 
-/* A node of the group's list could take it, if that node were not stalled. */
+/* Whether a node in the group's list could run it if its daemon were responsive. */
 bool placement_awaits_unresponsive(const struct core *c, uint16_t group)
 {
 	const struct core_group_config *g = &c->cfg.groups[group];
 
 	for (uint8_t i = 0; i < g->n_nodes; i++)
-		if (c->peers[g->nodes[i]].unresponsive && is_available_if_responsive(c, group, g->nodes[i]))
+		if (c->peers[g->nodes[i]].unresponsive &&
+		    is_available_if_responsive(c, group, g->nodes[i]))
 			return true;
 	return false;
 }
 
-/* Rule G16: `node` lacks something that the group needs, so a start would fail there. */
+/* Whether `node` lacks something that the group needs, so that a start would fail there (G16). */
 static bool lacks_prerequisite(const struct core *c, uint16_t group, unsigned int node)
 {
 	return c->peers[node].groups[group].unmet_prereq == PREREQ_MISSING;
@@ -129,7 +141,8 @@ node_mask placement_disk_in_use_nodes(const struct core *c, uint16_t group)
 	unsigned int n;
 
 	node_mask_for_each (n, votes_all_nodes(c)) {
-		if ((is_self(c, n) || c->peers[n].reachable) && is_disk_used_externally(c, group, n))
+		if ((is_self(c, n) || c->peers[n].reachable) &&
+		    is_disk_used_externally(c, group, n))
 			mask |= node_bit(n);
 	}
 	return mask;
@@ -165,9 +178,11 @@ static bool has_pending_checks(const struct core *c, uint16_t group, unsigned in
 
 bool placement_is_eligible(const struct core *c, uint16_t group, unsigned int node)
 {
-	return is_node_available(c, group, node) && !placement_is_banned_by_monitor(c, group, node) && !has_pending_checks(c, group, node) &&
-	       !exclusion_forbids_node(c, group, node) && !lacks_prerequisite(c, group, node) &&
-	       !placement_disk_in_use_nodes(c, group) && replicas_up_to_date_on(c, group, node);
+	return is_node_available(c, group, node) &&
+	       !placement_is_banned_by_monitor(c, group, node) &&
+	       !has_pending_checks(c, group, node) && !exclusion_forbids_node(c, group, node) &&
+	       !lacks_prerequisite(c, group, node) && !placement_disk_in_use_nodes(c, group) &&
+	       replicas_up_to_date_on(c, group, node);
 }
 
 bool placement_any_eligible(const struct core *c, uint16_t group, node_mask nodes)
@@ -175,7 +190,8 @@ bool placement_any_eligible(const struct core *c, uint16_t group, node_mask node
 	const struct core_group_config *g = &c->cfg.groups[group];
 
 	for (uint8_t i = 0; i < g->n_nodes; i++)
-		if (node_mask_has(nodes, g->nodes[i]) && placement_is_eligible(c, group, g->nodes[i]) &&
+		if (node_mask_has(nodes, g->nodes[i]) &&
+		    placement_is_eligible(c, group, g->nodes[i]) &&
 		    !placement_has_unmet_prereq(c, group, g->nodes[i]))
 			return true;
 	return false;
@@ -193,8 +209,9 @@ node_mask placement_nodes_blocked_by(const struct core *c, uint16_t group, enum 
 		bool out = block == GROUP_BLOCK_EXCLUDED    ? exclusion_forbids_node(c, group, n)
 			   : block == GROUP_BLOCK_MISSING   ? lacks_prerequisite(c, group, n)
 			   : block == GROUP_BLOCK_UNCHECKED ? has_pending_checks(c, group, n)
-			   : block == GROUP_BLOCK_DATA	    ? !replicas_up_to_date_on(c, group, n)
-							    : placement_is_banned_by_monitor(c, group, n);
+			   : block == GROUP_BLOCK_DATA
+				   ? !replicas_up_to_date_on(c, group, n)
+				   : placement_is_banned_by_monitor(c, group, n);
 
 		if (is_node_available(c, group, n) && out)
 			mask |= node_bit(n);
@@ -210,8 +227,9 @@ bool placement_at_failover_limit(const struct core *c, uint16_t group)
 }
 
 /*
- * A resource that was to be stopped alone does not show in the state of its group (G12). Alone,
- * this node asks whether an address is still answered for (A5).
+ * Checks the resources too, because the failed stop of a single resource does not show in the
+ * group's state (G12). Under arbiter quorum a floating IP is exempt, because this node probes
+ * whether it is still in use (A5).
  */
 static bool group_stop_failed_on_node(const struct core *c, uint16_t group, unsigned int node)
 {
@@ -226,8 +244,9 @@ static bool group_stop_failed_on_node(const struct core *c, uint16_t group, unsi
 }
 
 /*
- * Rule Q6: the group is nothing but floating IPs, and the kernel of `node` answers for none. Not if
- * the node has told that only its agent enforces the lease, or of an obstacle that may hide that.
+ * Whether the group consists only of floating IPs, and the BPF filter of `node` blocks them all
+ * (Q6). This does not hold if the node has reported that only its daemon enforces the lease, or
+ * another unmet prerequisite that could hide such a report.
  */
 static bool are_group_fips_blocked(const struct core *c, uint16_t group, unsigned int node)
 {
@@ -241,17 +260,21 @@ static bool are_group_fips_blocked(const struct core *c, uint16_t group, unsigne
 	       observed->unmet_prereq == PREREQ_OK;
 }
 
-/* Rules Q4, G30: absent `node` has told that the group did not stop there, or that somebody else
- * uses the group's disk, and is not known to be off. */
+/*
+ * Whether the absent `node` has reported a failed stop of the group or an external use of its disk,
+ * and is not known to be off (Q4, G30).
+ */
 static bool may_be_stuck_on_absent_node(const struct core *c, uint16_t group, unsigned int node)
 {
 	ha_time at;
 
-	return (group_stop_failed_on_node(c, group, node) || is_disk_used_externally(c, group, node)) &&
+	return (group_stop_failed_on_node(c, group, node) ||
+		is_disk_used_externally(c, group, node)) &&
 	       !down_implies_stopped(down_get_confirmation(c, node, &at));
 }
 
-uint8_t placement_find_blocking_absentee(const struct core *c, uint16_t group, node_mask unconfirmed)
+uint8_t placement_find_blocking_absentee(const struct core *c, uint16_t group,
+					 node_mask unconfirmed)
 {
 	uint8_t found = NODE_NONE;
 	unsigned int a;

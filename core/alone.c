@@ -1,20 +1,25 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Two nodes with an arbiter (rules A1 to A9): whether this one may do without the other, and for
- * how long. Views of one node do not intersect, so what keeps the two apart is not the view but the
- * network: ask.c asks who answers for floating IPs.
+ * Quorum for two nodes with an arbiter (A1 to A9): whether this node may run without its peer, and
+ * for how long. Two single-node views do not intersect, so views cannot keep the nodes from running
+ * the same group. The network does that instead: core/ask.c probes whether a floating IP is still
+ * in use.
  */
 #include "core/internal.h"
 #include "include/pair.h"
 
-#define STEADY_TIMEOUTS 4 /* of replies without a break, after which an arbiter counts as back */
+/* An arbiter counts as back after it has replied without a break for this many timeouts. */
+#define STEADY_TIMEOUTS 4
 
 static const struct peer *get_pair_peer(const struct core *c)
 {
 	return &c->peers[core_pair_peer(c)];
 }
 
-/* A person has confirmed that the other node is off, and it was not heard since (X11). */
+/*
+ * Whether an administrator has confirmed that the peer is off, and no heartbeat has arrived since
+ * (X11).
+ */
 static bool is_peer_confirmed_off(const struct core *c)
 {
 	const struct peer *other = get_pair_peer(c);
@@ -39,7 +44,10 @@ bool arbiter_ignores_probe_replies(const struct core *c)
 	       c->lease.number <= c->arbiter.pair.confirmed_lease;
 }
 
-/* The peer has told this incarnation that it stops, and nothing of a later life was heard. */
+/*
+ * Whether the peer has told this incarnation that it has stopped, and no later incarnation of it
+ * has been seen.
+ */
 bool arbiter_peer_has_left(const struct core *c)
 {
 	const struct peer *other = get_pair_peer(c);
@@ -50,18 +58,23 @@ bool arbiter_peer_has_left(const struct core *c)
 	       other->header.peer[c->self].incarnation == local_hb(c)->incarnation;
 }
 
-/* Rules A12, A13. */
+/*
+ * The arbiter is not needed after the peer's clean stop (A12), or after an administrator's
+ * confirmation until the arbiter is back (A13).
+ */
 static bool is_quorate_without_arbiter(const struct core *c)
 {
-	return arbiter_peer_has_left(c) || (is_peer_confirmed_off(c) && !c->arbiter.pair.arbiter_is_back);
+	return arbiter_peer_has_left(c) ||
+	       (is_peer_confirmed_off(c) && !c->arbiter.pair.arbiter_is_back);
 }
 
 bool arbiter_receives_peer_heartbeats(const struct core *c)
 {
 	const struct peer *other = get_pair_peer(c);
 
-	return other->reachable || (other->echo_incarnation &&
-				ha_time_since(c->now, other->echo_received) < local_hb(c)->timeout_us);
+	return other->reachable ||
+	       (other->echo_incarnation &&
+		ha_time_since(c->now, other->echo_received) < local_hb(c)->timeout_us);
 }
 
 /* ---- a clean stop (rule A12) ---- */
@@ -100,7 +113,8 @@ static bool needs_stop_mark(const struct core *c)
 	if (is_local_node_leaving(c))
 		return c->arbiter.pair.stop_mark || arbiter_receives_peer_heartbeats(c);
 	return c->arbiter.pair.stop_mark && !is_peer_confirmed_off(c) &&
-	       !(other->verified && other->header.peer[c->self].incarnation == local_hb(c)->incarnation);
+	       !(other->verified &&
+		 other->header.peer[c->self].incarnation == local_hb(c)->incarnation);
 }
 
 static void update_stop_mark(struct core *c)
@@ -121,19 +135,21 @@ static void update_stop_mark(struct core *c)
 	}
 }
 
-/* ---- doing without the peer (rule A3) ---- */
+/* ---- running without the peer (A3) ---- */
 
-/* The other node is heard, and says itself that it holds nothing and has no view: it hears nobody,
- * or waits. */
+/*
+ * Whether the peer is reachable and reports that it runs nothing and has no view. Such a peer
+ * receives no heartbeats, or is waiting.
+ */
 static bool peer_has_no_view_or_lease(const struct peer *other)
 {
 	const struct heartbeat_header *h = &other->header;
 
-	return other->reachable && other->verified && !other->mismatch && h->holds_nothing && !h->lease_epoch &&
-	       !h->installed.epoch;
+	return other->reachable && other->verified && !other->mismatch && h->holds_nothing &&
+	       !h->lease_epoch && !h->installed.epoch;
 }
 
-/* An arbiter has answered a question of the last timeout. */
+/* Whether an arbiter has answered a ping that was sent within the last timeout. */
 static bool is_arbiter_reachable(const struct core *c)
 {
 	return c->arbiter.last_ping_at.us &&
@@ -150,26 +166,36 @@ void arbiter_record_ping_reply(struct core *c, const struct core_event *event)
 		c->arbiter.pair.arbiter_is_back = true;
 }
 
-/* Rule A3. */
+/*
+ * A single node is quorate if it needs no arbiter, or if it reaches one while the peer is
+ * unreachable or runs nothing (A3).
+ */
 bool arbiter_gives_quorum(const struct core *c)
 {
 	const struct peer *other;
 
-	if (!c->cfg.arbiter || c->desired.cluster.changes_members ||
-	    arbiter_must_await_peer(c)) /* rules J4, A12 */
+	/*
+	 * Only majorities count during a membership change (J4), and a cleanly stopped node waits
+	 * for its peer (A12).
+	 */
+	if (!c->cfg.arbiter || c->desired.cluster.changes_members || arbiter_must_await_peer(c))
 		return false;
 	other = get_pair_peer(c);
-	return is_quorate_without_arbiter(c) || (is_arbiter_reachable(c) && (!other->reachable || peer_has_no_view_or_lease(other)));
+	return is_quorate_without_arbiter(c) ||
+	       (is_arbiter_reachable(c) && (!other->reachable || peer_has_no_view_or_lease(other)));
 }
 
 /* Rule A13: after a confirmation the lease stays long, but only while the arbiter answers. */
 static bool has_long_lease(const struct core *c)
 {
-	return is_quorate_without_arbiter(c) || (is_peer_confirmed_off(c) && is_arbiter_reachable(c));
+	return is_quorate_without_arbiter(c) ||
+	       (is_peer_confirmed_off(c) && is_arbiter_reachable(c));
 }
 
-/* A lease that needs no arbiter has nobody to renew it during a restart of holdfastd, and nobody
- * waits for it to expire. So it lasts as long as a stalled daemon keeps its groups (K16a). */
+/*
+ * If the lease needs no arbiter, no peer renews it during a restart of holdfastd, and no peer waits
+ * for it to expire. So it lasts as long as an unresponsive daemon keeps its groups (K16a).
+ */
 static uint64_t unattended_lease_us(const struct core *c)
 {
 	bool longer = c->cfg.kernel && c->cfg.stall_timeout_us > local_hb(c)->lease_us;
@@ -192,7 +218,10 @@ bool core_lease_needs_daemon(const struct core *c)
 	       ha_time_since(c->lease.until, c->now) <= local_hb(c)->lease_us;
 }
 
-/* Rule A3: the lease, by this agent's word. HA_TIME_ZERO: none. */
+/*
+ * Returns the end of the lease that the daemon grants itself under arbiter quorum (A3), or
+ * HA_TIME_ZERO if there is none.
+ */
 ha_time arbiter_lease_until(const struct core *c)
 {
 	ha_time from = c->arbiter.last_ping_at;
@@ -206,29 +235,37 @@ ha_time arbiter_lease_until(const struct core *c)
 	return ha_time_add(from, local_hb(c)->lease_us);
 }
 
-/* The installed view is this node alone, and the other node may have such a view, too. Not while
- * nodes, votes or takeover change (rules J4, J9). */
+/*
+ * Whether this node is the only member of its installed view, in which case the peer may have such
+ * a view too. False while nodes, votes or `takeover` are changing (J4, J9).
+ */
 bool arbiter_in_single_node_view(const struct core *c)
 {
-	return c->cfg.arbiter && !c->desired.cluster.changes_members && local_hb(c)->installed.epoch &&
-	       local_hb(c)->installed.members == node_bit(c->self);
+	return c->cfg.arbiter && !c->desired.cluster.changes_members &&
+	       local_hb(c)->installed.epoch && local_hb(c)->installed.members == node_bit(c->self);
 }
 
-/* Rule A4: the other has gone on since; no row may be written before there is a newer view. */
+/*
+ * Whether the peer has used a newer epoch than `v`. No record may then be written until this node
+ * has a newer view (A4).
+ */
 bool arbiter_is_view_superseded(const struct core *c, const struct view *v)
 {
 	return c->cfg.arbiter && c->membership.highest_epoch > v->epoch;
 }
 
-/* Rule A4: one node takes even epochs and the other odd ones, so no two views have the same. */
+/*
+ * One node uses the even epochs and the other the odd ones, so that no two views share an epoch
+ * (A4).
+ */
 uint64_t arbiter_next_local_epoch(const struct core *c, uint64_t epoch)
 {
 	return c->cfg.arbiter && epoch % 2 != core_is_higher_of_pair(c) ? epoch + 1 : epoch;
 }
 
 /*
- * The other node is heard and does not hear this one: for longer than it takes to say so when a
- * link comes back.
+ * Whether the peer is reachable but does not receive our heartbeats, for longer than it would take
+ * to report a link that has come back.
  */
 static bool is_link_one_way(const struct core *c)
 {
@@ -248,7 +285,7 @@ bool arbiter_group_has_fip(const struct core *c, uint16_t group)
 	return false;
 }
 
-/* Rule A5: until a heartbeat of the other is overdue. */
+/* Returns the time until the peer's next heartbeat is overdue (A5). */
 static uint64_t time_until_heartbeat_overdue(const struct core *c)
 {
 	uint64_t limit = c->cfg.interval_us + c->cfg.interval_us / 4;
@@ -258,8 +295,9 @@ static uint64_t time_until_heartbeat_overdue(const struct core *c)
 }
 
 /*
- * The wait of rule A5 begins with the first overdue heartbeat, before the timeout. But a lost
- * heartbeat says little by itself: so only if every group has an address to ask for.
+ * The takeover wait begins with the first overdue heartbeat, before the timeout (A5). One lost
+ * heartbeat is weak evidence, so this applies only if every group has an address that can be
+ * probed.
  */
 static bool may_start_takeover_wait_early(const struct core *c)
 {
@@ -272,14 +310,17 @@ static bool may_start_takeover_wait_early(const struct core *c)
 	return true;
 }
 
-/* The peer is heard, but the two do not share a view: each may have started groups by itself. */
+/*
+ * Whether the peer is reachable but shares no view with this node, so that each may have started
+ * groups independently.
+ */
 static bool is_peer_in_other_view(const struct core *c)
 {
 	return get_pair_peer(c)->reachable &&
 	       !view_equal(&local_hb(c)->installed, &get_pair_peer(c)->header.installed);
 }
 
-/* Since when nothing has broken the time that rule A5 asks for. */
+/* Tracks since when this node has been able to run without its peer, without interruption (A5). */
 void arbiter_update_quorum_state(struct core *c)
 {
 	bool without_peer;
@@ -288,7 +329,7 @@ void arbiter_update_quorum_state(struct core *c)
 		update_stop_mark(c);
 	without_peer = arbiter_gives_quorum(c) || may_start_takeover_wait_early(c);
 	if (c->cfg.arbiter && (is_link_one_way(c) || is_peer_in_other_view(c)))
-		core_set_pending(c, TODO_GROUPS); /* alone_may_hold() */
+		core_set_pending(c, TODO_GROUPS); /* Re-evaluate arbiter_may_keep_group(). */
 	if (without_peer && c->arbiter.quorate_since.us &&
 	    !ha_time_before(c->arbiter.quorate_since, c->node.gap_end))
 		return;
@@ -305,7 +346,7 @@ ha_time arbiter_next_deadline(const struct core *c)
 	return ha_time_add(c->now, time_until_heartbeat_overdue(c));
 }
 
-/* ---- groups that both may have (rule A8) ---- */
+/* ---- groups that run on both nodes (A8) ---- */
 
 /*
  * The peer's newest heartbeat was sent before `at`, however recently it has arrived. It echoes a
@@ -320,8 +361,9 @@ static bool peer_heartbeat_predates(const struct core *c, ha_time at)
 	const struct peer_entry *echo = &other->header.peer[c->self];
 	uint64_t age_us = echo->age_us + (uint64_t)echo->age_us * c->cfg.drift_ppm / 1000000;
 
-	return echo->age_us < UINT32_MAX - 1 && /* else it has saturated */
-	       ha_time_since(other->header_received, other->reachable_since) < local_hb(c)->lease_us &&
+	return echo->age_us < UINT32_MAX - 1 && /* A larger value has saturated. */
+	       ha_time_since(other->header_received, other->reachable_since) <
+		       local_hb(c)->lease_us &&
 	       ha_time_before(ha_time_add(echo->stamp, age_us), at);
 }
 
@@ -339,7 +381,8 @@ static bool peer_also_runs_group(const struct core *c, uint16_t group)
 
 static struct connectivity get_connectivity_report(const struct core *c, uint8_t node)
 {
-	return is_self(c, node) ? c->connectivity.local : heartbeat_connectivity(&c->peers[node].header);
+	return is_self(c, node) ? c->connectivity.local
+				: heartbeat_connectivity(&c->peers[node].header);
 }
 
 /* The factor keeps a busy arbiter, which loses the pings of both nodes, from deciding. */
@@ -372,7 +415,10 @@ bool arbiter_may_keep_group(const struct core *c, uint16_t group)
 
 	if (c->groups.entries[group].address_probe.yields)
 		return false;
-	/* a row that the other wrote alone takes nothing away that it does not run */
+	/*
+	 * A record that the peer wrote in its own view takes away no group that the peer does not
+	 * run.
+	 */
 	if (!ours && record->version.epoch == local_hb(c)->installed.epoch)
 		return false;
 	if (!peer_also_runs_group(c, group))

@@ -13,7 +13,7 @@
 #include "include/pair.h"
 
 #define NO_GROUP       UINT16_MAX
-#define FOREIGN_ROUNDS 3 /* valid ones, after which a third machine counts as gone */
+#define FOREIGN_ROUNDS 3 /* A third machine counts as gone after this many valid rounds. */
 
 static bool group_lists_node(const struct core *c, uint16_t group, uint8_t node)
 {
@@ -46,8 +46,9 @@ static bool is_without_peer(const struct core *c)
 }
 
 /*
- * This node probes from the first overdue heartbeat on. It also probes in a view of its own if it
- * hears a peer with other objects, whose rows do not tell what that peer serves (rules A8, C3).
+ * This node probes from the first overdue heartbeat on. It also probes in a single-node view if the
+ * peer is reachable but has other objects configured, because that peer's records do not show what
+ * it serves (A8, C3).
  */
 static bool may_probe_addresses(const struct core *c)
 {
@@ -55,10 +56,13 @@ static bool may_probe_addresses(const struct core *c)
 
 	return !arbiter_ignores_probe_replies(c) &&
 	       (c->arbiter.quorate_since.us ||
-		(arbiter_in_single_node_view(c) && c->peers[other].reachable && !node_has_same_objects(c, other)));
+		(arbiter_in_single_node_view(c) && c->peers[other].reachable &&
+		 !node_has_same_objects(c, other)));
 }
 
-/* False if replies may have been missed since `at`: the agent stalled or was not alone. */
+/*
+ * False if replies may have been missed since `at`, because the daemon stalled or was not probing.
+ */
 static bool has_listened_since(const struct core *c, ha_time at)
 {
 	return may_probe_addresses(c) && !ha_time_before(at, c->arbiter.quorate_since) &&
@@ -95,7 +99,8 @@ static unsigned int probe_rounds_needed(const struct core *c, enum probe_set set
 }
 
 /* Rule A5: whether the evidence for `set` is complete at `at`, after `more` further rounds. */
-static bool is_evidence_complete(const struct core *c, enum probe_set set, unsigned int more, ha_time at)
+static bool is_evidence_complete(const struct core *c, enum probe_set set, unsigned int more,
+				 ha_time at)
 {
 	const struct probe_count *count = &c->arbiter.probing.count[set];
 
@@ -103,7 +108,7 @@ static bool is_evidence_complete(const struct core *c, enum probe_set set, unsig
 	       ha_time_reached(ha_time_add(count->since, down_arbiter_wait_us(c)), at);
 }
 
-/* The peer has said itself that it holds nothing, so that a claim is enough (rule A6). */
+/* Whether the peer has reported that it runs nothing, in which case a claim is enough (A6). */
 static bool peer_holds_nothing(const struct core *c)
 {
 	ha_time at;
@@ -113,7 +118,7 @@ static bool peer_holds_nothing(const struct core *c)
 	       (proof == DOWN_LEFT && arbiter_peer_has_left(c));
 }
 
-/* The evidence for its set applies to this group. */
+/* Whether the evidence for the group's set applies to this group. */
 static bool evidence_covers_group(const struct core *c, uint16_t group)
 {
 	const struct address_probe_state *q = &c->groups.entries[group].address_probe;
@@ -145,7 +150,8 @@ static enum probe_set choose_probe_set(const struct core *c, uint16_t group)
 	/* A group that failed to stop here needs evidence too before it may continue (rule G17). */
 	if (!may_probe_addresses(c) || c->groups.entries[group].run ||
 	    (is_group_active_locally(c, group) && !is_without_peer(c)) ||
-	    c->desired.groups[group].target_state != TARGET_ONLINE || !group_lists_node(c, group, c->self))
+	    c->desired.groups[group].target_state != TARGET_ONLINE ||
+	    !group_lists_node(c, group, c->self))
 		return PROBE_SET_NONE;
 	if (!arbiter_group_has_fip(c, group))
 		return PROBE_SET_PEER;
@@ -182,7 +188,7 @@ static void rebuild_probe_sets(struct core *c)
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
 		struct address_probe_state *q = &c->groups.entries[g].address_probe;
 
-		q->claimed = false; /* a claim is good only for the step in which it ends */
+		q->claimed = false; /* A claim is valid only in the step in which it ends. */
 		q->yields = q->yields && c->groups.entries[g].run;
 		q->replied = q->replied && may_probe_addresses(c);
 		if (q->operation && ha_time_since(c->now, q->sent) >= c->cfg.request_timeout_us)
@@ -226,7 +232,8 @@ static struct core_action *emit_address_probe(struct core *c, uint16_t group, ui
 	a->address_probe.wait_us = us;
 	a->address_probe.address_index = q->address_index;
 	/* The rounds may not have reached the one address that the peer still serves (rule A6). */
-	a->address_probe.unicast = !q->assigned && c->arbiter.probing.round.claim && !peer_holds_nothing(c);
+	a->address_probe.unicast =
+		!q->assigned && c->arbiter.probing.round.claim && !peer_holds_nothing(c);
 	a->address_probe.peer = c->peers[core_pair_peer(c)].header.macs;
 	return a;
 }
@@ -239,7 +246,7 @@ static bool can_probe_group(const struct core *c, uint16_t group, enum probe_set
 	       arbiter_group_has_fip(c, group);
 }
 
-/* The groups of a set take turns. */
+/* The groups of a set are probed in round-robin order. */
 static uint16_t next_group_to_probe(const struct core *c, enum probe_set set)
 {
 	for (uint16_t i = 0; i < c->cfg.n_groups; i++) {
@@ -283,16 +290,18 @@ static bool claim_is_due(const struct core *c, enum probe_set set)
 	ha_time end = ha_time_add(c->now, probe_reply_wait_us(c, true)), at;
 	bool free;
 
-	if (!local_hb(c)->startup_done || !arbiter_in_single_node_view(c) || !is_set_ready_to_probe(c, set))
+	if (!local_hb(c)->startup_done || !arbiter_in_single_node_view(c) ||
+	    !is_set_ready_to_probe(c, set))
 		return false;
 	free = peer_holds_nothing(c);
-	if (down_get_confirmation(c, core_pair_peer(c), &at) == DOWN_UNCONFIRMED && !ha_time_reached(at, end))
+	if (down_get_confirmation(c, core_pair_peer(c), &at) == DOWN_UNCONFIRMED &&
+	    !ha_time_reached(at, end))
 		return false;
 	if (!free && !is_evidence_complete(c, set, 1, end))
 		return false;
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
-		if (c->groups.entries[g].address_probe.set == set && (free || evidence_covers_group(c, g)) &&
-		    would_place_group_locally(c, g))
+		if (c->groups.entries[g].address_probe.set == set &&
+		    (free || evidence_covers_group(c, g)) && would_place_group_locally(c, g))
 			return true;
 	return false;
 }
@@ -300,13 +309,14 @@ static bool claim_is_due(const struct core *c, enum probe_set set)
 /* The peer's groups come first, because their clients are waiting. */
 static enum probe_set choose_next_probe_set(const struct core *c)
 {
-	bool peer = is_set_ready_to_probe(c, PROBE_SET_PEER), unknown = is_set_ready_to_probe(c, PROBE_SET_UNKNOWN);
+	bool peer = is_set_ready_to_probe(c, PROBE_SET_PEER),
+	     unknown = is_set_ready_to_probe(c, PROBE_SET_UNKNOWN);
 	enum probe_set last = (enum probe_set)c->arbiter.probing.round.set;
 
 	if (is_set_ready_to_probe(c, PROBE_SET_FOREIGN) && last != PROBE_SET_FOREIGN)
 		return PROBE_SET_FOREIGN;
-	if (peer &&
-	    (!unknown || last != PROBE_SET_PEER || !is_evidence_complete(c, PROBE_SET_PEER, 0, c->now)))
+	if (peer && (!unknown || last != PROBE_SET_PEER ||
+		     !is_evidence_complete(c, PROBE_SET_PEER, 0, c->now)))
 		return PROBE_SET_PEER;
 	if (unknown)
 		return PROBE_SET_UNKNOWN;
@@ -366,7 +376,8 @@ static void schedule_probe_rounds(struct core *c)
 	}
 	if (!p->round.operation)
 		c->arbiter.probe_deadline = p->next_round;
-	else if (ha_time_before(c->now, p->round.ends)) /* later, the last result ends the round */
+	/* After that time, the last probe result ends the round. */
+	else if (ha_time_before(c->now, p->round.ends))
 		c->arbiter.probe_deadline = p->round.ends;
 }
 
@@ -375,14 +386,18 @@ static bool has_assigned_fip(const struct core *c, uint16_t group)
 	return c->groups.entries[group].run && arbiter_group_has_fip(c, group);
 }
 
-/* Rule A8: each held group at least once in a timeout, but at most at half the rate of rounds. */
+/*
+ * Probes each locally assigned group at least once per timeout, but at no more than half the rate
+ * of rounds, to detect a second owner (A8).
+ */
 static void probe_assigned_fips(struct core *c)
 {
 	struct probing *p = &c->arbiter.probing;
 	bool any = false;
 	uint64_t gap_us;
 
-	for (uint16_t g = 0; may_probe_addresses(c) && is_without_peer(c) && g < c->cfg.n_groups; g++)
+	for (uint16_t g = 0; may_probe_addresses(c) && is_without_peer(c) && g < c->cfg.n_groups;
+	     g++)
 		any |= has_assigned_fip(c, g);
 	if (!any)
 		return;
@@ -392,10 +407,12 @@ static void probe_assigned_fips(struct core *c)
 	if (ha_time_reached(p->next_assigned_probe, c->now)) {
 		p->next_assigned_probe = ha_time_add(c->now, gap_us);
 		do
-			p->last_assigned_group = (uint16_t)((p->last_assigned_group + 1) % c->cfg.n_groups);
+			p->last_assigned_group =
+				(uint16_t)((p->last_assigned_group + 1) % c->cfg.n_groups);
 		while (!has_assigned_fip(c, p->last_assigned_group));
 		if (!c->groups.entries[p->last_assigned_group].address_probe.operation) {
-			(void)emit_address_probe(c, p->last_assigned_group, probe_reply_wait_us(c, true));
+			(void)emit_address_probe(c, p->last_assigned_group,
+						 probe_reply_wait_us(c, true));
 			c->groups.entries[p->last_assigned_group].address_probe.address_index++;
 		}
 	}
@@ -418,11 +435,11 @@ static void record_probe_reply(struct core *c, uint16_t group, const struct core
 {
 	struct address_probe_state *q = &c->groups.entries[group].address_probe;
 	uint64_t outcome = !is_group_active_locally(c, group) ? 0 : q->yields ? 2 : 1;
-	bool by_peer =
-		event->asked.result == ADDRESS_PROBE_REPLIED && c->peers[core_pair_peer(c)].header.macs.n > 0;
+	bool by_peer = event->asked.result == ADDRESS_PROBE_REPLIED &&
+		       c->peers[core_pair_peer(c)].header.macs.n > 0;
 
 	if (!is_without_peer(c))
-		return; /* a heartbeat is late, which is not worth an event */
+		return; /* A heartbeat is merely late, which is not worth an event. */
 	memset(q->replier, 0, sizeof q->replier);
 	if (event->asked.text)
 		(void)strncpy(q->replier, event->asked.text, sizeof q->replier - 1);
@@ -446,7 +463,7 @@ static void on_reply_from_peer(struct core *c, uint16_t group, const struct core
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
 		if (g == group || c->groups.entries[g].address_probe.set == PROBE_SET_PEER)
 			record_probe_reply(c, g, event);
-	/* The kernel of a peer whose agent has died still replies until its lease ends. */
+	/* The kernel of a peer whose daemon has died still replies until its lease ends. */
 	if (!arbiter_in_single_node_view(c) ||
 	    ha_time_since(c->now, c->membership.installed_at) < down_arbiter_wait_us(c))
 		return;
@@ -454,7 +471,8 @@ static void on_reply_from_peer(struct core *c, uint16_t group, const struct core
 	p->count[PROBE_SET_PEER].next = ha_time_add(c->now, c->cfg.timeout_us);
 }
 
-static void on_reply_from_third_machine(struct core *c, uint16_t group, const struct core_event *event)
+static void on_reply_from_third_machine(struct core *c, uint16_t group,
+					const struct core_event *event)
 {
 	c->groups.entries[group].address_probe.holder = PROBE_SET_FOREIGN;
 	c->groups.entries[group].address_probe.valid_rounds = 0;
@@ -462,7 +480,8 @@ static void on_reply_from_third_machine(struct core *c, uint16_t group, const st
 	record_probe_reply(c, group, event);
 }
 
-static void apply_takeover_probe_result(struct core *c, uint16_t group, const struct core_event *event)
+static void apply_takeover_probe_result(struct core *c, uint16_t group,
+					const struct core_event *event)
 {
 	struct probe_round *round = &c->arbiter.probing.round;
 	struct address_probe_state *q = &c->groups.entries[group].address_probe;
@@ -490,19 +509,24 @@ static void apply_takeover_probe_result(struct core *c, uint16_t group, const st
 	}
 }
 
-/* Rule A8: the second node gives way to the peer, but never to a third machine. */
-static void apply_assigned_probe_result(struct core *c, uint16_t group, const struct core_event *event)
+/*
+ * If the peer answers for an address that is assigned here, the node with the higher number gives
+ * the group up. It never yields to a third machine (A8).
+ */
+static void apply_assigned_probe_result(struct core *c, uint16_t group,
+					const struct core_event *event)
 {
 	struct address_probe_state *q = &c->groups.entries[group].address_probe;
 	uint8_t result = event->asked.result;
-	bool may_be_peer = c->peers[core_pair_peer(c)].header.macs.n > 0 || !arbiter_peer_has_left(c);
+	bool may_be_peer =
+		c->peers[core_pair_peer(c)].header.macs.n > 0 || !arbiter_peer_has_left(c);
 
 	if (result == ADDRESS_PROBE_NO_REPLY)
 		q->replied = false;
 	if (result != ADDRESS_PROBE_REPLIED && result != ADDRESS_PROBE_FOREIGN)
 		return;
-	q->yields =
-		result == ADDRESS_PROBE_REPLIED && may_be_peer && core_is_higher_of_pair(c) && arbiter_in_single_node_view(c);
+	q->yields = result == ADDRESS_PROBE_REPLIED && may_be_peer && core_is_higher_of_pair(c) &&
+		    arbiter_in_single_node_view(c);
 	c->arbiter.probing.peer_alive |= q->yields;
 	record_probe_reply(c, group, event);
 }
@@ -530,7 +554,7 @@ void address_probe_on_result(struct core *c, const struct core_event *event)
 void address_probe_on_ping_reply(struct core *c, const struct core_event *event)
 {
 	if (!ha_time_reached(event->arbiter.asked, c->now))
-		return; /* a time in the future is not of this clock */
+		return; /* A time in the future cannot be from this clock. */
 	arbiter_record_ping_reply(c, event);
 	c->arbiter.probing.rtt_us = ha_time_since(c->now, event->arbiter.asked);
 	if (event->arbiter.operation &&
@@ -599,7 +623,8 @@ void address_probe_finish_round(struct core *c)
 	if (!round->operation || !ha_time_reached(round->ends, c->now))
 		return;
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
-		if (c->groups.entries[g].address_probe.operation && !c->groups.entries[g].address_probe.assigned)
+		if (c->groups.entries[g].address_probe.operation &&
+		    !c->groups.entries[g].address_probe.assigned)
 			return;
 	round->operation = 0;
 	if (round->spoiled || !has_listened_since(c, round->sent))

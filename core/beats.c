@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What others have written to the quorum disk (docs/disk.md, rules B3a and B4). */
+/* Evaluates the slots that other nodes write on the quorum disk (docs/disk.md, B3a and B4). */
 #include "core/internal.h"
 
 #include <errno.h>
@@ -9,7 +9,10 @@ static bool lock_fields_equal(const struct qdisk_heartbeat *a, const struct qdis
 	return a->claim == b->claim && a->lock_us == b->lock_us && a->renewal == b->renewal;
 }
 
-/* The life of `n` that wrote its slot is over; not if it may only be cut off from storage (X13). */
+/*
+ * Whether the incarnation of `n` that wrote its slot is confirmed off. Fencing that may only have
+ * cut off its storage is not enough (X13).
+ */
 static bool is_slot_writer_off(const struct core *c, unsigned int n)
 {
 	const struct peer *p = &c->peers[n];
@@ -28,8 +31,9 @@ ha_time qdisk_peer_lock_expiry(const struct core *c, unsigned int n)
 }
 
 /*
- * Rules Q2, Q3: that a former life is over proves nothing of one that has wanted the hold since. No
- * member need have heard of it: two halves that have it one after the other have no node in common.
+ * A confirmation that an earlier incarnation is down says nothing about one that has taken the lock
+ * since (Q2, Q3). No member need have seen the new incarnation, because two halves that hold the
+ * lock in turn have no node in common.
  */
 static void invalidate_down_confirmations(struct core *c, unsigned int n, uint64_t incarnation)
 {
@@ -48,20 +52,23 @@ void qdisk_on_peer_slot(struct core *c, unsigned int n, const struct qdisk_heart
 {
 	struct qdisk_peer_slot *s = &c->qdisk.seen[n];
 
-	/* rule B3: what is older than what was read before is no news */
+	/* Ignore a slot that is older than one read before (B3). */
 	if (slot->incarnation < s->slot.incarnation ||
 	    (slot->incarnation == s->slot.incarnation && slot->number < s->slot.number))
 		return;
 	if (!s->read || !lock_fields_equal(&s->slot, slot)) {
 		s->lock_since = c->now;
-		core_set_pending(c, TODO_PLACE); /* who can get a lease (rule B10) */
+		/* This affects which nodes can get a lease (B10). */
+		core_set_pending(c, TODO_PLACE);
 	}
 	if (s->read && (s->slot.incarnation != slot->incarnation || s->slot.number != slot->number))
 		s->written = c->now;
 	if (slot->renewal != s->slot.renewal)
 		invalidate_down_confirmations(c, n, slot->incarnation);
-	/* Who gets the hold has claimed above its last owner, for epochs above his (B12). Not so
-	 * one who tells late what he wanted to write before. */
+	/*
+	 * A node that has acquired the lock has a higher claim and higher epochs than the previous
+	 * holder (B12). A delayed write of an old claim does not.
+	 */
 	c->qdisk.overtaken |= s->read && slot->renewal != s->slot.renewal &&
 			      slot->claim > c->qdisk.slot.claim &&
 			      slot->epoch > c->qdisk.slot.epoch && c->qdisk.lock_until.us &&
@@ -70,20 +77,23 @@ void qdisk_on_peer_slot(struct core *c, unsigned int n, const struct qdisk_heart
 	s->slot = *slot;
 }
 
-/* This agent did not run, and has not seen what was written meanwhile. */
+/* Whether this daemon has just stalled, and so has not seen what was written meanwhile. */
 static bool missed_slot_updates(const struct core *c)
 {
 	return c->node.gap_end.us == c->now.us && c->node.gap_us >= qdisk_cycle_interval_us(c);
 }
 
-/* Rule B3a: `n` says on the LAN that its disk works, and is not seen on ours. A node that has died
- * says nothing any more, though it may count as heard for a while. */
+/*
+ * Detects that `n` reports a working quorum disk over the network but does not write to ours (B3a).
+ * Time is measured up to its last heartbeat, because a dead node still counts as reachable for a
+ * while.
+ */
 static void detect_different_disk(struct core *c, unsigned int n)
 {
 	const struct peer *p = &c->peers[n];
 	struct qdisk_peer_slot *s = &c->qdisk.seen[n];
-	bool expected =
-		p->reachable && !p->unresponsive && p->verified && p->header.qdisk_ok && local_hb(c)->qdisk_ok;
+	bool expected = p->reachable && !p->unresponsive && p->verified && p->header.qdisk_ok &&
+			local_hb(c)->qdisk_ok;
 
 	if (!expected || missed_slot_updates(c))
 		s->expected = HA_TIME_ZERO;
@@ -99,14 +109,19 @@ static void detect_different_disk(struct core *c, unsigned int n)
 	}
 }
 
-/* Rule B4: `n` is silent on the LAN, and has written since; earlier writes may be read late. */
+/*
+ * Whether `n` is unreachable on the network and has written to the disk since then (B4). The margin
+ * allows for earlier writes that are read late.
+ */
 static bool is_visible_only_on_disk(const struct core *c, unsigned int n)
 {
 	const struct qdisk_peer_slot *s = &c->qdisk.seen[n];
 	const struct peer *p = &c->peers[n];
-	uint64_t late_us = node_mask_has(c->qdisk.disk_only, n) ? 0 : 2 * qdisk_cycle_interval_us(c);
+	uint64_t late_us =
+		node_mask_has(c->qdisk.disk_only, n) ? 0 : 2 * qdisk_cycle_interval_us(c);
 
-	return node_mask_has(c->qdisk.writers, n) && !p->reachable && s->slot.mode != NODE_MODE_STOPPED &&
+	return node_mask_has(c->qdisk.writers, n) && !p->reachable &&
+	       s->slot.mode != NODE_MODE_STOPPED &&
 	       ha_time_reached(split_listening_done_at(c), c->now) &&
 	       (!p->verified || p->silence_us >= ha_time_since(c->now, s->written) + late_us);
 }
@@ -117,12 +132,14 @@ void qdisk_evaluate_peer_slots(struct core *c)
 
 	node_mask_for_each (n, votes_all_nodes(c) & ~node_bit(c->self)) {
 		const struct qdisk_peer_slot *s = &c->qdisk.seen[n];
-		bool writing = s->written.us && ha_time_since(c->now, s->written) < qdisk_lock_duration_us(c);
+		bool writing = s->written.us &&
+			       ha_time_since(c->now, s->written) < qdisk_lock_duration_us(c);
 		node_mask bit = node_bit(n);
 		bool disk_only;
 
 		if (writing != node_mask_has(c->qdisk.writers, n))
-			core_set_pending(c, TODO_PLACE); /* as in beats_see() */
+			/* This affects which nodes can get a lease (B10). */
+			core_set_pending(c, TODO_PLACE);
 		c->qdisk.writers = writing ? c->qdisk.writers | bit : c->qdisk.writers & ~bit;
 		detect_different_disk(c, n);
 		disk_only = is_visible_only_on_disk(c, n);
@@ -137,11 +154,12 @@ void qdisk_evaluate_peer_slots(struct core *c)
 	}
 }
 
-/* ---- of this node's last life (rule B9) ---- */
+/* ---- the slot of this node's previous incarnation (B9) ---- */
 
 /*
- * Rule B3: a hold that goes on being renewed is that of a living machine, of which this one is a
- * copy. It costs no time, since nothing is claimed while the hold may last.
+ * Returns 1 if the lock in our slot is no longer renewed, and 0 if it is too early to tell. Returns
+ * -EBUSY if it is still renewed: this machine is then a copy of one that is running (B3). The wait
+ * costs no time, because nothing is claimed while that lock may be valid.
  */
 static int check_previous_lock_ended(struct core *c, const struct qdisk_heartbeat *slot)
 {
@@ -170,9 +188,9 @@ int qdisk_inherit_local_slot(struct core *c, const struct qdisk_heartbeat *slot)
 	if (r <= 0)
 		return r;
 	d->slot = *slot;
-	d->stale_lock_until = slot->lock_us
-				? ha_time_add(c->node.started_at, lease_expiry_wait_us(c, slot->lock_us))
-				: HA_TIME_ZERO;
+	d->stale_lock_until = slot->lock_us ? ha_time_add(c->node.started_at,
+							  lease_expiry_wait_us(c, slot->lock_us))
+					    : HA_TIME_ZERO;
 	records_observe_epoch(c, slot->epoch);
 	return 1;
 }

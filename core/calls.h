@@ -32,88 +32,117 @@
 #include "core/replica.h"
 #include "core/sites.h"
 
-/* ---- say.c: acting and saying, and what is left to be done (enum todo, as bits) ---- */
+/*
+ * ---- core/say.c: emitting actions and events, and flagging pending work (bits of enum
+ * pending_work) ----
+ */
 void core_set_pending(struct core *c, unsigned int work);
 void core_clear_pending(struct core *c, unsigned int work);
 bool core_is_pending(const struct core *c, enum pending_work work);
+/* Appends a zeroed action of this type to the current step's list, and returns it. */
 struct core_action *core_emit_action(struct core *c, enum core_action_type type);
-/* An event with these arguments, as the catalogue has them. The caller may fill in more. */
+/*
+ * Logs an event with the arguments that the catalogue defines. Returns the event, so that the
+ * caller can set more fields.
+ */
 #define core_log(c, id, node, ...) core_log_event(c, id, node, (const uint64_t[4]){__VA_ARGS__})
 #define core_log_group(c, id, group, node, ...) \
 	core_log_group_event(c, id, group, node, (const uint64_t[4]){__VA_ARGS__})
-/* The monitor is the first argument. */
+/* The first argument is the monitor's index. */
 #define core_log_monitor(c, id, ...) core_log(c, id, (c)->self, __VA_ARGS__)
 struct event *core_log_event(struct core *c, enum event_id id, uint8_t node, const uint64_t arg[4]);
 struct event *core_log_group_event(struct core *c, enum event_id id, uint16_t group, uint8_t node,
-			     const uint64_t arg[4]);
-void core_set_event_text(struct event *e, const char *text); /* what there is room for; NULL: none */
+				   const uint64_t arg[4]);
+/* Truncates `text` to fit; it may be NULL. */
+void core_set_event_text(struct event *e, const char *text);
 struct event *core_log_resource_event(struct core *c, enum event_id id, uint16_t index);
 uint32_t core_next_operation_id(struct core *c);
 
-/* ---- known.c: questions about any node, this one included ---- */
-/* What we tell of our configuration, and whose head this is. */
+/* ---- core/known.c: queries about any node, including this one ---- */
+/* Writes this node's number and configuration hashes into its heartbeat header. */
 void core_init_local_header(struct core *c);
-/* The newest vector of `node` has accepted exactly the view that is installed here. */
+/* Whether the newest heartbeat of `node` has accepted exactly the view that is installed here. */
 bool node_has_accepted_view(const struct core *c, unsigned int node);
-/* Rule C3: rows of this peer mean what ours mean. */
+/* Whether the indexes in this peer's records refer to the same objects as ours (C3). */
 bool node_has_same_objects(const struct core *c, unsigned int node);
 bool core_in_maintenance_mode(const struct core *c);
-/* Rule K11: what is taken away now would wait for that member to say that it has stopped. */
+/*
+ * Whether any member is unresponsive. A group that is unassigned now could not start elsewhere
+ * until that member reports it stopped (K11).
+ */
 bool core_has_unresponsive_member(const struct core *c);
-/* This node is the coordinator, and may write rows now (N2, N3). */
+/* Whether this node is the coordinator and may write records now (N2, N3). */
 bool core_may_write_records(const struct core *c);
 bool node_has_failed_group(const struct core *c, uint16_t group, unsigned int node);
-node_mask node_set_where_group_failed(const struct core *c, uint16_t group); /* members where it failed */
-/* A start has failed there for good, and what was started stays as it is (rule G14). */
+/* the members on which it has failed */
+node_mask node_set_where_group_failed(const struct core *c, uint16_t group);
+/*
+ * Whether a start has failed there after all retries, and the started resources are left as they
+ * are (G14).
+ */
 bool node_gave_up_group_start(const struct core *c, uint16_t group, unsigned int node);
-/* `node` leaves in good order, by its own word or by its row (rules S3, O2). */
+/*
+ * Whether `node` is leaving gracefully, according to its own report or its desired record (S3, O2).
+ */
 bool node_is_leaving(const struct core *c, unsigned int node);
 bool node_has_reboot_lock(const struct core *c, unsigned int node);
 bool node_has_critical_error(const struct core *c, unsigned int node);
 bool node_has_monitor_error(const struct core *c, unsigned int node);
-bool node_local_groups_offline(const struct core *c); /* every group here is OFFLINE */
-bool node_local_holds_nothing(const struct core *c);      /* so is every resource, and there is no lease */
-/* `node` has a new head; a restart, ours too, changes whom all others hear. */
+bool node_local_groups_offline(const struct core *c); /* Whether every group is OFFLINE here. */
+/* Whether every resource is OFFLINE too, and there is no lease. */
+bool node_local_holds_nothing(const struct core *c);
+/*
+ * Updates the reachability matrix after a new header from `node`. A restart of any node, including
+ * this one, changes the entries of all nodes.
+ */
 void view_update_reachability(struct core *c, uint8_t node, bool restarted);
-/* The members of the newest installed view that anybody tells. */
+/* Returns the members of the newest installed view that any node reports. */
 node_mask view_newest_members(const struct core *c);
 uint64_t node_newest_known_incarnation(const struct core *c, unsigned int n);
 uint64_t lease_expiry_wait_us(const struct core *c, uint64_t lease_us);
-/* Newest epoch accepted here without `node`: no older lease of that node is prolonged (L8). */
+/*
+ * Returns the newest epoch that this node accepted without `node`. A lease of that node from an
+ * older epoch is not extended (L8).
+ */
 uint64_t lease_exclusion_epoch(const struct core *c, unsigned int node);
 
-/* ---- rows.c ---- */
-int record_version_compare(const struct record_version *a, const struct record_version *b); /* -1, 0, 1 */
-/* No view may be proposed with this epoch any more. */
+/* ---- core/rows.c: record versions and digests ---- */
+/* Returns -1, 0 or 1. */
+int record_version_compare(const struct record_version *a, const struct record_version *b);
+/* Records that `epoch` is in use, so that no view is proposed with it. */
 void records_observe_epoch(struct core *c, uint64_t epoch);
 void records_on_desired_change(struct core *c);
 struct record_version records_next_version(struct core *c);
-uint64_t records_newest_epoch(const struct core *c); /* the epoch of the newest one */
+/* the epoch of the newest group or cluster record */
+uint64_t records_newest_epoch(const struct core *c);
 uint64_t records_desired_digest(const struct core *c);
-/* Of the rows that this peer, or we, tell of its groups, resources and monitors. */
+/* Returns the digest of the observed records of `p`, which may be this node's own entry. */
 uint64_t records_observed_digest(const struct core *c, const struct peer *p);
 bool records_peer_is_complete(struct core *c, unsigned int node);
-/* Whether all rows that are known here are on the disk of every member (rule N4). */
+/* Whether all records that this node knows are on the disk of every member (N4). */
 enum durability { DURABLE_NOT_YET, DURABLE_EVERYWHERE, DURABLE_FAILED };
 enum durability records_durability(const struct core *c);
-/* The rows are on enough disks for every later view to know them (docs/volumes.md, U4a). */
+/*
+ * Whether the records are on enough disks that every later view will know them (docs/volumes.md,
+ * U4a).
+ */
 bool records_survive_view_change(const struct core *c);
 
-/* ---- restore.c: rows of a former run ---- */
+/* ---- core/restore.c: records from a previous run ---- */
 void restore_initial_state(struct core *c, const struct durable_state *durable);
 void restore_default_records(struct core *c);
-/* Takes in what is newer of what another node has on the quorum disk (rule B12). */
+/* Merges the newer records from another node's state on the quorum disk (B12). */
 void restore_merge_peer_state(struct core *c, const struct durable_state *durable);
-/* By name; UINT16_MAX: none. */
+/* These return the index of the named object, or UINT16_MAX. */
 uint16_t restore_find_group(const struct core_config *cfg, const char name[NAME_SIZE]);
 uint16_t restore_find_monitor(const struct core_config *cfg, const char name[NAME_SIZE]);
 uint16_t restore_find_volume(const struct core_config *cfg, const char name[NAME_SIZE],
 			     uint32_t id);
-/* Rule P5: the row of a volume that leaves the configuration, and may come back. */
+/* Save and retrieve the record of a volume that has left the configuration and may return (P5). */
 void restore_archive_volume_record(struct core *c, const struct stored_volume_record *record);
 void restore_unarchive_volume_record(struct core *c, uint16_t volume);
 
-/* ---- operate.c: the cluster row, and commands about nodes and the whole cluster ---- */
+/* ---- core/operate.c: the cluster record, and requests about nodes and the whole cluster ---- */
 void cluster_merge_peer_record(struct core *c, uint8_t node, const struct heartbeat_header *h);
 void cluster_recommit_record(struct core *c);
 uint8_t cluster_handle_node_start(struct core *c, const struct request *r);
@@ -128,19 +157,23 @@ bool cluster_request_is_applied(const struct core *c, const struct request *r);
 void cluster_on_config_staged(struct core *c, const struct core_event *event);
 void cluster_apply_agreed_config(struct core *c);
 
-/* ---- request.c: admin commands ---- */
+/* ---- core/request.c: administrators' requests ---- */
 void request_submit(struct core *c, const struct core_event *event);
-void request_fill_heartbeat(const struct core *c, struct heartbeat_header *h); /* in a heartbeat */
+/* Adds the pending request and the replies to a heartbeat header. */
+void request_fill_heartbeat(const struct core *c, struct heartbeat_header *h);
 void request_process_pending(struct core *c);
 ha_time request_next_deadline(const struct core *c);
-/* The group and those of its team that have a node are sent to `target`. True if any is. */
+/*
+ * Sets `target` as the next node of the group and of its colocated groups that have an owner.
+ * Returns true if any record has changed.
+ */
 bool request_set_group_target(struct core *c, uint16_t group, uint8_t target, uint8_t cause);
 
-/* ---- persist.c: what goes to disk ---- */
+/* ---- core/persist.c: writing the durable state ---- */
 void persist_start_write_if_needed(struct core *c);
 void persist_on_write_done(struct core *c, uint64_t generation, int result);
 
-/* ---- core.c ---- */
+/* ---- core/core.c: life cycle ---- */
 _must_check_ int core_config_validate(const struct core_config *cfg);
 
 #endif

@@ -1,18 +1,21 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Where a group could go, and why it is placed nowhere (rules G5, G8, G10, G11, G13). Questions
- * only, answered from what this node knows; the coordinator acts on them in place.c.
+ * Selects the best node for a group, or explains why it cannot be placed (G5, G8, G10, G11, G13).
+ * These are pure queries on the local state; the coordinator acts on them in core/place.c.
  */
 #include "core/internal.h"
 
-#define RANK_COLOCATION_PENALTY (4U * (GROUPS_MAX * (MONITORS_MAX + 1U) + 1U)) /* more than all below it */
-#define RANK_RANGE	  (2 * RANK_COLOCATION_PENALTY)
+/* outweighs all lesser penalties together */
+#define RANK_COLOCATION_PENALTY (4U * (GROUPS_MAX * (MONITORS_MAX + 1U) + 1U))
+#define RANK_RANGE		(2 * RANK_COLOCATION_PENALTY)
 
 /*
- * Rule M9: how many preference monitors of the group and its team fail on `node`. One that has yet
- * to check counts as well, unless the group `runs` there: that is no reason to go.
+ * Counts the preference monitors of the group and its colocation set that fail on `node` (M9). A
+ * monitor without a result counts too, unless the group `runs` there, because a missing result is
+ * no reason to move.
  */
-static unsigned int count_failed_preferences(const struct core *c, uint16_t group, unsigned int node, bool runs)
+static unsigned int count_failed_preferences(const struct core *c, uint16_t group,
+					     unsigned int node, bool runs)
 {
 	unsigned int sum = 0;
 
@@ -26,25 +29,34 @@ static unsigned int count_failed_preferences(const struct core *c, uint16_t grou
 	return sum;
 }
 
-/* Less is better; within one rank the order of the list decides. */
+/* A lower rank is better. Within one rank, the order of the group's node list decides. */
 static unsigned int rank_node(const struct core *c, uint16_t group, unsigned int node)
 {
-	struct connectivity report = connectivity_get_report(c, node); /* rules A24, L21 */
+	/* A lost arbiter or late lease grants make a node a worse choice (A24, L21). */
+	struct connectivity report = connectivity_get_report(c, node);
 	bool doubtful = node_has_monitor_error(c, node) || report.arbiter == ARBITER_REACH_LOST;
 
 	return (placement_has_unmet_prereq(c, group, node) || report.starved ? RANK_RANGE : 0U) +
-	       (colocation_set_fits_node(c, group, node) ? 0U : RANK_COLOCATION_PENALTY) + 4 * count_failed_preferences(c, group, node, false) +
+	       (colocation_set_fits_node(c, group, node) ? 0U : RANK_COLOCATION_PENALTY) +
+	       4 * count_failed_preferences(c, group, node, false) +
 	       (exclusion_discourages_node(c, group, node) ? 2U : 0U) + (doubtful ? 1U : 0U);
 }
 
-/* Rule G22: what runs there goes on without a break, if anybody reaches it. */
+/*
+ * An unmanaged resource that clients can reach is adopted without an interruption, so its node is
+ * preferred (G22).
+ */
 static bool runs_unmanaged_on(const struct core *c, uint16_t group, unsigned int node)
 {
-	return c->peers[node].groups[group].unmanaged == UNMANAGED_RUNNING && !placement_has_unmet_prereq(c, group, node);
+	return c->peers[node].groups[group].unmanaged == UNMANAGED_RUNNING &&
+	       !placement_has_unmet_prereq(c, group, node);
 }
 
-/* The target of a command first, then the best of its list that could take it (G5). Where it ran
- * before a change (C7) is only the best of those where it does not run already. */
+/*
+ * Prefers the target that a request has named, and otherwise the best eligible node in the group's
+ * list (G5). The node on which the group ran before a configuration change ranks first only among
+ * the nodes on which it is not already running (C7).
+ */
 uint8_t placement_select_node(const struct core *c, uint16_t group)
 {
 	const struct core_group_config *g = &c->cfg.groups[group];
@@ -55,7 +67,7 @@ uint8_t placement_select_node(const struct core *c, uint16_t group)
 
 	for (uint8_t i = 0; i < g->n_nodes; i++) {
 		uint8_t n = g->nodes[i];
-		/* those of its team that run need not go for it */
+		/* Its colocated groups that still run should not have to move for it. */
 		bool ran = n == record->target && record->cause == CAUSE_CONFIG_CHANGE;
 		unsigned int r = (ran ? 0 : rank_node(c, group, n)) +
 				 (runs_unmanaged_on(c, group, n) ? 0 : RANK_RANGE) +
@@ -83,7 +95,10 @@ uint8_t placement_select_among(const struct core *c, uint16_t group, node_mask n
 	for (uint8_t i = 0; i < g->n_nodes; i++) {
 		uint8_t n = g->nodes[i];
 
-		/* who follows nobody goes all the same, and the others if they can */
+		/*
+		 * A group that follows no other group moves regardless, and its followers come
+		 * along if they can.
+		 */
 		if (node_mask_has(nodes, n) && placement_any_eligible(c, group, node_bit(n)) &&
 		    (!g->start_same_node || colocation_set_fits_node(c, group, n)) &&
 		    (best == NODE_NONE || rank_node(c, group, n) < rank_node(c, group, best)))
@@ -98,13 +113,14 @@ uint8_t placement_find_preferred_node(const struct core *c, uint16_t group, uint
 	node_mask better = 0;
 
 	node_mask_for_each (n, now ? local_hb(c)->installed.members & ~node_bit(than) : 0) {
-		if (count_failed_preferences(c, group, n, false) < now && colocation_set_fits_node(c, group, n))
+		if (count_failed_preferences(c, group, n, false) < now &&
+		    colocation_set_fits_node(c, group, n))
 			better |= node_bit(n);
 	}
 	return better ? placement_select_among(c, group, better) : (uint8_t)NODE_NONE;
 }
 
-/* Rule G9: a better one than its owner, where nothing would hold it up. */
+/* Fails back only to a node that has no penalty at all (G9). */
 uint8_t placement_find_failback_node(const struct core *c, uint16_t group)
 {
 	const struct core_group_config *g = &c->cfg.groups[group];
@@ -124,7 +140,7 @@ uint8_t placement_find_failback_node(const struct core *c, uint16_t group)
 	return NODE_NONE;
 }
 
-/* The group itself is to blame, often enough. */
+/* Whether the group's own failures have used up its failover limit. */
 static bool is_blocked_by_failover_limit(const struct core *c, uint16_t group)
 {
 	const struct group_desired *record = &c->desired.groups[group];
@@ -139,7 +155,7 @@ static bool needs_manual_failover(const struct core *c, uint16_t group)
 
 	if (!c->cfg.groups[group].failover_manual)
 		return false;
-	if (cause == CAUSE_GATE) /* it waits for the node where it was (rule M8) */
+	if (cause == CAUSE_GATE) /* It may restart only on the node where it ran (M8). */
 		return placement_select_node(c, group) != c->desired.groups[group].target;
 	return cause == CAUSE_FAILOVER || cause == CAUSE_FAILURE || cause == CAUSE_MONITOR;
 }
@@ -151,8 +167,8 @@ enum group_block placement_blocking_reason(const struct core *c, uint16_t group,
 		return GROUP_BLOCK_SITE;
 	if (config_pause_is_active(c, group))
 		return GROUP_BLOCK_CONFIG_CHANGE;
-	if (core_in_maintenance_mode(c) &&
-	    !c->groups.entries[group].in_transit) /* nothing starts by itself (O1) */
+	/* Nothing starts automatically in maintenance mode (O1). */
+	if (core_in_maintenance_mode(c) && !c->groups.entries[group].in_transit)
 		return GROUP_BLOCK_SUSPENDED;
 	if (c->desired.groups[group].failovers == FAILOVERS_HALTED)
 		return GROUP_BLOCK_HALTED;

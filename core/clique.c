@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The best clique of mutual hearing (rule V1): a quorum before all others; then the most groups
- * that run go on; then most votes, most nodes, most members of the newest installed view, the lower
- * ids. Exact search (Bron and Kerbosch 1973, with a bound on what can still be won); at most 32
- * nodes, and mostly all of them hear each other.
+ * Finds the best set of nodes that can all reach each other (V1). The criteria are, in this order:
+ * quorum, the most running groups kept, the most votes, the most nodes, the most members of the
+ * newest installed view, and the lowest ids. The search is exact (Bron and Kerbosch 1973, with
+ * branch and bound). There are at most 32 nodes, and usually all of them reach each other.
  */
 #include "core/internal.h"
 
@@ -14,7 +14,10 @@ struct clique_search {
 	uint64_t best_score;
 };
 
-/* Never less for a larger set: that bounds the search. Each count fits its bits (NODES_MAX). */
+/*
+ * A superset never scores less, which gives the bound for the search. NODES_MAX ensures that each
+ * count fits its bit field.
+ */
 static uint64_t score_node_set(const struct clique_search *s, node_mask mask)
 {
 	uint64_t groups = 0, votes = votes_sum(s->c, mask);
@@ -26,7 +29,10 @@ static uint64_t score_node_set(const struct clique_search *s, node_mask mask)
 	       (uint64_t)node_mask_count(mask) << 6 | node_mask_count(mask & s->in->preferred);
 }
 
-/* The one with the lowest id that is not in both; a total order, so that all nodes agree. */
+/*
+ * Whether `a` contains the lowest id that is in only one of the sets. This is a total order, so all
+ * nodes choose the same clique.
+ */
 static bool has_lower_node_ids(node_mask a, node_mask b)
 {
 	node_mask differ = a ^ b;
@@ -44,7 +50,10 @@ static void update_best_clique(struct clique_search *s, node_mask clique)
 	s->best_score = w;
 }
 
-/* `clique` is one; every node of `open` is a neighbour of all of it. Depth is at most 32. */
+/*
+ * Every node in `open` is a neighbour of all nodes in `clique`. The recursion is at most 32 levels
+ * deep.
+ */
 static void extend_clique(struct clique_search *s, node_mask clique, node_mask open)
 {
 	update_best_clique(s, clique);
@@ -58,7 +67,7 @@ static void extend_clique(struct clique_search *s, node_mask clique, node_mask o
 	}
 }
 
-/* The nodes of `among` that all of `clique` hear, and that hear all of it. */
+/* Returns the nodes in `among` that have two-way connectivity with every node in `clique`. */
 static node_mask common_neighbours(const struct clique_input *in, node_mask clique, node_mask among)
 {
 	unsigned int n;
@@ -80,12 +89,12 @@ bool clique_is_fully_connected(const struct clique_input *in, node_mask set)
 }
 
 node_mask clique_find_best(const struct core *c, const struct clique_input *in, node_mask base,
-		      node_mask candidates)
+			   node_mask candidates)
 {
 	struct clique_search s = {.c = c, .in = in, .best = base};
 	node_mask open = common_neighbours(in, base, candidates & ~base);
 
-	if (clique_is_fully_connected(in, open)) /* the usual case: everybody hears everybody */
+	if (clique_is_fully_connected(in, open)) /* the usual case: all nodes reach each other */
 		return base | open;
 	s.best_score = score_node_set(&s, base);
 	extend_clique(&s, base, open);

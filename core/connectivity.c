@@ -1,18 +1,21 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * What a node can reach: whether the arbiter answers it (rules A22 to A24), and whether grants
- * arrive in time for a lease (L20, L21). Each node judges only itself, and reports the result in
- * its heartbeats. The reports affect placement and status, never a lease, a view or a proof.
+ * Evaluates this node's connectivity: whether the arbiter answers it (A22 to A24), and whether
+ * grants arrive in time for a lease (L20, L21). Each node evaluates only itself, and reports the
+ * result in its heartbeats. The reports affect placement and status, but never a lease, a view or a
+ * down confirmation.
  */
 #include "core/internal.h"
 
-#define STABLE_US	    (2 * USEC_PER_SEC) /* at least; longer than address resolution takes */
+/* a minimum, which is longer than address resolution takes */
+#define STABLE_US	    (2 * USEC_PER_SEC)
 #define LOSSY_FROM_PERCENT  21
 #define LOSSY_UNTIL_PERCENT 10
 
 struct connectivity connectivity_get_report(const struct core *c, unsigned int node)
 {
-	return is_self(c, node) ? c->connectivity.local : heartbeat_connectivity(&c->peers[node].header);
+	return is_self(c, node) ? c->connectivity.local
+				: heartbeat_connectivity(&c->peers[node].header);
 }
 
 bool connectivity_lacks_lease(const struct core *c, unsigned int node)
@@ -21,7 +24,8 @@ bool connectivity_lacks_lease(const struct core *c, unsigned int node)
 }
 
 /* The part of a report that placement depends on; the figures are only for the status. */
-uint8_t connectivity_placement_bits(const struct heartbeat_header *header, struct connectivity report)
+uint8_t connectivity_placement_bits(const struct heartbeat_header *header,
+				    struct connectivity report)
 {
 	return (uint8_t)(report.arbiter << 2 | report.starved << 1 |
 			 (report.starved && !header->lease_epoch));
@@ -58,7 +62,10 @@ void connectivity_on_ping_reply(struct core *c, const struct core_event *event)
 	s->lossy = s->lossy ? loss > LOSSY_UNTIL_PERCENT : loss >= LOSSY_FROM_PERCENT;
 }
 
-/* Rule A22. */
+/*
+ * The arbiter is lost after a timeout without a reply, and unstable for a while afterwards or under
+ * heavy ping loss (A22).
+ */
 static enum arbiter_reach evaluate_arbiter_reach(struct core *c)
 {
 	struct connectivity_state *s = &c->connectivity;
@@ -128,9 +135,10 @@ static void set_group_cut_off(struct core *c, uint16_t group, bool cut_off)
 	core_set_pending(c, TODO_PLACE | TODO_GROUPS | TODO_AGAIN);
 	if (g->unmet_prereq >= PREREQ_NO_LINK) /* the daemon has logged a more precise reason */
 		return;
-	core_set_event_text(core_log_group(c, cut_off ? EVENT_GROUP_OBSTACLE : EVENT_GROUP_CLEAR, group,
-				c->self, PREREQ_NO_LINK, serves ? ha_time_since(c->now, since) : 0),
-		      cut_off ? "the arbiter answers another node, but not this one" : NULL);
+	core_set_event_text(core_log_group(c, cut_off ? EVENT_GROUP_OBSTACLE : EVENT_GROUP_CLEAR,
+					   group, c->self, PREREQ_NO_LINK,
+					   serves ? ha_time_since(c->now, since) : 0),
+			    cut_off ? "the arbiter answers another node, but not this one" : NULL);
 }
 
 /*

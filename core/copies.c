@@ -1,31 +1,25 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Which copies of a replicated volume have every acknowledged write, and so on which nodes its
- * group may start (docs/volumes.md). DRBD cannot tell: a copy that was cut off still takes itself
- * for up to date. So the cluster keeps a row for each volume (struct volume_intent), and the row's
- * `current` names those copies. What this node does with its own copy is in volume.c.
+ * Tracks which replicas of a volume have every acknowledged write, and therefore on which nodes its
+ * group may start (docs/volumes.md). DRBD cannot tell, because a disconnected replica still
+ * considers itself up to date. So the cluster keeps a record for each volume (struct
+ * volume_desired), whose field `up_to_date` names those replicas. core/volume.c handles this node's
+ * own replica.
  *
- * A volume is given to a node together with its group (`by` in the row). That node promotes its
- * copy, that is, makes it the one in use, and reports which copies have all writes: its "word".
- * (`with` names them, `word` counts the reports.) The coordinator writes that into the row
- * (copies_take()); only when the row is on disks may writes go on without a lost copy (U4a).
- * If nodes have lost their state, a newer row may exist than any member knows: the row
- * is "in doubt" until a node that remembers is back, all copies turn out to be the same, or an
- * administrator chooses one (copies_promote()).
+ * A volume is assigned to a node together with its group (`last_owner`). That node promotes its
+ * replica and reports which replicas have all writes (`in_sync`, numbered by `report_seq`). The
+ * coordinator copies the report into the record in replicas_update_records(). Writes may continue
+ * without a lost replica only after the record is safely on disk (U4a).
  *
- * A copy is, each step asking more than the one before:
- *   there     it holds data, perhaps old or half written
- *   usable    whole (by its own metadata neither old nor half written), or forced by a command
- *   complete  usable, named in `current`, and the row is not in doubt: it may be promoted
+ * If nodes have lost their state, a newer record may exist than any member knows. The record then
+ * counts as possibly stale until a node that has the newest one returns, all replicas turn out to
+ * be identical, or an administrator chooses one (replicas_handle_promote_request()).
  *
- * The questions about a group and nodes (a group without volumes is complete everywhere):
- *   copies_complete()     all of its volumes are complete on the node: it may be placed there
- *   copies_complete_in()  the same, on at least one of several nodes
- *   copies_old_in()       some of the nodes have data of it, but on none of those it is complete
- *   copies_unknown()      too early to say: a copy is not reported yet, or is being created
- *   copies_lost()         a volume is neither complete nor promoted there: the owner cannot start
- * About a group and a second site: copies_paired(), a volume of it is replicated to that site;
- * copies_away(), and this site may not use that volume now.
+ * Each of these terms implies the one before it. A group without volumes is up to date on every
+ * node.
+ *   has data     the replica holds data, which may be outdated or partly written
+ *   usable       it is consistent by its own metadata, or forced by an administrator
+ *   up to date   it is named in a record that cannot be stale, so it may be promoted
  */
 #include "core/internal.h"
 
@@ -34,13 +28,17 @@ static const struct core_volume_config *get_volume_config(const struct core *c, 
 	return &c->cfg.volumes[v];
 }
 
-/* What `node` last reported of volume `v`. */
-static const struct volume_observed *get_observed_volume(const struct core *c, unsigned int v, unsigned int node)
+/* Returns what `node` last reported about volume `v`. */
+static const struct volume_observed *get_observed_volume(const struct core *c, unsigned int v,
+							 unsigned int node)
 {
 	return &c->peers[node].volumes[v];
 }
 
-/* The volume's resource is promoted on `node`, or may be: starting, stopping, failed, unknown. */
+/*
+ * Whether the volume's resource is or may be promoted on `node`. That includes the starting,
+ * stopping, failed and unknown states.
+ */
 static bool may_be_promoted_on(const struct core *c, uint16_t resource, unsigned int node)
 {
 	uint8_t state = c->peers[node].resources[resource].state;
@@ -54,14 +52,14 @@ struct event *replicas_adapt_database_event(const struct core *c, struct event *
 
 	if (!cfg->database)
 		return e;
-	/* the events of databases stand in the same order as those of volumes */
+	/* The database events are numbered in the same order as the volume events. */
 	e->id += EVENT_DATABASE_ALONE - EVENT_VOLUME_COPY_LOST;
 	e->resource = cfg->resource;
 	e->group = c->cfg.resources[cfg->resource].group;
 	return e;
 }
 
-/* ---- who knows the newest row (rule U11) ---- */
+/* ---- whether the newest record is known (U11) ---- */
 
 void replicas_mark_records_stale(struct core *c)
 {
@@ -71,9 +69,9 @@ void replicas_mark_records_stale(struct core *c)
 }
 
 /*
- * Keeps this node's own doubt up to date. It ends with a row written in a view that this node was
- * in since it forgot, for the writer knew of the doubt. With a quorum disk any member may go on
- * alone after a restart, so each takes on the doubt of its view.
+ * The local record is current again once it was written in a view that this node joined after its
+ * loss of state, because the writer knew of the loss. With a quorum disk any member may continue
+ * alone after a restart, so each member also takes on the staleness of its view.
  */
 void replicas_update_staleness(struct core *c)
 {
@@ -94,17 +92,18 @@ void replicas_update_staleness(struct core *c)
 }
 
 /*
- * What this node reports. A coordinator has written every known row in its epoch; an older row
- * means that the whole view is in doubt.
+ * Returns what this node reports. A coordinator rewrites in its own epoch every record that is
+ * known to be the newest. If it has an older one, the record may be stale in the whole view.
  */
 uint8_t replicas_local_staleness(const struct core *c, unsigned int v)
 {
-	if (core_may_write_records(c) && c->desired.volumes[v].version.epoch != local_hb(c)->installed.epoch)
+	if (core_may_write_records(c) &&
+	    c->desired.volumes[v].version.epoch != local_hb(c)->installed.epoch)
 		return MAYBE_STALE_VIEW;
 	return c->replicas.entries[v].maybe_stale_before ? MAYBE_STALE_LOCAL : MAYBE_STALE_NO;
 }
 
-/* The coordinator's verdict; without a view, this node's own. */
+/* Uses the coordinator's assessment, or this node's own if there is no view. */
 bool replicas_record_maybe_stale(const struct core *c, unsigned int v)
 {
 	const struct view *view = &local_hb(c)->installed;
@@ -122,7 +121,6 @@ bool replicas_records_are_current(const struct core *c)
 	return node_has_accepted_view(c, c->self);
 }
 
-/* The members that have not lost their row of the volume. */
 static node_mask members_with_volume_record(const struct core *c, unsigned int v)
 {
 	node_mask mask = 0;
@@ -136,60 +134,75 @@ static node_mask members_with_volume_record(const struct core *c, unsigned int v
 	return mask;
 }
 
-/* The member that the row names has the volume online, so no other node was given it since. */
+/*
+ * Whether the member that the record names has the volume online. No other node can then have been
+ * assigned the volume since.
+ */
 static bool is_online_on_last_owner(const struct core *c, unsigned int v)
 {
 	uint8_t last_owner = c->desired.volumes[v].last_owner;
 	uint16_t resource = get_volume_config(c, v)->resource;
 
-	return resource != UINT16_MAX && node_mask_has(local_hb(c)->installed.members, last_owner) &&
+	return resource != UINT16_MAX &&
+	       node_mask_has(local_hb(c)->installed.members, last_owner) &&
 	       c->peers[last_owner].resources[resource].state == RESOURCE_ONLINE;
 }
 
 /*
- * No newer row than the one here can exist (U11a). Any of these shows it: a member comes straight
- * from the view that wrote this row (`stood`); is_had(); the members that remember are a majority,
- * so one was in each former view; or all members remember and, where fencing lets half of the votes
- * go on, this node has known all rows since it was with each absent voter (`sure`).
+ * Whether no newer record can exist than the local one (U11a). Any of the following shows that:
+ *  - A member comes directly from the view that wrote this record.
+ *  - The last owner still has the volume online.
+ *  - The members that kept their records are a majority, so one was in every earlier view.
+ *  - All members kept their records and, where fencing lets half of the votes continue,
+ *    this node has known all records since it shared a view with each absent voter.
  */
 static bool is_record_known_newest(const struct core *c, unsigned int v)
 {
-	node_mask members = local_hb(c)->installed.members, with_record = members_with_volume_record(c, v);
+	node_mask members = local_hb(c)->installed.members,
+		  with_record = members_with_volume_record(c, v);
 
 	if ((c->replicas.source_epoch &&
 	     c->desired.volumes[v].version.epoch >= c->replicas.source_epoch) ||
 	    is_online_on_last_owner(c, v))
 		return true;
 	return votes_is_majority(c, with_record) ||
-	       (with_record == members && (!(c->cfg.fence_tie || votes_fencing_decides_split(c)) ||
-				       !(votes_voting_nodes(c) & ~members & ~c->replicas.known_peers)));
+	       (with_record == members &&
+		(!(c->cfg.fence_tie || votes_fencing_decides_split(c)) ||
+		 !(votes_voting_nodes(c) & ~members & ~c->replicas.known_peers)));
 }
 
-/* ---- who has the data (rule U5) ---- */
+/* ---- which replicas have the data (U5) ---- */
 
-/* By its own metadata. Of two copies that were written apart (SPLIT), the row says which counts. */
+/*
+ * Goes by the replica's own metadata. After a split brain, the record decides which of the two
+ * replicas counts.
+ */
 bool replica_is_consistent(uint8_t state)
 {
 	return state == REPLICA_CONSISTENT || state == REPLICA_SPLIT_BRAIN;
 }
 
-/* The copy holds data, however old: `primary --force` could use it. */
+/* Whether the replica holds data, however old, that `primary --force` could use. */
 static bool replica_has_data(uint8_t state)
 {
-	return replica_is_consistent(state) || state == REPLICA_OUTDATED || state == REPLICA_PARTIAL;
+	return replica_is_consistent(state) || state == REPLICA_OUTDATED ||
+	       state == REPLICA_PARTIAL;
 }
 
 bool replicas_usable_on(const struct core *c, unsigned int v, unsigned int node)
 {
 	uint8_t state = c->peers[node].volumes[v].replica_state;
 
-	return replica_is_consistent(state) || (c->desired.volumes[v].force && replica_has_data(state));
+	return replica_is_consistent(state) ||
+	       (c->desired.volumes[v].force && replica_has_data(state));
 }
 
-/* The copy on `node` has every acknowledged write, or an administrator has chosen it. */
+/* Whether the replica on `node` has every acknowledged write, or an administrator has chosen it. */
 static bool is_replica_up_to_date(const struct core *c, unsigned int v, unsigned int node)
 {
-	return node_mask_has(c->desired.volumes[v].up_to_date & get_volume_config(c, v)->replica_nodes, node) &&
+	return node_mask_has(c->desired.volumes[v].up_to_date &
+				     get_volume_config(c, v)->replica_nodes,
+			     node) &&
 	       replicas_usable_on(c, v, node) && !replicas_record_maybe_stale(c, v);
 }
 
@@ -212,13 +225,20 @@ bool replicas_never_assigned(const struct core *c, unsigned int v)
 	return record->last_owner == NODE_NONE && !record->report_seq && !record->request.number;
 }
 
-/* Never used, and no row can have been forgotten that says otherwise: there are no data to lose. */
+/*
+ * Whether the volume was never used, and no lost record can say otherwise. There is no data to lose
+ * then.
+ */
 static bool is_volume_never_used(const struct core *c, unsigned int v)
 {
-	return replicas_never_assigned(c, v) && !c->replicas.entries[v].maybe_stale_before && !replicas_record_maybe_stale(c, v);
+	return replicas_never_assigned(c, v) && !c->replicas.entries[v].maybe_stale_before &&
+	       !replicas_record_maybe_stale(c, v);
 }
 
-/* Only copies that the row names count: no report could make another one complete. */
+/*
+ * Only the replicas that the record names matter, because no report could make another one up to
+ * date.
+ */
 bool replicas_unreported_on(const struct core *c, uint16_t group, unsigned int node)
 {
 	for (unsigned int v = 0; v < c->cfg.n_volumes; v++) {
@@ -227,7 +247,8 @@ bool replicas_unreported_on(const struct core *c, uint16_t group, unsigned int n
 
 		if (resource != UINT16_MAX && c->cfg.resources[resource].group == group &&
 		    node_mask_has(c->desired.volumes[v].up_to_date, node) &&
-		    (state == REPLICA_UNKNOWN || (is_volume_never_used(c, v) && !replicas_usable_on(c, v, node))))
+		    (state == REPLICA_UNKNOWN ||
+		     (is_volume_never_used(c, v) && !replicas_usable_on(c, v, node))))
 			return true;
 	}
 	return false;
@@ -301,20 +322,26 @@ bool replicas_all_stale_on(const struct core *c, uint16_t group, node_mask nodes
 		if (resource == UINT16_MAX || c->cfg.resources[resource].group != group)
 			continue;
 		node_mask_for_each (n, nodes & get_volume_config(c, v)->replica_nodes)
-			with_data |= replica_has_data(c->peers[n].volumes[v].replica_state) ? node_bit(n) : 0;
+			with_data |= replica_has_data(c->peers[n].volumes[v].replica_state)
+					     ? node_bit(n)
+					     : 0;
 	}
 	return with_data && !replicas_up_to_date_on_any(c, group, with_data);
 }
 
-/* ---- the row, written by the coordinator (rules U3, U4) ---- */
+/* ---- the coordinator's updates of the record (U3, U4) ---- */
 
-/* Writes a newer word of the node that was given the volume into the row (U4). True if it did. */
+/*
+ * Copies a newer report of the volume's last owner into the record (U4). Returns true if there was
+ * one.
+ */
 static bool apply_owner_report(struct core *c, unsigned int v)
 {
 	struct volume_desired *record = &c->desired.volumes[v];
 	const struct volume_observed *observed;
 
-	if (!node_mask_has(local_hb(c)->installed.members, record->last_owner) || !node_has_accepted_view(c, record->last_owner) ||
+	if (!node_mask_has(local_hb(c)->installed.members, record->last_owner) ||
+	    !node_has_accepted_view(c, record->last_owner) ||
 	    !node_has_same_objects(c, record->last_owner))
 		return false;
 	observed = &c->peers[record->last_owner].volumes[v];
@@ -325,12 +352,12 @@ static bool apply_owner_report(struct core *c, unsigned int v)
 	record->lost_s = observed->lost_s;
 	record->force = record->force && !replica_is_consistent(observed->replica_state);
 	if (node_mask_count(observed->in_sync) > 1)
-		record->request = (struct request_id){.node = NODE_NONE}; /* the command is history */
+		/* The forced promotion no longer matters. */
+		record->request = (struct request_id){.node = NODE_NONE};
 	record->version = records_next_version(c);
 	return true;
 }
 
-/* The volume's group has an owner. */
 static bool volume_group_has_owner(const struct core *c, unsigned int v)
 {
 	uint16_t resource = get_volume_config(c, v)->resource;
@@ -340,8 +367,9 @@ static bool volume_group_has_owner(const struct core *c, unsigned int v)
 }
 
 /*
- * Ends a doubt (U11b): the group has no owner, all nodes with a copy are members, and one reports
- * that all copies are the same. Then the row begins anew and names them all. True if so.
+ * Replaces a possibly stale record with one that names all replicas (U11b). This requires that the
+ * group has no owner, all nodes with a replica are members, and one of them reports that all
+ * replicas are identical. Returns true if the record was replaced.
  */
 static bool reset_record_if_all_in_sync(struct core *c, unsigned int v)
 {
@@ -353,35 +381,39 @@ static bool reset_record_if_all_in_sync(struct core *c, unsigned int v)
 	node_mask_for_each (n, replica_nodes) {
 		const struct volume_observed *observed = get_observed_volume(c, v, n);
 
-		if (!node_has_accepted_view(c, n) || !node_has_same_objects(c, n) || observed->in_sync != replica_nodes)
+		if (!node_has_accepted_view(c, n) || !node_has_same_objects(c, n) ||
+		    observed->in_sync != replica_nodes)
 			continue;
 		c->desired.volumes[v] = (struct volume_desired){.version = records_next_version(c),
-							       .request.node = NODE_NONE,
-							       .up_to_date = replica_nodes,
-							       .last_owner = NODE_NONE,
-							       .report_seq = observed->report_seq};
+								.request.node = NODE_NONE,
+								.up_to_date = replica_nodes,
+								.last_owner = NODE_NONE,
+								.report_seq = observed->report_seq};
 		return true;
 	}
 	return false;
 }
 
 /*
- * Gives the volumes of a group to its owner, if the group was placed without this one: it was
- * added to the configuration later, or its row was in doubt. Only if the owner's copy is complete,
- * no member uses the volume, and the node that had it last is not absent. True if it did.
+ * Assigns the volume to its group's owner if the group was placed without it, because the volume
+ * was configured later or its record was possibly stale. This requires that the owner's replica is
+ * up to date, no member uses the volume, and its last owner is not absent. Returns true if it was
+ * assigned.
  */
 static bool assign_volume_to_group_owner(struct core *c, unsigned int v)
 {
 	uint16_t resource = get_volume_config(c, v)->resource;
 	uint16_t group = resource == UINT16_MAX ? 0 : c->cfg.resources[resource].group;
-	uint8_t owner = c->desired.groups[group].owner, last_owner = c->desired.volumes[v].last_owner;
+	uint8_t owner = c->desired.groups[group].owner,
+		last_owner = c->desired.volumes[v].last_owner;
 	unsigned int n;
 
 	node_mask_for_each (n, local_hb(c)->installed.members)
 		if (!node_has_accepted_view(c, n) || !node_has_same_objects(c, n))
 			return false;
 	if (resource == UINT16_MAX || owner == last_owner || owner == NODE_NONE ||
-	    (last_owner != NODE_NONE && !node_mask_has(local_hb(c)->installed.members, last_owner)) ||
+	    (last_owner != NODE_NONE &&
+	     !node_mask_has(local_hb(c)->installed.members, last_owner)) ||
 	    !is_replica_up_to_date(c, v, owner) || replicas_volume_in_use(c, v))
 		return false;
 	replicas_assign_to_node(c, group, owner);
@@ -397,11 +429,16 @@ bool replicas_update_records(struct core *c)
 
 		if (record->version.epoch == local_hb(c)->installed.epoch) {
 			changed |= apply_owner_report(c, v) || assign_volume_to_group_owner(c, v);
-		} else if (is_record_known_newest(c, v)) { /* first in this view: the row gets its epoch (N3) */
+		} else if (is_record_known_newest(c, v)) {
+			/* Recommit the record in the epoch of this view (N3). */
 			record->version = records_next_version(c);
 			(void)apply_owner_report(c, v);
 			changed = true;
-		} else { /* in doubt: the old epoch stays, or it would beat an absent node's row */
+		} else {
+			/*
+			 * The record may be stale. It keeps its old epoch, or it would supersede an
+			 * absent node's newer record.
+			 */
 			changed |= reset_record_if_all_in_sync(c, v);
 		}
 	}
@@ -418,14 +455,18 @@ void replicas_assign_to_node(struct core *c, uint16_t group, uint8_t node)
 		    record->last_owner == node || replicas_record_maybe_stale(c, v))
 			continue;
 		record->last_owner = node;
-		record->report_seq = c->peers[node].volumes[v].report_seq; /* only its later words count */
+		/* Only the node's later reports count. */
+		record->report_seq = c->peers[node].volumes[v].report_seq;
 		record->version = records_next_version(c);
 	}
 }
 
-/* ---- old data by command (rule U12) ---- */
+/* ---- promoting a stale replica at an administrator's request (U12) ---- */
 
-/* A member has promoted the volume or may have, or still gives its word on the copies. */
+/*
+ * Whether a member has or may have promoted the volume, or still reports which replicas are in
+ * sync.
+ */
 bool replicas_volume_in_use(const struct core *c, unsigned int v)
 {
 	uint16_t resource = get_volume_config(c, v)->resource;
@@ -441,8 +482,9 @@ bool replicas_volume_in_use(const struct core *c, unsigned int v)
 }
 
 /*
- * The command `volume promote`: the row names the target's copy alone, though it is not complete.
- * What only other copies have is given up. Returns an enum answer_code; ANSWER_NONE: written.
+ * Handles `volume promote`: the record then names only the target's replica, although that is not
+ * up to date. Data that only other replicas have is discarded. Returns an enum reply_code, which is
+ * REPLY_NONE if the record was written.
  */
 uint8_t replicas_handle_promote_request(struct core *c, const struct request *r)
 {
@@ -451,7 +493,8 @@ uint8_t replicas_handle_promote_request(struct core *c, const struct request *r)
 
 	if (!node_mask_has(get_volume_config(c, r->object)->replica_nodes, r->target))
 		return REPLY_BAD_TARGET;
-	if (!node_mask_has(local_hb(c)->installed.members, r->target) || node_is_leaving(c, r->target))
+	if (!node_mask_has(local_hb(c)->installed.members, r->target) ||
+	    node_is_leaving(c, r->target))
 		return REPLY_TARGET_DOWN;
 	if (is_replica_up_to_date(c, r->object, r->target))
 		return REPLY_NOTHING_TO_DO;
@@ -468,7 +511,8 @@ uint8_t replicas_handle_promote_request(struct core *c, const struct request *r)
 		.lost_s = r->value,
 		.force = !replica_is_consistent(state),
 	};
-	replicas_adapt_database_event(c, core_log(c, EVENT_VOLUME_OLD_COPY, r->target, r->object, r->id.number));
+	replicas_adapt_database_event(
+		c, core_log(c, EVENT_VOLUME_OLD_COPY, r->target, r->object, r->id.number));
 	records_on_desired_change(c);
 	return REPLY_NONE;
 }
@@ -481,7 +525,10 @@ bool replicas_request_is_applied(const struct core *c, const struct request *r)
 
 /* ---- queries ---- */
 
-/* The other site may use a volume of the group, and all that must stop here for that has (Y5). */
+/*
+ * Whether the other site may use a volume of the group, and all resources that must stop here for
+ * that have stopped (Y5).
+ */
 static bool is_quiesced_for_other_site(const struct core *c, uint16_t group)
 {
 	const struct group *g = &c->groups.entries[group];
@@ -506,7 +553,8 @@ void core_get_volume_info(const struct core *c, uint8_t volume, struct core_volu
 			  c->replicas.entries[volume].report.frozen,
 	};
 	if (resource != UINT16_MAX) {
-		ret->at_other_site = replicas_used_by_other_site(c, c->cfg.resources[resource].group);
+		ret->at_other_site =
+			replicas_used_by_other_site(c, c->cfg.resources[resource].group);
 		ret->quiesced = is_quiesced_for_other_site(c, c->cfg.resources[resource].group);
 	}
 	node_mask_for_each (n, local_hb(c)->installed.members | node_bit(c->self)) {

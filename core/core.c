@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Life cycle of a core and the order of work within one step. */
+/*
+ * Creates and frees a core, validates its configuration, and defines the order of work within one
+ * step.
+ */
 #include "core/internal.h"
 
 #include <errno.h>
@@ -39,7 +42,7 @@ static bool is_resource_config_valid(const struct core_config *cfg, uint16_t i)
 
 static bool are_volume_configs_valid(const struct core_config *cfg)
 {
-	/* rule U11: alone, each of two nodes could write a row of its own */
+	/* With an arbiter, each of the two nodes could write its own volume record (U11). */
 	if (cfg->n_volumes > VOLUMES_MAX || (cfg->n_volumes && cfg->arbiter))
 		return false;
 	for (uint8_t v = 0; v < cfg->n_volumes; v++) {
@@ -52,7 +55,7 @@ static bool are_volume_configs_valid(const struct core_config *cfg)
 	return true;
 }
 
-/* Rule A1. */
+/* An arbiter requires exactly two nodes with equal votes, and takeover by lease (A1). */
 static bool is_arbiter_config_valid(const struct core_config *cfg)
 {
 	uint32_t votes[2] = {0};
@@ -71,7 +74,10 @@ static bool is_node_config_valid(const struct core_config *cfg, uint8_t i)
 	if (n->removed)
 		return !n->votes && i != cfg->self;
 	return n->n_fence_levels <= FENCE_LEVELS_MAX &&
-	       /* a voteless node could lead a half (X8), one only cut off go on (X13) */
+	       /*
+	        * Fencing cannot decide an even split if a node without a vote could lead a half
+	        * (X8), or a node fenced only from storage could continue (X13).
+	        */
 	       !(cfg->fence_tie && (!n->votes || n->storage_levels));
 }
 
@@ -88,11 +94,12 @@ int core_config_validate(const struct core_config *cfg)
 	if (cfg->interval_us == 0 || cfg->timeout_us < 3 * cfg->interval_us ||
 	    cfg->lease_us < cfg->timeout_us || cfg->lease_us > LEASE_CONFIG_MAX_US)
 		return -EINVAL;
-	/* 0: none, so that a stalled agent counts as failed at once */
+	/* With 0, an unresponsive daemon counts as failed immediately. */
 	if ((cfg->stall_timeout_us && cfg->stall_timeout_us < cfg->timeout_us) ||
 	    cfg->stall_timeout_us > LEASE_CONFIG_MAX_US)
 		return -EINVAL;
-	if (cfg->offload_interval_us && (cfg->offload_interval_us < cfg->timeout_us || cfg->offload_interval_us > LEASE_CONFIG_MAX_US))
+	if (cfg->offload_interval_us && (cfg->offload_interval_us < cfg->timeout_us ||
+					 cfg->offload_interval_us > LEASE_CONFIG_MAX_US))
 		return -EINVAL;
 	for (uint8_t i = 0; i < cfg->n_nodes; i++) {
 		votes += cfg->nodes[i].votes;
@@ -106,7 +113,9 @@ int core_config_validate(const struct core_config *cfg)
 		return -EINVAL;
 	if (cfg->arbiter && !is_arbiter_config_valid(cfg))
 		return -EINVAL;
-	/* docs/disk.md, B5: only one of disk, arbiter and fencing decides between two halves */
+	/*
+	 * Only one of quorum disk, arbiter and fencing may decide an even split (docs/disk.md, B5).
+	 */
 	if (cfg->disk_timeout_us &&
 	    (cfg->disk_timeout_us < cfg->timeout_us || cfg->disk_timeout_us > LEASE_CONFIG_MAX_US ||
 	     cfg->arbiter || cfg->fence_tie))
@@ -124,9 +133,13 @@ static void init_epochs_and_grants(struct core *c, const struct durable_state *d
 {
 	uint64_t lease_before = durable ? durable->lease_max_us : 0;
 
-	local_hb(c)->incarnation = c->node.first_incarnation = (durable ? durable->incarnation : 0) + 1;
+	local_hb(c)->incarnation = c->node.first_incarnation =
+		(durable ? durable->incarnation : 0) + 1;
 	c->persist.generation = durable ? durable->generation : 0;
-	/* promises up to the reserve were not written one by one: any may have been made (P2) */
+	/*
+	 * Promises up to the reserve are not written individually, so any of them may have been
+	 * made (P2).
+	 */
 	local_hb(c)->promised = durable ? durable->epoch_reserve : 0;
 	c->membership.highest_epoch = local_hb(c)->promised;
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
@@ -135,11 +148,11 @@ static void init_epochs_and_grants(struct core *c, const struct durable_state *d
 	for (uint16_t v = 0; v < c->cfg.n_volumes; v++)
 		records_observe_epoch(c, c->desired.volumes[v].version.epoch);
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
-		/* rules L8, Q5: a view with it, or without it, may have been accepted */
+		/* The previous run may have accepted a view with or without this node (L8, Q5). */
 		c->peers[n].excluded = c->peers[n].included = local_hb(c)->promised;
 	c->lease.longest_us = lease_before > c->cfg.lease_us ? lease_before : c->cfg.lease_us;
 	c->lease.shortened_at = c->now;
-	/* rule L5: whoever ran before us may have granted up to the moment of its death */
+	/* The previous run may have granted leases up to the moment of its death (L5). */
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
 		c->peers[n].grant_expiry =
 			ha_time_add(c->now, lease_expiry_wait_us(c, c->lease.longest_us));
@@ -168,7 +181,7 @@ int core_new(const struct core_config *config, const struct durable_state *durab
 	local_hb(c)->lease_us = config->lease_us;
 	c->ratio.applied = 1;
 	c->lease.number = 1;
-	c->ratio.since_shrink_us = UINT64_MAX / 2; /* it never did */
+	c->ratio.since_shrink_us = UINT64_MAX / 2; /* The timeout has never been shortened. */
 	restore_initial_state(c, durable);
 	init_epochs_and_grants(c, durable);
 	group_init_all(c, orphans);
@@ -208,7 +221,10 @@ static void on_node_fenced(struct core *c, const struct core_event *event)
 	arbiter_on_admin_confirm(c);
 }
 
-/* This node is to stop: for good (LEAVE), or until a newer order, as after a final action. */
+/*
+ * Stops this node permanently (CORE_EVENT_LEAVE), or until a newer request, as after a final
+ * action.
+ */
 static void on_stop_event(struct core *c, const struct core_event *event)
 {
 	const struct node_desired *record = &c->desired.nodes[c->self];
@@ -219,7 +235,8 @@ static void on_stop_event(struct core *c, const struct core_event *event)
 	}
 	c->node.stop_request = record->request;
 	c->node.stop_latched = true;
-	c->node.stopped_incarnation = record->incarnation ? record->incarnation : local_hb(c)->incarnation;
+	c->node.stopped_incarnation =
+		record->incarnation ? record->incarnation : local_hb(c)->incarnation;
 }
 
 /* Returns false if the event is not about the resources or monitors of this node. */
@@ -312,7 +329,7 @@ static void dispatch_core_event(struct core *c, const struct core_event *event)
 	case CORE_EVENT_VOLUME:
 		replica_on_drbd_report(c, event);
 		break;
-	default: /* KERNEL has been looked at */
+	default: /* CORE_EVENT_KERNEL was handled in core_step(), and is ignored here. */
 		site_dispatch_event(c, event);
 		break;
 	}
@@ -329,7 +346,8 @@ void core_step(struct core *c, const struct core_event *event, ha_time now,
 	elapsed_us = offload_advance_time(c, event, elapsed_us);
 	if (event->type == CORE_EVENT_BPF_STATE)
 		lease_apply_bpf_grants(c, event, elapsed_us);
-	lease_end_if_expired(c); /* rule T3: before anything is taken in */
+	/* An expired lease must end before any new input is believed (T3). */
+	lease_end_if_expired(c);
 	detector_advance_time(c, elapsed_us);
 	group_time_out_operations(c);
 	dispatch_core_event(c, event);
@@ -341,7 +359,7 @@ void core_step(struct core *c, const struct core_event *event, ha_time now,
 		detector_evaluate_peers(c);
 		node_mode_advance(c);
 		arbiter_update_quorum_state(c);
-		view_run_membership_protocol(c); /* and what is waived */
+		view_run_membership_protocol(c); /* also updates the discounted votes */
 		qdisk_update_state(c);
 		lease_acquire_or_extend(c);
 		connectivity_update_report(c);
@@ -355,13 +373,13 @@ void core_step(struct core *c, const struct core_event *event, ha_time now,
 		group_reconcile_all(c);
 		monitor_update_all(c);
 		persist_start_write_if_needed(c);
-		replica_update_all_local(c); /* goes by what is on the disks */
+		replica_update_all_local(c); /* depends on which records are on disk */
 		cluster_apply_agreed_config(c);
 	}
 	c->not_converged |= core_is_pending(c, TODO_AGAIN);
 	address_probe_schedule(c);
 	qdisk_start_cycle_if_due(c);
-	delegation_update(c); /* rule K9: before anything is sent */
+	delegation_update(c); /* A delegation must be revoked before a heartbeat says so (K9). */
 	heartbeat_send_if_due(c);
 	c->actions = NULL;
 }
@@ -370,7 +388,8 @@ ha_time core_next_deadline(const struct core *c)
 {
 	ha_time t = ha_time_min(heartbeat_next_deadline(c), view_next_deadline(c));
 
-	if (!core_is_offload_idle(c)) /* asleep, the kernel watches silence and lease (K21) */
+	/* On an idle node, the BPF datapath watches for silence and lease expiry (K21). */
+	if (!core_is_offload_idle(c))
 		t = ha_time_min(t, detector_next_deadline(c));
 	if (!core_is_offload_idle(c) && c->lease.valid)
 		t = ha_time_min(t, c->lease.until);
@@ -384,7 +403,8 @@ ha_time core_next_deadline(const struct core *c)
 	t = ha_time_min(t, c->groups.deadline);
 	t = ha_time_min(t, c->monitors.deadline);
 	if (c->cfg.arbiter)
-		t = ha_time_min(t, ha_time_min(c->arbiter.probe_deadline, arbiter_next_deadline(c)));
+		t = ha_time_min(t,
+				ha_time_min(c->arbiter.probe_deadline, arbiter_next_deadline(c)));
 	if (core_is_pending(c, TODO_PERSIST) && !c->persist.busy)
 		t = ha_time_min(t, c->persist.retry_at);
 	return t;

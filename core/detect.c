@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Who is heard, late, silent, isolated, quarantined (rules D1 to D5). */
+/*
+ * The failure detector: decides which peers are reachable, late, unreachable, isolated or
+ * quarantined (D1 to D5).
+ */
 #include "core/internal.h"
 #include "util/backoff.h"
 
@@ -13,7 +16,10 @@ void quarantine_count_departures(struct core *c, node_mask departed)
 		struct peer *p = &c->peers[n];
 		uint32_t recent = 0;
 
-		/* with an arbiter each would keep out the other, and none is needed (rule A4) */
+		/*
+		 * With an arbiter, each node would quarantine the other, and no quarantine is
+		 * needed (A4).
+		 */
 		if (is_self(c, n) || p->left_incarnation || c->cfg.flap_limit == 0 ||
 		    c->cfg.arbiter)
 			continue;
@@ -31,7 +37,10 @@ void quarantine_count_departures(struct core *c, node_mask departed)
 	}
 }
 
-/* Who was needed and let in is not kept out any more; its strikes stay. */
+/*
+ * A node that was admitted because its vote was needed is no longer quarantined, but keeps its
+ * strikes.
+ */
 void quarantine_end_for_members(struct core *c, node_mask members)
 {
 	unsigned int n;
@@ -55,7 +64,7 @@ void quarantine_release_node(struct core *c, uint8_t node)
 	core_set_pending(c, TODO_AGAIN);
 }
 
-/* Only a member of an installed view judges (rule D5). */
+/* Only a member of an installed view may quarantine other nodes (D5). */
 node_mask quarantine_local_set(const struct core *c)
 {
 	node_mask mask = 0;
@@ -65,7 +74,7 @@ node_mask quarantine_local_set(const struct core *c)
 	return mask;
 }
 
-/* Ours, and what those say whom we hear (rule D5 for who is kept out of a view). */
+/* Returns the non-members that this node or any reachable peer has quarantined (D5). */
 node_mask quarantine_cluster_set(const struct core *c)
 {
 	node_mask mask = quarantine_local_set(c);
@@ -94,8 +103,9 @@ static uint64_t late_warning_threshold_us(const struct core *c, uint8_t node)
 }
 
 /*
- * Rule D3: what came while this agent did not run may have been lost, and may not have been read
- * yet. The next beat shall be in time to say so.
+ * Heartbeats that arrived while this daemon was not running may be lost or still unread. After a
+ * late step, the silence is therefore capped so that the next heartbeat arrives before the timeout
+ * (D3).
  */
 static uint64_t compute_peer_silence(const struct core *c, uint8_t node, uint64_t add_us, bool late)
 {
@@ -109,7 +119,8 @@ static uint64_t compute_peer_silence(const struct core *c, uint8_t node, uint64_
 
 void detector_advance_time(struct core *c, uint64_t elapsed_us)
 {
-	uint64_t add = elapsed_us < max_silence_per_step_us(c) ? elapsed_us : max_silence_per_step_us(c);
+	uint64_t add =
+		elapsed_us < max_silence_per_step_us(c) ? elapsed_us : max_silence_per_step_us(c);
 	bool late = elapsed_us > add || c->node.input_missed;
 
 	c->node.input_missed = false;
@@ -156,10 +167,11 @@ static uint64_t count_active_groups(const struct core *c, uint8_t node)
 }
 
 /*
- * A member whose kernel answers for an agent that does not run is waited for: it still has its
- * lease, and its groups serve (K11).
+ * A member whose BPF responder replies while its daemon does not run is waited for, because it
+ * still has its lease and its groups still serve (K11).
  */
-static void update_unresponsive_state(struct core *c, uint8_t node, bool heartbeats_arrive, bool unresponsive)
+static void update_unresponsive_state(struct core *c, uint8_t node, bool heartbeats_arrive,
+				      bool unresponsive)
 {
 	struct peer *p = &c->peers[node];
 	uint64_t limit_us = responder_stall_timeout_us(c), age_us = responder_stall_age_us(c, node);
@@ -169,13 +181,16 @@ static void update_unresponsive_state(struct core *c, uint8_t node, bool heartbe
 	p->unresponsive = unresponsive;
 	core_set_pending(c, TODO_PLACE | TODO_AGAIN);
 	if (unresponsive) {
-		core_log(c, EVENT_NODE_STALLED, node, age_us, limit_us, count_active_groups(c, node));
+		core_log(c, EVENT_NODE_STALLED, node, age_us, limit_us,
+			 count_active_groups(c, node));
 		p->unresponsive_since = p->header_received;
-		if (heartbeat_offload_probers(&p->header)) /* its last beat was no vector (K20) */
-			p->unresponsive_since =
-				ha_time_max(p->unresponsive_since, (ha_time){c->now.us - p->silence_us});
+		/* During offload, its last sign of life was a probe, not a heartbeat (K20). */
+		if (heartbeat_offload_probers(&p->header))
+			p->unresponsive_since = ha_time_max(p->unresponsive_since,
+							    (ha_time){c->now.us - p->silence_us});
 	} else if (heartbeats_arrive) {
-		if (p->responder.incarnation == p->header.incarnation) /* else: restarted */
+		/* Otherwise the daemon has restarted. */
+		if (p->responder.incarnation == p->header.incarnation)
 			core_log(c, EVENT_NODE_RESUMED, node,
 				 ha_time_since(c->now, p->unresponsive_since));
 	} else if (age_us >= limit_us) {
@@ -188,14 +203,17 @@ static void update_reachability(struct core *c, uint8_t node)
 	struct peer *p = &c->peers[node];
 	uint64_t timeout_us = timeout_for_peer_us(c, node);
 	bool responsive = p->reachable && !p->unresponsive;
-	/* only a beat brings it back: a limit that grows does not */
-	bool heartbeats_arrive = p->verified && (responsive || !p->silence_us) && timeout_peer_remaining_us(c, node);
-	bool unresponsive = !heartbeats_arrive && p->reachable && responder_peer_is_unresponsive(c, node);
+	/* Only a heartbeat makes a peer reachable again; a timeout that has grown does not. */
+	bool heartbeats_arrive =
+		p->verified && (responsive || !p->silence_us) && timeout_peer_remaining_us(c, node);
+	bool unresponsive =
+		!heartbeats_arrive && p->reachable && responder_peer_is_unresponsive(c, node);
 	bool reachable = heartbeats_arrive || unresponsive;
 
 	update_unresponsive_state(c, node, heartbeats_arrive, unresponsive);
 
-	if (p->reachable && reachable && !p->late && p->silence_us >= late_warning_threshold_us(c, node)) {
+	if (p->reachable && reachable && !p->late &&
+	    p->silence_us >= late_warning_threshold_us(c, node)) {
 		core_log(c, EVENT_NODE_LATE, node, p->silence_us, timeout_us);
 		p->late = true;
 	}
@@ -210,13 +228,16 @@ static void update_reachability(struct core *c, uint8_t node)
 		return;
 	}
 	if (p->left_incarnation == p->header.incarnation)
-		return; /* it said that it goes */
+		return; /* The peer announced that it was stopping. */
 	core_log(c, EVENT_NODE_SILENT, node, p->silence_us, timeout_us, p->paths,
 		 c->cfg.interval_us);
 }
 
-/* Heard, but outside the clique for longer than a timeout: for the status and an event. Who has
- * just come has yet to hear the others. */
+/*
+ * A peer is isolated if it is reachable but has been outside the clique for longer than a timeout.
+ * A peer that has just appeared gets that time to reach the others. This affects only the status
+ * and the event log.
+ */
 static void update_isolation_state(struct core *c, uint8_t node)
 {
 	struct peer *p = &c->peers[node];
@@ -231,14 +252,18 @@ static void update_isolation_state(struct core *c, uint8_t node)
 	if (isolated == p->isolated)
 		return;
 	p->isolated = isolated;
-	if (!isolated || p->objects_differ) /* it is not the network, but its configuration (C3) */
+	/* If its objects differ, the cause is its configuration and not the network (C3). */
+	if (!isolated || p->objects_differ)
 		return;
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
 		reaches |= p->header.peer[n].reachable ? node_bit(n) : 0;
 	core_log(c, EVENT_NODE_ISOLATED, node, reaches);
 }
 
-/* Rule C2: one of the two is about to apply what the cluster has agreed on. */
+/*
+ * Whether this node or the peer is about to apply the configuration that the cluster has agreed on
+ * (C2).
+ */
 static bool is_config_rollout_pending(const struct core *c, const struct peer *p)
 {
 	uint64_t agreed = c->desired.cluster.config_hash;
@@ -252,11 +277,12 @@ static void log_config_mismatch(struct core *c, uint8_t node)
 	struct peer *p = &c->peers[node];
 	bool differs = p->config_differs;
 
-	if (differs == p->config_diff_logged || !p->verified || (differs && is_config_rollout_pending(c, p)))
+	if (differs == p->config_diff_logged || !p->verified ||
+	    (differs && is_config_rollout_pending(c, p)))
 		return;
 	p->config_diff_logged = differs;
-	core_log(c, differs ? EVENT_CONFIG_MISMATCH : EVENT_CONFIG_MATCH, node, p->header.config_hash,
-		 c->cfg.config_hash);
+	core_log(c, differs ? EVENT_CONFIG_MISMATCH : EVENT_CONFIG_MATCH, node,
+		 p->header.config_hash, c->cfg.config_hash);
 }
 
 void detector_evaluate_peers(struct core *c)
@@ -286,7 +312,8 @@ ha_time detector_next_deadline(const struct core *c)
 
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++) {
 		const struct peer *p = &c->peers[n];
-		uint64_t left = p->unresponsive ? responder_stall_left_us(c, n) : timeout_peer_remaining_us(c, n);
+		uint64_t left = p->unresponsive ? responder_stall_left_us(c, n)
+						: timeout_peer_remaining_us(c, n);
 		uint64_t late = late_warning_threshold_us(c, n);
 
 		if (p->quarantine_until.us)

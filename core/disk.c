@@ -1,30 +1,36 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * This node and the quorum disk (docs/disk.md, rules B4 to B13). A round may take for ever.
- *
- *   IDLE --claim--> CLAIMING --nobody above--> HOLDING --renewed--> HOLDING --let go--> IDLE
- *                                                 ^  \--somebody claims above--> CONTESTED
- *                                                 \------- he has no hold ----------/
+ * Acquires, renews and releases the quorum disk lock (docs/disk.md, B4 to B13). An I/O cycle on the
+ * disk may take arbitrarily long. The lock goes through these phases:
+ *   IDLE      -> CLAIMING    this node writes a claim
+ *   CLAIMING  -> HOLDING     no rival has a higher claim
+ *   HOLDING   -> HOLDING     the lock is renewed
+ *   HOLDING   -> CONTESTED   a rival has a higher claim
+ *   CONTESTED -> HOLDING     the rival holds no lock
+ *   any phase -> IDLE        the lock is released or lost
  */
 #include "core/internal.h"
 
 #include <errno.h>
 
-#define YIELDS_MAX   16
-#define EPOCHS_AHEAD 16 /* of views by half of the votes, which then need no write (rule B12) */
+#define YIELDS_MAX 16
+/* Epochs reserved in the slot for even-split views, which then need no write of their own (B12). */
+#define EPOCHS_AHEAD 16
 
 static struct qdisk_heartbeat *get_peer_slot(struct core *c, unsigned int n)
 {
 	return &c->qdisk.seen[n].slot;
 }
 
-/* The next round, but not before its time if the last one failed. */
+/*
+ * Starts the next cycle as soon as possible, but not before the retry time if the last one failed.
+ */
 static void expedite_next_cycle(struct core *c)
 {
 	c->qdisk.next = ha_time_min(c->qdisk.next, ha_time_max(c->now, c->qdisk.retry_at));
 }
 
-/* Against whom the hold is, or would be (rule B5). */
+/* Returns the nodes against which the lock is or would be held (B5). */
 static node_mask get_rival_nodes(const struct core *c)
 {
 	const struct quorum_disk *d = &c->qdisk;
@@ -34,7 +40,10 @@ static node_mask get_rival_nodes(const struct core *c)
 	return d->half ? votes_all_nodes(c) & ~d->half : 0;
 }
 
-/* Somebody outside has the other half, writes to the disk, and could serve what nobody can here. */
+/*
+ * Whether a rival has the other half of the votes, writes to the disk, and could run a group that
+ * no node in this half can.
+ */
 static bool only_other_half_can_serve(const struct core *c)
 {
 	unsigned int n;
@@ -51,7 +60,7 @@ static bool only_other_half_can_serve(const struct core *c)
 	return false;
 }
 
-/* ---- what others have written ---- */
+/* ---- the slots of rivals ---- */
 
 static ha_time rival_locks_expire_at(const struct core *c)
 {
@@ -63,7 +72,6 @@ static ha_time rival_locks_expire_at(const struct core *c)
 	return at;
 }
 
-/* Somebody outside has a higher claim. */
 static bool rival_has_higher_claim(const struct core *c)
 {
 	unsigned int n;
@@ -75,7 +83,7 @@ static bool rival_has_higher_claim(const struct core *c)
 	return false;
 }
 
-/* Somebody outside has written down a hold since the read that this claim began with. */
+/* Whether a rival has recorded a lock since the read on which our claim is based. */
 static bool rival_locked_since_claim(const struct core *c)
 {
 	unsigned int n;
@@ -88,16 +96,20 @@ static bool rival_locked_since_claim(const struct core *c)
 	return false;
 }
 
-/* ---- the hold ---- */
+/* ---- the lock ---- */
 
-/* A view, or a lease, that only the hold made good. */
+/* Whether the installed view or the lease depends on the lock. */
 static bool is_lock_needed(const struct core *c)
 {
-	return local_hb(c)->installed.epoch && (!votes_is_majority(c, local_hb(c)->installed.members) ||
-					   ha_time_before(c->lease.quorum_until, c->lease.until));
+	return local_hb(c)->installed.epoch &&
+	       (!votes_is_majority(c, local_hb(c)->installed.members) ||
+		ha_time_before(c->lease.quorum_until, c->lease.until));
 }
 
-/* A view that others have yet to accept: it would be good without a hold, and have an old epoch. */
+/*
+ * Whether this node has proposed a view without a majority. If the others accepted it after the
+ * lock has ended, it would be installed without the lock and with an old epoch.
+ */
 static bool has_even_split_proposal(const struct core *c)
 {
 	const struct view *v = &local_hb(c)->accepted;
@@ -105,19 +117,23 @@ static bool has_even_split_proposal(const struct core *c)
 	return v->members && v->coordinator == c->self && !votes_is_majority(c, v->members);
 }
 
-/* The rest of a half, of which nothing can come any more. */
+/*
+ * Whether this node has lost members of its half and has no lease, so that the lock is of no
+ * further use.
+ */
 static bool is_remnant_of_half(const struct core *c)
 {
-	return !c->qdisk.half && !c->lease.valid && (local_hb(c)->installed.members & ~local_hb(c)->proposed);
+	return !c->qdisk.half && !c->lease.valid &&
+	       (local_hb(c)->installed.members & ~local_hb(c)->proposed);
 }
 
-/* Rule B10b: nothing here goes on by what is written down. */
+/* Whether nothing on this node still relies on the lock that its slot records (B10b). */
 static bool is_recorded_lock_unused(const struct core *c)
 {
 	return c->lease.valid ? !is_lock_needed(c) : node_local_holds_nothing(c);
 }
 
-/* From here on nothing counts on the hold; judge_hold() has its end written down. */
+/* Nothing relies on the lock after this. update_lock_state() later clears it in the slot. */
 static void end_disk_lock(struct core *c)
 {
 	struct quorum_disk *d = &c->qdisk;
@@ -132,7 +148,7 @@ static void end_disk_lock(struct core *c)
 	core_set_pending(c, TODO_AGAIN);
 }
 
-/* `why`: as EVENT_DISK_HOLD_LOST has it. */
+/* `reason` is the argument of EVENT_DISK_HOLD_LOST. */
 static void lose_disk_lock(struct core *c, unsigned int reason)
 {
 	if (c->qdisk.lock_until.us)
@@ -147,7 +163,7 @@ static void release_disk_lock(struct core *c)
 	end_disk_lock(c);
 }
 
-/* Another node wants the hold, too: this one waits before it claims again. */
+/* Another node wants the lock too, so this node waits before it claims again. */
 static void back_off_from_rival(struct core *c)
 {
 	struct quorum_disk *d = &c->qdisk;
@@ -156,27 +172,34 @@ static void back_off_from_rival(struct core *c)
 	d->yields = d->yields < YIELDS_MAX ? (uint8_t)(d->yields + 1) : YIELDS_MAX;
 }
 
-/* Rules B6 (2), B8: a claim above all claims that were read. */
+/* Sets a claim that is higher than all claims that were read (B6 step 2, B8). */
 static void raise_lock_claim(struct core *c, enum qdisk_lock_phase phase)
 {
 	uint64_t highest = c->qdisk.slot.claim;
 	unsigned int n;
 
 	node_mask_for_each (n, votes_all_nodes(c))
-		highest = get_peer_slot(c, n)->claim > highest ? get_peer_slot(c, n)->claim : highest;
+		highest =
+			get_peer_slot(c, n)->claim > highest ? get_peer_slot(c, n)->claim : highest;
 	c->qdisk.slot.claim = (highest / NODES_MAX + 1) * NODES_MAX + c->self;
 	c->qdisk.phase = (uint8_t)phase;
 	expedite_next_cycle(c);
 }
 
-/* Rules B6 (4), B7. Each write of the hold, also a retry, has a new number: it counts from now. */
+/*
+ * Every write of the lock, including a retry, gets a new renewal number, because the lock's
+ * duration counts from this write (B6 step 4, B7).
+ */
 static void prepare_lock_renewal(struct core *c)
 {
 	struct quorum_disk *d = &c->qdisk;
 
 	if (c->membership.highest_epoch + EPOCHS_AHEAD / 2 > d->slot.epoch)
 		d->slot.epoch = c->membership.highest_epoch + EPOCHS_AHEAD;
-	/* when a ratio ends, a lease that was given under it goes on */
+	/*
+	 * A lease that was granted under a timeout multiplier outlasts the multiplier, and the lock
+	 * must cover it.
+	 */
 	d->slot.lock_us = qdisk_lock_duration_us(c);
 	if (is_lock_needed(c) && ha_time_since(c->lease.until, c->now) > d->slot.lock_us)
 		d->slot.lock_us = ha_time_since(c->lease.until, c->now);
@@ -184,7 +207,7 @@ static void prepare_lock_renewal(struct core *c)
 	d->slot.renewal++;
 }
 
-/* Rule B12: what the others did alone is older than all that follows. */
+/* Makes all our later epochs higher than any that the other half may have used alone (B12). */
 static void adopt_slot_epochs(struct core *c)
 {
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
@@ -196,7 +219,7 @@ static void on_lock_renewed(struct core *c)
 	struct quorum_disk *d = &c->qdisk;
 	ha_time until = ha_time_add(d->sent, d->slot.lock_us);
 
-	if (ha_time_reached(until, c->now)) { /* it was too slow */
+	if (ha_time_reached(until, c->now)) { /* The cycle took longer than the lock lasts. */
 		lose_disk_lock(c, 0);
 		return;
 	}
@@ -211,7 +234,10 @@ static void on_lock_renewed(struct core *c)
 	core_set_pending(c, TODO_AGAIN);
 }
 
-/* Rule B8: a higher claim was read. Without the hold yet, begin anew: the rival may have had it. */
+/*
+ * Reacts to a rival's higher claim (B8). If this node does not hold the lock yet, it starts over,
+ * because the rival may have held it meanwhile.
+ */
 static void contest_rival_claim(struct core *c)
 {
 	if (ha_time_before(c->now, c->qdisk.lock_until)) {
@@ -225,7 +251,7 @@ static void contest_rival_claim(struct core *c)
 	}
 }
 
-/* What a round that succeeded means for the hold. */
+/* Advances the lock protocol after a successful cycle. */
 static void advance_lock_phase(struct core *c)
 {
 	struct quorum_disk *d = &c->qdisk;
@@ -247,7 +273,11 @@ static void advance_lock_phase(struct core *c)
 	case DISK_HOLDING:
 		if (above)
 			contest_rival_claim(c);
-		else if (d->half && only_other_half_can_serve(c)) /* only here: not when it has just acted */
+		/*
+		 * Checked only in this phase, so that a lock is not released just after it was
+		 * claimed.
+		 */
+		else if (d->half && only_other_half_can_serve(c))
 			release_disk_lock(c);
 		else
 			on_lock_renewed(c);
@@ -266,9 +296,9 @@ static void advance_lock_phase(struct core *c)
 	}
 }
 
-/* ---- orders to end, by way of the disk (rule B13) ---- */
+/* ---- poison pills: telling a node through the disk to take itself down (B13) ---- */
 
-/* Who cannot be heard, and holds something that this view needs; NODE_NONE. */
+/* Returns an unreachable node that may still run a group that this view needs, or NODE_NONE. */
 static uint8_t choose_poison_pill_target(const struct core *c)
 {
 	unsigned int n;
@@ -276,7 +306,8 @@ static uint8_t choose_poison_pill_target(const struct core *c)
 	if (!core_may_write_records(c) || core_in_maintenance_mode(c))
 		return NODE_NONE;
 	node_mask_for_each (n, c->fencing.needed & ~local_hb(c)->installed.members) {
-		if (!c->peers[n].reachable && c->qdisk.seen[n].slot.incarnation > c->qdisk.poisoned[n])
+		if (!c->peers[n].reachable &&
+		    c->qdisk.seen[n].slot.incarnation > c->qdisk.poisoned[n])
 			return (uint8_t)n;
 	}
 	return NODE_NONE;
@@ -289,22 +320,28 @@ static void add_poison_pill_to_cycle(struct core *c, struct core_action *round)
 	round->disk.command_to = n;
 	if (n == NODE_NONE)
 		return;
-	round->disk.command = (struct qdisk_poison_pill){.incarnation = c->qdisk.seen[n].slot.incarnation,
-						.by = c->self};
+	round->disk.command = (struct qdisk_poison_pill){
+		.incarnation = c->qdisk.seen[n].slot.incarnation, .by = c->self};
 	c->qdisk.poisoned[n] = round->disk.command.incarnation;
 	core_log(c, EVENT_DISK_ORDERED, n, round->disk.command.incarnation);
 }
 
-/* Whoever has a valid lease, or is heard again, has not been left; who runs nothing is in nobody's
- * way. */
+/*
+ * A node that has a valid lease, or two-way contact with the sender, has not been excluded. A node
+ * that runs nothing blocks no takeover.
+ */
 static bool must_obey_poison_pill(const struct core *c, uint8_t sender)
 {
 	const struct peer *p = &c->peers[sender];
 
-	return !c->lease.valid && !node_local_holds_nothing(c) && !(p->reachable && p->header.peer[c->self].reachable);
+	return !c->lease.valid && !node_local_holds_nothing(c) &&
+	       !(p->reachable && p->header.peer[c->self].reachable);
 }
 
-/* The order, which stays on the disk, is void: this node was in a view with its giver since. */
+/*
+ * A pill stays on the disk. It is obsolete if this node has been in a view with its sender since
+ * first reading it.
+ */
 static bool is_poison_pill_obsolete(struct core *c, const struct qdisk_poison_pill *pill)
 {
 	struct quorum_disk *d = &c->qdisk;
@@ -317,7 +354,10 @@ static bool is_poison_pill_obsolete(struct core *c, const struct qdisk_poison_pi
 	       ha_time_before(d->pill_read_at, c->membership.installed_at);
 }
 
-/* Obeys an order to end by the action of on_quorum_loss; by a reboot if that is too mild. */
+/*
+ * Obeys a poison pill with the `on_quorum_loss` action, or with a reboot if that action is too
+ * mild.
+ */
 static void handle_poison_pill(struct core *c, const struct qdisk_poison_pill *pill)
 {
 	static const struct final_origin no_origin = {UINT16_MAX, UINT16_MAX, UINT16_MAX};
@@ -339,7 +379,7 @@ static void handle_poison_pill(struct core *c, const struct qdisk_poison_pill *p
 	(void)final_action_execute(c, action, true, &no_origin);
 }
 
-/* ---- rounds ---- */
+/* ---- I/O cycles ---- */
 
 static void on_slot_conflict(struct core *c, const struct qdisk_heartbeat *slot)
 {
@@ -348,26 +388,30 @@ static void on_slot_conflict(struct core *c, const struct qdisk_heartbeat *slot)
 	c->qdisk.state = QDISK_STATE_SLOT_CONFLICT;
 }
 
-/* Rule B12a: the rows that a former life has left on the disk are replaced, once. */
+/* The records that an earlier incarnation left on the disk are replaced once (B12a). */
 static bool must_replace_stored_records(const struct core *c)
 {
 	return !c->qdisk.replaced && state_loss_has_caught_up(c);
 }
 
-/* Rule B12: this half decides alone, and its newest rows are not on the quorum disk yet. */
+/* Whether this half decides alone, and its newest records are not yet on the quorum disk (B12). */
 static bool must_store_records(const struct core *c)
 {
 	return c->qdisk.lock_until.us && c->qdisk.digest != c->persist.digest &&
-	       local_hb(c)->installed.epoch && !votes_is_majority(c, local_hb(c)->installed.members);
+	       local_hb(c)->installed.epoch &&
+	       !votes_is_majority(c, local_hb(c)->installed.members);
 }
 
-/* The disk does not say yet up to which epoch this node has views. */
+/* Whether our slot does not yet reserve the epoch that this node needs for its next view. */
 static bool must_reserve_epochs(const struct core *c)
 {
 	return c->qdisk.lock_until.us && c->qdisk.epoch <= c->membership.highest_epoch;
 }
 
-/* Rule B10b: who says that it has stopped gives its hold back, and grants no lease any more. */
+/*
+ * A rival that has reported STOPPED is about to release its lock and grants no more leases, so the
+ * disk must be read without a pause (B10b).
+ */
 static bool rival_is_releasing_lock(const struct core *c)
 {
 	unsigned int n;
@@ -421,15 +465,18 @@ static void mark_disk_lost(struct core *c, const char *text)
 	struct quorum_disk *d = &c->qdisk;
 
 	if (d->state != QDISK_STATE_LOST)
-		core_set_event_text(
-			core_log(c, EVENT_DISK_LOST, c->self,
-				 d->succeeded_at.us ? ha_time_since(c->now, d->succeeded_at) : UINT64_MAX),
-			text);
+		core_set_event_text(core_log(c, EVENT_DISK_LOST, c->self,
+					     d->succeeded_at.us
+						     ? ha_time_since(c->now, d->succeeded_at)
+						     : UINT64_MAX),
+				    text);
 	d->state = QDISK_STATE_LOST;
 }
 
-/* What the round was to write may have been written: what is written next is read back before it
- * counts. */
+/*
+ * The cycle's writes may or may not have reached the disk. The next write is read back before it
+ * counts.
+ */
 static void abandon_disk_cycle(struct core *c)
 {
 	struct quorum_disk *d = &c->qdisk;
@@ -437,18 +484,23 @@ static void abandon_disk_cycle(struct core *c)
 	d->round = 0;
 	d->digest_in_flight = d->digest = 0;
 	d->retry_at = ha_time_add(d->sent, qdisk_cycle_interval_us(c));
-	memset(d->poisoned, 0, sizeof d->poisoned); /* orders to end may be unwritten, too */
+	/* Poison pills may not have been written either. */
+	memset(d->poisoned, 0, sizeof d->poisoned);
 	if (d->phase != DISK_IDLE && !ha_time_before(c->now, d->lock_until))
 		end_disk_lock(c);
 }
 
-/* Rule B3b: from now on this node reads what others write. */
+/*
+ * The disk may have lost a rival's lock, so this node reads for a full lock duration before it
+ * claims (B3b).
+ */
 static void start_observation_period(struct core *c)
 {
-	c->qdisk.no_claim_until = ha_time_add(c->now, lease_expiry_wait_us(c, qdisk_lock_duration_us(c)));
+	c->qdisk.no_claim_until =
+		ha_time_add(c->now, lease_expiry_wait_us(c, qdisk_lock_duration_us(c)));
 }
 
-/* -ESTALE: what was written is gone, and so may be what others have written. */
+/* -ESTALE means that the disk has lost our writes, and so perhaps those of other nodes. */
 static void on_disk_cycle_failed(struct core *c, const struct core_event *event)
 {
 	abandon_disk_cycle(c);
@@ -461,7 +513,7 @@ static void on_disk_cycle_failed(struct core *c, const struct core_event *event)
 	core_log(c, EVENT_DISK_OLDER, c->self);
 }
 
-/* Rule B3: what is in this node's slot is what it wrote. */
+/* Whether our slot still holds our last write. If not, another machine is using it (B3). */
 static bool slot_matches_last_write(const struct core *c, const struct qdisk_heartbeat *slot)
 {
 	return slot->incarnation == c->qdisk.slot.incarnation &&
@@ -503,26 +555,28 @@ void qdisk_on_cycle_done(struct core *c, const struct core_event *event)
 		d->inherited = r > 0;
 		if (d->inherited)
 			expedite_next_cycle(c);
-	} else if (d->overtaken) { /* rule B7: this machine was paused */
+	} else if (d->overtaken) {
+		/* This machine was paused for longer than its lock lasted (B7). */
 		lose_disk_lock(c, 1);
 	} else {
 		advance_lock_phase(c);
 	}
 	handle_poison_pill(c, &event->disk.poison_pill);
 	if (d->took_us >= qdisk_lock_duration_us(c))
-		return; /* of no use */
+		return; /* A cycle this slow does not show that the disk works. */
 	if (d->state == QDISK_STATE_LOST)
 		core_log(c, EVENT_DISK_BACK, c->self);
 	d->state = d->inherited ? QDISK_STATE_OK : QDISK_STATE_STARTING;
 }
 
-/* Rows of a view that a half has had without this node are a refusal (rule L6). */
+/* Records from a view that the other half had without this node end our lease (L6). */
 void qdisk_on_peer_records(struct core *c, const struct core_event *event)
 {
 	restore_merge_peer_state(c, event->disk_records.state);
 	if (!local_hb(c)->installed.epoch || records_newest_epoch(c) <= local_hb(c)->promised)
 		return;
-	lease_end_on_exclusion(c, (uint8_t)node_mask_first(c->qdisk.against), records_newest_epoch(c));
+	lease_end_on_exclusion(c, (uint8_t)node_mask_first(c->qdisk.against),
+			       records_newest_epoch(c));
 }
 
 void qdisk_after_hot_restart(struct core *c)
@@ -532,7 +586,7 @@ void qdisk_after_hot_restart(struct core *c)
 	c->qdisk.next = c->now;
 }
 
-/* ---- each step ---- */
+/* ---- periodic work ---- */
 
 static void set_local_half(struct core *c, node_mask half)
 {
@@ -545,13 +599,13 @@ static void set_local_half(struct core *c, node_mask half)
 	d->half = half;
 	if (!half)
 		d->yields = 0;
-	/* against somebody new nothing is held yet */
+	/* The lock does not cover a node that has newly become a rival. */
 	if (half && d->phase != DISK_IDLE && (votes_all_nodes(c) & ~half & ~d->against))
 		release_disk_lock(c);
 	core_set_pending(c, TODO_AGAIN);
 }
 
-/* Rule B3a: somebody outside has another disk, or may have: its configuration is another one. */
+/* Whether a rival uses a different disk, or may do so because its configuration differs (B3a). */
 static bool rival_may_use_other_disk(const struct core *c)
 {
 	unsigned int n;
@@ -566,27 +620,36 @@ static bool rival_may_use_other_disk(const struct core *c)
 	return false;
 }
 
-/* Nothing but time stands between this half and a claim. */
+/* Whether this half may claim the lock once its waiting time has passed. */
 static bool may_claim_lock(const struct core *c)
 {
 	const struct quorum_disk *d = &c->qdisk;
 
-	/* who may not have a view (P7) must not keep others from one */
-	return d->half && state_loss_allows_view(c, d->half) && d->phase == DISK_IDLE && d->inherited &&
-	       !d->slot.lock_us && !d->round && !only_other_half_can_serve(c) && !rival_may_use_other_disk(c);
+	/*
+	 * A half that may not form a view after a loss of state (P7) must not keep the other half
+	 * from forming one.
+	 */
+	return d->half && state_loss_allows_view(c, d->half) && d->phase == DISK_IDLE &&
+	       d->inherited && !d->slot.lock_us && !d->round && !only_other_half_can_serve(c) &&
+	       !rival_may_use_other_disk(c);
 }
 
 static ha_time earliest_claim_time(const struct core *c)
 {
-	return ha_time_max(c->qdisk.no_claim_until, ha_time_max(rival_locks_expire_at(c), split_lock_claim_time(c)));
+	return ha_time_max(c->qdisk.no_claim_until,
+			   ha_time_max(rival_locks_expire_at(c), split_lock_claim_time(c)));
 }
 
-/* The half that does not go first reads again before it claims: the other may have the hold. */
+/*
+ * The half without priority reads once more before it claims, because the other half may have the
+ * lock by now.
+ */
 static void begin_lock_claim(struct core *c)
 {
 	struct quorum_disk *d = &c->qdisk;
 
-	if (!split_half_has_priority(c, d->half) && ha_time_before(d->succeeded_at, earliest_claim_time(c))) {
+	if (!split_half_has_priority(c, d->half) &&
+	    ha_time_before(d->succeeded_at, earliest_claim_time(c))) {
 		expedite_next_cycle(c);
 		return;
 	}
@@ -603,7 +666,7 @@ static void update_lock_state(struct core *c)
 		lose_disk_lock(c, 0);
 	if (d->phase != DISK_IDLE && !d->half && (!is_lock_needed(c) || is_remnant_of_half(c)))
 		release_disk_lock(c);
-	/* rules B9, B10b */
+	/* Clear the recorded lock once nothing relies on it or it has expired (B9, B10b). */
 	if (d->slot.lock_us && d->phase == DISK_IDLE &&
 	    (is_recorded_lock_unused(c) || ha_time_reached(d->stale_lock_until, c->now))) {
 		d->slot.lock_us = 0;
@@ -613,7 +676,10 @@ static void update_lock_state(struct core *c)
 		begin_lock_claim(c);
 }
 
-/* The disk works, as others are told. A round that hangs is noticed before the hold ends (B10). */
+/*
+ * Whether to report a working disk to peers. A cycle that hangs is noticed before the lock expires
+ * (B10).
+ */
 static bool is_disk_responsive(const struct core *c)
 {
 	const struct quorum_disk *d = &c->qdisk;
@@ -637,8 +703,10 @@ void qdisk_update_state(struct core *c)
 	set_local_half(c, split_find_local_half(c));
 	d->can_serve = split_writers_can_serve(c, d->half ? d->half : node_bit(c->self));
 	d->next = ha_time_min(d->next,
-			      ha_time_add(c->now, qdisk_cycle_interval_us(c))); /* a ratio has ended */
-	if (votes_is_majority(c, local_hb(c)->installed.members))		 /* nobody has a hold */
+			      /* The interval shrinks when a timeout multiplier ends. */
+			      ha_time_add(c->now, qdisk_cycle_interval_us(c)));
+	/* While there is a majority, no node holds the lock. */
+	if (votes_is_majority(c, local_hb(c)->installed.members))
 		d->no_claim_until = c->now;
 	qdisk_evaluate_peer_slots(c);
 	update_lock_state(c);

@@ -1,18 +1,20 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * This node as executor of orders to fence (docs/fencing.md, rules X3, X7, X10), one target at a
- * time each. Who orders is fence.c's.
- *
- *   IDLE --ordered--> DELAYED --> RUNNING --confirmed--> CONFIRMED --heard--> IDLE
- *                        ^           | every level has failed
- *                        +--later-- FAILED
+ * This node as fence executor (docs/fencing.md, X3, X7, X10). Each target has one job, which runs
+ * one attempt at a time. core/fence.c decides which targets this node must fence.
+ *   IDLE --requested--> DELAYED --> RUNNING --confirmed--> CONFIRMED --reachable--> IDLE
+ *                                    ^   |
+ *                              later |   | every level has failed
+ *                                    |   v
+ *                                   FAILED
  */
 #include "core/internal.h"
 #include "util/backoff.h"
 
 /*
- * Rule X10: by how much the others come before us, who may shoot back. Whoever could serve nothing
- * that is wanted comes last: it would switch off the one that could.
+ * Returns the head start that the other half gets in an even split, where both halves fence each
+ * other (X10). A half that could run none of the desired groups waits longest, because it would
+ * power off the half that could.
  */
 static uint64_t priority_delay_us(const struct core *c)
 {
@@ -30,13 +32,15 @@ static void apply_fence_delay(struct core *c, uint8_t target, bool even_split)
 	uint64_t wait_us = priority_delay_us(c);
 
 	job->due = c->now;
-	if (!even_split || (responder->daemon_gone && responder->paths) || !(node_delay_us + wait_us))
+	if (!even_split || (responder->daemon_gone && responder->paths) ||
+	    !(node_delay_us + wait_us))
 		return;
 	job->due = ha_time_add(c->now, node_delay_us + wait_us);
 	core_log(c, EVENT_FENCE_DELAYED, target, node_delay_us + wait_us, node_delay_us, wait_us);
 }
 
-static struct core_action *emit_fence_action(struct core *c, uint8_t target, uint8_t level, enum core_fence_command command)
+static struct core_action *emit_fence_action(struct core *c, uint8_t target, uint8_t level,
+					     enum core_fence_command command)
 {
 	struct core_action *a = core_emit_action(c, CORE_ACTION_FENCE);
 
@@ -61,7 +65,7 @@ static void start_fence_attempt(struct core *c, uint8_t target)
 	/* An unverified level would prove nothing, and might switch off another machine (X16). */
 	while (!fence_level_is_verified(c, target, job->level)) {
 		core_set_event_text(core_log(c, EVENT_FENCE_FAILED, target, job->level + 1U, 1),
-			      "its devices are not verified, so they are not used");
+				    "its devices are not verified, so they are not used");
 		job->tries = 0;
 		if (++job->level >= c->cfg.nodes[target].n_fence_levels) {
 			on_all_levels_failed(c, target);
@@ -76,7 +80,8 @@ static void start_fence_attempt(struct core *c, uint8_t target)
 	job->cancelled = false;
 	core_log(c, EVENT_FENCE_STARTED, target, job->level + 1U, job->tries + 1U, job->incarnation,
 		 c->peers[target].silence_us);
-	job->operation = emit_fence_action(c, target, job->level, FENCE_COMMAND_OFF)->fence.operation;
+	job->operation =
+		emit_fence_action(c, target, job->level, FENCE_COMMAND_OFF)->fence.operation;
 }
 
 static void cancel_fence_operation(struct core *c, uint32_t operation, uint8_t target)
@@ -97,7 +102,7 @@ static void begin_fence_job(struct core *c, uint8_t target, enum fence_mandate m
 	job->level = job->tries = 0;
 	if (mandate == FENCE_MANDATE_EVEN_SPLIT)
 		fence_exec_log_request(c, target, c->self, FENCE_REASON_EVEN_SPLIT);
-	if (waits) { /* it has failed just now, for somebody else's order */
+	if (waits) { /* Fencing has just failed under an earlier request, so keep that backoff. */
 		job->state = FENCE_FAILED;
 		return;
 	}
@@ -112,7 +117,10 @@ static uint64_t fence_backoff_us(const struct core *c, uint32_t rounds)
 	return backoff_delay_us(rounds ? rounds - 1 : 0, first_us, 10 * first_us);
 }
 
-/* All levels have failed. It is tried again for ever: time alone never proves it off (X7). */
+/*
+ * Fencing is retried indefinitely, because elapsed time alone never confirms that a node is off
+ * (X7).
+ */
 static void on_all_levels_failed(struct core *c, uint8_t target)
 {
 	struct fence_job *job = &c->fencing.jobs[target];
@@ -140,24 +148,28 @@ static void schedule_next_attempt(struct core *c, uint8_t target)
 		on_all_levels_failed(c, target);
 		return;
 	}
-	/* work() begins it, if this node still has the order, and no news to read first (X3) */
+	/*
+	 * run_due_fence_work() starts the attempt if the request still stands and no unread
+	 * heartbeats could cancel it (X3).
+	 */
 	job->state = FENCE_DELAYED;
 	job->due = c->now;
 	core_set_pending(c, TODO_AGAIN);
 }
 
 /*
- * Rule X7b. Nothing waits for this. A target that was heard a moment ago, or whose order was ended
- * for that, may be off all the same: to switch on what is on changes nothing.
+ * Powers the target on again; nothing waits for the result (X7b). A target that was reachable a
+ * moment ago, or whose fencing was cancelled for that reason, may be off anyway, and powering on a
+ * running node is harmless.
  */
 static void power_target_on(struct core *c, uint8_t target, uint8_t level)
 {
 	struct fence_job *job = &c->fencing.jobs[target];
 
 	if (!c->cfg.fence_reboot || c->peers[target].left_incarnation)
-		return; /* who has left in good order may be off for a reason */
+		return; /* A node that left gracefully may be meant to stay off. */
 	if (c->cfg.nodes[target].storage_levels & 1U << level)
-		return; /* the node gets back to its storage by itself (X14) */
+		return; /* The node restores its own access to storage (X14). */
 	job->on_deadline = fence_attempt_deadline(c, target, level);
 	job->on_level = level;
 	job->on_operation = emit_fence_action(c, target, level, FENCE_COMMAND_ON)->fence.operation;
@@ -169,9 +181,9 @@ static void on_fence_attempt_failed(struct core *c, uint8_t target, const char *
 	struct fence_job *job = &c->fencing.jobs[target];
 
 	job->operation = 0;
-	core_set_event_text(core_log(c, EVENT_FENCE_FAILED, target, job->level + 1U, job->tries + 1U,
-			       ha_time_since(c->now, job->started)),
-		      text);
+	core_set_event_text(core_log(c, EVENT_FENCE_FAILED, target, job->level + 1U,
+				     job->tries + 1U, ha_time_since(c->now, job->started)),
+			    text);
 	if (!job->cancelled) {
 		schedule_next_attempt(c, target);
 		return;
@@ -189,13 +201,17 @@ static void on_fence_confirmed(struct core *c, uint8_t target, const char *text)
 	job->rounds = 0;
 	job->state = FENCE_CONFIRMED;
 	core_set_event_text(core_log(c, EVENT_FENCE_CONFIRMED, target, job->level + 1U,
-			       ha_time_since(c->now, job->started), job->incarnation,
-			       ha_time_since(c->now, job->since)),
-		      text);
+				     ha_time_since(c->now, job->started), job->incarnation,
+				     ha_time_since(c->now, job->since)),
+			    text);
 	c->quorum.admin_confirmed &= ~node_bit(target);
 	down_record_node_off(c, target, job->incarnation, job->started);
-	/* Not in maintenance mode, nor after a person's word: somebody may be working in it. */
-	if (!job->cancelled || job->cancel_reason == CANCEL_REACHABLE || job->cancel_reason == CANCEL_WITHDRAWN)
+	/*
+	 * Leave it off in maintenance mode or after an administrator's confirmation, because a
+	 * technician may be working on it.
+	 */
+	if (!job->cancelled || job->cancel_reason == CANCEL_REACHABLE ||
+	    job->cancel_reason == CANCEL_WITHDRAWN)
 		power_target_on(c, target, job->level);
 }
 
@@ -204,9 +220,9 @@ static void on_power_on_done(struct core *c, uint8_t target, bool ok, const char
 	struct fence_job *job = &c->fencing.jobs[target];
 
 	job->on_operation = 0;
-	core_set_event_text(core_log(c, EVENT_FENCE_ON, target, ok ? FENCE_ON_SUCCEEDED : FENCE_ON_FAILED,
-			       job->on_level + 1U),
-		      text);
+	core_set_event_text(core_log(c, EVENT_FENCE_ON, target,
+				     ok ? FENCE_ON_SUCCEEDED : FENCE_ON_FAILED, job->on_level + 1U),
+			    text);
 }
 
 void fence_exec_on_result(struct core *c, const struct core_event *event)
@@ -220,10 +236,13 @@ void fence_exec_on_result(struct core *c, const struct core_event *event)
 
 		if (job->on_operation == operation)
 			on_power_on_done(c, n, ok, text);
-		else if (job->operation == operation && ok && !fence_level_is_verified(c, n, job->level))
-			on_fence_attempt_failed(c, n, "its devices lost their verification meanwhile");
+		else if (job->operation == operation && ok &&
+			 !fence_level_is_verified(c, n, job->level))
+			on_fence_attempt_failed(c, n,
+						"its devices lost their verification meanwhile");
 		else if (job->operation == operation && ok)
-			on_fence_confirmed(c, n, text); /* rule X3: also when it was cancelled */
+			/* A confirmation counts even if the attempt was cancelled (X3). */
+			on_fence_confirmed(c, n, text);
 		else if (job->operation == operation)
 			on_fence_attempt_failed(c, n, text);
 	}
@@ -238,14 +257,15 @@ void fence_exec_set_unverified(struct core *c, uint8_t target, uint8_t levels)
 	job->unverified = levels;
 }
 
-/* The reason for the order has gone. A result that still comes counts (X3). */
+/* The reason for fencing has gone. A result that still arrives counts (X3). */
 static void cancel_fence_job(struct core *c, uint8_t target)
 {
 	struct fence_job *job = &c->fencing.jobs[target];
-	enum fence_cancel_reason reason = c->peers[target].reachable			? CANCEL_REACHABLE
-			  : core_in_maintenance_mode(c)				? CANCEL_SUSPENDED
-			  : node_mask_has(c->quorum.discounted, target) ? CANCEL_CONFIRMED_DOWN
-									: CANCEL_WITHDRAWN;
+	enum fence_cancel_reason reason = c->peers[target].reachable	? CANCEL_REACHABLE
+					  : core_in_maintenance_mode(c) ? CANCEL_SUSPENDED
+					  : node_mask_has(c->quorum.discounted, target)
+						  ? CANCEL_CONFIRMED_DOWN
+						  : CANCEL_WITHDRAWN;
 
 	if (job->state == FENCE_RUNNING) {
 		if (job->cancelled)
@@ -259,8 +279,10 @@ static void cancel_fence_job(struct core *c, uint8_t target)
 	core_log(c, EVENT_FENCE_CANCELLED, target, reason);
 }
 
-/* The target has been confirmed off in this view, and no newer life was heard of: once is
- * enough. */
+/*
+ * Whether the target was confirmed off in this view and no newer incarnation is known, so that it
+ * need not be fenced again.
+ */
 static bool is_already_fenced(const struct core *c, uint8_t target)
 {
 	return c->fencing.jobs[target].state == FENCE_CONFIRMED &&
@@ -268,7 +290,10 @@ static bool is_already_fenced(const struct core *c, uint8_t target)
 	       c->peers[target].fenced_incarnation >= node_newest_known_incarnation(c, target);
 }
 
-/* Rule X3: who was not scheduled has not read yet what would end the order. */
+/*
+ * A daemon that has just stalled has not yet read the heartbeats that would cancel the fencing
+ * (X3).
+ */
 static bool has_just_stalled(const struct core *c)
 {
 	return c->node.gap_end.us &&
@@ -297,15 +322,15 @@ static void run_due_fence_work(struct core *c, uint8_t target)
 		job->level = job->tries = 0;
 		start_fence_attempt(c, target);
 	} else if (job->state == FENCE_DELAYED && ha_time_reached(job->due, c->now)) {
-		if (job->on_operation) /* off and on must not meet */
+		if (job->on_operation) /* A power-on must not overlap with the power-off. */
 			cancel_fence_operation(c, job->on_operation, target);
 		start_fence_attempt(c, target);
 	}
 }
 
 /*
- * Rule X5: who has failed says so until it would try again, also when it is not told to any more.
- * Else two who both fail would hand the order to and fro without end.
+ * An executor keeps reporting its failure until its retry is due, even if the job was reassigned.
+ * Otherwise two failing executors would pass the job back and forth forever (X5).
  */
 static bool is_in_failure_backoff(const struct core *c, uint8_t target)
 {
@@ -356,7 +381,8 @@ ha_time fence_exec_next_deadline(const struct core *c)
 	return t;
 }
 
-void fence_exec_log_request(struct core *c, uint8_t target, uint8_t executor, enum fence_reason reason)
+void fence_exec_log_request(struct core *c, uint8_t target, uint8_t executor,
+			    enum fence_reason reason)
 {
 	core_log(c, EVENT_FENCE_ORDERED, target, executor, reason, c->peers[target].silence_us,
 		 local_hb(c)->installed.members);

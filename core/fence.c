@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Having other nodes switched off (docs/fencing.md, rules X1 to X6): who is to be fenced, by whom,
- * and what is told of it. This node's own work is in execute.c.
+ * Decides which nodes must be fenced and by which executor, and shares the results
+ * (docs/fencing.md, X1 to X6). core/execute.c runs the jobs of this node.
  */
 #include "core/internal.h"
 
-/* Some group is wanted, and this half has the data for it (docs/volumes.md, U5). */
+/* Whether some group should run, and this half has up-to-date data for it (docs/volumes.md, U5). */
 static bool half_has_group_to_run(const struct core *c)
 {
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
@@ -15,29 +15,33 @@ static bool half_has_group_to_run(const struct core *c)
 	return false;
 }
 
-/* ---- rules X1, X2: whom, by the coordinator or the lowest node of a tie ---- */
+/* ---- choosing targets, on the coordinator or the lowest node of an even split (X1, X2) ---- */
 
-/* Rules X2, X4: this node speaks for a half whose other half has fallen silent. */
+/* Whether this node is the lowest of a half whose other half has become unreachable (X2, X4). */
 static bool leads_even_split_half(const struct core *c)
 {
 	node_mask others = votes_voting_nodes(c) & ~local_hb(c)->proposed;
 	unsigned int n;
 
 	if (!local_hb(c)->proposed || node_mask_first(local_hb(c)->proposed) != c->self ||
-	    !votes_is_fencing_split(c, local_hb(c)->proposed) || votes_is_quorate(c, local_hb(c)->proposed) || !view_is_agreed_by_all(c) ||
+	    !votes_is_fencing_split(c, local_hb(c)->proposed) ||
+	    votes_is_quorate(c, local_hb(c)->proposed) || !view_is_agreed_by_all(c) ||
 	    (others & ~c->quorum.synced_peers))
 		return false;
 	node_mask_for_each (n, others) {
 		const struct peer *p = &c->peers[n];
 
-		/* one that was stopped by command may go on talking */
+		/* A node that was stopped by a request may keep sending heartbeats. */
 		if (p->reachable && p->left_incarnation != p->header.incarnation)
 			return false;
 	}
 	return local_hb(c)->mode == NODE_MODE_ONLINE && !node_is_leaving(c, c->self);
 }
 
-/* The longest that a group may take to stop which `n` still runs: its resources one by one. */
+/*
+ * Returns the longest time that a group still running on `n` may need to stop, if its resources
+ * stop one after another.
+ */
 static uint64_t max_group_stop_time_us(const struct core *c, unsigned int n)
 {
 	uint64_t longest = 0;
@@ -56,13 +60,14 @@ static uint64_t max_group_stop_time_us(const struct core *c, unsigned int n)
 }
 
 /*
- * Rule X3a: who is heard, and no member, can stop by itself and say so (Q5). By then its lease is
- * over and its resources have had their time.
+ * A reachable non-member can stop its groups itself and report that (Q5). The grace period lets its
+ * lease expire and its resources stop (X3a).
  */
 ha_time fence_grace_period_end(const struct core *c, unsigned int n)
 {
 	const struct peer *p = &c->peers[n];
-	uint64_t report_us = 2 * local_hb(c)->timeout_us; /* for what it says to a new view */
+	/* time for its report to reach a new view */
+	uint64_t report_us = 2 * local_hb(c)->timeout_us;
 	uint64_t us = lease_expiry_wait_us(c, local_hb(c)->lease_us) + max_group_stop_time_us(c, n);
 	ha_time since = ha_time_max(p->outside_since, p->reachable_since);
 
@@ -72,15 +77,18 @@ ha_time fence_grace_period_end(const struct core *c, unsigned int n)
 			   report_us);
 }
 
-/* Rules X3, X3a: `n` has a fence device, and is silent or has had its time outside the view. */
+/*
+ * Whether `n` has a fence device, and is unreachable or has used up its grace period outside the
+ * view (X3, X3a).
+ */
 static bool may_be_fenced(const struct core *c, unsigned int n)
 {
 	return !is_self(c, n) && c->cfg.nodes[n].n_fence_levels &&
-	       (!c->peers[n].reachable ||
-		(c->peers[n].outside_since.us && ha_time_reached(fence_grace_period_end(c, n), c->now)));
+	       (!c->peers[n].reachable || (c->peers[n].outside_since.us &&
+					   ha_time_reached(fence_grace_period_end(c, n), c->now)));
 }
 
-/* ---- rule X5: by whom ---- */
+/* ---- choosing the executor (X5) ---- */
 
 static uint8_t get_device_check(const struct core *c, unsigned int executor, unsigned int target)
 {
@@ -106,8 +114,8 @@ static bool has_verified_level(const struct core *c, unsigned int target)
 
 static bool executor_has_failed(const struct core *c, unsigned int executor, unsigned int target)
 {
-	uint8_t state =
-		is_self(c, executor) ? c->fencing.jobs[target].state : c->peers[executor].fences[target].state;
+	uint8_t state = is_self(c, executor) ? c->fencing.jobs[target].state
+					     : c->peers[executor].fences[target].state;
 
 	return state == FENCE_FAILED;
 }
@@ -126,7 +134,10 @@ static bool is_working_executor(const struct core *c, unsigned int executor, uns
 	       !executor_has_failed(c, executor, target);
 }
 
-/* The lowest member whose devices are well and who has not failed; NODE_NONE. */
+/*
+ * Returns the lowest member whose device check succeeded and whose fencing has not failed, or
+ * NODE_NONE.
+ */
 static uint8_t find_working_executor(const struct core *c, unsigned int target)
 {
 	unsigned int n;
@@ -168,17 +179,21 @@ static uint8_t choose_executor(const struct core *c, unsigned int target)
 	const struct fence_target_record *record = &c->peers[c->self].fences[target];
 	uint8_t other = find_working_executor(c, target);
 
-	if (record->executor < c->cfg.n_nodes && record->executor_epoch == local_hb(c)->installed.epoch &&
-	    is_responsive_member(c, record->executor) && (!executor_has_failed(c, record->executor, target) || other == NODE_NONE))
+	if (record->executor < c->cfg.n_nodes &&
+	    record->executor_epoch == local_hb(c)->installed.epoch &&
+	    is_responsive_member(c, record->executor) &&
+	    (!executor_has_failed(c, record->executor, target) || other == NODE_NONE))
 		return record->executor;
 	if (other != NODE_NONE && !has_verified_level(c, target))
 		return other;
-	if (get_device_check(c, c->self, target) != FENCE_CHECK_ERROR && !executor_has_failed(c, c->self, target))
+	if (get_device_check(c, c->self, target) != FENCE_CHECK_ERROR &&
+	    !executor_has_failed(c, c->self, target))
 		return c->self;
 	return other != NODE_NONE ? other : c->self;
 }
 
-static void set_fence_executor(struct core *c, uint8_t target, uint8_t executor, enum fence_reason reason)
+static void set_fence_executor(struct core *c, uint8_t target, uint8_t executor,
+			       enum fence_reason reason)
 {
 	struct fence_target_record *record = &c->peers[c->self].fences[target];
 	uint64_t epoch = executor == NODE_NONE ? 0 : local_hb(c)->installed.epoch;
@@ -192,11 +207,12 @@ static void set_fence_executor(struct core *c, uint8_t target, uint8_t executor,
 		fence_exec_log_request(c, target, executor, reason);
 }
 
-/* As coordinator: orders who fences whom. On other nodes tell_job() fills these rows. */
+/* Runs on the coordinator. On other nodes, publish_fence_confirmation() fills in these records. */
 static void assign_fence_executors(struct core *c)
 {
-	/* rule J6: a view that is no majority by the next votes is about to end */
-	bool lasts = !c->desired.cluster.changes_members || votes_is_quorate(c, local_hb(c)->installed.members);
+	/* A view that is no majority under the next configuration is about to end (J6). */
+	bool lasts = !c->desired.cluster.changes_members ||
+		     votes_is_quorate(c, local_hb(c)->installed.members);
 	bool may = lasts && !core_in_maintenance_mode(c);
 	unsigned int n;
 
@@ -204,16 +220,18 @@ static void assign_fence_executors(struct core *c)
 		return;
 	node_mask_for_each (n, votes_all_nodes(c)) {
 		bool needed = may && node_mask_has(c->fencing.needed, n) &&
-			      !node_mask_has(local_hb(c)->installed.members, n) && may_be_fenced(c, n);
+			      !node_mask_has(local_hb(c)->installed.members, n) &&
+			      may_be_fenced(c, n);
 
-		set_fence_executor(c, (uint8_t)n, needed ? choose_executor(c, n) : (uint8_t)NODE_NONE,
-		      FENCE_REASON_GROUP);
+		set_fence_executor(c, (uint8_t)n,
+				   needed ? choose_executor(c, n) : (uint8_t)NODE_NONE,
+				   FENCE_REASON_GROUP);
 	}
 }
 
 /* ---- this node as executor ---- */
 
-/* Who is to fence `target`, by the coordinator's word; NODE_NONE. */
+/* Returns the node that the coordinator has chosen to fence `target`, or NODE_NONE. */
 static uint8_t get_assigned_executor(const struct core *c, unsigned int target)
 {
 	uint8_t coordinator = local_hb(c)->installed.coordinator;
@@ -221,28 +239,32 @@ static uint8_t get_assigned_executor(const struct core *c, unsigned int target)
 
 	if (!local_hb(c)->installed.epoch || node_mask_has(local_hb(c)->installed.members, target))
 		return NODE_NONE;
-	if (!is_self(c, coordinator) && (!c->peers[coordinator].reachable || !node_has_accepted_view(c, coordinator)))
+	if (!is_self(c, coordinator) &&
+	    (!c->peers[coordinator].reachable || !node_has_accepted_view(c, coordinator)))
 		return NODE_NONE;
 	record = &c->peers[coordinator].fences[target];
-	return record->executor < c->cfg.n_nodes && record->executor_epoch == local_hb(c)->installed.epoch
+	return record->executor < c->cfg.n_nodes &&
+			       record->executor_epoch == local_hb(c)->installed.epoch
 		       ? record->executor
 		       : (uint8_t)NODE_NONE;
 }
 
-static enum fence_mandate get_local_fence_mandate(const struct core *c, unsigned int target, bool even_split)
+static enum fence_mandate get_local_fence_mandate(const struct core *c, unsigned int target,
+						  bool even_split)
 {
 	uint8_t executor;
 
 	if (!may_be_fenced(c, target) || core_in_maintenance_mode(c))
 		return FENCE_MANDATE_NONE;
 	executor = get_assigned_executor(c, target);
-	/* rule X5: one at a time, also if it has become a tie since */
+	/* A target has one executor at a time, even if an even split has arisen since (X5). */
 	if (executor != NODE_NONE && (is_self(c, executor) || is_responsive_member(c, executor)))
 		return !is_self(c, executor) ? FENCE_MANDATE_NONE
-		       : even_split	       ? FENCE_MANDATE_BOTH
-				       : FENCE_MANDATE_VIEW;
-	return even_split && node_mask_has(votes_voting_nodes(c) & ~local_hb(c)->proposed & ~c->quorum.discounted,
-				    target)
+		       : even_split	     ? FENCE_MANDATE_BOTH
+					     : FENCE_MANDATE_VIEW;
+	return even_split && node_mask_has(votes_voting_nodes(c) & ~local_hb(c)->proposed &
+						   ~c->quorum.discounted,
+					   target)
 		       ? FENCE_MANDATE_EVEN_SPLIT
 		       : FENCE_MANDATE_NONE;
 }
@@ -259,12 +281,15 @@ void fence_on_device_check(struct core *c, const struct core_event *event)
 	if (record->check == check)
 		return;
 	core_set_event_text(core_log(c, EVENT_FENCE_CHECK, target, check, record->check),
-		      event->fence_check.text);
+			    event->fence_check.text);
 	record->check = check;
 	core_set_pending(c, TODO_AGAIN);
 }
 
-/* Rule X6: tells for which view's order `target` was confirmed off. A coordinator tells orders. */
+/*
+ * Reports in which view this node confirmed `target` off (X6). The coordinator uses the same fields
+ * to assign executors instead.
+ */
 static void publish_fence_confirmation(struct core *c, uint8_t target)
 {
 	struct fence_target_record *record = &c->peers[c->self].fences[target];
@@ -272,7 +297,8 @@ static void publish_fence_confirmation(struct core *c, uint8_t target)
 
 	if (core_may_write_records(c))
 		return;
-	record->executor = job->state == FENCE_CONFIRMED && job->epoch ? c->self : (uint8_t)NODE_NONE;
+	record->executor =
+		job->state == FENCE_CONFIRMED && job->epoch ? c->self : (uint8_t)NODE_NONE;
 	record->executor_epoch = record->executor == NODE_NONE ? 0 : job->epoch;
 }
 
@@ -280,33 +306,45 @@ void fence_plan_and_execute(struct core *c)
 {
 	bool half = leads_even_split_half(c), even_split = half && half_has_group_to_run(c);
 
-	power_on_needed_nodes(c, core_may_write_records(c) ? local_hb(c)->installed.members : half ? local_hb(c)->proposed : 0);
+	power_on_needed_nodes(c, core_may_write_records(c) ? local_hb(c)->installed.members
+				 : half			   ? local_hb(c)->proposed
+							   : 0);
 	assign_fence_executors(c);
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++) {
 		struct fence_target_record *record = &c->peers[c->self].fences[n];
 
 		if (!is_self(c, n))
 			fence_exec_update_job(c, n, get_local_fence_mandate(c, n, even_split));
-		/* rule X12: confirmed, and by nobody's order */
+		/* CONFIRMED without an executor reports an administrator's action (X12). */
 		record->state = c->fencing.jobs[n].state == FENCE_IDLE &&
-					     node_mask_has(c->quorum.admin_confirmed, n)
-				     ? (uint8_t)FENCE_CONFIRMED
-				     : c->fencing.jobs[n].state;
+						node_mask_has(c->quorum.admin_confirmed, n)
+					? (uint8_t)FENCE_CONFIRMED
+					: c->fencing.jobs[n].state;
 		publish_fence_confirmation(c, n);
 		record->off_incarnation = is_self(c, n) ? 0 : c->peers[n].fenced_incarnation;
 	}
 }
 
-/* Rule X6: `node` tells that `target` is off; since when is known if our view ordered it. */
+/*
+ * Applies the report of `node` that `target` is off (X6). The time is known only if our view
+ * requested the fencing.
+ */
 static void merge_off_confirmation(struct core *c, uint8_t node, uint8_t target)
 {
 	const struct fence_target_record *record = &c->peers[node].fences[target];
-	bool ours = is_coordinator(c) && record->state == FENCE_CONFIRMED && record->executor == node &&
+	bool ours = is_coordinator(c) && record->state == FENCE_CONFIRMED &&
+		    record->executor == node &&
 		    record->executor_epoch == local_hb(c)->installed.epoch;
 
-	/* others may not know of a life that has wanted the quorum disk since (rule B11) */
-	if ((record->off_incarnation && record->off_incarnation >= c->qdisk.seen[target].locked_incarnation) || ours)
-		down_record_node_off(c, target, record->off_incarnation, ours ? c->membership.installed_at : HA_TIME_ZERO);
+	/*
+	 * The reporter may not know of a later incarnation that has taken the quorum disk lock
+	 * (B11).
+	 */
+	if ((record->off_incarnation &&
+	     record->off_incarnation >= c->qdisk.seen[target].locked_incarnation) ||
+	    ours)
+		down_record_node_off(c, target, record->off_incarnation,
+				     ours ? c->membership.installed_at : HA_TIME_ZERO);
 }
 
 void fence_merge_peer_records(struct core *c, uint8_t node, const struct heartbeat *v)
@@ -322,7 +360,8 @@ void fence_merge_peer_records(struct core *c, uint8_t node, const struct heartbe
 	}
 }
 
-void core_get_fence_info(const struct core *c, uint8_t target, ha_time now, struct core_fence_info *ret)
+void core_get_fence_info(const struct core *c, uint8_t target, ha_time now,
+			 struct core_fence_info *ret)
 {
 	const struct fence_job *job = &c->fencing.jobs[target];
 	const struct peer *p = &c->peers[target];
@@ -341,7 +380,8 @@ void core_get_fence_info(const struct core *c, uint8_t target, ha_time now, stru
 	};
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
 		ret->check_by[n] = get_device_check(c, n, target);
-	if (local_hb(c)->installed.epoch && !node_mask_has(local_hb(c)->installed.members, target)) {
+	if (local_hb(c)->installed.epoch &&
+	    !node_mask_has(local_hb(c)->installed.members, target)) {
 		const struct fence_target_record *record = &c->peers[coordinator].fences[target];
 
 		if (record->executor_epoch == local_hb(c)->installed.epoch)

@@ -29,7 +29,8 @@ static bool level_reads_off(const struct fence_evidence *evidence,
 }
 
 static enum fence_verification next_verification_state(enum fence_verification state,
-					  const struct fence_reading *reading, bool alive)
+						       const struct fence_reading *reading,
+						       bool alive)
 {
 	if (reading->match == FENCE_MATCH_NO)
 		return FENCE_WRONG_MACHINE;
@@ -50,7 +51,7 @@ static enum fence_verification next_verification_state(enum fence_verification s
 }
 
 void fence_evidence_add_check(struct fence_evidence *evidence, const struct fence_reading *readings,
-			bool alive)
+			      bool alive)
 {
 	bool contradicted = alive && level_reads_off(evidence, readings);
 

@@ -1,15 +1,16 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Final actions: what is done when nothing else has helped (rules F1, F2, G14, G15), for
- * resources whose start or stop failed and for monitors; and when the lease is lost (rule W5).
+ * Final actions: the last resort when a resource cannot be started or stopped, a monitor's recovery
+ * has failed (F1, F2, G14, G15), or the lease is lost (W5).
  *
- * EVENT_FINAL_ACTION and EVENT_FINAL_SUPPRESSED: group and resource as far as known; arg[0] the
- * enum final_action, arg[1] the monitor's index (UINT16_MAX: a resource's), arg[2] for SUPPRESSED
- * the members that were looked at.
+ * EVENT_FINAL_ACTION and EVENT_FINAL_SUPPRESSED carry the group and resource if they are known.
+ * arg[0] is the enum final_action, and arg[1] the monitor's index, or UINT16_MAX for a resource's
+ * action. For EVENT_FINAL_SUPPRESSED, arg[2] holds the members that were considered.
  */
 #include "core/internal.h"
 
-static void request_service_stop(struct core *c, enum final_action power, const struct final_origin *origin)
+static void request_service_stop(struct core *c, enum final_action power,
+				 const struct final_origin *origin)
 {
 	if (!c->node.stop_latched)
 		c->node.stop_request = c->desired.nodes[c->self].request;
@@ -21,13 +22,14 @@ static void request_service_stop(struct core *c, enum final_action power, const 
 	core_set_pending(c, TODO_AGAIN);
 }
 
-/* Rule F2: another member could take over what this one gives up, and will not lose its lease. */
+/* Whether another member could take over this node's groups and would keep its lease (F2). */
 static bool has_other_healthy_node(const struct core *c)
 {
 	node_mask others = local_hb(c)->installed.members & ~node_bit(c->self);
 	unsigned int n;
 
-	node_mask_for_each (n, local_hb(c)->installed.members) /* perhaps for the same reason */
+	/* Other members may be leaving for the same reason. */
+	node_mask_for_each (n, local_hb(c)->installed.members)
 		if (node_is_leaving(c, n))
 			others &= ~node_bit(n);
 	if (!votes_keep_quorum_after_leave(c, others))
@@ -44,7 +46,7 @@ static bool has_other_healthy_node(const struct core *c)
 }
 
 static struct event *log_final_action(struct core *c, enum event_id id, enum final_action action,
-			 const struct final_origin *origin)
+				      const struct final_origin *origin)
 {
 	struct event *e = core_log_group(c, id, origin->group, c->self);
 
@@ -54,8 +56,8 @@ static struct event *log_final_action(struct core *c, enum event_id id, enum fin
 	return e;
 }
 
-/* Rule F1: at once. The driver says what became of it. */
-void final_action_emit_power(struct core *c, enum final_action action, const struct final_origin *origin)
+void final_action_emit_power(struct core *c, enum final_action action,
+			     const struct final_origin *origin)
 {
 	struct core_action *a = core_emit_action(c, CORE_ACTION_POWER);
 
@@ -64,8 +66,9 @@ void final_action_emit_power(struct core *c, enum final_action action, const str
 	a->power.monitor = origin->monitor;
 }
 
-/* Ends the service of this node: all that is stronger than the group. */
-static void apply_node_level_action(struct core *c, enum final_action action, const struct final_origin *origin)
+/* Carries out the actions that affect the whole node, not only a group. */
+static void apply_node_level_action(struct core *c, enum final_action action,
+				    const struct final_origin *origin)
 {
 	switch (action) {
 	case FINAL_STOP_SERVICE:
@@ -95,10 +98,10 @@ static void apply_node_level_action(struct core *c, enum final_action action, co
 }
 
 bool final_action_execute(struct core *c, enum final_action action, bool even_if_last,
-		const struct final_origin *origin)
+			  const struct final_origin *origin)
 {
 	bool group_level = action == FINAL_NONE || action == FINAL_CONTINUE ||
-		    action == FINAL_STOP_GROUP || action == FINAL_STOP_RESOURCE;
+			   action == FINAL_STOP_GROUP || action == FINAL_STOP_RESOURCE;
 
 	if (!group_level && !even_if_last && !has_other_healthy_node(c)) {
 		log_final_action(c, EVENT_FINAL_SUPPRESSED, action, origin)->arg[2] =
@@ -110,8 +113,10 @@ bool final_action_execute(struct core *c, enum final_action action, bool even_if
 	return true;
 }
 
-/* The groups are stopped in any case: this is what comes on top of it. Nothing, in a cluster that
- * is suspended (rule O1). */
+/*
+ * The groups stop in any case, and this action comes in addition. It is skipped in maintenance mode
+ * (O1).
+ */
 void final_action_on_quorum_loss(struct core *c)
 {
 	static const struct final_origin no_origin = {UINT16_MAX, UINT16_MAX, UINT16_MAX};

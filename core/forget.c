@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * This node has lost what it had promised, or another one has (rules P6, P7): a disk was replaced,
- * or an old copy of the state directory restored.
+ * Detects and recovers from the loss of a node's durable state, and with it of its promises (P6,
+ * P7). This happens when a disk is replaced or an old copy of the state directory is restored.
  */
 #include "core/internal.h"
 #include "util/hash.h"
 
-/* More than a node can have accepted that others have not heard of. */
+/* More epochs than a node can have accepted without its peers' knowledge. */
 #define LOST_EPOCHS_BOUND (1ULL << 20)
 
 static uint64_t *locate_stamp_filter_bit(struct core *c, ha_time stamp, uint64_t *ret_bit)
@@ -17,7 +17,10 @@ static uint64_t *locate_stamp_filter_bit(struct core *c, ha_time stamp, uint64_t
 	return &c->heartbeat.sent_stamps[(hash >> 6) % STAMP_WORDS];
 }
 
-/* Notes the stamps sent before the first view: the echo of another one shows a forgotten life. */
+/*
+ * Records the stamps sent before the first view. An echo of any other stamp reveals an incarnation
+ * that this node does not remember.
+ */
 void state_loss_record_sent_stamp(struct core *c, ha_time stamp)
 {
 	uint64_t bit, *word = locate_stamp_filter_bit(c, stamp, &bit);
@@ -26,7 +29,7 @@ void state_loss_record_sent_stamp(struct core *c, ha_time stamp)
 		*word |= bit;
 }
 
-/* May be true of a stamp that was not sent, but is never false of one that was. */
+/* The filter has false positives, but no false negatives. */
 static bool stamp_may_have_been_sent(struct core *c, ha_time stamp)
 {
 	uint64_t bit, *word = locate_stamp_filter_bit(c, stamp, &bit);
@@ -37,20 +40,24 @@ static bool stamp_may_have_been_sent(struct core *c, ha_time stamp)
 static bool echoes_local_stamp(struct core *c, const struct peer_entry *our_entry)
 {
 	return ha_time_reached(c->node.started_at, our_entry->stamp) &&
-	       ha_time_reached(our_entry->stamp, c->now) && stamp_may_have_been_sent(c, our_entry->stamp);
+	       ha_time_reached(our_entry->stamp, c->now) &&
+	       stamp_may_have_been_sent(c, our_entry->stamp);
 }
 
 /*
- * A life of this node that we do not remember: a newer one, one that had our number before, or any
- * that others knew before anybody heard this blank one.
+ * Whether a peer echoes an incarnation of this node that it does not remember. That is a newer one,
+ * an earlier one with the same number, or, if this node has never joined, any that the peer knew
+ * before it received our heartbeats.
  */
 static bool echoes_unknown_incarnation(struct core *c, const struct peer_entry *our_entry)
 {
 	bool ours = our_entry->incarnation >= c->node.first_incarnation &&
-		    our_entry->incarnation <= local_hb(c)->incarnation && echoes_local_stamp(c, our_entry);
+		    our_entry->incarnation <= local_hb(c)->incarnation &&
+		    echoes_local_stamp(c, our_entry);
 
 	if (!our_entry->incarnation || ours)
-		return our_entry->incarnation && local_hb(c)->never_joined && our_entry->age_us == UINT32_MAX;
+		return our_entry->incarnation && local_hb(c)->never_joined &&
+		       our_entry->age_us == UINT32_MAX;
 	return local_hb(c)->never_joined || our_entry->incarnation >= local_hb(c)->incarnation;
 }
 
@@ -62,14 +69,17 @@ static void assume_outstanding_grants(struct core *c, uint64_t lease_us)
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++) {
 		struct peer *p = &c->peers[n];
 
-		p->grant_expiry =
-			ha_time_max(p->grant_expiry,
-				    ha_time_add(c->now, lease_expiry_wait_us(c, c->lease.longest_us)));
+		p->grant_expiry = ha_time_max(
+			p->grant_expiry,
+			ha_time_add(c->now, lease_expiry_wait_us(c, c->lease.longest_us)));
 	}
 	core_set_pending(c, TODO_PERSIST);
 }
 
-/* What can have been promised and granted is counted at its worst. */
+/*
+ * Assumes the highest epoch that the lost state can have promised, and the longest lease that it
+ * can have granted.
+ */
 static void assume_worst_case_promises(struct core *c, uint64_t lease_us)
 {
 	c->membership.highest_epoch += LOST_EPOCHS_BOUND;
@@ -81,8 +91,9 @@ static void assume_worst_case_promises(struct core *c, uint64_t lease_us)
 }
 
 /*
- * The node does not know yet that it has been here before: nothing of it is taken in, so that we go
- * on telling it of its former life. It may have started alone more often than that one had.
+ * The heartbeats of such a peer are ignored, so that ours keep telling it of its earlier
+ * incarnation. Its incarnation number proves nothing, because it may have started alone more often
+ * than the old installation had.
  */
 bool state_loss_peer_is_unaware(struct core *c, uint8_t node, const struct heartbeat_header *h)
 {
@@ -97,7 +108,7 @@ bool state_loss_peer_is_unaware(struct core *c, uint8_t node, const struct heart
 	return false;
 }
 
-/* Who was in a view remembers all since. */
+/* A node that has been in a view remembers everything since. */
 static bool may_have_lost_state(const struct core *c)
 {
 	return (local_hb(c)->mode == NODE_MODE_STARTING || local_hb(c)->mode == NODE_MODE_ONLINE) &&
@@ -113,7 +124,7 @@ static void restart_above_incarnation(struct core *c, uint64_t incarnation, uint
 	if (incarnation > local_hb(c)->incarnation)
 		local_hb(c)->incarnation = incarnation;
 	if (c->lease.valid)
-		lease_terminate(c); /* it was alone until now */
+		lease_terminate(c); /* Until now it had a lease without any peer. */
 	assume_worst_case_promises(c, lease_us);
 	node_mode_start_incarnation(c);
 	c->node.first_incarnation = local_hb(c)->incarnation;
@@ -123,12 +134,15 @@ void state_loss_check_heartbeat(struct core *c, const struct heartbeat_header *h
 {
 	const struct peer_entry *our_entry = &h->peer[c->self];
 
-	/* with other nodes, that entry may be about somebody else (rule D4) */
+	/*
+	 * If the sender has other nodes configured, that entry may describe a different node (D4).
+	 */
 	if ((h->safety_hash != c->cfg.safety_hash && !member_change_sender_is_newer(c, h)) ||
 	    !may_have_lost_state(c))
 		return;
 	if (local_hb(c)->lost_state && h->lease_us > c->lease.longest_us)
-		assume_outstanding_grants(c, h->lease_us); /* the disk did not tell how long leases were */
+		/* The lost state no longer says how long our leases were. */
+		assume_outstanding_grants(c, h->lease_us);
 	if (!echoes_unknown_incarnation(c, our_entry))
 		return;
 	records_observe_epoch(c, h->promised);
@@ -159,10 +173,12 @@ bool state_loss_has_caught_up(const struct core *c)
 {
 	unsigned int n;
 
-	if (!local_hb(c)->installed.epoch || local_hb(c)->durable_digest != local_hb(c)->desired_digest)
+	if (!local_hb(c)->installed.epoch ||
+	    local_hb(c)->durable_digest != local_hb(c)->desired_digest)
 		return false;
 	node_mask_for_each (n, local_hb(c)->installed.members) {
-		if (!node_has_accepted_view(c, n) || c->peers[n].header.desired_digest != local_hb(c)->desired_digest)
+		if (!node_has_accepted_view(c, n) ||
+		    c->peers[n].header.desired_digest != local_hb(c)->desired_digest)
 			return false;
 	}
 	return true;
@@ -170,7 +186,7 @@ bool state_loss_has_caught_up(const struct core *c)
 
 void state_loss_update_recovery(struct core *c)
 {
-	/* alone it hears nothing of what it has forgotten (rule A4) */
+	/* In a single-node view, no peer can tell it what it has lost (A4). */
 	c->node.has_joined |= local_hb(c)->installed.epoch != 0 && !arbiter_in_single_node_view(c);
 	replicas_update_staleness(c);
 	local_hb(c)->never_joined = local_hb(c)->never_joined && !c->node.has_joined;
@@ -189,7 +205,7 @@ node_mask state_loss_affected_nodes(const struct core *c)
 	return mask;
 }
 
-/* A whole view that is installed knows all that was accepted before it. */
+/* The members of an installed view together know every request that was accepted before it. */
 static bool contains_installed_view(const struct core *c, node_mask nodes)
 {
 	unsigned int n;

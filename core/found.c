@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * What runs here although no agent has started it (rule G22): systemd did at boot, or a person. It
- * goes on as part of its group where that is to run, and is stopped elsewhere. Leases and proofs
- * know nothing of it.
+ * Handles resources that run here although no daemon started them, but systemd at boot or an
+ * administrator (G22). Such a resource is adopted on the node where its group is to run, and
+ * stopped everywhere else. Leases and down confirmations do not cover it.
  */
 #include "core/internal.h"
 
@@ -28,17 +28,21 @@ void unmanaged_on_probe_result(struct core *c, const struct core_event *event)
 	if (i >= c->cfg.n_resources || state > UNMANAGED_STANDBY)
 		return;
 	r = &c->groups.resources[i];
-	if (state == UNMANAGED_STANDBY || r->standby) { /* nothing else is told of these (rule G47) */
+	/* For a clone instance, only standby or not is reported (G47). */
+	if (state == UNMANAGED_STANDBY || r->standby) {
 		r->standby = state == UNMANAGED_STANDBY;
 		core_set_pending(c, TODO_GROUPS);
 		return;
 	}
 	previous = r->unmanaged;
+	/* The disk counts as in use until the probe has a result. */
 	if (r->state != RESOURCE_OFFLINE || previous == state ||
-	    (previous == UNMANAGED_DISK_IN_USE && state == UNMANAGED_PROBING)) /* it counts until the answer */
+	    (previous == UNMANAGED_DISK_IN_USE && state == UNMANAGED_PROBING))
 		return;
-	r->unmanaged_at_start = state == UNMANAGED_PROBING ? local_hb(c)->mode == NODE_MODE_STARTING
-					   : r->unmanaged_at_start && r->unmanaged == UNMANAGED_PROBING;
+	r->unmanaged_at_start =
+		state == UNMANAGED_PROBING
+			? local_hb(c)->mode == NODE_MODE_STARTING
+			: r->unmanaged_at_start && r->unmanaged == UNMANAGED_PROBING;
 	r->unmanaged = state;
 	log_unmanaged_change(c, i, previous, event->unmanaged.text);
 	core_set_pending(c, TODO_PLACE | TODO_GROUPS);
@@ -69,8 +73,9 @@ bool unmanaged_disk_in_use(const struct core *c, uint16_t group)
 }
 
 /*
- * What was found may have begun with wrong data, such as those below a mount that came too late.
- * While that is still looked for nobody knows, and found_in_the_way() has the start wait.
+ * A resource that started before its dependencies may have the wrong data, such as the files below
+ * a mount point that was mounted later. While a dependency is still being probed this is unknown,
+ * and unmanaged_blocks_start() delays the start.
  */
 static bool started_before_dependencies(const struct core *c, uint16_t index)
 {
@@ -87,7 +92,7 @@ static bool started_before_dependencies(const struct core *c, uint16_t index)
 	return false;
 }
 
-/* It is known where the group belongs, and this node may act on that by itself. */
+/* Whether the group's placement is known, and this node may act on it without a request. */
 static bool is_placement_decided(const struct core *c, uint16_t group)
 {
 	return local_hb(c)->installed.epoch && c->lease.valid && local_hb(c)->startup_done &&
@@ -102,14 +107,19 @@ bool unmanaged_is_misplaced(const struct core *c, uint16_t index)
 	const struct group_desired *record = &c->desired.groups[group];
 	uint8_t next;
 
-	if (r->state != RESOURCE_OFFLINE || r->unmanaged != UNMANAGED_RUNNING || !is_placement_decided(c, group))
+	if (r->state != RESOURCE_OFFLINE || r->unmanaged != UNMANAGED_RUNNING ||
+	    !is_placement_decided(c, group))
 		return false;
-	/* an order stands, also after a boot; what a person has started since is his business */
+	/*
+	 * A stop request still holds after a boot. A resource that an administrator has started
+	 * since is left alone.
+	 */
 	if (record->target_state == TARGET_OFFLINE)
 		return r->unmanaged_at_start && record->request.number;
 	next = record->owner != NODE_NONE ? record->owner
 	       : record->paused && record->cause == CAUSE_CONFIG_CHANGE
-		       ? (uint8_t)NODE_NONE /* wherever it runs (C7) */
+		       /* A paused group resumes wherever it is running (C7). */
+		       ? (uint8_t)NODE_NONE
 		       : record->target;
 	if (next != c->self)
 		return next != NODE_NONE && node_mask_has(local_hb(c)->installed.members, next);
@@ -124,7 +134,8 @@ bool unmanaged_blocks_start(const struct core *c, uint16_t group)
 
 	for (uint16_t i = g->first; i < g->first + g->n; i++)
 		if (c->groups.resources[i].misplaced ||
-		    c->groups.resources[i].unmanaged == UNMANAGED_PROBING || unmanaged_is_misplaced(c, i))
+		    c->groups.resources[i].unmanaged == UNMANAGED_PROBING ||
+		    unmanaged_is_misplaced(c, i))
 			return true;
 	return false;
 }

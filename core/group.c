@@ -1,20 +1,22 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * This node's groups: compares what should be (the rows, the lease) with what is, and starts and
- * stops resources until both agree. Which node a row names is decided by the coordinator (place.c).
+ * Reconciles this node's groups: compares the desired state (the records and the lease) with the
+ * observed state, and starts and stops resources until they agree. The coordinator decides which
+ * node owns a group (core/place.c).
+ *
+ * group_step(), at the end of the file, does the following for each group, and the sections are in
+ * the same order:
+ *   1. Decide the goal, that is, whether the group should run here.
+ *   2. Run operations. Each start or stop of a resource is an action for its driver,
+ *      and the result comes back as an event.
+ *   3. Order the operations within the group by their dependencies.
+ *   4. Derive the group's state, which heartbeats report to the other nodes.
  *
  *   OFFLINE --may start--> STARTING --all resources online--> ONLINE
- *      ^                      |                                  |
- *      +------- STOPPING <----+------ must stop, or failed ------+
- *                   |
- *                   +--> STOP_FAILED (retried; blocks takeovers)
- *
- * group_step(), at the end, does this for each group, and the sections have the same order:
- *  1. The goal: is the group to run here? goal_update()
- *  2. Operations: one start or stop of one resource is an action for its driver (resource/), whose
- *     answer comes back as an event. resource_start(), resource_stop(), resource_done()
- *  3. Their order within the group: drive_down(), drive_up()
- *  4. The state that follows, which heartbeats tell the other nodes: publish()
+ *      ^                      |                                 |
+ *      +------ STOPPING <-----+------ must stop, or failed -----+
+ *                 |
+ *                 +--> STOP_FAILED (retried; blocks takeovers)
  */
 #include "core/internal.h"
 
@@ -42,27 +44,30 @@ void group_init_all(struct core *c, const bool *orphans)
 	core_set_pending(c, TODO_GROUPS);
 }
 
-/* ---- 1. the goal: what is to run here (rules G1, G2, G12) ---- */
+/* ---- 1. the goal: what should run here (G1, G2, G12) ---- */
 
 /*
- * To start, it takes a row of the view that is installed here, no promise to another one, and the
- * lease: else somebody else may have been given the group since (G1).
+ * A start requires a record from the installed view, no promise to a newer view, and a valid lease.
+ * Otherwise the group may have been assigned to another node since (G1).
  */
 static bool may_start_group(const struct core *c, uint16_t group)
 {
 	const struct group_desired *record = &c->desired.groups[group];
 
-	return local_hb(c)->installed.epoch && local_hb(c)->installed.epoch == local_hb(c)->promised &&
-	       node_has_accepted_view(c, c->self) && record->version.epoch == local_hb(c)->installed.epoch &&
-	       record->owner == c->self && record->target_state == TARGET_ONLINE && c->lease.valid &&
+	return local_hb(c)->installed.epoch &&
+	       local_hb(c)->installed.epoch == local_hb(c)->promised &&
+	       node_has_accepted_view(c, c->self) &&
+	       record->version.epoch == local_hb(c)->installed.epoch && record->owner == c->self &&
+	       record->target_state == TARGET_ONLINE && c->lease.valid &&
 	       local_hb(c)->mode == NODE_MODE_ONLINE && c->cfg.nodes[c->self].hosts &&
-	       c->groups.entries[group].failed_attempt != record->attempt && address_probe_allows_start(c, group) &&
-	       site_group_may_start(c, group);
+	       c->groups.entries[group].failed_attempt != record->attempt &&
+	       address_probe_allows_start(c, group) && site_group_may_start(c, group);
 }
 
 /*
- * Rule G2: what runs may go on. Unwanted with an owner: its stop waits for another (G13). Who
- * leaves while half of the votes is silent need not wait for a row that nobody may write (L9).
+ * Whether a running group may continue (G2). A group that should be offline keeps its owner while
+ * its stop waits for another group (G13). A node that leaves during an even split stops its groups
+ * without waiting for a record, because no node may write one (L9).
  */
 static bool may_keep_group(const struct core *c, uint16_t group)
 {
@@ -72,16 +77,17 @@ static bool may_keep_group(const struct core *c, uint16_t group)
 
 	return c->lease.valid && local_hb(c)->installed.epoch && ours &&
 	       !(c->lease.by_even_split && local_hb(c)->mode == NODE_MODE_STOPPING) &&
-	       site_group_may_run(c, group) && c->groups.entries[group].failed_attempt != record->attempt;
+	       site_group_may_run(c, group) &&
+	       c->groups.entries[group].failed_attempt != record->attempt;
 }
 
-/* The right to run the group here has ended: others may start it soon. */
+/* Whether the lease or the site lease has ended, so that another node may start the group soon. */
 static bool has_lost_right_to_run(const struct core *c, uint16_t group)
 {
 	return !c->lease.valid || !site_group_may_run(c, group);
 }
 
-/* The lease is over: what did not stop is tried again now. */
+/* The lease has ended, so failed stops are retried immediately. */
 static void make_stop_urgent(struct core *c, struct group *g)
 {
 	g->urgent = true;
@@ -90,7 +96,6 @@ static void make_stop_urgent(struct core *c, struct group *g)
 			c->groups.resources[i].deadline = c->now;
 }
 
-/* Nothing that went wrong before counts. */
 static void reset_resource_failures(struct resource *r)
 {
 	r->failures = r->losses = 0;
@@ -99,25 +104,31 @@ static void reset_resource_failures(struct resource *r)
 	r->start_final = FINAL_OPEN;
 }
 
-/* Rule G17: a later order wants the resource to run, whatever becomes of its stop. The stop has its
- * full time: a database that writes for minutes is not to be killed for it. */
+/*
+ * A later request wants the resource running, whatever the result of its stop (G17). The stop keeps
+ * its full time limit, so that a database that is flushing for minutes is not killed.
+ */
 static void overrule_pending_stop(struct core *c, uint16_t group, uint16_t i)
 {
 	struct resource *r = &c->groups.resources[i];
 
 	if ((r->state != RESOURCE_STOPPING && r->state != RESOURCE_STOP_FAILED) || r->restart ||
-	    record_stops_resource(&c->desired.groups[group], (unsigned int)i - c->groups.entries[group].first))
+	    record_stops_resource(&c->desired.groups[group],
+				  (unsigned int)i - c->groups.entries[group].first))
 		return;
 	r->stop_overruled = true;
 }
 
-/* Rule G29: who had its addresses until just now has watched that nobody else does. */
+/*
+ * A node that held the addresses until just now has been watching for duplicates, so no new check
+ * is needed (G29).
+ */
 static bool was_just_handed_over(const struct core *c, const struct group *g)
 {
 	return g->released_at.us && ha_time_since(c->now, g->released_at) < HAND_OVER_US;
 }
 
-/* After a failure the row still has the cause that brought the group here. */
+/* After a failure, the record still has the cause that brought the group here. */
 static uint8_t stop_cause(const struct core *c, uint16_t group)
 {
 	const struct group *g = &c->groups.entries[group];
@@ -137,9 +148,9 @@ static void set_group_goal(struct core *c, uint16_t group, bool run)
 	g->urgent = g->restarting = false;
 	if (!run && has_lost_right_to_run(c, group))
 		make_stop_urgent(c, g);
-	g->exclusive = run &&
-		    (record->cause == CAUSE_FAILOVER || record->cause == CAUSE_LEAVE ||
-		     record->cause == CAUSE_LINK || was_just_handed_over(c, g) || arbiter_ignores_probe_replies(c));
+	g->exclusive = run && (record->cause == CAUSE_FAILOVER || record->cause == CAUSE_LEAVE ||
+			       record->cause == CAUSE_LINK || was_just_handed_over(c, g) ||
+			       arbiter_ignores_probe_replies(c));
 	g->cause = run ? record->cause : stop_cause(c, group);
 	g->goal_since = c->now;
 	if (run)
@@ -151,12 +162,13 @@ static void set_group_goal(struct core *c, uint16_t group, bool run)
 		reset_resource_failures(&c->groups.resources[i]);
 		overrule_pending_stop(c, group, i);
 	}
-	core_log_group(c, run ? EVENT_GROUP_STARTING : EVENT_GROUP_STOPPING, group, c->self, g->cause);
+	core_log_group(c, run ? EVENT_GROUP_STARTING : EVENT_GROUP_STOPPING, group, c->self,
+		       g->cause);
 }
 
 /*
- * A new attempt tries a failed stop at once, and if a command began it, a failed start too:
- * somebody may have repaired what was wrong.
+ * A new attempt retries a failed stop immediately. If a request began the attempt, it retries a
+ * failed start too, because an administrator may have fixed the cause.
  */
 static void apply_new_attempt(struct core *c, uint16_t group)
 {
@@ -176,7 +188,8 @@ static void apply_new_attempt(struct core *c, uint16_t group)
 			r->deadline = c->now;
 		}
 		if (!requested && r->state == RESOURCE_START_FAILED && !r->failure_ignored)
-			r->failures = r->losses = 0; /* time may have helped (rule G20) */
+			/* The cause may have gone away with time (G20). */
+			r->failures = r->losses = 0;
 		if (!requested || !g->run)
 			continue;
 		if (r->state == RESOURCE_START_FAILED || r->halted)
@@ -185,8 +198,10 @@ static void apply_new_attempt(struct core *c, uint16_t group)
 	}
 }
 
-/* Rule Y5: of a group whose volume is in use at another site nothing runs but volumes, and what
- * they need. */
+/*
+ * While another site uses a volume of the group, only the volumes and their dependencies run here
+ * (Y5).
+ */
 static void stop_all_but_volumes(struct core *c, const struct group *g)
 {
 	bool needed[RESOURCES_MAX] = {false};
@@ -201,7 +216,9 @@ static void stop_all_but_volumes(struct core *c, const struct group *g)
 	}
 }
 
-/* Rule G12: what is to be stopped though its group runs, and with it what depends on it. */
+/*
+ * Marks the resources that must be stopped although their group runs, and their dependents (G12).
+ */
 static void mark_resources_to_stop(struct core *c, uint16_t group)
 {
 	const struct group *g = &c->groups.entries[group];
@@ -217,7 +234,8 @@ static void mark_resources_to_stop(struct core *c, uint16_t group)
 		if (r->stop && r->state == RESOURCE_OFFLINE)
 			r->failures = 0;
 	}
-	if (replicas_used_by_other_site(c, group) || (replicas_span_sites(c, group) && !site_group_may_serve(c, group)))
+	if (replicas_used_by_other_site(c, group) ||
+	    (replicas_span_sites(c, group) && !site_group_may_serve(c, group)))
 		stop_all_but_volumes(c, g);
 }
 
@@ -227,21 +245,25 @@ static void update_group_goal(struct core *c, uint16_t group)
 
 	apply_new_attempt(c, group);
 	if (c->desired.groups[group].target_state != TARGET_ONLINE)
-		g->released_at = HA_TIME_ZERO; /* anybody may take what nobody is to have */
+		/* While the group is stopped, any host may take its addresses. */
+		g->released_at = HA_TIME_ZERO;
 	mark_resources_to_stop(c, group);
 	if (g->run && !may_keep_group(c, group)) {
 		set_group_goal(c, group, false);
 	} else if (!g->run && !g->urgent && has_lost_right_to_run(c, group)) {
-		make_stop_urgent(c, g); /* an orderly stop that the end of the lease overtakes */
+		make_stop_urgent(c, g); /* The lease has ended during a graceful stop. */
 	} else if (!g->run && g->state != GROUP_UNKNOWN && may_start_group(c, group) &&
 		   !unmanaged_blocks_start(c, group)) {
 		set_group_goal(c, group, true);
 	}
 }
 
-/* ---- 1a. failures and obstacles, which change the goal (rules G6, G14, G16, M2) ---- */
+/* ---- 1a. failures and unmet prerequisites, which change the goal (G6, G14, G16, M2) ---- */
 
-/* Gives up on this attempt: everything is stopped, the coordinator places it elsewhere (G6). */
+/*
+ * Gives up this attempt. All resources are stopped, and the coordinator places the group elsewhere
+ * (G6).
+ */
 static void mark_group_failed(struct core *c, uint16_t group, enum placement_cause cause)
 {
 	struct group *g = &c->groups.entries[group];
@@ -255,7 +277,8 @@ static void mark_group_failed(struct core *c, uint16_t group, enum placement_cau
 	core_set_pending(c, TODO_PLACE | TODO_GROUPS | TODO_AGAIN);
 }
 
-void group_fail_locally(struct core *c, uint16_t group, uint16_t resource, enum placement_cause cause)
+void group_fail_locally(struct core *c, uint16_t group, uint16_t resource,
+			enum placement_cause cause)
 {
 	struct event *e = core_log_group(c, EVENT_GROUP_FAILED, group, c->self, resource);
 	e->resource = resource;
@@ -263,12 +286,12 @@ void group_fail_locally(struct core *c, uint16_t group, uint16_t resource, enum 
 }
 
 /*
- * Takes a final action (final.c), which may be about this group. Then all of the group is stopped
- * here and no other node is given it (G14); or one resource and its dependents stay stopped until
- * the next order.
+ * Takes a final action (core/final.c). FINAL_STOP_GROUP stops the whole group here and keeps other
+ * nodes from taking it (G14). FINAL_STOP_RESOURCE keeps one resource and its dependents stopped
+ * until the next request.
  */
 bool group_take_final_action(struct core *c, enum final_action action, bool alone,
-		 const struct final_origin *origin)
+			     const struct final_origin *origin)
 {
 	if (!final_action_execute(c, action, alone, origin))
 		return false;
@@ -294,7 +317,7 @@ void group_restart_in_place(struct core *c, uint16_t group, uint16_t resource)
 		for (uint8_t d = 0; d < cfg->n_deps; d++)
 			r->restart |= c->groups.resources[cfg->deps[d]].restart;
 		if (r->restart && !r->stop)
-			reset_resource_failures(r); /* it is the next start that counts */
+			reset_resource_failures(r); /* Only failures of the coming start count. */
 	}
 	g->restarting = true;
 	g->goal_since = c->now;
@@ -311,7 +334,7 @@ bool group_has_pending_operation(const struct core *c, uint16_t group)
 	return false;
 }
 
-/* The cause of the group's failure has gone (rule G24): it may start here again. */
+/* The cause of the group's failure has gone, so it may start here again (G24). */
 static void clear_group_failure(struct core *c, uint16_t group)
 {
 	struct group *g = &c->groups.entries[group];
@@ -327,7 +350,10 @@ static void clear_group_failure(struct core *c, uint16_t group)
 	}
 }
 
-/* The worst of what the daemon has found and of what the core knows itself (G30, E21, A24). */
+/*
+ * Returns the most severe of the problems that the daemon has reported and those that the core
+ * knows itself (G30, E21, A24).
+ */
 static uint8_t effective_unmet_prereq(const struct core *c, uint16_t group)
 {
 	const struct group *g = &c->groups.entries[group];
@@ -336,7 +362,8 @@ static uint8_t effective_unmet_prereq(const struct core *c, uint16_t group)
 		return PREREQ_DISK_IN_USE;
 	if (g->storage.access)
 		return PREREQ_MISSING;
-	return g->cut_off && g->unmet_prereq < PREREQ_NO_LINK ? (uint8_t)PREREQ_NO_LINK : g->unmet_prereq;
+	return g->cut_off && g->unmet_prereq < PREREQ_NO_LINK ? (uint8_t)PREREQ_NO_LINK
+							      : g->unmet_prereq;
 }
 
 void group_on_prereq_change(struct core *c, const struct core_event *event)
@@ -348,12 +375,12 @@ void group_on_prereq_change(struct core *c, const struct core_event *event)
 
 	if (group >= c->cfg.n_groups || prereq >= PREREQ_COUNT_)
 		return;
-	uint8_t logged_prereq = !clear	      ? prereq
-		       : unreachable_us ? PREREQ_NO_LINK
-				      : c->groups.entries[group].unmet_prereq;
-	core_set_event_text(core_log_group(c, clear ? EVENT_GROUP_CLEAR : EVENT_GROUP_OBSTACLE, group, c->self,
-				logged_prereq, unreachable_us),
-		      event->prereq.text);
+	uint8_t logged_prereq = !clear		 ? prereq
+				: unreachable_us ? PREREQ_NO_LINK
+						 : c->groups.entries[group].unmet_prereq;
+	core_set_event_text(core_log_group(c, clear ? EVENT_GROUP_CLEAR : EVENT_GROUP_OBSTACLE,
+					   group, c->self, logged_prereq, unreachable_us),
+			    event->prereq.text);
 	if (clear && logged_prereq == PREREQ_OK)
 		clear_group_failure(c, group);
 	c->groups.entries[group].unmet_prereq = prereq;
@@ -363,7 +390,8 @@ void group_on_prereq_change(struct core *c, const struct core_event *event)
 
 /* ---- 2. operations: one at a time for each resource, with a deadline (rules G6, G7) ---- */
 
-static void begin_resource_operation(struct core *c, uint16_t index, uint8_t state, uint64_t limit_us)
+static void begin_resource_operation(struct core *c, uint16_t index, uint8_t state,
+				     uint64_t limit_us)
 {
 	struct resource *r = &c->groups.resources[index];
 
@@ -385,7 +413,10 @@ static void emit_resource_action(struct core *c, enum core_action_type type, uin
 	a->resource.operation = c->groups.resources[index].operation;
 	a->resource.resource = index;
 	a->resource.cause = g->restarting ? (uint8_t)CAUSE_RESTART : g->cause;
-	/* of what was stopped alone, nobody knows who has it now */
+	/*
+	 * When a single resource restarts in an online group, another host may have taken it
+	 * meanwhile.
+	 */
 	a->resource.exclusive = g->exclusive && g->state != GROUP_ONLINE;
 	a->resource.urgent = g->urgent;
 	if (type == CORE_ACTION_RESOURCE_START)
@@ -394,8 +425,10 @@ static void emit_resource_action(struct core *c, enum core_action_type type, uin
 
 static void start_resource(struct core *c, uint16_t index)
 {
-	c->groups.resources[index].failure_ignored = c->groups.resources[index].stop_overruled = false;
-	begin_resource_operation(c, index, RESOURCE_STARTING, c->cfg.resources[index].start_timeout_us);
+	c->groups.resources[index].failure_ignored = c->groups.resources[index].stop_overruled =
+		false;
+	begin_resource_operation(c, index, RESOURCE_STARTING,
+				 c->cfg.resources[index].start_timeout_us);
 	emit_resource_action(c, CORE_ACTION_RESOURCE_START, index);
 	core_log_resource_event(c, EVENT_RESOURCE_STARTING, index);
 }
@@ -403,12 +436,13 @@ static void start_resource(struct core *c, uint16_t index)
 static void stop_resource(struct core *c, uint16_t index)
 {
 	c->groups.resources[index].failure_ignored = false;
-	begin_resource_operation(c, index, RESOURCE_STOPPING, c->cfg.resources[index].stop_timeout_us);
+	begin_resource_operation(c, index, RESOURCE_STOPPING,
+				 c->cfg.resources[index].stop_timeout_us);
 	emit_resource_action(c, CORE_ACTION_RESOURCE_STOP, index);
 	core_log_resource_event(c, EVENT_RESOURCE_STOPPING, index);
 }
 
-/* Ends the operation in progress; its answer, or the grace period, goes on from there. */
+/* Aborts the operation in progress. Its result, or the end of the grace period, completes it. */
 static void kill_resource_operation(struct core *c, uint16_t index)
 {
 	struct resource *r = &c->groups.resources[index];
@@ -421,7 +455,8 @@ static void kill_resource_operation(struct core *c, uint16_t index)
 	core_set_pending(c, TODO_GROUPS);
 }
 
-static void log_resource_retry(struct core *c, uint16_t index, uint8_t try, uint8_t retries, bool stop)
+static void log_resource_retry(struct core *c, uint16_t index, uint8_t try, uint8_t retries,
+			       bool stop)
 {
 	struct event *e = core_log_resource_event(c, EVENT_RESOURCE_RETRY, index);
 
@@ -436,7 +471,8 @@ static void on_start_finished(struct core *c, uint16_t index, bool ok, const cha
 	const struct core_resource_config *cfg = &c->cfg.resources[index];
 
 	core_set_event_text(
-		core_log_resource_event(c, ok ? EVENT_RESOURCE_ONLINE : EVENT_RESOURCE_START_FAILED, index),
+		core_log_resource_event(c, ok ? EVENT_RESOURCE_ONLINE : EVENT_RESOURCE_START_FAILED,
+					index),
 		text);
 	r->state = ok ? RESOURCE_ONLINE : RESOURCE_START_FAILED;
 	if (ok)
@@ -477,7 +513,10 @@ static void reset_if_blocking(struct core *c, const struct final_origin *origin)
 		r->stop_final_attempt = attempt;
 }
 
-/* Rule G15: again at once, then the final action, then from time to time. */
+/*
+ * A failed stop is retried immediately, then the final action is taken, and then it is retried
+ * periodically (G15).
+ */
 static void on_stop_failed(struct core *c, uint16_t index)
 {
 	struct resource *r = &c->groups.resources[index];
@@ -485,7 +524,8 @@ static void on_stop_failed(struct core *c, uint16_t index)
 	const struct final_origin origin = {cfg->group, index, UINT16_MAX};
 	uint8_t attempt = c->desired.groups[cfg->group].attempt;
 
-	if (r->stop_overruled) { /* it is started now, or else stopped again by drive_up() */
+	/* start_group_resources() either starts the resource now or retries the stop. */
+	if (r->stop_overruled) {
 		r->deadline = ha_time_add(c->now, STOP_RETRY_US);
 		return;
 	}
@@ -499,8 +539,9 @@ static void on_stop_failed(struct core *c, uint16_t index)
 	r->failure_ignored = cfg->stop_final == FINAL_CONTINUE;
 	if (cfg->reset_if_blocking)
 		reset_if_blocking(c, &origin);
+	/* In maintenance mode, the final action waits for a later retry (O1). */
 	if (r->stop_final_attempt == attempt || cfg->stop_final == FINAL_NONE ||
-	    core_in_maintenance_mode(c)) /* rule O1: the final action waits for a later try */
+	    core_in_maintenance_mode(c))
 		return;
 	r->stop_final_attempt = attempt;
 	(void)group_take_final_action(c, cfg->stop_final, cfg->final_alone, &origin);
@@ -511,7 +552,8 @@ static void on_stop_finished(struct core *c, uint16_t index, bool ok, const char
 	struct resource *r = &c->groups.resources[index];
 
 	core_set_event_text(
-		core_log_resource_event(c, ok ? EVENT_RESOURCE_OFFLINE : EVENT_RESOURCE_STOP_FAILED, index),
+		core_log_resource_event(c, ok ? EVENT_RESOURCE_OFFLINE : EVENT_RESOURCE_STOP_FAILED,
+					index),
 		text);
 	r->state = ok ? RESOURCE_OFFLINE : RESOURCE_STOP_FAILED;
 	r->operation = 0;
@@ -524,7 +566,7 @@ static void on_stop_finished(struct core *c, uint16_t index, bool ok, const char
 }
 
 static void on_operation_finished(struct core *c, uint16_t index, enum resource_result result,
-			    const char *text)
+				  const char *text)
 {
 	struct resource *r = &c->groups.resources[index];
 	bool ok = result == RESOURCE_RESULT_OK;
@@ -546,15 +588,16 @@ void group_on_resource_done(struct core *c, const struct core_event *event)
 	for (uint16_t i = 0; i < c->cfg.n_resources; i++)
 		if (c->groups.resources[i].operation == event->resource_done.operation) {
 			on_operation_finished(c, i, event->resource_done.result,
-					event->resource_done.text);
+					      event->resource_done.text);
 			return;
 		}
-	/* an answer to an operation that was given up: its resource has been told to stop since */
+	/* Ignore the result of an abandoned operation. Its resource has been told to stop since. */
 }
 
 /*
- * Rule G18: what ended by itself is first started again in place, as often as a start is tried
- * again, and once at least. An address was put back already, as far as that can help.
+ * A resource that exits unexpectedly is first restarted in place, `start_retries` times but at
+ * least once (G18). This does not apply to a floating IP, which its driver has already tried to
+ * restore.
  */
 static bool may_restart_lost_resource(struct core *c, uint16_t index)
 {
@@ -575,13 +618,14 @@ void group_on_resource_lost(struct core *c, const struct core_event *event)
 	if (i >= c->cfg.n_resources || c->groups.resources[i].state != RESOURCE_ONLINE)
 		return;
 	r = &c->groups.resources[i];
-	core_set_event_text(core_log_resource_event(c, EVENT_RESOURCE_LOST, i), event->resource_lost.text);
+	core_set_event_text(core_log_resource_event(c, EVENT_RESOURCE_LOST, i),
+			    event->resource_lost.text);
 	r->state = RESOURCE_START_FAILED;
 	if (may_restart_lost_resource(c, i))
 		r->losses++;
 	else if (c->cfg.resources[i].address && r->failures < UINT8_MAX)
 		r->failures++;
-	else /* no more here */
+	else /* No further attempt is made on this node. */
 		r->failures = UINT8_MAX;
 	core_set_pending(c, TODO_PLACE | TODO_GROUPS);
 }
@@ -596,7 +640,8 @@ void group_time_out_operations(struct core *c)
 		if (!r->operation || !ha_time_reached(r->deadline, c->now))
 			continue;
 		if (r->killed) {
-			on_operation_finished(c, i, RESOURCE_RESULT_TIMEOUT, "did not end when killed");
+			on_operation_finished(c, i, RESOURCE_RESULT_TIMEOUT,
+					      "did not end when killed");
 			continue;
 		}
 		core_log_resource_event(c, EVENT_RESOURCE_TIMEOUT, i);
@@ -604,10 +649,10 @@ void group_time_out_operations(struct core *c)
 	}
 }
 
-/* ---- 3. their order: down, dependents first (rules G7, L3) ---- */
+/* ---- 3. stop order: dependents first (G7, L3) ---- */
 
 /*
- * What could not be stopped is no reason to keep what it depends on without a lease, or if its
+ * A resource that failed to stop does not hold up its dependencies if the lease is lost, or if its
  * final action is to continue (G15).
  */
 static bool counts_as_stopped(const struct group *g, const struct resource *r)
@@ -642,16 +687,18 @@ static void stop_resource_when_ready(struct core *c, const struct group *g, uint
 	if (r->state == RESOURCE_STARTING && !address) {
 		kill_resource_operation(c, i);
 	} else if (r->state == RESOURCE_STARTING) {
-		stop_resource(c, i); /* an address start has no life of its own */
+		/* Starting a floating IP runs no process that would have to be killed. */
+		stop_resource(c, i);
 	} else if (r->state == RESOURCE_STOP_FAILED) {
 		if (ha_time_reached(r->deadline, c->now))
 			stop_resource(c, i);
-	} else if (resource_needs_stop(r) && ((g->urgent && address) || are_dependents_stopped(c, g, i))) {
+	} else if (resource_needs_stop(r) &&
+		   ((g->urgent && address) || are_dependents_stopped(c, g, i))) {
 		stop_resource(c, i);
 	}
 }
 
-/* What depends on others stops before them (G7). */
+/* Dependents stop before their dependencies (G7). */
 static void stop_group_resources(struct core *c, uint16_t group)
 {
 	const struct group *g = &c->groups.entries[group];
@@ -660,8 +707,10 @@ static void stop_group_resources(struct core *c, uint16_t group)
 		stop_resource_when_ready(c, g, i);
 }
 
-/* Rule L3: when the lease is lost, the addresses of all groups go before the first program,
- * for to start the stops of many programs takes long. */
+/*
+ * When the lease is lost, the floating IPs of all groups are removed before any service is stopped,
+ * because launching many stops takes long (L3).
+ */
 static void stop_fips_after_lease_loss(struct core *c)
 {
 	for (uint16_t i = 0; i < c->cfg.n_resources; i++) {
@@ -672,7 +721,10 @@ static void stop_fips_after_lease_loss(struct core *c)
 	}
 }
 
-/* Stops what was found running and must not (G22), dependents first. It is no urgent stop. */
+/*
+ * Stops the unmanaged resources that must not run here, dependents first (G22). These stops are not
+ * urgent.
+ */
 static void stop_misplaced_resources(struct core *c, uint16_t group)
 {
 	struct group *g = &c->groups.entries[group];
@@ -687,7 +739,7 @@ static void stop_misplaced_resources(struct core *c, uint16_t group)
 	}
 }
 
-/* ---- 3a. a start that failed for good (rule G14) ---- */
+/* ---- 3a. a start that has failed after all retries (G14) ---- */
 
 static bool is_out_of_start_retries(const struct core *c, uint16_t i)
 {
@@ -697,7 +749,10 @@ static bool is_out_of_start_retries(const struct core *c, uint16_t i)
 	       r->failures > c->cfg.resources[i].start_retries;
 }
 
-/* Failovers that this resource has caused in this attempt: by the marks of the members. */
+/*
+ * Counts the failovers that this resource has caused in this attempt, from the failure marks of the
+ * members.
+ */
 static unsigned int count_resource_failovers(const struct core *c, uint16_t group, uint16_t i)
 {
 	unsigned int n, count = 0;
@@ -721,8 +776,8 @@ static bool may_fail_over(const struct core *c, uint16_t group, uint16_t i)
 }
 
 /*
- * A start has failed for good: a failover, or else the final action, once. Where that action did
- * nothing, the group still fails over when another node turns up.
+ * Fails the group over or, if that is impossible, takes the final action once. If that action did
+ * nothing, the group still fails over when another node becomes eligible.
  */
 static void escalate_start_failure(struct core *c, uint16_t group, uint16_t i)
 {
@@ -748,7 +803,7 @@ static bool resource_has_failed(const struct resource *r)
 			    (r->state == RESOURCE_START_FAILED && !r->failure_ignored));
 }
 
-/* Rule O1: what has failed stays as it is, and nothing is built upon it. */
+/* In maintenance mode a failed resource is left as it is, and nothing more is started (O1). */
 static bool any_resource_failed(const struct core *c, const struct group *g)
 {
 	for (uint16_t i = g->first; i < g->first + g->n; i++)
@@ -757,7 +812,9 @@ static bool any_resource_failed(const struct core *c, const struct group *g)
 	return false;
 }
 
-/* False: the group does not go on, or is not to run here any more. */
+/*
+ * Returns false if the start of the group must not proceed, or the group should no longer run here.
+ */
 static bool handle_resource_failures(struct core *c, uint16_t group)
 {
 	const struct group *g = &c->groups.entries[group];
@@ -778,14 +835,15 @@ static bool handle_resource_failures(struct core *c, uint16_t group)
 	return g->run && proceed;
 }
 
-/* ---- 3b. up, dependencies first (rules G7, G12, M2) ---- */
+/* ---- 3b. start order: dependencies first (G7, G12, M2) ---- */
 
-/* The resource runs, or counts as if it did: what depends on it may run. */
+/* Whether the resource runs or its failure is ignored, so that its dependents may run. */
 static bool counts_as_running(const struct core *c, uint16_t index)
 {
 	const struct resource *r = &c->groups.resources[index];
 
-	return r->state == RESOURCE_ONLINE || (r->state == RESOURCE_START_FAILED && r->failure_ignored);
+	return r->state == RESOURCE_ONLINE ||
+	       (r->state == RESOURCE_START_FAILED && r->failure_ignored);
 }
 
 static bool are_dependencies_running(const struct core *c, uint16_t index)
@@ -798,7 +856,10 @@ static bool are_dependencies_running(const struct core *c, uint16_t index)
 	return true;
 }
 
-/* Stops what depends on `index`, directly or not, last first, and then itself. */
+/*
+ * Stops the direct and indirect dependents of `index` in reverse order, and then the resource
+ * itself.
+ */
 static void stop_with_dependents(struct core *c, const struct group *g, uint16_t index)
 {
 	bool affected[RESOURCES_MAX] = {false};
@@ -814,8 +875,8 @@ static void stop_with_dependents(struct core *c, const struct group *g, uint16_t
 }
 
 /*
- * Rule M2: of what is restarted in place everything is stopped, dependents first, before anything
- * of it is started.
+ * A restart in place stops all affected resources, dependents first, before it starts any of them
+ * (M2).
  */
 static void stop_resources_for_restart(struct core *c, uint16_t group)
 {
@@ -835,7 +896,7 @@ static void stop_resources_for_restart(struct core *c, uint16_t group)
 		c->groups.resources[i].restart = false;
 }
 
-/* The group is to run: starts each resource whose dependencies serve (G7). */
+/* Starts each resource whose dependencies are running (G7). */
 static void start_group_resources(struct core *c, uint16_t group)
 {
 	const struct group *g = &c->groups.entries[group];
@@ -855,7 +916,8 @@ static void start_group_resources(struct core *c, uint16_t group)
 		if (r->stop)
 			continue;
 		/* Rule G15: a dependency may be unable to restart until this stop succeeds. */
-		if (r->state == RESOURCE_STOP_FAILED && (r->restart || !are_dependencies_running(c, i)))
+		if (r->state == RESOURCE_STOP_FAILED &&
+		    (r->restart || !are_dependencies_running(c, i)))
 			stop_resource_when_ready(c, g, i);
 		if (r->restart)
 			continue;
@@ -867,9 +929,9 @@ static void start_group_resources(struct core *c, uint16_t group)
 	}
 }
 
-/* ---- 4. the state of the group, and what other nodes are told ---- */
+/* ---- 4. the state of the group, as reported to other nodes ---- */
 
-/* A restart in place is over when the group is back, or has got as far as it can. */
+/* A restart in place is finished when the group is online again, or can get no further. */
 static void finish_group_restart(struct core *c, uint16_t group)
 {
 	struct group *g = &c->groups.entries[group];
@@ -908,7 +970,7 @@ static void update_group_state(struct core *c, uint16_t group)
 {
 	struct group *g = &c->groups.entries[group];
 	uint8_t state = compute_group_state(c, g);
-	/* a resource that was lost starts again without a new goal */
+	/* A lost resource restarts without a new goal, so measure from the last state change. */
 	ha_time began =
 		state == GROUP_ONLINE ? ha_time_max(g->goal_since, g->since) : g->goal_since;
 	bool misplaced;
@@ -923,10 +985,10 @@ static void update_group_state(struct core *c, uint16_t group)
 	misplaced = g->stopping_misplaced;
 	g->stopping_misplaced = false;
 	if (misplaced && state == GROUP_OFFLINE)
-		return; /* no event of a stop: there was none of a start */
+		return; /* No start was logged for the group, so no stop is logged either. */
 	core_log_group(c, state == GROUP_ONLINE ? EVENT_GROUP_ONLINE : EVENT_GROUP_OFFLINE, group,
-		  c->self, g->restarting ? (uint8_t)CAUSE_RESTART : g->cause,
-		  ha_time_since(c->now, began));
+		       c->self, g->restarting ? (uint8_t)CAUSE_RESTART : g->cause,
+		       ha_time_since(c->now, began));
 }
 
 /*
@@ -947,8 +1009,9 @@ static void publish_observed_state(struct core *c)
 	for (uint16_t i = 0; i < c->cfg.n_groups; i++) {
 		uint8_t unmanaged = unmanaged_group_state(c, i);
 
-		/* the coordinator may wait for it */
-		if (unmanaged != local->groups[i].unmanaged || effective_unmet_prereq(c, i) != local->groups[i].unmet_prereq)
+		/* The coordinator may be waiting for this change. */
+		if (unmanaged != local->groups[i].unmanaged ||
+		    effective_unmet_prereq(c, i) != local->groups[i].unmet_prereq)
 			core_set_pending(c, TODO_PLACE | TODO_AGAIN);
 		local->groups[i] = (struct group_observed){
 			.since = c->groups.entries[i].since,
@@ -969,8 +1032,8 @@ static void publish_observed_state(struct core *c)
 			.state = (uint8_t)core_get_resource_state(c, i, c->self),
 			.failures = c->groups.resources[i].failures,
 		};
-		c->groups.deadline =
-			ha_time_min(c->groups.deadline, resource_next_deadline(c, &c->groups.resources[i]));
+		c->groups.deadline = ha_time_min(
+			c->groups.deadline, resource_next_deadline(c, &c->groups.resources[i]));
 	}
 	local->header.observed_digest = records_observed_digest(c, local);
 }

@@ -1,19 +1,24 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Which half of the votes is left with this node, and which of two halves wants the hold on the
- * quorum disk first (docs/disk.md, rule B10a): the one that runs the service now, and could go on.
+ * Detects an even split, and decides which half claims the quorum disk lock first (docs/disk.md,
+ * B10a). Priority goes to the half that runs the services now and could continue to.
  */
 #include "core/internal.h"
 
 static bool node_could_run_group(const struct core *c, uint16_t group, unsigned int node)
 {
-	return c->peers[node].header.mode != NODE_MODE_STARTING && /* it has yet to clean up */
-	       !placement_has_unmet_prereq(c, group, node) && !placement_is_banned_by_monitor(c, group, node) &&
+	/* A starting node still has to stop its orphans. */
+	return c->peers[node].header.mode != NODE_MODE_STARTING &&
+	       !placement_has_unmet_prereq(c, group, node) &&
+	       !placement_is_banned_by_monitor(c, group, node) &&
 	       !node_has_failed_group(c, group, node) && replicas_up_to_date_on(c, group, node) &&
 	       c->peers[node].groups[group].state != GROUP_STOP_FAILED;
 }
 
-/* A disk that failed just now may work again before the hold ends. */
+/*
+ * This node counts while it holds the lock, because a disk that has just failed may recover before
+ * the lock expires.
+ */
 static node_mask get_disk_writers(const struct core *c)
 {
 	bool here = c->qdisk.state == QDISK_STATE_OK || c->qdisk.lock_until.us;
@@ -38,7 +43,7 @@ bool split_half_can_serve(const struct core *c, node_mask nodes)
 	return !any;
 }
 
-/* Rule B10: without the hold none of them has a lease. */
+/* Only nodes that write to the disk count, because a node without the lock gets no lease (B10). */
 bool split_writers_can_serve(const struct core *c, node_mask nodes)
 {
 	node_mask writers = nodes & get_disk_writers(c);
@@ -70,9 +75,12 @@ bool split_half_has_priority(const struct core *c, node_mask half)
 	       (more == 0 && node_mask_has(half, node_mask_first(c->membership.configured)));
 }
 
-/* ---- who is late ---- */
+/* ---- late peers ---- */
 
-/* For how long `n` is silent, or has not heard us: its last echo is older than usual. */
+/*
+ * Returns how long `n` has been silent or, if longer, by how much its echo of our stamp is older
+ * than usual.
+ */
 static uint64_t time_without_echo_us(const struct core *c, unsigned int n)
 {
 	const struct peer *p = &c->peers[n];
@@ -83,7 +91,10 @@ static uint64_t time_without_echo_us(const struct core *c, unsigned int n)
 	return echo_us > p->silence_us ? echo_us : p->silence_us;
 }
 
-/* More than one lost beat, and time enough for rounds on the disk before the lease ends. */
+/*
+ * The threshold tolerates one lost heartbeat, and leaves time for disk cycles before the lease
+ * expires.
+ */
 static uint64_t late_threshold_us(const struct core *c, unsigned int n, bool first)
 {
 	uint64_t us = c->peers[n].limit_us / 4 * (first ? 2 : 3);
@@ -104,7 +115,7 @@ static node_mask get_timely_nodes(const struct core *c, bool first)
 	return mask;
 }
 
-/* What runs here would be stopped if the lease ended. */
+/* Whether the end of the lease would stop a group here. */
 static bool runs_groups_under_lease(const struct core *c)
 {
 	return c->lease.valid && !node_local_groups_offline(c);
@@ -112,18 +123,24 @@ static bool runs_groups_under_lease(const struct core *c)
 
 static node_mask find_candidate_half(const struct core *c)
 {
-	node_mask half = local_hb(c)->proposed, first = get_timely_nodes(c, true), second = get_timely_nodes(c, false);
+	node_mask half = local_hb(c)->proposed, first = get_timely_nodes(c, true),
+		  second = get_timely_nodes(c, false);
 
 	if (votes_is_decidable_half(c, half))
 		return half;
-	if (votes_is_decidable_half(c, first) && split_half_has_priority(c, first) && split_writers_can_serve(c, first))
+	if (votes_is_decidable_half(c, first) && split_half_has_priority(c, first) &&
+	    split_writers_can_serve(c, first))
 		return first;
-	if (votes_is_decidable_half(c, second) && runs_groups_under_lease(c) && split_writers_can_serve(c, second))
+	if (votes_is_decidable_half(c, second) && runs_groups_under_lease(c) &&
+	    split_writers_can_serve(c, second))
 		return second;
 	return 0;
 }
 
-/* Who is cut off loses the others one after the other: who is left must have been heard since. */
+/*
+ * A node that is cut off loses its peers one after another, so all remaining peers must have been
+ * heard recently.
+ */
 static bool is_half_fully_reachable(const struct core *c, node_mask half)
 {
 	unsigned int n;
@@ -142,19 +159,23 @@ node_mask split_find_local_half(const struct core *c)
 	return half == c->qdisk.half || is_half_fully_reachable(c, half) ? half : 0;
 }
 
-/* ---- when it claims ---- */
+/* ---- when to claim the lock ---- */
 
 ha_time split_listening_done_at(const struct core *c)
 {
 	return ha_time_add(c->membership.active_since, local_hb(c)->timeout_us);
 }
 
-/* Two that outbid each other wait ever longer, but for the one that goes first. */
+/*
+ * Two nodes that keep outbidding each other back off for longer each time, except for the lowest
+ * node of the half with priority.
+ */
 static uint64_t claim_backoff_us(const struct core *c, bool first)
 {
 	uint64_t rank =
 		c->self - node_mask_first(c->membership.configured) + (first ? 0U : c->cfg.n_nodes);
-	uint64_t us = c->qdisk.yields * rank * 2 * c->qdisk.took_us, max_us = c->cfg.disk_timeout_us;
+	uint64_t us = c->qdisk.yields * rank * 2 * c->qdisk.took_us,
+		 max_us = c->cfg.disk_timeout_us;
 
 	return us < max_us ? us : max_us;
 }
@@ -163,7 +184,9 @@ ha_time split_lock_claim_time(const struct core *c)
 {
 	const struct quorum_disk *d = &c->qdisk;
 	bool first = split_half_has_priority(c, d->half);
-	uint64_t wait_us = first || !votes_is_decidable_half(c, local_hb(c)->proposed) ? 0 : 2 * c->cfg.interval_us;
+	uint64_t wait_us = first || !votes_is_decidable_half(c, local_hb(c)->proposed)
+				   ? 0
+				   : 2 * c->cfg.interval_us;
 
 	if (!d->can_serve)
 		wait_us = local_hb(c)->timeout_us / 2;
@@ -181,8 +204,9 @@ ha_time split_next_deadline(const struct core *c)
 
 		for (int first = 0; first < 2; first++)
 			if (us < late_threshold_us(c, n, first))
-				at = ha_time_min(at,
-						 ha_time_add(c->now, late_threshold_us(c, n, first) - us));
+				at = ha_time_min(
+					at,
+					ha_time_add(c->now, late_threshold_us(c, n, first) - us));
 	}
 	return at;
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The hold on the quorum disk (docs/disk.md), for who asks: whether it lasts, and what it is good
- * for. disk.c gets it and renews it.
+ * Queries about the quorum disk lock (docs/disk.md): whether it is held, and what it allows.
+ * core/disk.c acquires and renews it.
  */
 #include "core/internal.h"
 
@@ -39,7 +39,7 @@ bool qdisk_lock_is_released(const struct core *c)
 {
 	const struct quorum_disk *d = &c->qdisk;
 
-	/* and that is written, too: nothing is under way, or due */
+	/* The release must also be on the disk: no cycle is in progress or due. */
 	return d->state != QDISK_STATE_OK ||
 	       (!d->slot.lock_us && !d->round && ha_time_before(c->now, d->next));
 }

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Queries for status displays and tests; they change nothing. */
+/* Read-only queries for status displays and tests. */
 #include "core/internal.h"
 #include "util/hash.h"
 
 #include <string.h>
 
-/* The end of the lease; or of the site's right, if earlier and a group here needs it. */
+/*
+ * Returns the end of the lease, or of the site lease if that is earlier and a local group needs it.
+ */
 static ha_time groups_may_run_until(const struct core *c)
 {
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
@@ -24,21 +26,22 @@ void core_get_self_info(const struct core *c, ha_time now, struct core_self_info
 		.view = local_hb(c)->installed,
 		.lease_until = c->lease.until,
 		.may_run_until = c->lease.valid ? groups_may_run_until(c) : HA_TIME_ZERO,
-		.lease_valid =
-			c->lease.valid && (core_is_offload_idle(c) || ha_time_before(now, c->lease.until)),
+		.lease_valid = c->lease.valid &&
+			       (core_is_offload_idle(c) || ha_time_before(now, c->lease.until)),
 		.quorate = local_hb(c)->installed.epoch != 0,
 		.startup_done = local_hb(c)->startup_done,
 		.store_failed = local_hb(c)->store_failed,
-		.service_stopped =
-			(local_hb(c)->mode == NODE_MODE_STOPPING || local_hb(c)->mode == NODE_MODE_STOPPED) &&
-			!c->node.leave_requested && c->node.power_action == FINAL_NONE,
+		.service_stopped = (local_hb(c)->mode == NODE_MODE_STOPPING ||
+				    local_hb(c)->mode == NODE_MODE_STOPPED) &&
+				   !c->node.leave_requested && c->node.power_action == FINAL_NONE,
 		.proposed = local_hb(c)->proposed,
 		.votes_total = c->quorum.votes_total,
 		.votes_view = votes_sum(c, local_hb(c)->installed.members),
 		.lease_by_even_split = c->lease.by_even_split,
 		.holds_nothing = node_local_groups_offline(c),
-		.even_split = local_hb(c)->installed.epoch && votes_is_fencing_split(c, local_hb(c)->proposed) &&
-		       !votes_is_quorate(c, local_hb(c)->proposed),
+		.even_split = local_hb(c)->installed.epoch &&
+			      votes_is_fencing_split(c, local_hb(c)->proposed) &&
+			      !votes_is_quorate(c, local_hb(c)->proposed),
 		.lost_state = state_loss_affected_nodes(c),
 		.arbiter_quorum = arbiter_in_single_node_view(c),
 		.awaits_peer = arbiter_must_await_peer(c),
@@ -66,12 +69,14 @@ void core_get_disk_info(const struct core *c, ha_time now, struct core_disk_info
 	const struct quorum_disk *d = &c->qdisk;
 
 	*ret = (struct core_disk_info){
-		.state = c->cfg.disk_timeout_us && d->state == QDISK_STATE_NONE ? QDISK_STATE_STARTING
-									       : d->state,
+		.state = c->cfg.disk_timeout_us && d->state == QDISK_STATE_NONE
+				 ? QDISK_STATE_STARTING
+				 : d->state,
 		.locked = ha_time_before(now, d->lock_until),
 		.against = d->against,
 		.lock_left_us = ha_time_since(d->lock_until, now),
-		.since_success_us = d->succeeded_at.us ? ha_time_since(now, d->succeeded_at) : UINT64_MAX,
+		.since_success_us =
+			d->succeeded_at.us ? ha_time_since(now, d->succeeded_at) : UINT64_MAX,
 		.round_us = d->took_us,
 		.writers = d->writers,
 		.cut_off = d->disk_only,
@@ -89,14 +94,15 @@ static enum peer_state classify_peer(const struct core *c, uint8_t node)
 
 	if (is_self(c, node))
 		return local_hb(c)->mode == NODE_MODE_STOPPED ? PEER_LEFT
-		       : local_hb(c)->installed.epoch	 ? PEER_MEMBER
-							 : PEER_REACHABLE;
+		       : local_hb(c)->installed.epoch	      ? PEER_MEMBER
+							      : PEER_REACHABLE;
 	if (!p->verified)
 		return PEER_UNKNOWN;
 	if (p->left_incarnation == p->header.incarnation)
 		return PEER_LEFT;
 	if (!p->reachable)
-		return node_mask_has(quarantine_cluster_set(c), node) ? PEER_QUARANTINED : PEER_UNREACHABLE;
+		return node_mask_has(quarantine_cluster_set(c), node) ? PEER_QUARANTINED
+								      : PEER_UNREACHABLE;
 	if (p->mismatch)
 		return PEER_MISMATCH;
 	if (node_mask_has(local_hb(c)->installed.members, node))
@@ -106,32 +112,40 @@ static enum peer_state classify_peer(const struct core *c, uint8_t node)
 	return p->isolated ? PEER_ISOLATED : PEER_REACHABLE;
 }
 
-/* The row of the node is an order that it has not heard yet: later it has obeyed, or will not. */
+/*
+ * Whether the node's record holds a request that has not reached the node yet. Once it has, the
+ * node's own mode shows whether it obeys.
+ */
 static bool has_unseen_node_request(const struct core *c, uint8_t node, uint8_t target_state)
 {
 	const struct node_desired *record = &c->desired.nodes[node];
 	const struct peer *p = &c->peers[node];
 
-	return !is_self(c, node) && p->reachable && p->header.desired_digest != local_hb(c)->desired_digest &&
-	       record->version.epoch && record->incarnation == p->header.incarnation &&
-	       record->target_state == target_state;
+	return !is_self(c, node) && p->reachable &&
+	       p->header.desired_digest != local_hb(c)->desired_digest && record->version.epoch &&
+	       record->incarnation == p->header.incarnation && record->target_state == target_state;
 }
 
-/* The node has just come, and waits for a view (rule V3). If that takes longer, something is
- * wrong. */
+/*
+ * Whether the node has just appeared and is waiting for a view (V3). A longer wait indicates a
+ * problem.
+ */
 static bool is_node_joining(const struct core *c, uint8_t node, uint8_t state, ha_time now)
 {
-	ha_time since = is_self(c, node) ? c->membership.proposed_since : c->peers[node].incarnation_since;
+	ha_time since =
+		is_self(c, node) ? c->membership.proposed_since : c->peers[node].incarnation_since;
 
-	return (state == PEER_REACHABLE || state == PEER_ISOLATED) && votes_is_quorate(c, local_hb(c)->proposed) &&
+	return (state == PEER_REACHABLE || state == PEER_ISOLATED) &&
+	       votes_is_quorate(c, local_hb(c)->proposed) &&
 	       ha_time_since(now, since) < c->cfg.request_timeout_us;
 }
 
-static uint8_t displayed_node_mode(const struct core *c, uint8_t node, const struct core_peer_info *info,
-		     ha_time now)
+static uint8_t displayed_node_mode(const struct core *c, uint8_t node,
+				   const struct core_peer_info *info, ha_time now)
 {
 	if (info->mode == NODE_MODE_STOPPED)
-		return has_unseen_node_request(c, node, TARGET_ONLINE) ? NODE_MODE_STARTING : info->mode;
+		return has_unseen_node_request(c, node, TARGET_ONLINE) ? NODE_MODE_STARTING
+								       : info->mode;
 	if (has_unseen_node_request(c, node, TARGET_OFFLINE))
 		return NODE_MODE_STOPPING;
 	return is_node_joining(c, node, info->state, now) ? NODE_MODE_STARTING : info->mode;
@@ -145,8 +159,9 @@ void core_get_peer_info(const struct core *c, uint8_t node, ha_time now, struct 
 	ha_time at;
 
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
-		reaches |=
-			(is_self(c, node) ? c->peers[n].reachable : h->peer[n].reachable) ? node_bit(n) : 0;
+		reaches |= (is_self(c, node) ? c->peers[n].reachable : h->peer[n].reachable)
+				   ? node_bit(n)
+				   : 0;
 	*ret = (struct core_peer_info){
 		.state = (uint8_t)classify_peer(c, node),
 		.mode = h->mode,
@@ -154,8 +169,9 @@ void core_get_peer_info(const struct core *c, uint8_t node, ha_time now, struct 
 		.kernel_paths = p->responder.paths,
 		.kernel_known = p->verified && p->responder.incarnation == h->incarnation,
 		.daemon_gone = p->responder.paths && p->responder.daemon_gone,
-		.unresponsive_us =
-			p->unresponsive ? responder_stall_age_us(c, node) + ha_time_since(now, c->now) : 0,
+		.unresponsive_us = p->unresponsive ? responder_stall_age_us(c, node) +
+							     ha_time_since(now, c->now)
+						   : 0,
 		.kernel_rtt_us = p->responder.rtt_us,
 		.reaches_us = p->verified && h->peer[c->self].reachable,
 		.incarnation = h->incarnation,
@@ -165,8 +181,9 @@ void core_get_peer_info(const struct core *c, uint8_t node, ha_time now, struct 
 			p->quarantine_until.us ? ha_time_since(p->quarantine_until, now) : 0,
 		.quarantines_us = p->reachable && node_mask_has(h->quarantined, c->self),
 		.config_differs = p->verified && p->config_differs,
+		/* An idle peer grants as soon as it is probed. */
 		.grants_us = ha_time_before(now, p->lease_until) ||
-			     (core_is_offload_idle(c) && offload_peer_may_be_idle(c, node)), /* when it is asked */
+			     (core_is_offload_idle(c) && offload_peer_may_be_idle(c, node)),
 		.we_grant = lease_is_granted_to(c, node),
 		.has_reboot_lock = node_has_reboot_lock(c, node),
 		.installed = h->installed,
@@ -205,7 +222,8 @@ node_mask core_nodes_not_confirmed_stopped(const struct core *c, uint16_t resour
 
 		if (is_self(c, n))
 			continue;
-		if (local_hb(c)->installed.epoch && node_mask_has(local_hb(c)->installed.members, n)) {
+		if (local_hb(c)->installed.epoch &&
+		    node_mask_has(local_hb(c)->installed.members, n)) {
 			/* A version without path checks also reports a failed stop as done. */
 			stopped = c->peers[n].resources[resource].state == RESOURCE_OFFLINE &&
 				  connectivity_get_report(c, n).checks_paths;
@@ -213,7 +231,8 @@ node_mask core_nodes_not_confirmed_stopped(const struct core *c, uint16_t resour
 			if (local_hb(c)->installed.epoch)
 				confirmation = down_get_confirmation(c, n, &at);
 			/* A node that is cut off from its storage needs the reservation (X13). */
-			stopped = down_implies_stopped(confirmation) && confirmation != DOWN_STORAGE_FENCED;
+			stopped = down_implies_stopped(confirmation) &&
+				  confirmation != DOWN_STORAGE_FENCED;
 		}
 		unconfirmed |= stopped ? 0 : node_bit(n);
 	}
@@ -227,14 +246,18 @@ uint8_t core_get_working_links(const struct core *c, uint8_t from, uint8_t to)
 	return is_self(c, from) ? c->peers[to].paths : c->peers[from].header.peer[to].paths;
 }
 
-/* The member (outside of a view: this node) on which the group is nearest to ONLINE. */
+/*
+ * Returns the member on which the group is closest to ONLINE. Without a view, only this node is
+ * considered.
+ */
 static uint8_t find_most_active_node(const struct core *c, uint16_t group)
 {
 	static const uint8_t rank[GROUP_STATE_COUNT_] = {
 		[GROUP_ONLINE] = 5,	 [GROUP_STARTING] = 4, [GROUP_STOPPING] = 3,
 		[GROUP_STOP_FAILED] = 2, [GROUP_UNKNOWN] = 1,
 	};
-	node_mask members = local_hb(c)->installed.epoch ? local_hb(c)->installed.members : node_bit(c->self);
+	node_mask members =
+		local_hb(c)->installed.epoch ? local_hb(c)->installed.members : node_bit(c->self);
 	uint8_t best = NODE_NONE, best_rank = 0;
 	unsigned int n;
 
@@ -249,7 +272,7 @@ static uint8_t find_most_active_node(const struct core *c, uint16_t group)
 	return best;
 }
 
-/* Why it is wanted and not placed; whom it waits for. */
+/* Fills in why the group is not placed, and which group it waits for. */
 static void fill_block_reason(const struct core *c, uint16_t group, struct core_group_info *ret)
 {
 	const struct group_desired *record = &c->desired.groups[group];
@@ -263,15 +286,16 @@ static void fill_block_reason(const struct core *c, uint16_t group, struct core_
 		ret->blocked = (uint8_t)placement_blocking_reason(c, group, &ret->waits_for);
 }
 
-/* Rule K11: a start or stop waits until a stalled member runs again or has failed. */
+/* A start or stop waits until an unresponsive member runs again or counts as failed (K11). */
 static void fill_unresponsive_block(const struct core *c, const struct group_desired *record,
-		       struct core_group_info *ret)
+				    struct core_group_info *ret)
 {
-	bool pending =
-		record->target_state == TARGET_ONLINE ? record->owner == NODE_NONE : ret->current != NODE_NONE;
+	bool pending = record->target_state == TARGET_ONLINE ? record->owner == NODE_NONE
+							     : ret->current != NODE_NONE;
 	unsigned int n;
 
-	if (!pending || (ret->blocked != GROUP_BLOCK_NONE && ret->blocked != GROUP_BLOCK_UNRESPONSIVE) ||
+	if (!pending ||
+	    (ret->blocked != GROUP_BLOCK_NONE && ret->blocked != GROUP_BLOCK_UNRESPONSIVE) ||
 	    ret->waits_for != UINT16_MAX)
 		return;
 	node_mask_for_each (n, local_hb(c)->installed.members) {
@@ -283,7 +307,8 @@ static void fill_unresponsive_block(const struct core *c, const struct group_des
 	}
 }
 
-void core_get_group_info(const struct core *c, uint16_t group, ha_time now, struct core_group_info *ret)
+void core_get_group_info(const struct core *c, uint16_t group, ha_time now,
+			 struct core_group_info *ret)
 {
 	const struct group_desired *record = &c->desired.groups[group];
 	uint8_t holder = find_most_active_node(c, group);
@@ -306,8 +331,8 @@ void core_get_group_info(const struct core *c, uint16_t group, ha_time now, stru
 	if (is_coordinator(c) && c->groups.entries[group].retry_at.us)
 		ret->retry_us = ha_time_since(c->groups.entries[group].retry_at, now) + 1;
 	ret->failed_on = node_set_where_group_failed(c, group);
-	node_mask_for_each (n,
-			    local_hb(c)->installed.members | node_bit(c->self) | placement_disk_in_use_nodes(c, group))
+	node_mask_for_each (n, local_hb(c)->installed.members | node_bit(c->self) |
+				       placement_disk_in_use_nodes(c, group))
 		ret->unmet_prereq[n] = c->peers[n].groups[group].unmet_prereq;
 	fill_block_reason(c, group, ret);
 	fill_unresponsive_block(c, record, ret);
@@ -318,8 +343,8 @@ void core_get_group_info(const struct core *c, uint16_t group, ha_time now, stru
 		if (c->groups.entries[group].address_probe.replier_is_peer)
 			ret->waits_node = core_pair_peer(c);
 	}
-	ret->failed = record->target_state == TARGET_ONLINE && holder == NODE_NONE && ret->failed_on &&
-		      placement_select_node(c, group) == NODE_NONE;
+	ret->failed = record->target_state == TARGET_ONLINE && holder == NODE_NONE &&
+		      ret->failed_on && placement_select_node(c, group) == NODE_NONE;
 	if (holder == NODE_NONE)
 		return;
 	const struct group_observed *a = &c->peers[holder].groups[group];

@@ -1,45 +1,49 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The instance of a service that runs on all nodes of its group (include/instance.h). It needs no
- * lease and is in no proof: only its promotion is, which the core orders.
- *
- *            START                PROMOTE, by order
- *   nothing -------> up: standby -------------------> promoted
- *      ^               |    ^                            |
- *      +---- STOP -----+    +---------- DEMOTE ----------+
- *      +---- STOP ------------- if that has failed ------+
+ * The state machine of one clone instance (include/instance.h). An instance needs no lease, and no
+ * down confirmation covers it. Both apply only to its promotion, which the core commands.
+ *              START              PROMOTE, on command
+ *   stopped ---------> standby -------------------------> promoted
+ *      ^                |   ^                                |
+ *      +----- STOP -----+   +------------ DEMOTE ------------+
+ *      +----- STOP, if the demotion has failed --------------+
  */
 #include "include/instance.h"
 
 #include "core/internal.h"
 #include "util/backoff.h"
 
-#define RETRY_FIRST_US      (10 * USEC_PER_SEC)
-#define RETRY_MAX_US (300 * USEC_PER_SEC)
-#define RETRY_DOUBLINGS     5
+#define RETRY_FIRST_US	(10 * USEC_PER_SEC)
+#define RETRY_MAX_US	(300 * USEC_PER_SEC)
+#define RETRY_DOUBLINGS 5
 
 enum { MARK_UP = 1, MARK_DIRTY = 2, MARK_PROMOTED = 4 };
 
-/* ---- what the core knows ---- */
+/* ---- input from the core ---- */
 
-/* The rows are those of the view that is installed here. That of a group which has come with a
- * configuration is not written before the group is given to somebody. */
+/*
+ * Requires that the records are from the installed view. A newly configured group has no written
+ * record until it is assigned to a node.
+ */
 static bool may_manage_clones(const struct core *c, uint16_t group)
 {
 	uint64_t epoch = c->desired.groups[group].version.epoch;
 
-	return local_hb(c)->installed.epoch && c->lease.valid && local_hb(c)->mode == NODE_MODE_ONLINE &&
-	       !core_in_maintenance_mode(c) &&
+	return local_hb(c)->installed.epoch && c->lease.valid &&
+	       local_hb(c)->mode == NODE_MODE_ONLINE && !core_in_maintenance_mode(c) &&
 	       (epoch ? epoch == local_hb(c)->installed.epoch : state_loss_has_caught_up(c));
 }
 
-/* The row stays paused until the group is given to a node, which may wait for its instances. */
+/*
+ * The record stays paused until the group is assigned, and that may wait for its instances. So the
+ * pause ends earlier for them.
+ */
 static bool is_group_paused(const struct core *c, uint16_t group)
 {
 	const struct group_desired *record = &c->desired.groups[group];
 
-	return record->paused &&
-	       (record->owner != NODE_NONE || local_hb(c)->pending_hash || config_pause_is_active(c, group));
+	return record->paused && (record->owner != NODE_NONE || local_hb(c)->pending_hash ||
+				  config_pause_is_active(c, group));
 }
 
 static bool depends_directly_on(const struct core_resource_config *cfg, uint16_t on)
@@ -59,21 +63,23 @@ void core_get_clone_input(const struct core *c, uint16_t resource, struct clone_
 	*ret = (struct clone_input){
 		.may_act = may_manage_clones(c, group),
 		.should_run = record->target_state == TARGET_ONLINE && !is_group_paused(c, group) &&
-			  !record_stops_resource(record, (unsigned int)resource - g->first) &&
-			  placement_group_lists_node(c, group, c->self) && site_group_may_run(c, group),
-		.node_leaving = local_hb(c)->mode == NODE_MODE_STOPPING || local_hb(c)->mode == NODE_MODE_STOPPED,
+			      !record_stops_resource(record, (unsigned int)resource - g->first) &&
+			      placement_group_lists_node(c, group, c->self) &&
+			      site_group_may_run(c, group),
+		.node_leaving = local_hb(c)->mode == NODE_MODE_STOPPING ||
+				local_hb(c)->mode == NODE_MODE_STOPPED,
 		.urgent = record->target_state == TARGET_ONLINE &&
 			  (record->owner == NODE_NONE || replicas_resource_is_volume(c, resource)),
 	};
 	for (uint16_t i = g->first; i < g->first + g->n; i++) {
-		ret->dependency_down |=
-			depends_directly_on(&c->cfg.resources[resource], i) && !c->groups.resources[i].standby;
-		ret->dependent_up |=
-			depends_directly_on(&c->cfg.resources[i], resource) && c->groups.resources[i].standby;
+		ret->dependency_down |= depends_directly_on(&c->cfg.resources[resource], i) &&
+					!c->groups.resources[i].standby;
+		ret->dependent_up |= depends_directly_on(&c->cfg.resources[i], resource) &&
+				     c->groups.resources[i].standby;
 	}
 }
 
-/* ---- what comes next ---- */
+/* ---- the next step ---- */
 
 static enum clone_step begin_clone_operation(struct clone_instance *i, enum clone_step step)
 {
@@ -88,16 +94,20 @@ static enum clone_step finish_clone_command(struct clone_instance *i, bool ok)
 	return ok ? CLONE_SUCCEEDED : CLONE_FAILED;
 }
 
-/* Its start may go on without the core, which has given up on the promotion. */
+/* If the core cancels a promotion, a start that is in progress may continue without it. */
 static bool is_command_aborted(const struct clone_instance *i)
 {
 	return i->command_failed ||
-	       (i->cancelled &&
-		(!i->in_progress || (i->command == CLONE_PROMOTE && i->in_progress != CLONE_PROMOTE)));
+	       (i->cancelled && (!i->in_progress ||
+				 (i->command == CLONE_PROMOTE && i->in_progress != CLONE_PROMOTE)));
 }
 
-/* The shell may be faster than the core, which has not seen yet that the lease is over (T3). */
-static enum clone_step next_promotion_step(struct clone_instance *i, const struct clone_input *input)
+/*
+ * Checks the lease again, because the caller may know that it has expired before the core does
+ * (T3).
+ */
+static enum clone_step next_promotion_step(struct clone_instance *i,
+					   const struct clone_input *input)
 {
 	if (is_command_aborted(i))
 		return finish_clone_command(i, false);
@@ -107,7 +117,9 @@ static enum clone_step next_promotion_step(struct clone_instance *i, const struc
 		return finish_clone_command(i, true);
 	if (!input->lease_valid)
 		return finish_clone_command(i, false);
-	return begin_clone_operation(i, i->dirty ? CLONE_STOP : !i->up ? CLONE_START : CLONE_PROMOTE);
+	return begin_clone_operation(i, i->dirty ? CLONE_STOP
+					: !i->up ? CLONE_START
+						 : CLONE_PROMOTE);
 }
 
 static enum clone_step next_demotion_step(struct clone_instance *i)
@@ -121,15 +133,16 @@ static enum clone_step next_demotion_step(struct clone_instance *i)
 	return begin_clone_operation(i, i->up && !i->dirty ? CLONE_DEMOTE : CLONE_STOP);
 }
 
-/* A group that nobody serves does not wait for long. */
-static bool is_retry_due(const struct clone_instance *i, const struct clone_input *input, ha_time now)
+/* The instance is retried every second while its group needs it urgently. */
+static bool is_retry_due(const struct clone_instance *i, const struct clone_input *input,
+			 ha_time now)
 {
 	return ha_time_reached(i->retry_at, now) ||
 	       (input->urgent && ha_time_since(now, i->since) >= USEC_PER_SEC);
 }
 
 enum clone_step clone_next_step(struct clone_instance *i, const struct clone_input *input,
-				 ha_time now)
+				ha_time now)
 {
 	bool run = input->should_run && !input->node_leaving;
 
@@ -139,14 +152,15 @@ enum clone_step clone_next_step(struct clone_instance *i, const struct clone_inp
 		return next_demotion_step(i);
 	if (i->in_progress || i->promoted || !(input->may_act || input->node_leaving))
 		return CLONE_NOTHING;
-	if ((i->dirty || (i->up && !run && !input->dependent_up)) && (!i->stop_failed || is_retry_due(i, input, now)))
+	if ((i->dirty || (i->up && !run && !input->dependent_up)) &&
+	    (!i->stop_failed || is_retry_due(i, input, now)))
 		return begin_clone_operation(i, CLONE_STOP);
 	if (!i->up && !i->dirty && run && !input->dependency_down && is_retry_due(i, input, now))
 		return begin_clone_operation(i, CLONE_START);
 	return CLONE_NOTHING;
 }
 
-/* ---- what has happened ---- */
+/* ---- results ---- */
 
 void clone_set_command(struct clone_instance *i, enum clone_step command)
 {
@@ -167,7 +181,10 @@ static uint64_t retry_backoff_us(unsigned int failures)
 	return backoff_delay_us(failures - 1, RETRY_FIRST_US, RETRY_MAX_US);
 }
 
-/* Tried again at once, then ever more slowly, until it was up for as long as the last wait. */
+/*
+ * The first retry is immediate, and later ones back off. The count is reset once the instance has
+ * been up for as long as the last wait.
+ */
 static void record_clone_failure(struct clone_instance *i, ha_time now)
 {
 	if (i->up && ha_time_since(now, i->since) >= retry_backoff_us(i->failures))
@@ -197,7 +214,7 @@ void clone_on_operation_done(struct clone_instance *i, bool ok, ha_time now)
 		i->up = false;
 		i->promoted &= !ok;
 		break;
-	case CLONE_DEMOTE: /* what cannot be demoted is stopped */
+	case CLONE_DEMOTE: /* An instance that cannot be demoted is stopped. */
 		i->promoted = !ok;
 		i->dirty |= !ok;
 		break;
@@ -210,7 +227,10 @@ void clone_on_operation_done(struct clone_instance *i, bool ok, ha_time now)
 	default:
 		break;
 	}
-	/* a promotion that the core has given up on may end while it waits to be undone */
+	/*
+	 * A cancelled promotion may fail while its demotion is already waiting. That does not fail
+	 * the demotion.
+	 */
 	i->command_failed |= !ok && (i->command == CLONE_PROMOTE || step == CLONE_STOP);
 }
 
@@ -230,13 +250,14 @@ bool clone_keeps_failing(const struct clone_instance *i)
 	return !i->up && i->failures > 1;
 }
 
-/* ---- from one agent to the next ---- */
+/* ---- state that survives a restart of the daemon ---- */
 
 uint8_t clone_encode_state(const struct clone_instance *i)
 {
 	bool in_transition = i->in_progress == CLONE_START || i->in_progress == CLONE_STOP;
 
-	return (uint8_t)((i->up && !in_transition ? MARK_UP : 0) | (i->dirty || in_transition ? MARK_DIRTY : 0) |
+	return (uint8_t)((i->up && !in_transition ? MARK_UP : 0) |
+			 (i->dirty || in_transition ? MARK_DIRTY : 0) |
 			 (i->promoted ? MARK_PROMOTED : 0));
 }
 

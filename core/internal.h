@@ -3,101 +3,126 @@
 #define HF_CORE_INTERNAL_H
 
 /*
- * The core's state. Its files are layers: calls.h lists them from the bottom to the top, and each
- * calls only files above it on that page. core.c steps them in a fixed order.
+ * The state of the core. The core's source files form layers, which core/calls.h lists from the
+ * lowest to the highest; each file calls only files that are listed before it. core/core.c steps
+ * them in a fixed order.
  */
 
 #include "include/core.h"
 
 #include <string.h>
 
-#define EPOCH_BLOCK	    1000 /* epochs reserved on disk ahead of use (rule P2) */
-#define REQUESTS_MAX	    16	 /* admin commands waiting at one node */
-#define FLAPS_MAX	    8
-#define STEP_PASSES_MAX	    16 /* passes of one step; more would be a loop without progress */
-#define SMALL_CLUSTER_MAX		    8  /* more nodes than this tell of each other with their beats */
-#define FULL_SYNC_REPEATS	    3  /* all rows to who may lack them, in case the first are lost */
-#define STOP_RETRY_US	    (30 * USEC_PER_SEC)
-#define FAILOVERS_HALTED    UINT8_MAX /* row.failovers: stopped for good by a final action (G14) */
-#define CONFIRM_SECONDS_MAX (1ULL << 36) /* of the calendar: beyond, the clock is wrong */
-#define CONFIRM_BLOCK_BITS  20		 /* of epochs that a person's word begins (rule X11) */
-#define KILL_GRACE_US	    (10 * USEC_PER_SEC)
-#define STORE_RETRY_US	    USEC_PER_SEC
-/* a lease of this with the largest ratio is still a number that the wire carries */
+#define EPOCH_BLOCK  1000 /* epochs reserved on disk ahead of use (rule P2) */
+#define REQUESTS_MAX 16	  /* requests that can be queued on one node */
+#define FLAPS_MAX    8
+/* More passes in one step would indicate a loop that makes no progress. */
+#define STEP_PASSES_MAX 16
+/* In larger clusters, a change in reachability waits for the next periodic heartbeat. */
+#define SMALL_CLUSTER_MAX 8
+/* How often all records are sent to a peer that may lack them, in case of packet loss. */
+#define FULL_SYNC_REPEATS 3
+#define STOP_RETRY_US	  (30 * USEC_PER_SEC)
+/* Value of group_desired.failovers: a final action has stopped the group permanently (G14). */
+#define FAILOVERS_HALTED UINT8_MAX
+/* A Unix time beyond this means that the clock is wrong. */
+#define CONFIRM_SECONDS_MAX (1ULL << 36)
+/* log2 of the size of the epoch block that an administrator's confirmation begins (X11) */
+#define CONFIRM_BLOCK_BITS 20
+#define KILL_GRACE_US	   (10 * USEC_PER_SEC)
+#define STORE_RETRY_US	   USEC_PER_SEC
+/* A lease of this length still fits the wire format when multiplied by the largest ratio. */
 #define LEASE_CONFIG_MAX_US (EPOCH_MAX / RATIO_MAX / 2)
 
-/* What a peer's kernel answered (docs/kernel.md, K11). Silences are counted by rule D3. */
+/*
+ * What a peer's BPF responder has replied (docs/kernel.md, K11). Silence is counted only while this
+ * daemon runs (D3).
+ */
 struct peer_responder {
-	uint64_t incarnation; /* of its agent, in the newest answer; 0: none came */
-	ha_time stamp;	      /* of the probe that was answered */
-	uint64_t silence_us;  /* since that probe was sent */
+	uint64_t incarnation; /* of the peer's daemon, from the newest reply; 0: no reply yet */
+	ha_time stamp;	      /* send time of the probe that was answered */
+	uint64_t silence_us;  /* time since that probe was sent */
 	ha_time link_stamp[LINKS_MAX];
 	uint64_t link_silence_us[LINKS_MAX];
-	uint8_t paths;	   /* bit k: answers come by link k */
-	bool daemon_gone;	   /* there is no agent */
-	bool lease_valid;	   /* its lease is valid */
-	bool daemon_late;	   /* its agent was late with a vector when the answer was made */
-	uint64_t fips_blocked_epoch;	   /* no lease there by a view up to this one, now or later (rule Q6) */
-	uint64_t age_us;   /* of its agent's last vector, counted on since the answer */
-	uint64_t awake_us; /* since the first answer that said so, if it is not idle */
+	uint8_t paths; /* Bit k is set if replies arrive on link k. */
+	bool daemon_gone;
+	bool lease_valid;
+	bool daemon_late; /* The peer's daemon was late with a heartbeat when the reply was made. */
+	/* No lease from a view up to this epoch is or will be valid on the peer (Q6). */
+	uint64_t fips_blocked_epoch;
+	/* age of the daemon's last heartbeat, including the time since the reply */
+	uint64_t age_us;
+	/* unless `daemon_late`: time since the first reply that showed the daemon running */
+	uint64_t awake_us;
 	uint64_t rtt_us;
-	ha_time probed_at;	      /* when the last probe was sent */
-	uint64_t base_rtt_us;    /* for the first answer, without a queue; 0: not known */
-	ha_time queued_until; /* so long its last answer tells of a queue (rule D9) */
-	/* what a probe grants to, and when that was received (K6) */
+	ha_time probed_at;    /* when the last probe was sent */
+	uint64_t base_rtt_us; /* usual time to the first reply without queueing delay; 0: unknown */
+	ha_time queued_until; /* Until this time, the path to the peer counts as congested (D9). */
+	/*
+	 * The token and lease epoch that our probes grant a lease for, and when they were received
+	 * (K6).
+	 */
 	uint64_t token, lease_epoch;
 	ha_time received;
 };
 
 struct peer {
-	struct heartbeat_header header; /* the newest verified one (rules D1, D2) */
+	struct heartbeat_header header; /* the newest verified header (D1, D2) */
 	ha_time header_received;
-	bool verified; /* `head` is valid */
+	bool verified; /* `header` is valid. */
 	bool reachable;
-	bool unresponsive; /* heard by the word of its kernel only (rule K11) */
+	bool unresponsive; /* Only its BPF responder keeps the peer reachable (K11). */
 	ha_time unresponsive_since;
-	ha_time reachable_since;   /* while `heard` */
-	ha_time outside_since; /* not in any view installed here; ZERO: it is, or none was */
-	bool late;	       /* the warning of this silence has been given */
-	bool isolated;	       /* the event of this isolation has been given */
+	ha_time reachable_since; /* valid while `reachable` */
+	/*
+	 * since when it has been in no view installed here; ZERO: it is a member, or no view was
+	 * installed
+	 */
+	ha_time outside_since;
+	bool late;     /* The warning for the current silence has been logged. */
+	bool isolated; /* The event for the current isolation has been logged. */
 	bool mismatch;
 	bool config_differs, config_diff_logged;
 	ha_time config_since;
-	uint64_t silence_us; /* counted by rule D3 */
+	uint64_t silence_us; /* counted only while this daemon runs (D3) */
 	uint64_t link_silence_us[LINKS_MAX];
-	ha_time link_received[LINKS_MAX];	     /* the newest vector */
-	uint64_t limit_us, link_limit_us[LINKS_MAX]; /* of these silences (rule R4) */
-	uint8_t links_known;			     /* bit k: link k was heard at least once */
+	ha_time link_received[LINKS_MAX]; /* arrival of the newest heartbeat on each link */
+	uint64_t limit_us, link_limit_us[LINKS_MAX]; /* timeouts for those silences (R4) */
+	uint8_t links_known; /* Bit k is set if link k has ever delivered a heartbeat. */
 	uint8_t paths;
 
-	uint64_t last_seen;	     /* newest incarnation ever heard, also before our start (rule P6) */
-	ha_time last_seen_stamp; /* of the first vector of it */
-	bool never_joined;	     /* as its newest vector said: it had nothing to forget */
-	/* the newest authentic vector, verified or not: what we echo */
+	/* newest incarnation ever received, even before this daemon started (P6) */
+	uint64_t last_seen;
+	ha_time last_seen_stamp; /* stamp of the first heartbeat of that incarnation */
+	bool never_joined;	 /* From its newest heartbeat: it had no state to lose. */
+	/* The newest authenticated heartbeat, verified or not, which our heartbeats echo. */
 	uint64_t echo_incarnation, echo_sequence;
 	ha_time echo_stamp, echo_received;
 
-	ha_time lease_until;	     /* ours from this peer, on our clock (rule L2) */
-	ha_time grant_expiry;	     /* our grants to it have surely run out then (rule L4) */
-	uint64_t member_incarnation; /* when the accepted view was accepted */
-	uint64_t excluded;	     /* newest epoch accepted here without it (rule L8) */
-	uint64_t excluded_before;    /* the same, but for the newest accepted view */
-	uint64_t included;	     /* newest epoch accepted here with it (rule Q5) */
-	uint64_t revoking_delegation;	     /* number of the delegation that first left it out (K9) */
+	ha_time lease_until;	     /* end of this peer's grant to us, on our clock (L2) */
+	ha_time grant_expiry;	     /* when our grants to this peer have certainly expired (L4) */
+	uint64_t member_incarnation; /* its incarnation when we accepted the current view */
+	uint64_t excluded;	     /* newest epoch that we accepted without this peer (L8) */
+	uint64_t excluded_before;    /* the value of `excluded` before the newest accepted view */
+	uint64_t included;	     /* newest epoch that we accepted with this peer (Q5) */
+	/* number of the first delegation that omitted this peer (K9) */
+	uint64_t revoking_delegation;
 	struct peer_responder responder;
 
-	struct fence_target_record fences[NODES_MAX]; /* what it says about fencing, by target */
+	struct fence_target_record fences[NODES_MAX]; /* its fence records, by target */
 
-	uint64_t left_incarnation; /* said STOPPED (rule Q3); 0: no */
-	/* confirmed off (rule Q2); 0 with `fenced_at`: when no life of it was known; 0: no */
+	uint64_t left_incarnation; /* the incarnation that reported STOPPED (Q3); 0: none */
+	/*
+	 * The incarnation that is confirmed off (Q2), or 0. If it is 0 and `fenced_at` is set, the
+	 * node was confirmed off while no incarnation was known.
+	 */
 	uint64_t fenced_incarnation;
-	ha_time fenced_at;  /* it was off at some time since then; ZERO: unknown when */
-	ha_time incarnation_since; /* when `head.incarnation` was first verified */
-	/* when it last stopped reporting OBSTACLE_MISSING for any group (rule E22) */
+	ha_time fenced_at; /* The node was off at some point after this time; ZERO: unknown. */
+	ha_time incarnation_since; /* when `header.incarnation` was first verified */
+	/* when it last stopped reporting PREREQ_MISSING for any group (rule E22) */
 	ha_time prereq_restored_at;
 
-	uint64_t observed_digest; /* of our copy of its rows below */
-	bool observed_digest_stale;	/* the digest must be computed again */
+	uint64_t observed_digest;   /* digest of our copy of its observed records below */
+	bool observed_digest_stale; /* The digest must be recomputed. */
 	struct group_observed groups[GROUPS_MAX];
 	struct resource_observed resources[RESOURCES_MAX];
 	struct monitor_observed monitors[MONITORS_MAX];
@@ -107,35 +132,47 @@ struct peer {
 	uint32_t n_flaps, strikes;
 	ha_time quarantine_until;
 
-	uint64_t sync_identity; /* of its knowledge of our rows: send.c */
-	uint8_t full_syncs_due;     /* so often it is still sent all of them */
-	uint8_t out_of_sync_beats;    /* beats since its rows of intents differ from ours */
+	uint64_t sync_identity; /* When this changes, the peer may lack records; see core/send.c. */
+	uint8_t full_syncs_due; /* how many more times it is sent all records */
+	/* heartbeats since its desired records began to differ from ours */
+	uint8_t out_of_sync_beats;
 
-	bool objects_differ; /* its indexes may mean other groups and resources than ours (C3) */
+	/* Its indexes may refer to other groups and resources than ours (C3). */
+	bool objects_differ;
 	ha_time objects_differ_since;
 };
 
-/* How far the final action of a failed start is; NOT_TAKEN: it was NONE, or suppressed. */
+/*
+ * The progress of the final action after a failed start. FINAL_NOT_TAKEN means that the action was
+ * FINAL_NONE or was suppressed.
+ */
 enum final_progress { FINAL_OPEN, FINAL_NOT_TAKEN, FINAL_TAKEN };
 
 struct resource {
-	uint8_t state;	      /* enum resource_state */
-	uint8_t unmanaged;	      /* enum found_state, while OFFLINE (rule G22) */
-	bool unmanaged_at_start, adopting; /* found when the agent started; found, and its start takes it over */
-	bool misplaced;	      /* what was found is being stopped, and has not yet (rule G22) */
+	uint8_t state;	   /* enum resource_state */
+	uint8_t unmanaged; /* enum unmanaged_state, while OFFLINE (G22) */
+	/*
+	 * It was found running when the daemon started; the start in progress adopts a running
+	 * instance.
+	 */
+	bool unmanaged_at_start, adopting;
+	/* It was found running on the wrong node, and has not been stopped yet (G22). */
+	bool misplaced;
 	uint8_t failures;
-	uint8_t losses;	     /* after which it was started again here (rule G18) */
+	uint8_t losses;	     /* unexpected exits after which it was restarted here (G18) */
 	uint8_t stop_tries;  /* at once, of the present stop (rules G15, E13) */
 	uint8_t start_final; /* enum final_progress */
-	uint8_t stop_final_attempt; /* in which the final action of a failed stop was taken */
+	/* the attempt in which the final action for a failed stop was taken */
+	uint8_t stop_final_attempt;
 	bool killed, standby;
-	bool halted;	    /* by a final action, until the next order or start */
-	bool stop;	    /* to be stopped though the group runs (rule G12) */
-	bool restart;	    /* to be stopped, and then started again in place (rule M2) */
-	bool failure_ignored;	    /* it failed, and its final action is to go on as if it had not */
-	bool stop_overruled;	    /* a later order wants it to run: its stop need not succeed (G17) */
-	uint32_t operation; /* in progress; 0: none */
-	ha_time started;    /* that operation */
+	bool halted;	      /* A final action stopped it, until the next request or start. */
+	bool stop;	      /* It must be stopped although the group runs (G12). */
+	bool restart;	      /* It must be stopped and then restarted in place (M2). */
+	bool failure_ignored; /* It failed, and its final action is to continue regardless. */
+	/* A later request wants it running, so its stop need not succeed (G17). */
+	bool stop_overruled;
+	uint32_t operation; /* the operation in progress; 0: none */
+	ha_time started;    /* start of that operation */
 	ha_time deadline;   /* of that operation, or of the next stop retry */
 };
 
@@ -148,18 +185,20 @@ enum probe_set {
 	PROBE_SET_COUNT_
 };
 
-/* Who answers for the floating IPs of a group, while this node is alone (rules A5, A6). */
+/*
+ * The state of the probes for a group's floating IPs while this node is without its peer (A5, A6).
+ */
 struct address_probe_state {
 	uint32_t operation; /* in progress; 0: none */
 	ha_time sent;
-	ha_time next;	/* it could not be probed, and is skipped until then */
-	uint8_t set;	/* enum probe_set */
-	uint8_t holder; /* enum probe_set: PEER, FOREIGN, or NONE if unknown */
+	ha_time next;		/* it could not be probed, and is skipped until then */
+	uint8_t set;		/* enum probe_set */
+	uint8_t holder;		/* enum probe_set: PEER, FOREIGN, or NONE if unknown */
 	uint8_t valid_rounds;	/* valid rounds that probed it since it joined its set; saturates */
-	uint16_t address_index;	/* selects one of its addresses */
-	bool assigned;	/* `operation` probes an address that this node holds (rule A8) */
-	bool yields;	/* the peer holds it too, and this node gives it up */
-	bool claimed;	/* it may be taken: only in the step in which the claim ends */
+	uint16_t address_index; /* selects one of its addresses */
+	bool assigned;		/* `operation` probes an address that this node holds (rule A8) */
+	bool yields;		/* the peer holds it too, and this node gives it up */
+	bool claimed;		/* it may be taken: only in the step in which the claim ends */
 	bool replied;
 	bool replier_is_peer; /* `by` is one of the peer's hardware addresses */
 	char replier[20];
@@ -204,10 +243,10 @@ struct pair_state {
 	bool arbiter_is_back;	  /* since the confirmation */
 };
 
-/* Slows down what is done at once the first time, but then ever more rarely. */
+/* Exponential backoff for a move that is immediate the first time and then increasingly rare. */
 struct flap_damping {
 	uint8_t doublings;
-	ha_time at; /* last; ZERO: never */
+	ha_time at; /* time of the last move; ZERO: never */
 };
 
 /* Rules E21 to E23: this node has no path to a disk that the group uses here. */
@@ -222,132 +261,177 @@ struct storage_loss {
 
 struct group {
 	uint8_t state;	 /* enum group_state */
-	bool run;	 /* the goal: running here */
-	bool urgent;	 /* stop: the lease is lost */
-	bool exclusive;	 /* start: nobody else can have it */
-	bool restarting; /* in place, by the recovery of a monitor */
+	bool run;	 /* The goal: the group should run on this node. */
+	bool urgent;	 /* The stop is urgent because the lease is lost. */
+	bool exclusive;	 /* No other node can be running the group that is being started. */
+	bool restarting; /* A monitor's recovery is restarting it in place. */
 	uint8_t failed_attempt;
-	uint8_t failed_cause;  /* CAUSE_FAILURE or CAUSE_MONITOR, */
-	uint16_t failed_by;    /* with MONITOR: which monitor, + 1; 0: not known */
-	bool halted;	       /* by a final action, in that attempt: nobody is to have it (G14) */
-	uint8_t tried_attempt; /* a failed stop was tried again for this one */
-	uint8_t unmet_prereq;      /* enum group_obstacle, here */
-	bool cut_off;	       /* rule A24 adds OBSTACLE_LINK to that */
-	struct request_id last_request; /* the last command seen in its row */
-	uint8_t cause;		 /* enum intent_cause of the goal */
-	uint16_t first, n;	 /* its resources are neighbours in the configuration */
-	uint16_t colocation_set;		 /* lowest group of those that share their node (rule G21) */
-	/* where a gate of it fails, or has not said anything yet (rule M8) */
+	uint8_t failed_cause; /* CAUSE_FAILURE or CAUSE_MONITOR */
+	uint16_t failed_by;   /* for CAUSE_MONITOR: the monitor's index plus 1; 0: unknown */
+	/* A final action stopped it in that attempt, and no other node may take it (G14). */
+	bool halted;
+	uint8_t tried_attempt; /* the attempt for which a failed stop was last retried */
+	uint8_t unmet_prereq;  /* enum unmet_prereq, on this node */
+	bool cut_off; /* This node is cut off from the arbiter, which adds PREREQ_NO_LINK (A24). */
+	struct request_id last_request; /* the last request seen in its desired record */
+	uint8_t cause;			/* enum placement_cause of the goal */
+	uint16_t first, n; /* Its resources, which are contiguous in the configuration. */
+	/* the lowest index among the groups that are colocated with it (G21) */
+	uint16_t colocation_set;
+	/*
+	 * Nodes on which a required location constraint fails, and on which one has no result yet
+	 * (M8).
+	 */
 	node_mask banned_on, unchecked;
-	/* of its preferences (M9): how many fail there, and where one has said nothing yet */
+	/*
+	 * For its preference monitors (M9): how many fail on each node, and where one has no result
+	 * yet.
+	 */
 	uint16_t failed_preferences[NODES_MAX];
 	node_mask preference_unchecked;
 	ha_time since, goal_since;
-	ha_time released_at; /* by a member that served it until then; ZERO: by none (rule G29) */
-	/* as coordinator */
-	uint8_t last_owner; /* before the row was revoked; NODE_NONE */
+	/* when a member that was serving the group released it; ZERO: none did (G29) */
+	ha_time released_at;
+	/* The remaining fields, up to `address_probe`, are used by the coordinator. */
+	uint8_t last_owner; /* the owner before the group was unassigned, or NODE_NONE */
 	uint8_t may_run_on;
 	uint8_t no_target_attempt;
 	bool conflict;
-	bool stopping_misplaced;	/* stopped, but for something that was found here (G22) */
-	bool in_transit; /* it has left its node for another one, before maintenance mode (O1) */
-	uint8_t block_logged, block_attempt; /* the block of the last event, in which attempt */
-	uint8_t wait_attempt;		   /* in which it began to wait for its start */
+	/* The group is stopped except for an unmanaged resource that was found here (G22). */
+	bool stopping_misplaced;
+	bool in_transit; /* It left its node for another one before maintenance mode began (O1). */
+	/* the block that was last logged, and in which attempt */
+	uint8_t block_logged, block_attempt;
+	uint8_t wait_attempt; /* the attempt in which its start began to wait */
 	bool waiting, wait_over, stop_waiting, stop_wait_over;
-	ha_time worse_since;   /* another node is better by M9; ZERO: none is */
-	struct flap_damping colocation_damping;   /* of its team (rule G21) */
-	struct flap_damping failback_damping; /* to a node that it had left for want of a link (rule G16) */
-	uint8_t retries;       /* how often its wait for another attempt has doubled (rule G20) */
-	ha_time retry_at;      /* the next one; ZERO: it does not wait for it */
+	/* since when its preference monitors favour another node (M9); ZERO: they do not */
+	ha_time worse_since;
+	struct flap_damping colocation_damping; /* for moves of its colocation set (G21) */
+	/* for failbacks to a node that it left because of a lost link (G16) */
+	struct flap_damping failback_damping;
+	uint8_t retries;  /* how often the wait before a retry has doubled (G20) */
+	ha_time retry_at; /* time of the next retry; ZERO: none is scheduled */
 	ha_time wait_since, stop_wait_since;
 	struct address_probe_state address_probe;
 	struct storage_loss storage;
 };
 
 struct monitor {
-	uint8_t result;   /* enum monitor_status: OFFLINE before the first one */
-	bool run, failing; /* as its driver was told */
-	bool suspended;	   /* as the last event said */
-	bool result_logged;	   /* its verdict was logged, since it began to check */
-	bool recovery_due;	   /* an error that nothing was done about yet */
-	bool recovering;	   /* its recovery goes on: it does not check (rule M3) */
-	uint8_t skips;	   /* bit of an enum monitor_skip: said since its last step or good check */
-	bool final;	   /* taken or suppressed */
-	bool untried; /* added while its target ran, and not well since: it may be wrong (M3) */
+	uint8_t result;	    /* enum monitor_status; MONITOR_OFFLINE before the first result */
+	bool run, failing;  /* as last sent to its driver */
+	bool suspended;	    /* as last logged */
+	bool result_logged; /* A result has been logged since the monitor started. */
+	bool recovery_due;  /* It has reported an error that has not been handled yet. */
+	bool recovering;    /* Its recovery is in progress, so it does not check (M3). */
+	/*
+	 * one bit per enum monitor_skip that was logged since its last recovery step or successful
+	 * check
+	 */
+	uint8_t skips;
+	bool final; /* Its final action was taken or suppressed. */
+	/*
+	 * It was added while its target ran and has not succeeded since, so it may be misconfigured
+	 * (M3).
+	 */
+	bool untried;
 	uint8_t restarts, failovers;
-	uint8_t step;	 /* enum recovery_stage that `script` comes before */
-	uint32_t script; /* operation; 0: none */
+	uint8_t step;	 /* enum recovery_step that follows `script` */
+	uint32_t script; /* operation number of the running pre-recovery hook; 0: none */
 	ha_time script_deadline, normal_since;
 };
 
-/* Whether a copy is to be promoted without the others (docs/volumes.md, rule U6). */
+/* Whether the local replica is to be promoted without the others (docs/volumes.md, U6). */
 enum standalone_state {
 	STANDALONE_NO,
-	STANDALONE_REQUESTED,  /* they are cut off, then the row says so, then it is promoted */
-	STANDALONE_REVERTING, /* it was not: the row is to say what it said before */
+	/* The peers are disconnected, then the record is updated, then the replica is promoted. */
+	STANDALONE_REQUESTED,
+	STANDALONE_REVERTING, /* The promotion did not happen, so the record must be restored. */
 };
 
-/* This node's copy of a volume. */
+/* This node's replica of a volume. */
 struct local_replica {
-	bool reported;	   /* `report` is the newest one */
-	bool directive_sent;	   /* the kernel was told `clearance` */
-	bool waits;	   /* its start waits for the other copies to connect */
-	bool ready;	   /* SOLO_ASKED, and the row says so, and is kept (rule U4a) */
-	uint8_t standalone;	   /* enum solo */
-	node_mask disconnected;	   /* were connected since `clearance`, and are not any more */
-	node_mask previous_up_to_date;  /* what the row said when that began */
-	node_mask missing; /* copies that were said to be, while this node has the volume */
-	bool wait_logged;	   /* that writes wait for long */
-	bool used;	   /* it was promoted or connected in this life of the agent */
-	bool ran;	   /* its resource was online since SOLO_ASKED */
-	/* rule U11: this node may have forgotten rows from before that epoch; UINT64_MAX: it was in
-	 * no view since; 0: it has not */
+	bool reported;	     /* `report` is current. */
+	bool directive_sent; /* `directive` has been sent to the volume helper. */
+	bool waits;	     /* Its start waits for the other replicas to connect. */
+	bool ready; /* The record confirms STANDALONE_REQUESTED and is safely stored (U4a). */
+	uint8_t standalone; /* enum standalone_state */
+	/* peers that were connected after the last directive and no longer are */
+	node_mask disconnected;
+	/* the up-to-date replicas in the record before standalone promotion was requested */
+	node_mask previous_up_to_date;
+	/* replicas that were logged as missing while this node owns the volume */
+	node_mask missing;
+	bool wait_logged; /* The long suspension of writes has been logged. */
+	bool used;	  /* It was promoted or connected during this incarnation. */
+	bool ran;	  /* Its resource has been online since STANDALONE_REQUESTED. */
+	/*
+	 * This node may have lost records from before this epoch (U11). UINT64_MAX: it has been in
+	 * no view since the loss. 0: it has lost none.
+	 */
 	uint64_t maybe_stale_before;
 	ha_time frozen_since;
-	ha_time standalone_requested_at; /* SOLO_ASKED: when */
+	ha_time standalone_requested_at;
 	struct replica_report report;
 	struct replica_directive directive;
 };
 
-/* Whose final action it is; UINT16_MAX for what is not known. */
+/* The objects that caused a final action. Unknown indexes are UINT16_MAX. */
 struct final_origin {
 	uint16_t group, resource, monitor;
 };
 
-enum fence_cancel_reason { CANCEL_REACHABLE, CANCEL_WITHDRAWN, CANCEL_CONFIRMED_DOWN, CANCEL_SUSPENDED };
+enum fence_cancel_reason {
+	CANCEL_REACHABLE,
+	CANCEL_WITHDRAWN,
+	CANCEL_CONFIRMED_DOWN,
+	CANCEL_SUSPENDED
+};
 
-/* Of this node as executor, for one target (docs/fencing.md). */
+/* This node's state as the fence executor for one target (docs/fencing.md). */
 struct fence_job {
 	uint8_t state; /* enum fence_state */
 	uint8_t level, tries;
-	bool cancelled; /* the try was cancelled; its answer still comes */
-	uint8_t cancel_reason;	/* it was cancelled (enum cancel) */
+	bool cancelled;	       /* The attempt was cancelled, but its result is still outstanding. */
+	uint8_t cancel_reason; /* enum fence_cancel_reason */
 	uint8_t on_level;
-	uint8_t unverified;    /* bit by level: it is not used and confirms nothing (rule X16) */
+	/* one bit per level that is not used and cannot confirm anything (X16) */
+	uint8_t unverified;
 	uint32_t operation;    /* while RUNNING */
-	uint32_t on_operation; /* switches it on again; 0: none */
-	uint32_t rounds;       /* through all levels that failed, since it was heard or confirmed */
-	uint64_t incarnation;  /* that a confirmation of this try is for */
-	uint64_t epoch;	       /* of the installed view when it was ordered; 0: none */
+	uint32_t on_operation; /* the operation that powers the target on again; 0: none */
+	/* failed passes through all levels since the target was last reachable or confirmed off */
+	uint32_t rounds;
+	uint64_t incarnation; /* the target's incarnation that this attempt would confirm off */
+	uint64_t epoch;	      /* epoch of the installed view when fencing was requested; 0: none */
 	ha_time since, started, deadline, on_deadline;
-	ha_time due;	  /* of the first try while DELAYED, of the next round after FAILED */
-	ha_time power_check_at;  /* whether it is off, and needed (rule X15); ZERO: it is not */
-	uint64_t power_check_interval_us; /* from there to the next time */
+	/* while DELAYED, the time of the first attempt; after FAILED, that of the next pass */
+	ha_time due;
+	/* when to check next whether the needed node is off (X15); ZERO: it is not needed */
+	ha_time power_check_at;
+	uint64_t power_check_interval_us; /* interval to the check after that */
 };
 
 enum fence_reason { FENCE_REASON_GROUP, FENCE_REASON_EVEN_SPLIT };
 
-/* Whose order it is: of the view's coordinator, of a tie's lowest node, or of one that is both. */
-enum fence_mandate { FENCE_MANDATE_NONE, FENCE_MANDATE_VIEW, FENCE_MANDATE_EVEN_SPLIT, FENCE_MANDATE_BOTH };
+/*
+ * Why this node may fence a target: the coordinator has chosen it, it is the lowest node of one
+ * half in an even split, or both.
+ */
+enum fence_mandate {
+	FENCE_MANDATE_NONE,
+	FENCE_MANDATE_VIEW,
+	FENCE_MANDATE_EVEN_SPLIT,
+	FENCE_MANDATE_BOTH
+};
 
 struct pending_request {
 	struct request request;
 	uint64_t token;
 	ha_time deadline;
-	bool restarted; /* it made this node come back at once */
+	/* The request restarted this node's cluster service as soon as it was submitted. */
+	bool restarted;
 };
 
-/* Nobody else can be active before `until`, if this site is by that term. */
+/* If this site is active in `term`, no other site can become active before `until`. */
 struct site_lease {
 	ha_time until;
 	uint32_t term;
@@ -356,30 +440,37 @@ struct site_lease {
 /* The other site, and the record in etcd (docs/sites.md). */
 struct site {
 	struct peer_site_report peer_report;
-	ha_time peer_report_at; /* when that was said; ZERO: never */
-	bool term_rejected[2];   /* the term that was told last is not taken: by the other site, in etcd */
-	bool cold_start;     /* the whole cluster has started, and does not know what the other one did */
-	/* the record */
+	ha_time peer_report_at; /* when that report arrived; ZERO: never */
+	/* The last term was rejected as too far ahead: [0] from the other site, [1] from etcd. */
+	bool term_rejected[2];
+	/* The whole cluster has started and does not know what the other site did meanwhile. */
+	bool cold_start;
+	/* The record in etcd. */
 	struct site_record record;
-	ha_time read_at;	 /* when it was read last; ZERO: never */
-	ha_time unchanged_since;	 /* it was watched without a break, and has not changed, since then */
-	ha_time renewed; /* somebody else has written the same again; ZERO: not since `stands` */
-	uint32_t round;	 /* in progress; 0: none */
+	ha_time read_at; /* time of the last read; ZERO: never */
+	/* The record has been watched continuously and has not changed since this time. */
+	ha_time unchanged_since;
+	/* when another writer renewed the record; ZERO: not since `unchanged_since` */
+	ha_time renewed;
+	uint32_t round; /* the etcd operation in progress; 0: none */
 	ha_time sent, next;
-	bool writes;		  /* that round writes the record */
-	struct site_record pending_record; /* what it writes */
-	bool etcd_lost_logged;		  /* etcd does not answer: said */
-	bool auto_failover;	  /* as it was last said */
-	struct site_lease acquired_lease;	  /* by what this node has written, */
-	struct site_lease lease;  /* and others who told it */
-	ha_time peer_lease_until;	  /* this site will not begin to be active before (rule Z12) */
-	bool peer_lease_logged;		  /* active by the other site's word: said */
-	/* a switch */
-	ha_time since;	/* the role is as it is */
-	ha_time drained_at;	/* nothing of the active site runs here, nor can start; ZERO: it may */
-	uint8_t undo;	/* enum site_undo: it is to be active again */
-	bool handover_unsent;	/* nobody can have given the role away since it is to be */
-	bool automatic; /* nobody ordered it */
+	bool writes;			   /* That operation writes the record. */
+	struct site_record pending_record; /* the record that it writes */
+	bool etcd_lost_logged;
+	bool auto_failover;		  /* as last reported by the etcd helper */
+	struct site_lease acquired_lease; /* the site lease that this node acquired itself */
+	struct site_lease lease;	  /* the site lease, including what peers have reported */
+	ha_time peer_lease_until; /* This site will not become active before this time (Z12). */
+	/* It has been logged that this site is active on a peer-site lease. */
+	bool peer_lease_logged;
+	/* The switch in progress. */
+	ha_time since; /* time of the last role change */
+	/* since when no group of the active site runs or can start here; ZERO: one may */
+	ha_time drained_at;
+	uint8_t undo; /* enum site_undo: why this site must become active again */
+	/* No write that hands over the role can have been sent since the switch began. */
+	bool handover_unsent;
+	bool automatic; /* No administrator requested the switch. */
 	bool serves;
 };
 
@@ -389,68 +480,84 @@ enum qdisk_lock_phase { DISK_IDLE, DISK_CLAIMING, DISK_HOLDING, DISK_CONTESTED }
 struct qdisk_peer_slot {
 	struct qdisk_heartbeat slot; /* as last read */
 	bool read;
-	ha_time lock_since; /* the first read that showed what it says of the hold */
-	ha_time written;    /* the newest read that showed something new; ZERO: none has */
-	uint64_t locked_incarnation;	    /* the newest life that has written down a hold */
-	ha_time expected;   /* since then its writes should be seen: it says so; ZERO: not */
+	ha_time lock_since;	     /* the first read that showed the current lock fields */
+	ha_time written;	     /* the newest read that showed a change; ZERO: none has */
+	uint64_t locked_incarnation; /* its newest incarnation that has recorded a lock */
+	/*
+	 * Since this time the node has reported a working disk, so its writes should be visible;
+	 * ZERO: it does not.
+	 */
+	ha_time expected;
 };
 
 /* The quorum disk (docs/disk.md). */
 struct quorum_disk {
-	uint8_t state;		    /* enum disk_state */
-	uint8_t phase;		    /* enum disk_stage: what the newest round is for */
-	bool inherited;		    /* `beat` goes on where the last life ended (rule B9) */
-	uint64_t inherited_number;		    /* before that: the number in the slot, */
-	ha_time inherited_number_at;	    /* and since when it stands there */
-	bool can_serve;		    /* something that is wanted could be served in this half */
-	uint32_t round, last_round; /* in progress; 0: none */
-	ha_time sent, next;	    /* that round, or the last one; the next one */
-	ha_time retry_at;	    /* after one that failed, not before */
-	ha_time succeeded_at, claim_read_at;   /* the newest round that succeeded; before the last claim */
-	ha_time no_claim_until;	    /* somebody may have a hold that the disk has lost */
-	bool overtaken;		    /* somebody outside has had one since ours was renewed */
+	uint8_t state;	/* enum qdisk_state */
+	uint8_t phase;	/* enum qdisk_lock_phase: the purpose of the newest I/O cycle */
+	bool inherited; /* `slot` continues from the slot of the previous incarnation (B9). */
+	uint64_t inherited_number;   /* until then: the sequence number found in the slot */
+	ha_time inherited_number_at; /* when that number was first read */
+	bool can_serve;		     /* This half could run some group that should be online. */
+	/* the I/O cycle in progress (0: none), and the last number used */
+	uint32_t round, last_round;
+	ha_time sent, next; /* start of the current or last cycle, and of the next one */
+	ha_time retry_at;   /* earliest time for the next cycle after a failed one */
+	/* end of the newest successful cycle, and of the one before the last claim */
+	ha_time succeeded_at, claim_read_at;
+	/* Until this time, another node may hold a lock that the disk has lost. */
+	ha_time no_claim_until;
+	bool overtaken; /* A node outside this half has held the lock since we last renewed ours. */
 	uint64_t took_us;
 	struct qdisk_heartbeat slot; /* as last written */
-	ha_time stale_lock_until;    /* so long what is written down of a hold that ended may last */
-	node_mask half;	       /* exactly half of the votes, that is left with this node; 0 */
-	ha_time half_since;    /* when that began, or a rival was last faster */
-	uint8_t yields;	       /* how often a rival was faster, in a row */
-	node_mask against;     /* of the claim, or the hold */
-	ha_time lock_until;    /* ZERO: it is not held */
-	uint64_t epoch;	       /* of views by half, that the slot tells (rule B12) */
-	uint64_t digest, digest_in_flight; /* of the rows in the state on the disk */
-	bool replaces, replaced;	   /* that state, by this round; in this life */
-	node_mask writers, disk_only;		   /* whose slots are written; of them, said */
-	node_mask on_other_disk;		   /* who writes to another disk (rule B3a) */
-	uint64_t poisoned[NODES_MAX];	   /* by node: the life that was told to end (rule B13) */
-	uint64_t pill_incarnation;			   /* the life of ours that was told to end, */
-	ha_time pill_read_at;		   /* when that was first read, */
-	uint64_t pill_handled;		   /* and of which nothing more follows */
+	/* until when the recorded lock, which has ended, may still count as valid */
+	ha_time stale_lock_until;
+	node_mask half;	    /* the nodes on this side of an even split, or 0 */
+	ha_time half_since; /* when the split began, or a rival last won the race */
+	uint8_t yields;	    /* consecutive races that a rival has won */
+	node_mask against;  /* the nodes against which the lock is claimed or held */
+	ha_time lock_until; /* ZERO: the lock is not held */
+	uint64_t epoch; /* the highest epoch for even-split views that our slot reserves (B12) */
+	/* digest of the records in our state on the quorum disk */
+	uint64_t digest, digest_in_flight;
+	/* That state is being replaced by this cycle, or has been in this incarnation. */
+	bool replaces, replaced;
+	/*
+	 * peers that write their slots, and those of them that were logged as visible only on the
+	 * disk
+	 */
+	node_mask writers, disk_only;
+	node_mask on_other_disk; /* peers that write to a different disk (B3a) */
+	/* by node: the incarnation for which a poison pill was written (B13) */
+	uint64_t poisoned[NODES_MAX];
+	uint64_t pill_incarnation; /* our incarnation that a poison pill names */
+	ha_time pill_read_at;	   /* when that pill was first read */
+	uint64_t pill_handled;	   /* our incarnation whose pill needs no further action */
 	struct qdisk_peer_slot seen[NODES_MAX];
 };
 
-/* docs/kernel.md, K19 to K22 */
+/* Heartbeat offload (docs/kernel.md, K19 to K22). */
 struct offload_state {
-	node_mask probers; /* as this node offers it; 0: it does not */
-	bool on;	  /* all nodes offer it */
-	ha_time since;	  /* it offers, or does not any more */
-	node_mask tokens_needed;	  /* pacers of whose kernels it has no token since it woke up */
-	bool grants_due;  /* such a token has just come */
+	node_mask probers; /* the probers in this node's offer; 0: it makes no offer */
+	bool on;	   /* All nodes make the same offer. */
+	ha_time since;	   /* when this node made or withdrew its offer */
+	/* probers from whose BPF responders this node has had no token since it woke up */
+	node_mask tokens_needed;
+	bool grants_due; /* Such a token has just arrived. */
 	ha_time probed_at[OFFLOAD_NODES_MAX];
 };
 
 enum lease_phase { LEASE_RENEW, LEASE_BEGIN, LEASE_PHASE_COUNT_ };
 
-/* Of heartbeats to one peer (rule L20). */
+/* The round trip of heartbeats to one peer (L20). */
 struct round_trip {
 	uint64_t us;
 	ha_time slow_since[LEASE_PHASE_COUNT_]; /* too long for that phase; ZERO: it is not */
 };
 
-/* connectivity.c */
+/* The state of core/connectivity.c. */
 struct connectivity_state {
 	struct connectivity local;
-	uint8_t summary;      /* connectivity_summary() in the last step */
+	uint8_t summary;      /* connectivity_placement_bits() in the last step */
 	bool lossy;	      /* too many pings are lost, with hysteresis (rule A22) */
 	bool recovering;      /* it was cut off, and the connection is not stable yet (A24) */
 	ha_time lost_at;      /* the last step in which the arbiter was LOST; ZERO: none */
@@ -461,29 +568,30 @@ struct connectivity_state {
 
 struct clique_input {
 	node_mask edges[NODES_MAX]; /* by node: its mutual neighbours among the candidates */
-	uint8_t groups[NODES_MAX];  /* by node: how many it is to run */
+	uint8_t groups[NODES_MAX];  /* by node: the number of groups assigned to it */
 	node_mask preferred;	    /* members of the newest installed view */
 };
 
-/* All that the clique follows from. Compared as bytes: no padding. */
+/* All inputs of the clique search. It is compared with memcmp(), so it must have no padding. */
 struct clique_cache_key {
-	node_mask reaches[NODES_MAX];	/* by node: whom of the candidates it hears */
-	node_mask quarantines[NODES_MAX]; /* by node: whom it has in quarantine */
+	node_mask reaches[NODES_MAX];	  /* by node: the candidates that it can reach */
+	node_mask quarantines[NODES_MAX]; /* by node: the nodes that it has quarantined */
 	node_mask candidates;
-	node_mask members;	/* of the newest installed view */
-	uint64_t discounted;	/* decides what a quorum is, */
-	uint64_t locked_out;	/* and so do those against whom the quorum disk is held */
-	uint64_t desired_digest; /* of the rows: who runs what */
+	node_mask members;   /* of the newest installed view */
+	uint64_t discounted; /* nodes whose votes are discounted, which affects what is a quorum */
+	uint64_t locked_out; /* nodes against which the disk lock is held, which does so too */
+	uint64_t desired_digest; /* stands for the assignment of groups to nodes */
 };
 
-/* What a change leaves to be done, in this step or soon after it. */
+/* Work that a change makes necessary, in this step or soon after it. */
 enum pending_work {
-	TODO_PLACE = 1,	   /* the coordinator looks at who owns what */
-	TODO_GROUPS = 2,   /* this node looks at its groups */
-	TODO_MONITORS = 4, /* somebody's monitor has another status */
-	TODO_PERSIST = 8,  /* something must be on disk */
-	TODO_SEND = 16,	   /* others should hear of it at once */
-	TODO_AGAIN = 32,   /* another pass of this step: earlier parts of it did not see this */
+	TODO_PLACE = 1,	   /* The coordinator must re-evaluate placement. */
+	TODO_GROUPS = 2,   /* This node must re-evaluate its groups. */
+	TODO_MONITORS = 4, /* A monitor's status has changed on some node. */
+	TODO_PERSIST = 8,  /* The durable state must be written. */
+	TODO_SEND = 16,	   /* Peers must be sent a heartbeat promptly. */
+	/* This step needs another pass, because earlier stages have not seen the change. */
+	TODO_AGAIN = 32,
 };
 
 #define STAMP_WORDS 256
@@ -785,8 +893,14 @@ struct core {
 	uint8_t self;
 	ha_time now;
 	uint32_t last_operation; /* The ID of the newest operation given to a driver. */
-	unsigned int todo;	 /* Bits of enum todo; changed only by todo() and todo_done(). */
-	/* TODO_AGAIN was still set after SETTLE_MAX passes. core_check() reports this defect. */
+	/*
+	 * Bits of enum pending_work; changed only by core_set_pending() and core_clear_pending().
+	 */
+	unsigned int todo;
+	/*
+	 * TODO_AGAIN was still set after STEP_PASSES_MAX passes. core_assert_invariants() reports
+	 * this defect.
+	 */
 	bool not_converged;
 	struct core_actions *actions;
 
@@ -814,12 +928,13 @@ struct core {
 
 	/*
 	 * The local node has an entry too, so that most queries treat all nodes alike. Its header
-	 * and records are the ones that it sends; core_vector() adds the fields that differ in each
-	 * heartbeat. The local entry never counts as reachable.
+	 * and records are the ones that it sends; core_build_heartbeat() adds the fields that
+	 * differ in each heartbeat. The local entry never counts as reachable.
 	 */
 	struct peer peers[NODES_MAX];
 };
 
+/* This node's own heartbeat header, which holds its membership and lease state. */
 #define local_hb(c) (&(c)->peers[(c)->self].header)
 
 static inline bool is_self(const struct core *c, unsigned int node)
@@ -827,13 +942,16 @@ static inline bool is_self(const struct core *c, unsigned int node)
 	return node == c->self;
 }
 
-/* The other node: with an arbiter there are just two (rule A1). */
+/* Returns the other node. A cluster with an arbiter has exactly two (A1). */
 static inline uint8_t core_pair_peer(const struct core *c)
 {
 	return (uint8_t)node_mask_first(c->membership.configured & ~node_bit(c->self));
 }
 
-/* Of two nodes this one has the higher number. The other one need not have 0 (rule J8). */
+/*
+ * Whether this node has the higher number of the two. The peer need not be node 0, because removed
+ * nodes keep their numbers (J8).
+ */
 static inline bool core_is_higher_of_pair(const struct core *c)
 {
 	return c->self > core_pair_peer(c);
@@ -866,7 +984,7 @@ static inline bool object_name_equal(const char a[NAME_SIZE], const char b[NAME_
 	return strncmp(a, b, NAME_SIZE) == 0;
 }
 
-/* Resource `i` of the group is to be stopped although the group runs (G12). */
+/* Whether resource `i` of the group must be stopped although the group runs (G12). */
 static inline bool record_stops_resource(const struct group_desired *record, unsigned int i)
 {
 	return record->stopped[i / 8] & 1U << i % 8;
@@ -878,13 +996,13 @@ static inline void record_set_resource_stop(struct group_desired *record, unsign
 		(uint8_t)((record->stopped[i / 8] & ~(1U << i % 8)) | (unsigned int)stop << i % 8);
 }
 
-/* The group is to stop: for good, or for a change of the configuration (C7). */
+/* Whether the group must stop, either permanently or for a configuration change (C7). */
 static inline bool record_stops_group(const struct group_desired *record)
 {
 	return record->target_state == TARGET_OFFLINE || record->paused;
 }
 
-/* 0 is left out: it means that nothing failed. */
+/* Skips 0, which means that no attempt has failed. */
 static inline uint8_t next_attempt_number(uint8_t attempt)
 {
 	return attempt == UINT8_MAX ? 1 : (uint8_t)(attempt + 1);

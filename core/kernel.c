@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The kernel path: what peers' kernels are asked, what their answers mean, and what this node's
- * kernel may grant (K6, K8, K9, K11). */
+/*
+ * The core's side of the BPF datapath: builds the probes for the peers' BPF responders, evaluates
+ * their replies, and decides which leases the local responder may grant (K6, K8, K9, K11).
+ */
 #include "core/internal.h"
 
 #include <string.h>
 
-#define PROBE_BEATS_MIN 6 /* to a timeout; of fewer each one may be needed */
-#define QUEUED_BEATS	2
-#define BASE_RTT_SMOOTHING	256
+#define PROBE_BEATS_MIN	   6 /* With fewer heartbeats per timeout, every probe may be needed. */
+#define QUEUED_BEATS	   2
+#define BASE_RTT_SMOOTHING 256
 
 void responder_advance_time(struct core *c, uint64_t add_us)
 {
@@ -22,7 +24,10 @@ void responder_advance_time(struct core *c, uint64_t add_us)
 	}
 }
 
-/* Since a probe was sent, without the time that this agent did not run (rule D3). */
+/*
+ * Returns the time since a probe was sent, excluding the time in which this daemon did not run
+ * (D3).
+ */
 static uint64_t running_time_since(const struct core *c, ha_time stamp)
 {
 	uint64_t within = ha_time_since(c->node.gap_end, stamp);
@@ -30,14 +35,19 @@ static uint64_t running_time_since(const struct core *c, ha_time stamp)
 	return ha_time_since(c->now, stamp) - (within < c->node.gap_us ? within : c->node.gap_us);
 }
 
-/* The agent of the peer has sent nothing for longer than any beat takes: what is missing was not
- * lost. */
+/*
+ * Whether the peer's daemon has sent nothing for longer than a heartbeat interval allows. The
+ * missing heartbeats were then never sent, not lost.
+ */
 static bool is_peer_daemon_late(const struct core *c, uint64_t age_us)
 {
 	return age_us >= c->cfg.interval_us + c->cfg.interval_us / 2;
 }
 
-/* How much longer a woken agent's first vector may be on its way, behind its kernel's answer. */
+/*
+ * Returns how much longer the first heartbeat of a resumed daemon may lag behind its responder's
+ * reply.
+ */
 static uint64_t wakeup_grace_left_us(const struct core *c, const struct peer_responder *k)
 {
 	uint64_t max_us = 2 * c->cfg.interval_us;
@@ -56,11 +66,14 @@ static void mark_probe_link_up(struct core *c, uint8_t node, uint8_t link, uint6
 	core_log(c, EVENT_KERNEL_UP, node, link, k->rtt_us);
 }
 
-/* Rule Q6. Of a life whose rows are not known here nobody can tell what it may hold. */
+/*
+ * Applies only to the incarnation whose records are known here, because another one may run
+ * anything (Q6).
+ */
 static void record_fips_blocked(struct core *c, struct peer *p, const struct bpf_probe_reply *a)
 {
-	if (a->fips_blocked_epoch <= p->responder.fips_blocked_epoch || a->from_incarnation != p->header.incarnation ||
-	    !member_change_grants_count(c, a->from))
+	if (a->fips_blocked_epoch <= p->responder.fips_blocked_epoch ||
+	    a->from_incarnation != p->header.incarnation || !member_change_grants_count(c, a->from))
 		return;
 	p->responder.fips_blocked_epoch = a->fips_blocked_epoch;
 	core_set_pending(c, TODO_PLACE | TODO_AGAIN);
@@ -71,7 +84,8 @@ bool responder_path_is_congested(const struct core *c, unsigned int node)
 	return ha_time_before(c->now, c->peers[node].responder.queued_until);
 }
 
-static bool is_first_reply_to_probe(const struct core *c, const struct peer_responder *k, ha_time stamp)
+static bool is_first_reply_to_probe(const struct core *c, const struct peer_responder *k,
+				    ha_time stamp)
 {
 	for (uint8_t i = 0; i < c->cfg.n_links; i++)
 		if (ha_time_reached(stamp, k->link_stamp[i]))
@@ -79,7 +93,10 @@ static bool is_first_reply_to_probe(const struct core *c, const struct peer_resp
 	return true;
 }
 
-/* Rule D9. A line that is long has no queue; that it has become longer is learnt slowly. */
+/*
+ * A long path is not a congested one, so the base round trip slowly follows a lasting increase
+ * (D9).
+ */
 static void update_congestion_estimate(struct core *c, struct peer_responder *k, uint64_t us)
 {
 	if (!k->base_rtt_us || us < k->base_rtt_us)
@@ -91,16 +108,18 @@ static void update_congestion_estimate(struct core *c, struct peer_responder *k,
 				  : HA_TIME_ZERO;
 }
 
-/* Rule K11. The peer's last vector was sent while this agent stood still: its loss is not the
- * peer's fault, and an earlier stall of the peer is over. */
+/*
+ * If the peer's last heartbeat was sent while this daemon was stalled, its loss is not the peer's
+ * fault, and any earlier stall of the peer has ended (K11).
+ */
 static void discount_local_stall(struct core *c, const struct bpf_probe_reply *a)
 {
 	struct peer *p = &c->peers[a->from];
 	uint64_t since_us = ha_time_since(a->stamp, c->node.gap_end);
 	uint64_t us = timeout_for_peer_us(c, a->from);
 
-	if (!p->unresponsive || a->from_incarnation != p->header.incarnation || a->age_us <= since_us ||
-	    a->age_us - since_us > c->node.gap_us)
+	if (!p->unresponsive || a->from_incarnation != p->header.incarnation ||
+	    a->age_us <= since_us || a->age_us - since_us > c->node.gap_us)
 		return;
 	us = a->age_us > us ? a->age_us : us;
 	p->silence_us = us < p->silence_us ? us : p->silence_us;
@@ -118,9 +137,13 @@ void responder_on_probe_reply(struct core *c, const struct core_event *event)
 		return;
 	p = &c->peers[a->from];
 	k = &p->responder;
-	/* an answer to this life of ours, newer than the last one: no recording (D1) */
-	if (a->incarnation != local_hb(c)->incarnation || !c->node.incarnation_stored || !p->verified ||
-	    !ha_time_reached(a->stamp, c->now) || !ha_time_before(k->link_stamp[link], a->stamp))
+	/*
+	 * Accept only a reply to this incarnation that is newer than the last one. This rules out
+	 * replays (D1).
+	 */
+	if (a->incarnation != local_hb(c)->incarnation || !c->node.incarnation_stored ||
+	    !p->verified || !ha_time_reached(a->stamp, c->now) ||
+	    !ha_time_before(k->link_stamp[link], a->stamp))
 		return;
 	silence_us = running_time_since(c, a->stamp);
 	if (is_first_reply_to_probe(c, k, a->stamp))
@@ -132,17 +155,18 @@ void responder_on_probe_reply(struct core *c, const struct core_event *event)
 	mark_probe_link_up(c, a->from, link, silence_us);
 	record_fips_blocked(c, p, a);
 	offload_on_probe_reply(c, event, silence_us);
-	if (a->grant &&
-	    member_change_grants_count(c, a->from)) /* in the name of its agent, which may be frozen (K8) */
+	/* The responder grants on behalf of its daemon, which may be frozen (K8). */
+	if (a->grant && member_change_grants_count(c, a->from))
 		lease_record_grant(c, a->from, a->stamp, a->lease_us);
 	if (ha_time_before(a->stamp, k->stamp))
-		return; /* a slower link */
+		return; /* A newer reply has already arrived on a faster link. */
 	k->stamp = a->stamp;
 	k->silence_us = silence_us;
 	k->incarnation = a->from_incarnation;
 	k->daemon_gone = a->daemon_gone;
 	k->lease_valid = a->lease_valid;
-	bool daemon_late = is_peer_daemon_late(c, a->age_us) && !(c->offload.on && offload_peer_may_be_idle(c, a->from));
+	bool daemon_late = is_peer_daemon_late(c, a->age_us) &&
+			   !(c->offload.on && offload_peer_may_be_idle(c, a->from));
 
 	if (k->daemon_late || daemon_late)
 		k->awake_us = 0;
@@ -154,13 +178,14 @@ void responder_on_probe_reply(struct core *c, const struct core_event *event)
 	k->received = c->now;
 }
 
-/* Only an answer brings a path back. One that never answered is not told about. */
+/* Only a reply brings a link back up. A link that has never replied is not logged. */
 void responder_expire_links(struct core *c, uint8_t node)
 {
 	struct peer_responder *k = &c->peers[node].responder;
 
 	for (uint8_t i = 0; i < c->cfg.n_links; i++) {
-		if (!(k->paths & 1U << i) || timeout_responder_remaining_us(c, node, k->link_silence_us[i]))
+		if (!(k->paths & 1U << i) ||
+		    timeout_responder_remaining_us(c, node, k->link_silence_us[i]))
 			continue;
 		k->paths = (uint8_t)(k->paths & ~(1U << i));
 		core_log(c, EVENT_KERNEL_DOWN, node, i, k->link_silence_us[i]);
@@ -173,9 +198,8 @@ uint64_t responder_stall_timeout_us(const struct core *c)
 }
 
 /*
- * How long `node` has stalled, by its kernel's word or by its silence, whichever is longer: an
- * agent that runs now and then, but is never heard, is waited for no longer than one that does
- * nothing.
+ * Uses the age that the responder reports or the peer's silence, whichever is longer. A daemon that
+ * runs now and then, but whose heartbeats never arrive, thus gets no more time than one that hangs.
  */
 uint64_t responder_stall_age_us(const struct core *c, unsigned int node)
 {
@@ -199,7 +223,10 @@ uint64_t responder_stall_left_us(const struct core *c, unsigned int node)
 	return left;
 }
 
-/* Rule K16: an agent that was killed has left its service to its kernel; any other end ends it. */
+/*
+ * A killed daemon leaves its lease to the BPF datapath. A daemon that ends in any other way ends
+ * the lease too (K16).
+ */
 static bool peer_may_still_serve(const struct peer_responder *k)
 {
 	return !k->daemon_gone || k->lease_valid;
@@ -211,15 +238,16 @@ bool responder_peer_is_unresponsive(const struct core *c, unsigned int node)
 	const struct peer_responder *k = &p->responder;
 	node_mask members = local_hb(c)->installed.members | local_hb(c)->accepted.members;
 
-	/* rule A3: who serves nothing must not keep the other from serving */
+	/* A peer without a lease serves nothing, and must not keep this node from serving (A3). */
 	if (c->cfg.arbiter && !p->header.lease_epoch)
 		return false;
 	return p->verified && member_change_grants_count(c, node) && !p->left_incarnation &&
 	       node_mask_has(members, node) && k->incarnation == p->header.incarnation &&
-	       peer_may_still_serve(k) && (k->daemon_late || p->unresponsive) && responder_stall_left_us(c, node);
+	       peer_may_still_serve(k) && (k->daemon_late || p->unresponsive) &&
+	       responder_stall_left_us(c, node);
 }
 
-/* A probe grants as a vector does, but not to a lease older than a view without `node` (K6). */
+/* A probe grants like a heartbeat, but not to a lease that predates a view without `node` (K6). */
 static bool may_grant_by_probe(const struct core *c, uint8_t node)
 {
 	const struct peer *p = &c->peers[node];
@@ -230,9 +258,9 @@ static bool may_grant_by_probe(const struct core *c, uint8_t node)
 }
 
 /*
- * The kernel of a member whose beats come needs no grants, and is asked only now and then: often
- * enough for its links and for a token that is young (K6). One that is late is asked each time,
- * unless that would make a queue longer (D9).
+ * A member whose heartbeats arrive needs no grants by probe. It is probed only often enough to
+ * monitor its links and keep a recent token (K6). A late member is probed every time, unless that
+ * would worsen congestion (D9).
  */
 bool core_probe_is_due(const struct core *c, uint8_t node)
 {
@@ -259,10 +287,14 @@ void core_build_probe(struct core *c, uint8_t node, ha_time now, struct bpf_prob
 		.to_incarnation = p->echo_incarnation,
 	};
 	p->responder.probed_at = c->now;
-	/* a newer view without it ends its lease; not by the word of another cluster (K5, D4) */
+	/*
+	 * A newer view without the peer ends its lease, but only if both belong to the same cluster
+	 * configuration (K5, D4).
+	 */
 	if (local_hb(c)->installed.epoch && member_change_grants_count(c, node)) {
 		ret->installed = local_hb(c)->installed.epoch;
-		ret->excluded = !c->cfg.arbiter && !node_mask_has(local_hb(c)->installed.members, node);
+		ret->excluded =
+			!c->cfg.arbiter && !node_mask_has(local_hb(c)->installed.members, node);
 	}
 	if (offload_is_local_prober(c) && !node_mask_has(c->offload.probers, node))
 		ret->wakeup_us = offload_max_probe_gap_us(c);
@@ -272,19 +304,21 @@ void core_build_probe(struct core *c, uint8_t node, ha_time now, struct bpf_prob
 	ret->token = p->responder.token;
 	ret->lease_us = local_hb(c)->lease_us;
 	p->grant_expiry =
-		ha_time_max(p->grant_expiry,
-			    ha_time_add(p->responder.received, lease_expiry_wait_us(c, ret->lease_us)));
+		ha_time_max(p->grant_expiry, ha_time_add(p->responder.received,
+							 lease_expiry_wait_us(c, ret->lease_us)));
 	ret->token_age_us = offload_token_age_us(c, node, ret->stamp);
 	if (ret->token_age_us)
-		p->grant_expiry =
-			ha_time_max(p->grant_expiry,
-				    ha_time_add(ret->stamp, lease_expiry_wait_us(c, ret->lease_us)));
+		p->grant_expiry = ha_time_max(
+			p->grant_expiry,
+			ha_time_add(ret->stamp, lease_expiry_wait_us(c, ret->lease_us)));
 }
 
-/* ---- what this node's kernel may grant in its agent's name (rules K8, K9) ---- */
+/* ---- grants that the local BPF responder makes on the daemon's behalf (K8, K9) ---- */
 
-/* The table is handed over before anything is sent; who is left out counts as granted to until the
- * kernel has let go. */
+/*
+ * The table is installed before anything is sent. A node that it omits still counts as being
+ * granted leases until the revocation is confirmed.
+ */
 static void fill_delegation(const struct core *c, struct delegation *d)
 {
 	memset(d, 0, sizeof *d);
@@ -319,7 +353,7 @@ void delegation_update(struct core *c)
 	(void)core_emit_action(c, CORE_ACTION_DELEGATE);
 }
 
-/* Rule R5: longer leases than these are not granted from here on. */
+/* From now on, the responder grants no longer leases than those of the current delegation (R5). */
 static void record_shorter_delegated_lease(struct core *c)
 {
 	if (c->bpf.longest_lease_us <= c->bpf.delegation.lease_us)
@@ -344,11 +378,14 @@ void delegation_on_revoked(struct core *c, const struct core_event *event)
 		if (c->bpf.delegation.incarnation[n] || number < p->revoking_delegation)
 			continue;
 		c->bpf.delegated &= ~node_bit(n);
-		if (at.us) /* rule P4: with the longest lease */
+		if (at.us) /* Assume the longest lease (P4). */
 			p->grant_expiry = ha_time_max(
 				p->grant_expiry,
 				ha_time_add(at, lease_expiry_wait_us(c, c->lease.longest_us)));
-		/* what was told meanwhile is no end that anybody can wait for */
+		/*
+		 * The heartbeats sent meanwhile gave no grant expiry that the coordinator could
+		 * wait for.
+		 */
 		if (node_mask_has(c->bpf.sent_while_revoking, n))
 			core_set_pending(c, TODO_SEND);
 		c->bpf.sent_while_revoking &= ~node_bit(n);

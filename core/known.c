@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What this node knows of itself and of its peers: questions that all others ask. */
+/* Basic queries about this node and its peers, which all other files of the core use. */
 #include "core/internal.h"
 
 void core_init_local_header(struct core *c)
@@ -25,7 +25,7 @@ bool node_is_leaving(const struct core *c, unsigned int node)
 		record->target_state == TARGET_OFFLINE);
 }
 
-/* Rule O6: it was told to leave, and is not back. */
+/* A node holds the reboot lock from the request to leave until it is back online (O6). */
 bool node_has_reboot_lock(const struct core *c, unsigned int node)
 {
 	const struct node_desired *record = &c->desired.nodes[node];
@@ -51,7 +51,6 @@ node_mask node_set_where_group_failed(const struct core *c, uint16_t group)
 	return mask;
 }
 
-/* Rule G14: a start has failed there for good, and the group stays as it is. */
 bool node_gave_up_group_start(const struct core *c, uint16_t group, unsigned int node)
 {
 	const struct group *g = &c->groups.entries[group];
@@ -88,7 +87,10 @@ enum resource_state core_get_resource_state(const struct core *c, uint16_t resou
 	return r->state == RESOURCE_OFFLINE && r->standby ? RESOURCE_STANDBY : r->state;
 }
 
-/* Rule L4: from the receipt of the newest granted stamp until the grant has surely run out. */
+/*
+ * Returns the time from the receipt of a granted stamp until that grant has certainly expired,
+ * allowing for clock drift and the margin (L4).
+ */
 uint64_t lease_expiry_wait_us(const struct core *c, uint64_t lease_us)
 {
 	return lease_us + lease_us / 1000000 * c->cfg.drift_ppm +
@@ -97,7 +99,8 @@ uint64_t lease_expiry_wait_us(const struct core *c, uint64_t lease_us)
 
 uint64_t lease_exclusion_epoch(const struct core *c, unsigned int node)
 {
-	return c->cfg.arbiter ? 0 : c->peers[node].excluded; /* rule A4 */
+	/* With an arbiter, a single-node view excludes no peer (A4). */
+	return c->cfg.arbiter ? 0 : c->peers[node].excluded;
 }
 
 bool node_local_groups_offline(const struct core *c)
@@ -108,7 +111,7 @@ bool node_local_groups_offline(const struct core *c)
 	return true;
 }
 
-/* Rule Q5: nothing here serves anybody, nor will before another view. */
+/* Whether this node serves nothing, and cannot begin to before it joins another view (Q5). */
 bool node_local_holds_nothing(const struct core *c)
 {
 	for (uint16_t i = 0; i < c->cfg.n_resources; i++)
@@ -149,7 +152,7 @@ bool core_has_unresponsive_member(const struct core *c)
 	return false;
 }
 
-/* Whom node `n` hears, by its newest vector, in the incarnation we know. */
+/* Returns the nodes that `n` reports as reachable, in the incarnations that this node knows. */
 static node_mask peers_reachable_from(const struct core *c, unsigned int n)
 {
 	const struct heartbeat_header *h = &c->peers[n].header;
@@ -186,7 +189,7 @@ node_mask view_newest_members(const struct core *c)
 	return newest.members;
 }
 
-/* Rules X7, X11: the newest incarnation that anybody knows of; 0: none. */
+/* Returns the newest incarnation of `n` that is known from any source, or 0 (X7, X11). */
 uint64_t node_newest_known_incarnation(const struct core *c, unsigned int n)
 {
 	uint64_t newest = c->peers[n].echo_incarnation;
@@ -194,7 +197,8 @@ uint64_t node_newest_known_incarnation(const struct core *c, unsigned int n)
 	for (uint8_t b = 0; b < c->cfg.n_nodes; b++) {
 		const struct peer *p = &c->peers[b];
 
-		if (b != n && !is_self(c, b) && p->verified && p->header.peer[n].incarnation > newest)
+		if (b != n && !is_self(c, b) && p->verified &&
+		    p->header.peer[n].incarnation > newest)
 			newest = p->header.peer[n].incarnation;
 	}
 	if (c->desired.nodes[n].version.epoch && c->desired.nodes[n].incarnation > newest)

@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Leases: what we grant, and what is granted to us (rules L1 to L8, V6, K7). */
+/*
+ * Leases: the grants that this node gives to its peers, and its own lease, which rests on their
+ * grants (L1 to L8, V6, K7).
+ */
 #include "core/internal.h"
 
-/* Rule V6. The promise stays. */
+/* Uninstalls the view and withdraws its acceptance. The promised epoch stays (V6). */
 static void discard_view(struct core *c)
 {
 	if (local_hb(c)->installed.epoch)
@@ -13,7 +16,9 @@ static void discard_view(struct core *c)
 	core_set_pending(c, TODO_PLACE);
 }
 
-/* Rule L8: `node` has no lease, or one that is not older than the last view without it. */
+/*
+ * Whether `node` has no lease, or one that is not older than the last view that excluded it (L8).
+ */
 static bool lease_postdates_exclusion(const struct core *c, unsigned int node)
 {
 	uint64_t epoch = c->peers[node].header.lease_epoch;
@@ -26,12 +31,16 @@ bool lease_may_grant(const struct core *c, unsigned int node)
 	const struct peer *p = &c->peers[node];
 
 	return c->node.incarnation_stored && !is_self(c, node) && p->reachable && p->verified &&
-	       member_change_grants_count(c, node) && node_mask_has(local_hb(c)->accepted.members, node) &&
+	       member_change_grants_count(c, node) &&
+	       node_mask_has(local_hb(c)->accepted.members, node) &&
 	       p->header.incarnation == p->member_incarnation &&
 	       p->header.incarnation == p->echo_incarnation;
 }
 
-/* Rule L1. The stamp that is granted is that of `head`. */
+/*
+ * Whether the next heartbeat grants `node` a lease. The grant is for the stamp in the peer's
+ * verified header (L1).
+ */
 bool lease_is_granted_to(const struct core *c, unsigned int node)
 {
 	const struct peer *p = &c->peers[node];
@@ -40,13 +49,17 @@ bool lease_is_granted_to(const struct core *c, unsigned int node)
 	       lease_postdates_exclusion(c, node);
 }
 
-/* Until when `node` granted, knowing the view that is installed here (rule L8). */
+/*
+ * Returns the end of the grant from `node`, if that node has accepted the view that is installed
+ * here (L8). Otherwise returns HA_TIME_ZERO.
+ */
 static ha_time in_view_grant_until(const struct core *c, unsigned int node)
 {
 	const struct heartbeat_header *h = &c->peers[node].header;
 	const struct peer_entry *our_entry = &h->peer[c->self];
 
-	if (!node_has_accepted_view(c, node) || !our_entry->grant || our_entry->incarnation != local_hb(c)->incarnation ||
+	if (!node_has_accepted_view(c, node) || !our_entry->grant ||
+	    our_entry->incarnation != local_hb(c)->incarnation ||
 	    !ha_time_before(c->lease.grants_after, our_entry->stamp) ||
 	    !ha_time_reached(our_entry->stamp, c->now))
 		return HA_TIME_ZERO;
@@ -54,12 +67,12 @@ static ha_time in_view_grant_until(const struct core *c, unsigned int node)
 }
 
 /*
- * The instant until which those who granted, with ourselves, are enough; HA_TIME_ZERO if they
- * are not. `until` is by node; that of self is not looked at.
+ * Returns the time until which this node and its granters satisfy `enough`, or HA_TIME_ZERO if they
+ * do not. `until_by` is indexed by node, and this node's entry is ignored.
  */
 static ha_time sufficient_grants_until(const struct core *c, const ha_time until_by[NODES_MAX],
-			     bool (*enough)(const struct core *c, node_mask granting),
-			     node_mask *ret_granting)
+				       bool (*enough)(const struct core *c, node_mask granting),
+				       node_mask *ret_granting)
 {
 	node_mask granting = node_bit(c->self), remaining = votes_all_nodes(c) & ~granting;
 	ha_time until = HA_TIME_NEVER;
@@ -82,26 +95,30 @@ static ha_time sufficient_grants_until(const struct core *c, const ha_time until
 }
 
 static ha_time majority_grants_until(const struct core *c, const ha_time until_by[NODES_MAX],
-			    node_mask *ret_granting)
+				     node_mask *ret_granting)
 {
 	return sufficient_grants_until(c, until_by, votes_is_majority, ret_granting);
 }
 
-/* Rule B10: by the grants of those with whom this node has the hold, and no longer than that. */
+/* Counts only the grants from our half, and ends no later than the disk lock (B10). */
 static ha_time disk_lock_lease_until(const struct core *c, const ha_time until_by[NODES_MAX],
-			  node_mask *ret_granting)
+				     node_mask *ret_granting)
 {
 	ha_time half_by[NODES_MAX];
 
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
 		half_by[n] = node_mask_has(c->qdisk.against, n) ? HA_TIME_ZERO : until_by[n];
-	return ha_time_min(sufficient_grants_until(c, half_by, votes_is_half_with_disk_lock, ret_granting),
-			   c->qdisk.lock_until);
+	return ha_time_min(
+		sufficient_grants_until(c, half_by, votes_is_half_with_disk_lock, ret_granting),
+		c->qdisk.lock_until);
 }
 
-/* Rules L9, A3, B10: by our own word, for as long as a stalled agent does not count as failed. */
+/*
+ * Returns the end of a lease without a majority (L9, A3, B10). Only the daemon can extend such a
+ * lease, so it lasts no longer than peers wait for an unresponsive daemon.
+ */
 static ha_time even_split_lease_until(const struct core *c, const ha_time until_by[NODES_MAX],
-			  node_mask *ret_granting)
+				      node_mask *ret_granting)
 {
 	uint64_t self_grant_us = local_hb(c)->lease_us;
 	ha_time until;
@@ -112,12 +129,17 @@ static ha_time even_split_lease_until(const struct core *c, const ha_time until_
 	}
 	if (self_grant_us < c->cfg.stall_timeout_us)
 		self_grant_us = c->cfg.stall_timeout_us;
-	until = c->cfg.disk_timeout_us ? disk_lock_lease_until(c, until_by, ret_granting)
-				       : sufficient_grants_until(c, until_by, split_half_sustains_lease, ret_granting);
+	until = c->cfg.disk_timeout_us
+			? disk_lock_lease_until(c, until_by, ret_granting)
+			: sufficient_grants_until(c, until_by, split_half_sustains_lease,
+						  ret_granting);
 	return ha_time_min(until, ha_time_add(c->now, self_grant_us));
 }
 
-/* Rule B10b: what others grant does not go on by the hold, which can then be let go, or lost. */
+/*
+ * With a quorum disk, a lease that a majority supports does not rely on the lock, so that the lock
+ * can be released or lost (B10b).
+ */
 static bool needs_even_split_lease(const struct core *c)
 {
 	if (!c->cfg.disk_timeout_us)
@@ -135,7 +157,9 @@ static node_mask peers_still_granting(const struct core *c)
 	return mask;
 }
 
-/* Rules L3, L7, V6: nothing is held from here on, and only a new view brings it back. */
+/*
+ * After this, the node may run nothing, and only a new view can give it a lease again (L3, L7, V6).
+ */
 void lease_terminate(struct core *c)
 {
 	final_action_on_quorum_loss(c);
@@ -144,7 +168,7 @@ void lease_terminate(struct core *c)
 	c->lease.until = c->lease.quorum_until = HA_TIME_ZERO;
 	local_hb(c)->lease_epoch = 0;
 	c->lease.grants_after = c->now;
-	/* rule G6: whatever failed here before the node fell out gets another chance */
+	/* Groups that failed here before the node lost its lease may be tried here again (G6). */
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
 		c->groups.entries[g].failed_attempt = 0;
 		c->groups.entries[g].halted = false;
@@ -155,14 +179,18 @@ void lease_terminate(struct core *c)
 	core_set_pending(c, TODO_GROUPS | TODO_AGAIN);
 }
 
-/* Rule L6. A machine that was paused may also take the hold on the quorum disk for its own: whoever
- * has a newer view without this node has it, or needs none. */
+/*
+ * Ends the lease because a newer view excludes this node (L6). A machine that was paused may also
+ * wrongly believe that it holds the disk lock, but the newer view either has the lock or needs
+ * none.
+ */
 void lease_end_on_exclusion(struct core *c, uint8_t node, uint64_t epoch)
 {
 	core_log(c, EVENT_LEASE_REFUSED, node, epoch);
 	if (c->qdisk.lock_until.us)
 		core_log(c, EVENT_DISK_HOLD_LOST, c->self, 1);
-	c->qdisk.lock_until = HA_TIME_ZERO; /* until a round shows that it is */
+	/* until a disk cycle shows that the lock is still ours */
+	c->qdisk.lock_until = HA_TIME_ZERO;
 	lease_terminate(c);
 }
 
@@ -179,12 +207,16 @@ void lease_record_grant(struct core *c, uint8_t node, ha_time stamp, uint64_t le
 {
 	struct peer *p = &c->peers[node];
 
-	/* rules L2, L7; a stamp from the future is not one of ours */
+	/*
+	 * Ignore grants for stamps from before the current lease (L2, L7), and stamps from the
+	 * future, which cannot be ours.
+	 */
 	if (ha_time_reached(stamp, c->now) && ha_time_before(c->lease.grants_after, stamp))
 		p->lease_until = ha_time_max(p->lease_until, ha_time_add(stamp, lease_us));
 }
 
-void lease_apply_heartbeat_grant(struct core *c, uint8_t node, const struct heartbeat_header *header)
+void lease_apply_heartbeat_grant(struct core *c, uint8_t node,
+				 const struct heartbeat_header *header)
 {
 	const struct peer_entry *our_entry = &header->peer[c->self];
 
@@ -192,22 +224,29 @@ void lease_apply_heartbeat_grant(struct core *c, uint8_t node, const struct hear
 		lease_record_grant(c, node, our_entry->stamp, header->lease_us);
 }
 
-/* A row of an epoch that we never promised is of a view that was installed without us (L6). */
+/*
+ * A record from an epoch that we never promised comes from a view that was installed without us
+ * (L6).
+ */
 bool lease_check_newer_record(struct core *c, uint8_t node, const struct record_version *theirs,
-			const struct record_version *ours)
+			      const struct record_version *ours)
 {
 	if (record_version_compare(theirs, ours) <= 0)
 		return false;
-	/* with an arbiter it may be a view of the other alone, and no quorum (rule A4) */
-	if (local_hb(c)->installed.epoch && theirs->epoch > local_hb(c)->promised && !c->cfg.arbiter)
+	/*
+	 * With an arbiter, it may come from the peer's single-node view, which is no quorum against
+	 * us (A4).
+	 */
+	if (local_hb(c)->installed.epoch && theirs->epoch > local_hb(c)->promised &&
+	    !c->cfg.arbiter)
 		lease_end_on_exclusion(c, node, theirs->epoch);
 	records_observe_epoch(c, theirs->epoch);
 	return true;
 }
 
 /*
- * Rule L6. A view that is merely accepted does not count: it may be a proposal that nobody else
- * will ever follow, of a node that has long been outside.
+ * Only an installed view without this node ends its lease (L6). A view that is merely accepted may
+ * be the proposal of a node that has long been outside, which no other node will follow.
  */
 void lease_check_for_exclusion(struct core *c, uint8_t node, const struct heartbeat_header *header)
 {
@@ -218,13 +257,17 @@ void lease_check_for_exclusion(struct core *c, uint8_t node, const struct heartb
 	lease_end_on_exclusion(c, node, header->installed.epoch);
 }
 
-/* Rule L8: a lease begins, and dates from a newer view, only by grants that know that view. */
+/*
+ * A lease begins, or moves to a newer epoch, only through grants from nodes that have accepted that
+ * view (L8).
+ */
 static void try_acquire_lease(struct core *c)
 {
 	ha_time until_by[NODES_MAX] = {{0}}, until;
 	node_mask granting = 0;
 
-	if (!node_has_accepted_view(c, c->self) || local_hb(c)->installed.epoch != local_hb(c)->promised ||
+	if (!node_has_accepted_view(c, c->self) ||
+	    local_hb(c)->installed.epoch != local_hb(c)->promised ||
 	    local_hb(c)->lease_epoch == local_hb(c)->installed.epoch ||
 	    (!c->lease.valid && !node_local_groups_offline(c)))
 		return;
@@ -242,7 +285,10 @@ static void try_acquire_lease(struct core *c)
 		return;
 	c->lease.valid = true;
 	c->lease.number++;
-	/* rule L7: what was granted before, to a node that held nothing, must not prolong it */
+	/*
+	 * Earlier grants were made to a node that reported no lease, and must not extend this one
+	 * (L7).
+	 */
 	c->lease.grants_after = c->now;
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
 		c->peers[n].lease_until = HA_TIME_ZERO;
@@ -256,7 +302,7 @@ static void extend_lease_in_even_split(struct core *c, const ha_time until_by[NO
 	node_mask granting = 0;
 	ha_time until = even_split_lease_until(c, until_by, &granting);
 
-	/* in large steps, since the kernel is told of each */
+	/* Extend in large steps, because each one updates the BPF datapath. */
 	if (ha_time_since(until, c->now) / 2 > ha_time_since(c->lease.until, c->now))
 		c->lease.until = until;
 	/* Rule A20: a lease that is about to end uses all that the arbiter's last reply allows. */
@@ -264,20 +310,23 @@ static void extend_lease_in_even_split(struct core *c, const ha_time until_by[NO
 		c->lease.until = ha_time_max(c->lease.until, until);
 }
 
-/* Notes, and logs, whether the lease goes on by half of the votes only. */
+/* Records and logs whether only half of the votes support the lease. */
 static void update_even_split_flag(struct core *c)
 {
 	bool by_even_split = ha_time_reached(c->lease.quorum_until, c->now);
 
 	if (by_even_split == c->lease.by_even_split || ha_time_reached(c->lease.until, c->now))
 		return;
-	core_log(c, EVENT_LEASE_BY_HALF, NODE_NONE, by_even_split && c->cfg.arbiter ? 2 : by_even_split);
+	core_log(c, EVENT_LEASE_BY_HALF, NODE_NONE,
+		 by_even_split && c->cfg.arbiter ? 2 : by_even_split);
 	c->lease.by_even_split = by_even_split;
 	core_set_pending(c, TODO_GROUPS);
 }
 
-/* Rule L3: a valid lease goes on by any grant. It never becomes shorter but by lease_end(), and
- * when the peer of a pair returns (K16a). */
+/*
+ * Any grant extends a valid lease (L3). The lease is shortened only by lease_terminate(), and when
+ * the peer of a pair returns (K16a).
+ */
 static void extend_lease(struct core *c)
 {
 	ha_time until_by[NODES_MAX] = {{0}}, until;
@@ -297,8 +346,9 @@ static void extend_lease(struct core *c)
 }
 
 /*
- * Rule K7, before the end of the lease is looked at: what the kernel was granted while this agent
- * did not run. It took grants only while the lease was valid, so there is no gap before them.
+ * Applies the grants that the BPF datapath received while this daemon did not run. This must
+ * precede the expiry check. The datapath accepts grants only while the lease is valid, so the lease
+ * had no gap (K7).
  */
 void lease_apply_bpf_grants(struct core *c, const struct core_event *event, uint64_t elapsed_us)
 {
@@ -307,7 +357,7 @@ void lease_apply_bpf_grants(struct core *c, const struct core_event *event, uint
 
 	if (!c->lease.valid || event->kernel.lease != c->lease.number)
 		return;
-	if (event->kernel.refused_epoch) { /* a newer view has gone on without us (K5) */
+	if (event->kernel.refused_epoch) { /* A newer view has excluded this node (K5). */
 		lease_end_on_exclusion(c, event->kernel.refused_by, event->kernel.refused_epoch);
 		return;
 	}
@@ -324,8 +374,9 @@ void lease_apply_bpf_grants(struct core *c, const struct core_event *event, uint
 }
 
 /*
- * The end of the lease as told to the kernel, which goes by it where no agent runs: no later than
- * this site is surely active (docs/sites.md, Z3). After that the agent stops what is concerned.
+ * The BPF datapath enforces this time even if no daemon runs, so it must not be later than the end
+ * of the site lease (docs/sites.md, Z3). Once the site lease has ended, the daemon stops the
+ * affected groups.
  */
 static ha_time lease_end_for_datapath(const struct core *c)
 {
@@ -334,7 +385,7 @@ static ha_time lease_end_for_datapath(const struct core *c)
 	return ha_time_before(c->now, site) ? ha_time_min(site, c->lease.until) : c->lease.until;
 }
 
-/* The drivers, and the kernel (rule K2), follow each change. */
+/* Passes each change of the lease to the drivers and the BPF datapath (K2). */
 static void publish_lease_change(struct core *c)
 {
 	uint64_t installed = local_hb(c)->installed.epoch;

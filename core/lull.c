@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The lull (docs/kernel.md, K19 to K22): while nothing happens, only the pacers keep the beat, by
- * probes. The other agents sleep, and their kernels wake them when a probe is missing.
+ * Heartbeat offload (docs/kernel.md, K19 to K22). While the cluster is quiescent, only the probers
+ * stay active, and their BPF probes replace most heartbeats. The other daemons are idle, and a BPF
+ * timer wakes them when a probe is missing.
  *
- *   awake -> the first pacer offers it -> the others do -> all have: it is on
- *     ^------- anything changes, anything is late, or somebody offers it no more -------'
+ * The lowest prober offers offload first, the other nodes follow, and it is on once all offer it.
+ * It ends when anything changes, anything is late, or a node withdraws its offer.
  */
 #include "core/internal.h"
 
@@ -18,7 +19,7 @@ static node_mask get_peer_offer(const struct core *c, unsigned int node)
 	return c->peers[node].reachable ? heartbeat_offload_probers(&c->peers[node].header) : 0;
 }
 
-/* What another node offers as the first pacer; 0: none does. */
+/* Returns the probers that a peer offers as the lowest prober, or 0 if no peer does. */
 static node_mask get_lead_prober_offer(const struct core *c)
 {
 	unsigned int n;
@@ -44,8 +45,9 @@ bool core_is_offload_idle(const struct core *c)
 
 node_mask core_offload_probers(const struct core *c)
 {
-	node_mask probers =
-		c->offload.probers || !c->cfg.offload_interval_us ? c->offload.probers : get_lead_prober_offer(c);
+	node_mask probers = c->offload.probers || !c->cfg.offload_interval_us
+				    ? c->offload.probers
+				    : get_lead_prober_offer(c);
 
 	return node_mask_has(probers, c->self) ? 0 : probers;
 }
@@ -69,7 +71,7 @@ uint64_t offload_max_heartbeat_gap_us(const struct core *c)
 	return c->cfg.offload_interval_us + c->cfg.timeout_us + c->cfg.interval_us;
 }
 
-/* When a vector or an answer is overdue on a link that works. */
+/* Returns when a heartbeat or a probe reply becomes overdue on a working link. */
 static ha_time heartbeat_overdue_at(const struct core *c)
 {
 	ha_time oldest = c->now;
@@ -80,13 +82,14 @@ static ha_time heartbeat_overdue_at(const struct core *c)
 
 		for (uint8_t k = 0; k < c->cfg.n_links; k++)
 			if (p->paths & 1U << k)
-				oldest = ha_time_min(oldest, ha_time_min(p->link_received[k],
-									 p->responder.link_stamp[k]));
+				oldest = ha_time_min(oldest,
+						     ha_time_min(p->link_received[k],
+								 p->responder.link_stamp[k]));
 	}
 	return ha_time_add(oldest, offload_max_heartbeat_gap_us(c));
 }
 
-/* When a beat is late on a link that works. */
+/* Returns when the silence on a working link becomes long enough to end the offload. */
 static ha_time probe_late_at(const struct core *c)
 {
 	uint64_t longest = 0, late = offload_max_probe_gap_us(c);
@@ -102,7 +105,7 @@ static ha_time probe_late_at(const struct core *c)
 	return ha_time_add(c->now, longest < late ? late - longest : 0);
 }
 
-/* When our kernel rings, if no more probes of these come. */
+/* Returns when the local BPF timer fires if no more probes arrive from `probers`. */
 static ha_time wakeup_timer_fires_at(const struct core *c, node_mask probers)
 {
 	ha_time oldest = c->now;
@@ -113,8 +116,11 @@ static ha_time wakeup_timer_fires_at(const struct core *c, node_mask probers)
 	return ha_time_add(oldest, offload_max_probe_gap_us(c));
 }
 
-/* Rule K21: a pacer was there until its last probe, and all others as long as no pacer says
- * otherwise. Only from the alarm on this agent should have run. */
+/*
+ * On an idle node, a prober counts as alive until its last probe, and all other nodes for as long
+ * as no prober says otherwise. The daemon counts as stalled only from the moment at which the timer
+ * fired (K21).
+ */
 uint64_t offload_advance_time(struct core *c, const struct core_event *event, uint64_t elapsed_us)
 {
 	uint64_t overslept_us;
@@ -135,8 +141,11 @@ uint64_t offload_advance_time(struct core *c, const struct core_event *event, ui
 				p->link_silence_us[k] = p->silence_us;
 	}
 	overslept_us =
-		ha_time_since(c->now, ha_time_min(wakeup_timer_fires_at(c, c->offload.probers), heartbeat_overdue_at(c)));
-	/* Rule D3: as late as a step that comes two intervals after the last beat. */
+		ha_time_since(c->now, ha_time_min(wakeup_timer_fires_at(c, c->offload.probers),
+						  heartbeat_overdue_at(c)));
+	/*
+	 * Treat this like a step that comes more than two intervals after the last heartbeat (D3).
+	 */
 	c->node.input_missed |= offload_max_probe_gap_us(c) + overslept_us > 2 * c->cfg.interval_us;
 	return overslept_us < elapsed_us ? overslept_us : elapsed_us;
 }
@@ -148,7 +157,7 @@ bool offload_must_probe(const struct core *c, unsigned int node)
 	return c->offload.probers || node_mask_has(c->offload.tokens_needed, node);
 }
 
-/* Rule K20: for a pacer the answer stands for the vector. */
+/* For a prober, a probe reply takes the place of a heartbeat (K20). */
 void offload_on_probe_reply(struct core *c, const struct core_event *event, uint64_t silence_us)
 {
 	const struct bpf_probe_reply *a = &event->probe.reply;
@@ -160,8 +169,9 @@ void offload_on_probe_reply(struct core *c, const struct core_event *event, uint
 		c->offload.tokens_needed &= ~node_bit(a->from);
 		c->offload.grants_due = true;
 	}
-	if (!offload_is_local_prober(c) || get_peer_offer(c, a->from) != c->offload.probers || a->daemon_gone || !a->grant ||
-	    !a->lease_valid || a->from_incarnation != p->header.incarnation ||
+	if (!offload_is_local_prober(c) || get_peer_offer(c, a->from) != c->offload.probers ||
+	    a->daemon_gone || !a->grant || !a->lease_valid ||
+	    a->from_incarnation != p->header.incarnation ||
 	    (!offload_peer_may_be_idle(c, a->from) && a->age_us >= offload_max_probe_gap_us(c)))
 		return;
 	p->silence_us = silence_us < p->silence_us ? silence_us : p->silence_us;
@@ -169,18 +179,22 @@ void offload_on_probe_reply(struct core *c, const struct core_event *event, uint
 		*link_us = silence_us;
 }
 
-/* Rule K22: the token is a beat old, and a sleeper has no other grants. Rounded so that the lease
- * is over in time on the slowest clock, too. */
+/*
+ * The token is one interval old, and an idle node has no other grants, so the grant runs from the
+ * probe instead (K22). The age is rounded down so that the lease expires in time even on the
+ * slowest clock.
+ */
 uint64_t offload_token_age_us(const struct core *c, unsigned int node, ha_time now)
 {
 	uint64_t us = ha_time_since(now, c->peers[node].responder.received);
 
-	if (!offload_is_local_prober(c) || !offload_peer_may_be_idle(c, node) || !us || us > offload_max_probe_gap_us(c))
+	if (!offload_is_local_prober(c) || !offload_peer_may_be_idle(c, node) || !us ||
+	    us > offload_max_probe_gap_us(c))
 		return 0;
 	return us - us * c->cfg.drift_ppm / 1000000 - 1;
 }
 
-/* ---- beginning and end ---- */
+/* ---- starting and ending the offload ---- */
 
 static bool node_runs_no_group(const struct core *c, unsigned int node)
 {
@@ -201,7 +215,10 @@ static bool probers_sustain_all_leases(const struct core *c, node_mask probers)
 	return probers != 0;
 }
 
-/* Rule K19: who runs something, and as many others as the leases of the sleepers need. */
+/*
+ * The probers are all nodes that run a group, and as many others as the leases of the idle nodes
+ * require (K19).
+ */
 static node_mask choose_probers(const struct core *c)
 {
 	node_mask probers = 0;
@@ -214,12 +231,12 @@ static node_mask choose_probers(const struct core *c)
 	return probers;
 }
 
-/* Arbiters, quorum disks and sites go by each vector. */
+/* Arbiters, quorum disks and sites depend on every heartbeat. */
 static bool is_offload_supported(const struct core *c)
 {
-	return c->cfg.offload_interval_us && c->cfg.kernel && c->cfg.n_nodes <= OFFLOAD_NODES_MAX && all_peers(c) &&
-	       !c->cfg.arbiter && !c->cfg.pings_arbiter && !c->cfg.disk_timeout_us &&
-	       !c->cfg.site_lease_us && !c->connectivity.local.starved;
+	return c->cfg.offload_interval_us && c->cfg.kernel && c->cfg.n_nodes <= OFFLOAD_NODES_MAX &&
+	       all_peers(c) && !c->cfg.arbiter && !c->cfg.pings_arbiter &&
+	       !c->cfg.disk_timeout_us && !c->cfg.site_lease_us && !c->connectivity.local.starved;
 }
 
 static bool is_local_state_stable(const struct core *c)
@@ -227,9 +244,10 @@ static bool is_local_state_stable(const struct core *c)
 	const struct heartbeat_header *h = local_hb(c);
 
 	return h->mode == NODE_MODE_ONLINE && h->installed.members == votes_all_nodes(c) &&
-	       h->proposed == votes_all_nodes(c) && c->lease.valid && h->lease_epoch == h->promised &&
-	       !c->requests.n_queued && !h->pending_hash && c->ratio.applied == 1 &&
-	       c->desired.cluster.ratio <= 1 && !c->desired.cluster.changes_members &&
+	       h->proposed == votes_all_nodes(c) && c->lease.valid &&
+	       h->lease_epoch == h->promised && !c->requests.n_queued && !h->pending_hash &&
+	       c->ratio.applied == 1 && c->desired.cluster.ratio <= 1 &&
+	       !c->desired.cluster.changes_members &&
 	       ha_time_since(c->now, c->heartbeat.changed_at) >= c->cfg.timeout_us;
 }
 
@@ -242,40 +260,47 @@ static bool is_cluster_quiescent(struct core *c)
 	node_mask_for_each (n, all_peers(c)) {
 		const struct peer *p = &c->peers[n];
 
-		if (p->unresponsive || p->config_differs || !p->paths || p->paths != p->responder.paths ||
-		    !node_has_accepted_view(c, n) || p->header.desired_digest != local_hb(c)->desired_digest ||
+		if (p->unresponsive || p->config_differs || !p->paths ||
+		    p->paths != p->responder.paths || !node_has_accepted_view(c, n) ||
+		    p->header.desired_digest != local_hb(c)->desired_digest ||
 		    !records_peer_is_complete(c, n))
 			return false;
 	}
 	return ha_time_before(c->now, ha_time_min(probe_late_at(c), heartbeat_overdue_at(c)));
 }
 
-/* All kernels answer fast enough: with a longer round trip a pacer would find each answer late. */
+/* With a longer round trip, a prober would consider every reply late. */
 static bool are_probe_replies_prompt(const struct core *c)
 {
 	unsigned int n;
 
 	node_mask_for_each (n, all_peers(c)) {
-		if (c->peers[n].responder.rtt_us >= offload_max_probe_gap_us(c) - c->cfg.interval_us)
+		if (c->peers[n].responder.rtt_us >=
+		    offload_max_probe_gap_us(c) - c->cfg.interval_us)
 			return false;
 	}
 	return true;
 }
 
-/* The first pacer waits longest, so that all have been awake for a timeout when he offers it. */
+/*
+ * The lowest prober waits longest, so that all nodes have been awake for a timeout when it makes
+ * its offer.
+ */
 static void offer_offload_if_ready(struct core *c)
 {
 	uint64_t awake_us = ha_time_since(c->now, c->offload.since);
 	node_mask probers;
 
-	if (awake_us < c->cfg.timeout_us || !is_cluster_quiescent(c) || !are_probe_replies_prompt(c))
+	if (awake_us < c->cfg.timeout_us || !is_cluster_quiescent(c) ||
+	    !are_probe_replies_prompt(c))
 		return;
 	probers = choose_probers(c);
 	if (node_mask_first(probers) == c->self ? awake_us < 2 * c->cfg.timeout_us
-					       : probers != get_lead_prober_offer(c))
+						: probers != get_lead_prober_offer(c))
 		return;
-	if (!node_mask_has(probers, c->self) && ha_time_reached(wakeup_timer_fires_at(c, probers), c->now))
-		return; /* our kernel would not ring */
+	if (!node_mask_has(probers, c->self) &&
+	    ha_time_reached(wakeup_timer_fires_at(c, probers), c->now))
+		return; /* The local BPF timer is not armed, and would not wake this daemon. */
 	c->offload.probers = probers;
 	c->offload.tokens_needed = 0;
 	c->offload.since = c->now;
@@ -296,7 +321,7 @@ static bool all_peers_offer_same(const struct core *c)
 void offload_end(struct core *c)
 {
 	if (core_is_offload_idle(c)) {
-		/* a beat now, and the next one half an interval later */
+		/* Send a heartbeat now, and the next one half an interval later. */
 		c->heartbeat.next_at = (ha_time){c->now.us - c->cfg.interval_us / 2};
 		c->offload.tokens_needed = c->offload.probers;
 	}
@@ -325,5 +350,6 @@ ha_time offload_next_deadline(const struct core *c)
 {
 	if (!c->offload.on)
 		return HA_TIME_NEVER;
-	return offload_is_local_prober(c) ? ha_time_min(probe_late_at(c), heartbeat_overdue_at(c)) : heartbeat_overdue_at(c);
+	return offload_is_local_prober(c) ? ha_time_min(probe_late_at(c), heartbeat_overdue_at(c))
+					  : heartbeat_overdue_at(c);
 }

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * This node's mode (rules S1, S3), and the power that follows when it was left for that (F1, O2).
- *
- *   STARTING --nothing left to clean--> ONLINE --told to leave--> STOPPING --all OFFLINE--> STOPPED
- *       ^                        ^------- mode_stay() ------'                                 |
- *       +------------------------ mode_restart(): a new incarnation --------------------------+
+ * This node's mode (S1, S3), and the power action that may follow a stop (F1, O2).
+ *   STARTING -> ONLINE     all orphans are stopped
+ *   ONLINE   -> STOPPING   the node is told to leave
+ *   STOPPING -> ONLINE     a later request cancels that
+ *   STOPPING -> STOPPED    all groups are OFFLINE
+ *   STOPPED  -> STARTING   the service is started again, in a new incarnation
  */
 #include "core/internal.h"
 
@@ -13,12 +14,14 @@ static bool stop_request_got_reply(const struct core *c)
 	const struct node_desired *record = &c->desired.nodes[c->self];
 	const struct request_id *id = &record->request;
 
-	if (!record->version.epoch || record->incarnation != local_hb(c)->incarnation || !id->number ||
-	    id->node >= c->cfg.n_nodes)
+	if (!record->version.epoch || record->incarnation != local_hb(c)->incarnation ||
+	    !id->number || id->node >= c->cfg.n_nodes)
 		return true;
 	if (is_self(c, id->node))
-		return !c->requests.n_queued || !request_id_equal(&c->requests.queue[0].request.id, id);
-	return !c->peers[id->node].reachable || !request_id_equal(&c->peers[id->node].header.request.id, id);
+		return !c->requests.n_queued ||
+		       !request_id_equal(&c->requests.queue[0].request.id, id);
+	return !c->peers[id->node].reachable ||
+	       !request_id_equal(&c->peers[id->node].header.request.id, id);
 }
 
 static bool is_stopping_orphans(const struct core *c)
@@ -30,7 +33,7 @@ static bool is_stopping_orphans(const struct core *c)
 	return false;
 }
 
-/* Everybody who hears us knows that we have stopped. */
+/* Whether every reachable, responsive peer has seen that this node has stopped. */
 static bool peers_echoed_stop(const struct core *c)
 {
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++) {
@@ -60,7 +63,9 @@ static bool is_leave_requested(const struct core *c)
 		record->target_state == TARGET_OFFLINE);
 }
 
-/* Rule F1: what still runs is held up by a stop that failed, and nothing else is being stopped. */
+/*
+ * Whether only failed stops keep groups from being OFFLINE, and no operation is in progress (F1).
+ */
 static bool is_blocked_by_failed_stop(const struct core *c)
 {
 	if (node_local_groups_offline(c))
@@ -75,23 +80,24 @@ static bool is_blocked_by_failed_stop(const struct core *c)
 	return true;
 }
 
-/* The end of a stop has been told; or those who did not say so have had their time. */
+/* Whether the peers know of the stop, or have had enough time to acknowledge it. */
 static bool is_stop_announcement_done(const struct core *c)
 {
 	return local_hb(c)->mode == NODE_MODE_STOPPED &&
-	       ((peers_echoed_stop(c) && qdisk_lock_is_released(c) && !arbiter_stop_mark_is_pending(c)) ||
+	       ((peers_echoed_stop(c) && qdisk_lock_is_released(c) &&
+		 !arbiter_stop_mark_is_pending(c)) ||
 		!c->node.incarnation_stored ||
 		ha_time_since(c->now, c->node.stopped_at) >= 2 * c->cfg.timeout_us);
 }
 
-/* Rule O2: the row that told this node to leave tells what follows. */
+/* The record that told this node to leave also names the power action (O2). */
 static void apply_requested_power_action(struct core *c)
 {
 	const struct node_desired *record = &c->desired.nodes[c->self];
 
 	if (c->node.power_action != FINAL_NONE || !record->version.epoch ||
-	    record->incarnation != local_hb(c)->incarnation || record->target_state != TARGET_OFFLINE ||
-	    record->power == POWER_NONE)
+	    record->incarnation != local_hb(c)->incarnation ||
+	    record->target_state != TARGET_OFFLINE || record->power == POWER_NONE)
 		return;
 	c->node.power_action = record->power == POWER_REBOOT ? FINAL_REBOOT : FINAL_SHUTDOWN;
 	c->node.power_origin = (struct final_origin){UINT16_MAX, UINT16_MAX, UINT16_MAX};
@@ -102,7 +108,8 @@ static void emit_power_action_when_ready(struct core *c)
 	apply_requested_power_action(c);
 	if (c->node.power_action == FINAL_NONE || c->node.power_issued)
 		return;
-	if (!is_stop_announcement_done(c) && !(local_hb(c)->mode == NODE_MODE_STOPPING && is_blocked_by_failed_stop(c)))
+	if (!is_stop_announcement_done(c) &&
+	    !(local_hb(c)->mode == NODE_MODE_STOPPING && is_blocked_by_failed_stop(c)))
 		return;
 	c->node.power_issued = true;
 	if (c->node.power_origin.group == UINT16_MAX && c->node.power_origin.monitor == UINT16_MAX)
@@ -117,7 +124,7 @@ static void enter_stopping_mode(struct core *c)
 	c->node.stopping_since = c->now;
 }
 
-/* Who ordered this node to stop should hear "accepted" before the view that accepts it is gone. */
+/* The requester should get its reply before the view that accepts the request dissolves. */
 static ha_time stop_reply_deadline(const struct core *c)
 {
 	return ha_time_add(c->node.stopping_since, c->cfg.request_timeout_us);
@@ -135,9 +142,9 @@ static bool node_has_active_groups(const struct core *c, unsigned int node)
 }
 
 /*
- * Rule O3: others that leave too have not yet stopped, and would lose their lease, and with it the
- * time to stop in good order, if all that are ready went first. Who was told at the same time may
- * not have said so yet.
+ * Other leaving nodes may not have stopped their groups yet. If all finished nodes went first,
+ * those nodes would lose their leases and could not stop gracefully (O3). A node that was told to
+ * leave at the same time may not have reported that yet.
  */
 static bool peers_need_local_vote(const struct core *c)
 {
@@ -164,30 +171,34 @@ static bool is_stop_reply_wait_over(const struct core *c)
 /* Rule A12: the lease of a peer without an arbiter ends if this node stops and cannot say so. */
 static bool waits_for_stop_mark(const struct core *c)
 {
-	return c->cfg.arbiter && c->node.incarnation_stored && arbiter_receives_peer_heartbeats(c) &&
-	       !arbiter_may_announce_stop(c) && !local_hb(c)->store_failed &&
-	       !ha_time_reached(stop_reply_deadline(c), c->now);
+	return c->cfg.arbiter && c->node.incarnation_stored &&
+	       arbiter_receives_peer_heartbeats(c) && !arbiter_may_announce_stop(c) &&
+	       !local_hb(c)->store_failed && !ha_time_reached(stop_reply_deadline(c), c->now);
 }
 
 static bool may_enter_stopped_mode(const struct core *c)
 {
-	return is_stop_reply_wait_over(c) && !waits_for_stop_mark(c) && !(c->lease.valid && peers_need_local_vote(c));
+	return is_stop_reply_wait_over(c) && !waits_for_stop_mark(c) &&
+	       !(c->lease.valid && peers_need_local_vote(c));
 }
 
 ha_time node_mode_next_deadline(const struct core *c)
 {
-	return local_hb(c)->mode == NODE_MODE_STOPPING && !is_stop_reply_wait_over(c) ? stop_reply_deadline(c)
-								     : HA_TIME_NEVER;
+	return local_hb(c)->mode == NODE_MODE_STOPPING && !is_stop_reply_wait_over(c)
+		       ? stop_reply_deadline(c)
+		       : HA_TIME_NEVER;
 }
 
 void node_mode_advance(struct core *c)
 {
-	if (local_hb(c)->mode == NODE_MODE_STARTING && c->node.incarnation_stored && !is_stopping_orphans(c))
+	if (local_hb(c)->mode == NODE_MODE_STARTING && c->node.incarnation_stored &&
+	    !is_stopping_orphans(c))
 		set_node_mode(c, NODE_MODE_ONLINE);
 	if ((local_hb(c)->mode == NODE_MODE_ONLINE || local_hb(c)->mode == NODE_MODE_STARTING) &&
 	    is_leave_requested(c))
 		enter_stopping_mode(c);
-	if (local_hb(c)->mode == NODE_MODE_STOPPING && node_local_groups_offline(c) && may_enter_stopped_mode(c)) {
+	if (local_hb(c)->mode == NODE_MODE_STOPPING && node_local_groups_offline(c) &&
+	    may_enter_stopped_mode(c)) {
 		set_node_mode(c, NODE_MODE_STOPPED);
 		c->node.stopped_at = c->now;
 		lease_terminate(c);
@@ -200,10 +211,11 @@ void node_mode_advance(struct core *c)
 	}
 }
 
-/* This node stays after all: nobody counts on its leaving before it has said STOPPED. */
+/* This is safe because no peer relies on the departure until this node has reported STOPPED. */
 void node_mode_cancel_leave(struct core *c)
 {
-	if (local_hb(c)->mode != NODE_MODE_STOPPING || c->node.leave_requested || c->node.power_issued)
+	if (local_hb(c)->mode != NODE_MODE_STOPPING || c->node.leave_requested ||
+	    c->node.power_issued)
 		return;
 	c->node.stop_latched = false;
 	c->node.power_action = FINAL_NONE;
@@ -211,7 +223,7 @@ void node_mode_cancel_leave(struct core *c)
 	core_log(c, EVENT_NODE_STAYS, c->self);
 }
 
-/* A new incarnation without a new process: after a `server stop`, `server start`. */
+/* Begins a new incarnation within the same process, as for `server start` after `server stop`. */
 void node_mode_start_incarnation(struct core *c)
 {
 	local_hb(c)->incarnation++;

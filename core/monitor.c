@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Monitors on this node: when they check, what they say, what others are told of it (rules M1, M3,
- * M4, M6, M7). In events of a monitor arg[0] is its index. What follows an error is in recover.c.
+ * Monitors on this node: when they check, how their results are recorded, and what peers are told
+ * (M1, M3, M4, M6, M7). In a monitor's events, arg[0] is its index. core/recover.c handles errors.
  */
 #include "core/internal.h"
 
 #include <string.h>
 
-/* ---- when it checks (rule M1) ---- */
+/* ---- when a monitor checks (M1) ---- */
 
-/* The monitor's target runs here and is not on its way to anything else. */
+/* Whether the monitor's target runs here and is not about to stop or restart. */
 static bool is_monitor_target_active(const struct core *c, const struct core_monitor_config *cfg)
 {
 	if (cfg->active_resource != UINT16_MAX) {
@@ -33,7 +33,8 @@ static bool is_monitor_suspended(const struct core *c, uint16_t monitor)
 static bool should_monitor_run(const struct core *c, uint16_t monitor)
 {
 	return local_hb(c)->mode == NODE_MODE_ONLINE && c->node.incarnation_stored &&
-	       !is_monitor_suspended(c, monitor) && is_monitor_target_active(c, &c->cfg.monitors[monitor]) &&
+	       !is_monitor_suspended(c, monitor) &&
+	       is_monitor_target_active(c, &c->cfg.monitors[monitor]) &&
 	       !recovery_pauses_monitor(c, monitor);
 }
 
@@ -54,7 +55,11 @@ static void update_monitor_suspension(struct core *c, uint16_t monitor)
 	core_log_monitor(c, suspended ? EVENT_MONITOR_SUSPENDED : EVENT_MONITOR_RESUMED, monitor);
 	m->suspended = suspended;
 	if (!suspended)
-		reset_recovery_counters(m); /* somebody has looked after it: its recovery begins anew (M7) */
+		/*
+		 * An administrator has attended to it, so its recovery starts from the first step
+		 * (M7).
+		 */
+		reset_recovery_counters(m);
 }
 
 static void start_or_stop_monitor(struct core *c, uint16_t monitor)
@@ -66,12 +71,15 @@ static void start_or_stop_monitor(struct core *c, uint16_t monitor)
 	update_monitor_suspension(c, monitor);
 	if (failing != m->failing)
 		core_log_monitor(c, failing ? EVENT_MONITOR_FAILING : EVENT_MONITOR_FAILING_ENDED,
-			    monitor);
+				 monitor);
 	if (run != m->run) {
 		core_log_monitor(c, run ? EVENT_MONITOR_STARTED : EVENT_MONITOR_STOPPED, monitor);
 		m->recovery_due = m->result_logged = false;
 	}
-	/* what it said still holds while its target is recovered: that is no reason to be well */
+	/*
+	 * The last result stays in force during a recovery, because the pause does not make the
+	 * target healthy.
+	 */
 	if (!run && !recovery_pauses_monitor(c, monitor)) {
 		m->result = MONITOR_OFFLINE;
 		m->untried = false;
@@ -86,14 +94,17 @@ static void start_or_stop_monitor(struct core *c, uint16_t monitor)
 	a->monitor.failing = failing;
 }
 
-/* ---- what it says ---- */
+/* ---- results ---- */
 
 static bool is_monitor_local(const struct core *c, uint16_t monitor)
 {
 	return node_mask_has(c->cfg.monitors[monitor].nodes, c->self);
 }
 
-/* Rule M3: a gate that is new, and has never been passed, ends nothing that runs here. */
+/*
+ * A new location constraint that has never passed may be misconfigured, so it must not stop a group
+ * that runs here (M3).
+ */
 static bool is_untested_constraint(const struct core *c, uint16_t monitor)
 {
 	const struct core_monitor_config *cfg = &c->cfg.monitors[monitor];
@@ -101,7 +112,8 @@ static bool is_untested_constraint(const struct core *c, uint16_t monitor)
 	if (!cfg->gate || !c->monitors.entries[monitor].untried)
 		return false;
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
-		if (c->groups.entries[g].run && (cfg->gated_group == UINT16_MAX || cfg->gated_group == g))
+		if (c->groups.entries[g].run &&
+		    (cfg->gated_group == UINT16_MAX || cfg->gated_group == g))
 			return true;
 	return false;
 }
@@ -114,8 +126,9 @@ static uint8_t reported_monitor_status(const struct core *c, uint16_t monitor)
 		return MONITOR_UNUSED;
 	if (is_monitor_suspended(c, monitor))
 		return MONITOR_SUSPENDED;
-	return result == MONITOR_ERROR && is_untested_constraint(c, monitor) ? (uint8_t)MONITOR_CAUTION
-								  : result;
+	return result == MONITOR_ERROR && is_untested_constraint(c, monitor)
+		       ? (uint8_t)MONITOR_CAUTION
+		       : result;
 }
 
 static void log_monitor_result(struct core *c, uint16_t monitor, uint8_t result, const char *text)
@@ -125,8 +138,9 @@ static void log_monitor_result(struct core *c, uint16_t monitor, uint8_t result,
 		[MONITOR_CAUTION] = EVENT_MONITOR_CAUTION,
 		[MONITOR_ERROR] = EVENT_MONITOR_ERROR,
 	};
-	core_set_event_text(core_log_monitor(c, ids[result], monitor, c->monitors.entries[monitor].result),
-		      text);
+	core_set_event_text(
+		core_log_monitor(c, ids[result], monitor, c->monitors.entries[monitor].result),
+		text);
 }
 
 void monitor_on_check_result(struct core *c, const struct core_event *event)
@@ -137,7 +151,7 @@ void monitor_on_check_result(struct core *c, const struct core_event *event)
 
 	if (i >= c->cfg.n_monitors || !c->monitors.entries[i].run ||
 	    (result != MONITOR_NORMAL && result != MONITOR_CAUTION && result != MONITOR_ERROR))
-		return; /* said before it was told to stop */
+		return; /* The result may predate the command to stop the monitor. */
 	m = &c->monitors.entries[i];
 	if (result != m->result || !m->result_logged)
 		log_monitor_result(c, i, result, event->monitor.text);
@@ -152,8 +166,8 @@ void monitor_on_check_result(struct core *c, const struct core_event *event)
 }
 
 /*
- * Clears a monitor's counters, but only when it was well for long enough: a service that dies a
- * second after each start must get to the next step of its recovery (M4).
+ * Resets a monitor's counters only after it has been healthy for long enough. A service that dies a
+ * second after each start must reach the next recovery step (M4).
  */
 static void expire_recovery_counters(struct core *c, uint16_t monitor)
 {
@@ -172,20 +186,23 @@ static void expire_recovery_counters(struct core *c, uint16_t monitor)
 	reset_recovery_counters(m);
 }
 
-/* Rule G20: the monitor that sent the group away is well again, so the group's mark here ends. */
+/*
+ * Clears the group's failure mark on this node once the monitor that caused the failover is healthy
+ * again (G20).
+ */
 static void clear_failure_if_monitor_ok(struct core *c, uint16_t group)
 {
 	struct group *g = &c->groups.entries[group];
 
-	if (!node_has_failed_group(c, group, c->self) || !g->failed_by || g->state != GROUP_OFFLINE ||
-	    c->desired.groups[group].owner == c->self ||
+	if (!node_has_failed_group(c, group, c->self) || !g->failed_by ||
+	    g->state != GROUP_OFFLINE || c->desired.groups[group].owner == c->self ||
 	    c->monitors.entries[g->failed_by - 1].result != MONITOR_NORMAL)
 		return;
 	g->failed_attempt = c->peers[c->self].groups[group].failed_attempt = 0;
 	core_set_pending(c, TODO_GROUPS | TODO_PLACE | TODO_AGAIN);
 }
 
-/* ---- what others are told, and what is known of others ---- */
+/* ---- reporting to peers, and evaluating their reports ---- */
 
 static void publish_monitor_states(struct core *c)
 {
@@ -193,9 +210,9 @@ static void publish_monitor_states(struct core *c)
 		const struct monitor *m = &c->monitors.entries[i];
 		struct monitor_observed *published = &c->peers[c->self].monitors[i];
 		struct monitor_observed a = {.status = reported_monitor_status(c, i),
-					   .restarts = m->restarts,
-					   .failovers = m->failovers,
-					   .final = m->final};
+					     .restarts = m->restarts,
+					     .failovers = m->failovers,
+					     .final = m->final};
 
 		if (memcmp(&a, published, sizeof a) == 0)
 			continue;
@@ -204,7 +221,8 @@ static void publish_monitor_states(struct core *c)
 	}
 }
 
-static node_mask nodes_with_monitor_status(const struct core *c, uint16_t monitor, enum monitor_status status)
+static node_mask nodes_with_monitor_status(const struct core *c, uint16_t monitor,
+					   enum monitor_status status)
 {
 	node_mask mask = 0;
 	unsigned int n;
@@ -214,7 +232,10 @@ static node_mask nodes_with_monitor_status(const struct core *c, uint16_t monito
 	return mask;
 }
 
-/* By node: whether some monitor is in error there, and a critical one. True: that has changed. */
+/*
+ * Recomputes the nodes on which any monitor, and any critical monitor, reports an error. Returns
+ * true if they have changed.
+ */
 static bool update_error_node_sets(struct core *c)
 {
 	node_mask error = 0, critical = 0;
@@ -232,7 +253,10 @@ static bool update_error_node_sets(struct core *c)
 	return changed;
 }
 
-/* Rule M8: by group, where its gates keep it out. True: that has changed. */
+/*
+ * Recomputes the nodes from which location constraints ban each group (M8). Returns true if they
+ * have changed.
+ */
 static bool update_location_bans(struct core *c)
 {
 	node_mask banned[GROUPS_MAX + 1] = {0}, unchecked[GROUPS_MAX + 1] = {0};
@@ -240,7 +264,8 @@ static bool update_location_bans(struct core *c)
 
 	for (uint16_t i = 0; i < c->cfg.n_monitors; i++) {
 		const struct core_monitor_config *cfg = &c->cfg.monitors[i];
-		uint16_t g = cfg->gated_group == UINT16_MAX ? GROUPS_MAX : cfg->gated_group; /* for all */
+		/* The extra entry applies to all groups. */
+		uint16_t g = cfg->gated_group == UINT16_MAX ? GROUPS_MAX : cfg->gated_group;
 
 		if (cfg->gate != LOCATION_REQUIRED)
 			continue;
@@ -258,7 +283,10 @@ static bool update_location_bans(struct core *c)
 	return changed;
 }
 
-/* Rule M9: by group, where it had better not be. True: that has changed. */
+/*
+ * Recomputes how many preference monitors of each group fail on each node (M9). Returns true after
+ * a change.
+ */
 static bool update_location_preferences(struct core *c)
 {
 	uint16_t failed[GROUPS_MAX + 1][NODES_MAX] = {0};
@@ -268,7 +296,8 @@ static bool update_location_preferences(struct core *c)
 
 	for (uint16_t i = 0; i < c->cfg.n_monitors; i++) {
 		const struct core_monitor_config *cfg = &c->cfg.monitors[i];
-		uint16_t g = cfg->gated_group == UINT16_MAX ? GROUPS_MAX : cfg->gated_group; /* for all */
+		/* The extra entry applies to all groups. */
+		uint16_t g = cfg->gated_group == UINT16_MAX ? GROUPS_MAX : cfg->gated_group;
 
 		if (cfg->gate != LOCATION_PREFERRED)
 			continue;
@@ -307,12 +336,13 @@ void monitor_update_all(struct core *c)
 		return;
 	core_clear_pending(c, TODO_MONITORS);
 	local_hb(c)->observed_digest = records_observed_digest(c, &c->peers[c->self]);
-	bool errors = update_error_node_sets(c), gates = update_location_bans(c), preferences = update_location_preferences(c);
+	bool errors = update_error_node_sets(c), gates = update_location_bans(c),
+	     preferences = update_location_preferences(c);
 	if (errors || gates || preferences)
 		core_set_pending(c, TODO_PLACE | TODO_AGAIN);
 }
 
-/* ---- rows (rule M7) ---- */
+/* ---- desired records (M7) ---- */
 
 uint8_t monitor_handle_request(struct core *c, const struct request *r)
 {
@@ -343,7 +373,7 @@ bool monitor_request_is_applied(const struct core *c, const struct request *r)
 	return false;
 }
 
-/* True if a row has changed. */
+/* Returns true if a record has changed. */
 bool monitor_merge_peer_records(struct core *c, const struct heartbeat *v)
 {
 	bool changed = false;
@@ -352,8 +382,9 @@ bool monitor_merge_peer_records(struct core *c, const struct heartbeat *v)
 		const struct monitor_desired *record = &v->desired_monitors[i];
 		unsigned int m = v->first_monitor + i;
 
-		if (m >= c->cfg.n_monitors || !lease_check_newer_record(c, v->header.node, &record->version,
-								  &c->desired.monitors[m].version))
+		if (m >= c->cfg.n_monitors ||
+		    !lease_check_newer_record(c, v->header.node, &record->version,
+					      &c->desired.monitors[m].version))
 			continue;
 		c->desired.monitors[m] = *record;
 		changed = true;
@@ -370,7 +401,7 @@ void monitor_recommit_records(struct core *c)
 
 /* ---- queries ---- */
 
-/* One status over all nodes: an error only if nobody who checks finds it well (M6). */
+/* The overall status is ERROR only if every node that checks reports an error (M6). */
 static uint8_t aggregate_monitor_status(const struct core_monitor_info *info, uint8_t n_nodes)
 {
 	unsigned int count[MONITOR_STATUS_COUNT_] = {0}, checking;

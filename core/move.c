@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Groups that the coordinator moves although they run, and without a command: to a better node,
- * back, or with their team (rules G9, G16, G21, M9). Their rows are told the target as by a command
- * (request.c); place.c takes them away, in good order.
+ * Automatic moves of running groups: to a better node, back to a preferred node, or together with
+ * colocated groups (G9, G16, G21, M9). The coordinator sets the target in the record, as it does
+ * for a request (core/request.c), and core/place.c then unassigns the group gracefully.
  */
 #include "core/internal.h"
 
-#define DAMPING_FIRST_US	 (10 * USEC_PER_SEC)
-#define DAMPING_DOUBLINGS 13 /* then once a day */
-#define DAMPING_RESET_US	 (3600 * USEC_PER_SEC)
+#define DAMPING_FIRST_US  (10 * USEC_PER_SEC)
+#define DAMPING_DOUBLINGS 13 /* The longest wait is about a day. */
+#define DAMPING_RESET_US  (3600 * USEC_PER_SEC)
 
 static bool damping_allows_move(struct core *c, struct flap_damping *d)
 {
@@ -30,14 +30,17 @@ static void damping_record_move(const struct core *c, struct flap_damping *d)
 	d->at = c->now;
 }
 
-/* The group runs where it belongs, and only there: it could be given to another node at once. */
+/*
+ * Whether the group runs on its owner and nowhere else, so that it could be reassigned immediately.
+ */
 static bool is_group_movable(const struct core *c, uint16_t group)
 {
 	const struct group_desired *record = &c->desired.groups[group];
 	unsigned int n;
 
-	if (core_has_unresponsive_member(c) || core_in_maintenance_mode(c) || record->target_state != TARGET_ONLINE ||
-	    record->owner == NODE_NONE || colocation_move_is_pending(record) ||
+	if (core_has_unresponsive_member(c) || core_in_maintenance_mode(c) ||
+	    record->target_state != TARGET_ONLINE || record->owner == NODE_NONE ||
+	    colocation_move_is_pending(record) ||
 	    c->peers[record->owner].groups[group].state != GROUP_ONLINE)
 		return false;
 	node_mask_for_each (n, local_hb(c)->installed.members & ~node_bit(record->owner)) {
@@ -49,8 +52,8 @@ static bool is_group_movable(const struct core *c, uint16_t group)
 }
 
 /*
- * Rule G9: counted failovers keep a group from going back. Those for a monitor, which may be well
- * again, do so only when one more would be the last: that one may be needed.
+ * Counted failovers prevent a failback (G9). Failovers caused by a monitor, which may have
+ * recovered, do so only when a single one is left before the limit, because that one may be needed.
  */
 static bool failovers_prevent_failback(const struct core *c, uint16_t group)
 {
@@ -61,7 +64,7 @@ static bool failovers_prevent_failback(const struct core *c, uint16_t group)
 	return record->failovers && !(monitored && (!limit || record->failovers + 1 < limit));
 }
 
-/* can_go() for all of the group's team that have a node; `back`: by failback. */
+/* Checks is_group_movable() for every group in the colocation set that has an owner. */
 static bool is_colocation_set_movable(const struct core *c, uint16_t group, bool failback)
 {
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
@@ -69,20 +72,26 @@ static bool is_colocation_set_movable(const struct core *c, uint16_t group, bool
 
 		if (!colocation_in_same_set(c, group, g))
 			continue;
-		if (record->owner == NODE_NONE) { /* it is about to follow, or has failed */
+		/* This group is about to follow the others, or has failed. */
+		if (record->owner == NODE_NONE) {
 			if (failback && record->target_state == TARGET_ONLINE &&
 			    !c->cfg.groups[g].failover_manual)
 				return false;
 			continue;
 		}
-		if (!is_group_movable(c, g) || (failback && (record->target == record->owner || failovers_prevent_failback(c, g))) ||
+		if (!is_group_movable(c, g) ||
+		    (failback &&
+		     (record->target == record->owner || failovers_prevent_failback(c, g))) ||
 		    (!failback && c->cfg.groups[g].failover_manual))
 			return false;
 	}
 	return true;
 }
 
-/* How long a move waits: a monitor that fails on `node` may be about to fail elsewhere, too. */
+/*
+ * Returns how long a move waits, because a monitor that fails on `node` may be about to fail
+ * elsewhere too.
+ */
 static uint64_t preference_settle_time_us(const struct core *c, unsigned int node)
 {
 	uint64_t longest = 0;
@@ -96,8 +105,8 @@ static uint64_t preference_settle_time_us(const struct core *c, unsigned int nod
 }
 
 /*
- * Moves the group to a node that its monitors prefer (M9). That counts as a failover, so that
- * checks which come and go do not move it for ever; at the limit it stays where it is.
+ * Moves the group to a node that its monitors prefer (M9). This counts as a failover, so that
+ * flapping checks cannot move it forever. At the limit, the group stays where it is.
  */
 static bool move_to_preferred_node(struct core *c, uint16_t group)
 {
@@ -120,12 +129,15 @@ static bool move_to_preferred_node(struct core *c, uint16_t group)
 	g->worse_since = HA_TIME_ZERO;
 	if (!request_set_group_target(c, group, target, CAUSE_GATE))
 		return false;
-	record->failovers = (uint8_t)(record->failovers + (record->failovers < FAILOVERS_HALTED - 1));
+	record->failovers =
+		(uint8_t)(record->failovers + (record->failovers < FAILOVERS_HALTED - 1));
 	return true;
 }
 
-/* Rule G16: a group that no client reaches moves, if another node is sure to be better. One that is
- * reached may move to a node that its monitors prefer. */
+/*
+ * A group that clients cannot reach moves if another node is certainly better (G16). A reachable
+ * group may move to a node that its monitors prefer.
+ */
 bool auto_move_to_better_node(struct core *c, uint16_t group)
 {
 	const struct group_desired *record = &c->desired.groups[group];
@@ -144,8 +156,8 @@ bool auto_move_to_better_node(struct core *c, uint16_t group)
 }
 
 /*
- * Failback (G9). Never while failovers are counted: a better node that is broken must not wear out
- * the limit (G10). To a node whose link comes and goes, ever more rarely.
+ * There is no failback while failovers are counted, so that a broken preferred node cannot use up
+ * the limit (G9, G10). Failbacks to a node with a flapping link are damped.
  */
 bool auto_move_fail_back(struct core *c, uint16_t group)
 {
@@ -154,7 +166,8 @@ bool auto_move_fail_back(struct core *c, uint16_t group)
 	ha_time stable_at = ha_time_add(c->membership.installed_at, c->cfg.timeout_us);
 	uint8_t target;
 
-	if (!c->cfg.groups[group].failback || !is_group_movable(c, group) || !is_colocation_set_movable(c, group, true))
+	if (!c->cfg.groups[group].failback || !is_group_movable(c, group) ||
+	    !is_colocation_set_movable(c, group, true))
 		return false;
 	target = placement_find_failback_node(c, group);
 	if (target == NODE_NONE)
@@ -171,9 +184,9 @@ bool auto_move_fail_back(struct core *c, uint16_t group)
 }
 
 /*
- * The group cannot run beside those that it follows, so all move (G21). A gate or an obstacle may
- * keep it from the next node, too: then they move ever more rarely. Failed starts end by their
- * marks.
+ * The group cannot run on the node of the groups that it follows, so all of them move (G21). A
+ * location constraint or an unmet prerequisite may ban it from the next node too, so these moves
+ * are damped. Moves after failed starts need no damping, because failure marks limit them.
  */
 bool auto_move_colocation_set(struct core *c, uint16_t group)
 {
@@ -182,12 +195,14 @@ bool auto_move_colocation_set(struct core *c, uint16_t group)
 	bool failed = node_set_where_group_failed(c, group);
 	uint8_t target;
 
-	if (c->groups.entries[group]
-		    .retries) /* it has failed everywhere: once is enough for the others */
+	if (c->groups
+		    .entries[group]
+		    /* It has already failed everywhere, so do not move the others again. */
+		    .retries)
 		return false;
 	for (uint8_t i = 0; i < cfg->n_start_after; i++)
 		if (c->desired.groups[cfg->start_after[i]].owner == NODE_NONE)
-			return false; /* it is waited for */
+			return false; /* It is still waiting for that group. */
 	if (!cfg->start_same_node || !is_colocation_set_movable(c, group, false))
 		return false;
 	target = placement_select_among(c, group, votes_all_nodes(c));

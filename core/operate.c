@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The cluster row, and commands about nodes and the whole cluster (rules O1 to O5, R, C1, C2). */
+/*
+ * The cluster record, and the requests that concern nodes or the whole cluster (O1 to O5, R1 to R6,
+ * C1, C2).
+ */
 #include "core/internal.h"
 #include "util/hash.h"
 
-/* ---- the row ---- */
+/* ---- the cluster record ---- */
 
 static void log_cluster_record_change(struct core *c, const struct cluster_desired *previous)
 {
@@ -12,7 +15,7 @@ static void log_cluster_record_change(struct core *c, const struct cluster_desir
 	if (record->mode != previous->mode)
 		core_log(c,
 			 record->mode == CLUSTER_SUSPENDED ? EVENT_CLUSTER_SUSPENDED
-							: EVENT_CLUSTER_RESUMED,
+							   : EVENT_CLUSTER_RESUMED,
 			 record->request.node, record->request.number);
 	if (record->config_generation > previous->config_generation) {
 		core_log(c, EVENT_CONFIG_AGREED, NODE_NONE, record->config_generation,
@@ -25,13 +28,16 @@ void cluster_merge_peer_record(struct core *c, uint8_t node, const struct heartb
 {
 	const struct cluster_desired previous = c->desired.cluster, *record = &h->cluster;
 
-	if (record->version.epoch && record_version_compare(&record->version, &previous.version) == 0)
+	if (record->version.epoch &&
+	    record_version_compare(&record->version, &previous.version) == 0)
 		timeout_ratio_sync_countdown(c, h->ratio_left_us);
 	if (!lease_check_newer_record(c, node, &record->version, &previous.version))
 		return;
 	c->desired.cluster = *record;
-	if (record->ratio == previous.ratio && request_id_equal(&record->request, &previous.request))
-		timeout_ratio_sync_countdown(c, h->ratio_left_us); /* re-affirmed in another view */
+	if (record->ratio == previous.ratio &&
+	    request_id_equal(&record->request, &previous.request))
+		/* The same multiplier was recommitted in another view. */
+		timeout_ratio_sync_countdown(c, h->ratio_left_us);
 	else
 		timeout_ratio_start_countdown(c, h->ratio_left_us);
 	log_cluster_record_change(c, &previous);
@@ -90,7 +96,10 @@ uint8_t cluster_set_timeout_ratio(struct core *c, const struct request *r)
 
 /* ---- the configuration ---- */
 
-/* Members that run with that configuration; or have it ready, too. */
+/*
+ * Returns the members that run this configuration and, if `ready` is set, also those that have
+ * staged it.
+ */
 static node_mask members_with_config(const struct core *c, uint64_t hash, bool ready)
 {
 	node_mask mask = 0;
@@ -107,7 +116,10 @@ static node_mask members_with_config(const struct core *c, uint64_t hash, bool r
 	return mask;
 }
 
-/* Rule J3: where a half can be enough, who is away could decide by it without knowing. */
+/*
+ * Where half of the votes can be enough, all voters must be members. An absent voter could
+ * otherwise form a quorum without knowing of the change (J3).
+ */
 static bool may_change_membership(const struct core *c)
 {
 	bool halves = c->cfg.arbiter || c->cfg.fence_tie || c->cfg.disk_timeout_us;
@@ -116,7 +128,8 @@ static bool may_change_membership(const struct core *c)
 	return votes_is_majority(c, members) &&
 	       !(halves && (votes_voting_nodes(c) & ~members & ~c->reconfig.removes)) &&
 	       down_all_confirmed(c, c->reconfig.removes) &&
-	       (!c->reconfig.changes_takeover || down_all_confirmed_stopped(c, votes_all_nodes(c) & ~members));
+	       (!c->reconfig.changes_takeover ||
+		down_all_confirmed_stopped(c, votes_all_nodes(c) & ~members));
 }
 
 uint8_t cluster_commit_config(struct core *c, const struct request *r)
@@ -128,9 +141,13 @@ uint8_t cluster_commit_config(struct core *c, const struct request *r)
 	if (r->value == previous.config_hash &&
 	    members_with_config(c, r->value, false) == local_hb(c)->installed.members)
 		return REPLY_NOTHING_TO_DO;
-	/* all members change to it, or none: each must have checked it (C1); and one after the
-	 * other, or some could miss what others go by (J4) */
-	if (c->desired.cluster.changes_members || (c->reconfig.changes_members && !may_change_membership(c)) ||
+	/*
+	 * All members switch or none does, so each must have validated the configuration (C1).
+	 * Changes are made one at a time, or a node could miss a configuration that others use
+	 * (J4).
+	 */
+	if (c->desired.cluster.changes_members ||
+	    (c->reconfig.changes_members && !may_change_membership(c)) ||
 	    members_with_config(c, r->value, true) != local_hb(c)->installed.members)
 		return REPLY_NOT_READY;
 	new_cluster_record_version(c, r);
@@ -139,7 +156,8 @@ uint8_t cluster_commit_config(struct core *c, const struct request *r)
 	c->desired.cluster.config_generation++;
 	c->desired.cluster.config_hash = r->value;
 	c->desired.cluster.changes_members = c->reconfig.changes_members;
-	c->desired.cluster.changes_takeover = c->reconfig.changes_members && c->reconfig.changes_takeover;
+	c->desired.cluster.changes_takeover =
+		c->reconfig.changes_members && c->reconfig.changes_takeover;
 	log_cluster_record_change(c, &previous);
 	records_on_desired_change(c);
 	return REPLY_NONE;
@@ -151,7 +169,7 @@ static bool is_request_unanswered(const struct core *c, const struct request_id 
 	const struct heartbeat_header *h = &c->peers[coordinator].header;
 
 	if (!local_hb(c)->installed.epoch)
-		return true; /* the others may never hear of it */
+		return true; /* Without a view, the other nodes may never learn of the request. */
 	if (!is_self(c, coordinator) && !c->peers[coordinator].reachable)
 		return false;
 	for (uint8_t i = 0; i < h->n_replies; i++)
@@ -160,7 +178,7 @@ static bool is_request_unanswered(const struct core *c, const struct request_id 
 	return false;
 }
 
-/* Some node runs with that configuration already: so it was agreed on. */
+/* Whether a peer already runs this configuration, which shows that it was agreed. */
 static bool peer_runs_config(const struct core *c, uint64_t hash)
 {
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
@@ -169,14 +187,20 @@ static bool peer_runs_config(const struct core *c, uint64_t hash)
 	return false;
 }
 
-/* Rule J3: with a quorum disk who does not know may have run something by a half. */
+/*
+ * With a quorum disk, an absent voter that does not know of the change may have run groups in an
+ * even split (J3).
+ */
 static bool are_absent_voters_down(const struct core *c)
 {
 	return !c->cfg.disk_timeout_us ||
 	       down_all_confirmed(c, votes_voting_nodes(c) & ~local_hb(c)->installed.members);
 }
 
-/* The row of the change is on all members' disks (J3), or was before others were lost (J9). */
+/*
+ * Whether the record of the change is on the disks of all members (J3), or was before some of them
+ * were lost (J9).
+ */
 static bool is_change_durable_everywhere(const struct core *c)
 {
 	return (local_hb(c)->installed.epoch && records_durability(c) == DURABLE_EVERYWHERE &&
@@ -186,13 +210,16 @@ static bool is_change_durable_everywhere(const struct core *c)
 }
 
 /*
- * Rule C1: all apply a configuration, or none. Its row is on our disk, and the command that wrote
- * it waits for no other disk, or somebody has begun. A lost coordinator leaves the row to the next.
+ * All nodes apply a configuration or none does (C1). So its record must be on our disk, and either
+ * its request waits for no other disk, or a peer has already applied it. If the coordinator is
+ * lost, the next one takes the record over.
  */
 static bool may_apply_config(const struct core *c)
 {
-	if (c->desired.cluster.changes_members) /* rule J3 */
-		return (is_change_durable_everywhere(c) || peer_runs_config(c, c->desired.cluster.config_hash)) &&
+	/* For a membership change, all members must know of it first (J3). */
+	if (c->desired.cluster.changes_members)
+		return (is_change_durable_everywhere(c) ||
+			peer_runs_config(c, c->desired.cluster.config_hash)) &&
 		       member_change_is_local_turn(c);
 	return local_hb(c)->durable_digest == local_hb(c)->desired_digest &&
 	       (!is_request_unanswered(c, &c->desired.cluster.request) ||
@@ -216,7 +243,8 @@ void cluster_apply_agreed_config(struct core *c)
 	if (!newest->config_hash || newest->config_hash == c->cfg.config_hash ||
 	    newest->config_hash != c->reconfig.ready_hash)
 		return;
-	advertise_staged_config(c, c->reconfig.ready_hash); /* whoever brought it */
+	/* Advertise it regardless of which client staged it. */
+	advertise_staged_config(c, c->reconfig.ready_hash);
 	if (newest->config_generation == c->reconfig.reported_generation ||
 	    (newest->config_hash == c->desired.cluster.config_hash && !may_apply_config(c)))
 		return;
@@ -248,8 +276,8 @@ static bool is_node_reachable(const struct core *c, uint8_t node)
 	return is_self(c, node) || (c->peers[node].reachable && !c->peers[node].mismatch);
 }
 
-static void write_node_record(struct core *c, const struct request *r, uint8_t node, uint8_t target_state,
-		       uint8_t power)
+static void write_node_record(struct core *c, const struct request *r, uint8_t node,
+			      uint8_t target_state, uint8_t power)
 {
 	const struct peer *p = &c->peers[node];
 
@@ -265,7 +293,7 @@ static void write_node_record(struct core *c, const struct request *r, uint8_t n
 	records_on_desired_change(c);
 }
 
-/* What follows for the machines when they have left. */
+/* Returns the enum power_action that follows when the nodes have left. */
 static uint8_t power_action_for_request(uint8_t kind)
 {
 	if (kind == REQUEST_NODE_SHUTDOWN || kind == REQUEST_CLUSTER_SHUTDOWN)
@@ -279,7 +307,10 @@ static bool is_stopping_or_stopped(uint8_t mode)
 	return mode == NODE_MODE_STOPPED || mode == NODE_MODE_STOPPING;
 }
 
-/* An order to leave would change nothing for `node`. One that was told to stay may not know yet. */
+/*
+ * Whether a request to leave would change nothing for `node`. A stopping node whose departure was
+ * cancelled may not know that yet.
+ */
 static bool is_leave_redundant(const struct core *c, uint8_t node, uint8_t power)
 {
 	const struct node_desired *record = &c->desired.nodes[node];
@@ -290,7 +321,10 @@ static bool is_leave_redundant(const struct core *c, uint8_t node, uint8_t power
 	return power == POWER_NONE && is_stopping_or_stopped(h->mode) && !stays;
 }
 
-/* Members where a group that is wanted runs, or from where it is on its way. */
+/*
+ * Returns the members on which the group is starting, online or stopping, or 0 if it should be
+ * offline.
+ */
 static node_mask members_running_group(const struct core *c, uint16_t group)
 {
 	node_mask on = 0;
@@ -305,7 +339,10 @@ static node_mask members_running_group(const struct core *c, uint16_t group)
 	return c->desired.groups[group].target_state == TARGET_ONLINE ? on : 0;
 }
 
-/* Rule O5: why a group that could go on without this node would not. */
+/*
+ * Returns the enum reply_code that explains why stopping `node` would stop a group that could
+ * otherwise continue, or REPLY_NONE (O5).
+ */
 static uint8_t check_leave_is_safe(const struct core *c, uint8_t node)
 {
 	node_mask staying = 0;
@@ -314,12 +351,14 @@ static uint8_t check_leave_is_safe(const struct core *c, uint8_t node)
 	if (!node_mask_has(local_hb(c)->installed.members, node) || node_is_leaving(c, node))
 		return REPLY_NONE;
 	node_mask_for_each (n, local_hb(c)->installed.members & ~node_bit(node))
-		staying |= is_node_reachable(c, (uint8_t)n) && !node_is_leaving(c, n) ? node_bit(n) : 0;
+		staying |= is_node_reachable(c, (uint8_t)n) && !node_is_leaving(c, n) ? node_bit(n)
+										      : 0;
 	bool needed = c->cfg.nodes[node].votes && !votes_keep_quorum_after_leave(c, staying);
 	bool stuck = fence_has_unfenceable_node(c);
 	for (uint16_t g = 0; (needed || stuck) && g < c->cfg.n_groups; g++) {
 		node_mask on = members_running_group(c, g);
-		bool stays = on & staying, moves = on && !stays && placement_any_eligible(c, g, staying);
+		bool stays = on & staying,
+		     moves = on && !stays && placement_any_eligible(c, g, staying);
 
 		if (needed && (stays || moves))
 			return REPLY_NEEDED_FOR_QUORUM;
@@ -327,12 +366,14 @@ static uint8_t check_leave_is_safe(const struct core *c, uint8_t node)
 			return REPLY_NOT_CONFIRMED_DOWN;
 	}
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
-		if (node_mask_has(members_running_group(c, g), node) && replicas_all_stale_on(c, g, staying))
-			return REPLY_STALE_REPLICA; /* it could run nowhere until that node is back */
+		if (node_mask_has(members_running_group(c, g), node) &&
+		    replicas_all_stale_on(c, g, staying))
+			/* The group could run nowhere until that node is back. */
+			return REPLY_STALE_REPLICA;
 	return REPLY_NONE;
 }
 
-/* Rule O6. */
+/* Only one node at a time may hold the reboot lock (O6). */
 static bool other_node_has_reboot_lock(const struct core *c, uint8_t node)
 {
 	unsigned int n;
@@ -348,9 +389,11 @@ uint8_t cluster_handle_node_stop(struct core *c, const struct request *r)
 	uint8_t power = power_action_for_request(r->kind), code;
 	bool wants_reboot_lock = r->value == VALUE_REBOOT_LOCK;
 
-	if (!is_node_reachable(c, r->target) && !node_mask_has(quarantine_cluster_set(c), r->target))
+	if (!is_node_reachable(c, r->target) &&
+	    !node_mask_has(quarantine_cluster_set(c), r->target))
 		return REPLY_TARGET_DOWN;
-	if (is_leave_redundant(c, r->target, power) && (!wants_reboot_lock || node_has_reboot_lock(c, r->target)))
+	if (is_leave_redundant(c, r->target, power) &&
+	    (!wants_reboot_lock || node_has_reboot_lock(c, r->target)))
 		return REPLY_NOTHING_TO_DO;
 	if (wants_reboot_lock && other_node_has_reboot_lock(c, r->target))
 		return REPLY_BUSY;
@@ -366,8 +409,9 @@ uint8_t cluster_handle_node_start(struct core *c, const struct request *r)
 	bool quarantined = node_mask_has(quarantine_cluster_set(c), r->target);
 	struct node_desired *record = &c->desired.nodes[r->target];
 
+	/* Revoke the reboot lock of a node that does not return (O6). */
 	if (!is_node_reachable(c, r->target) && !quarantined && r->value == VALUE_REBOOT_LOCK &&
-	    record->target_state == TARGET_OFFLINE) { /* rule O6: taken back from who does not return */
+	    record->target_state == TARGET_OFFLINE) {
 		record->version = records_next_version(c);
 		record->request = r->id;
 		record->target_state = TARGET_ONLINE;
@@ -382,7 +426,10 @@ uint8_t cluster_handle_node_start(struct core *c, const struct request *r)
 	return REPLY_NONE;
 }
 
-/* Rule O3: all rows in one step, so that no candidate is left and nothing wanders. */
+/*
+ * Writes all node records in one step, so that no node stays eligible and the groups stop instead
+ * of moving (O3).
+ */
 uint8_t cluster_handle_stop_all(struct core *c, const struct request *r)
 {
 	uint8_t power = power_action_for_request(r->kind);
@@ -410,7 +457,7 @@ uint8_t cluster_handle_start_all(struct core *c, const struct request *r)
 	return any ? REPLY_NONE : REPLY_NOTHING_TO_DO;
 }
 
-/* A former coordinator wrote a row for this very command. */
+/* Whether an earlier coordinator has already written a record for this request. */
 bool cluster_request_is_applied(const struct core *c, const struct request *r)
 {
 	if (request_id_equal(&c->desired.cluster.request, &r->id))

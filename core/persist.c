@@ -1,17 +1,20 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What this node writes to its disk, and when (rules P1 to P4). */
+/* Decides what this node writes to its state file, and when (P1 to P4). */
 #include "core/internal.h"
 
 #include <string.h>
 
-/* How far ahead the reserve should be (rule P2). */
+/* Epochs are reserved well ahead, so that a promise normally needs no write (P2). */
 static uint64_t epoch_reserve_target(const struct core *c)
 {
 	return c->membership.highest_epoch + EPOCH_BLOCK;
 }
 
-/* Rule B12: what half of the votes decides is durable when the other half can read it, too. For
- * that it is enough that its coordinator has written it. Rule J4: nobody changes over before. */
+/*
+ * A decision of one half is durable only when the other half can read it too, so the coordinator
+ * must have written it to the quorum disk (B12). During a membership change, nothing is reported as
+ * durable while the lease depends on the disk lock, so that no node switches before that ends (J4).
+ */
 static uint64_t compute_durable_digest(const struct core *c)
 {
 	bool half = c->cfg.disk_timeout_us && is_coordinator(c) &&
@@ -78,7 +81,7 @@ void persist_on_write_done(struct core *c, uint64_t generation, int result)
 	core_set_pending(c, TODO_PLACE);
 }
 
-/* What this node may have forgotten it does not write down as if it knew it (rule U11). */
+/* A record that may be stale is not stored, because it would look current after a restart (U11). */
 static void export_volume_records(const struct core *c, struct durable_state *ret)
 {
 	for (uint16_t v = 0; v < c->cfg.n_volumes; v++) {
@@ -118,8 +121,8 @@ void core_get_durable_state(const struct core *c, struct durable_state *ret)
 		memcpy(ret->node_names[n], c->cfg.nodes[n].name, NAME_SIZE);
 		ret->last_seen[n] = is_self(c, n) ? 0 : c->peers[n].last_seen;
 		ret->last_seen_stamp[n] = c->peers[n].last_seen_stamp;
-		ret->last_seen_never_joined[n] =
-			is_self(c, n) ? c->arbiter.pair.stop_mark_in_flight : c->peers[n].never_joined;
+		ret->last_seen_never_joined[n] = is_self(c, n) ? c->arbiter.pair.stop_mark_in_flight
+							       : c->peers[n].never_joined;
 	}
 	memcpy(ret->desired_groups, c->desired.groups, sizeof c->desired.groups);
 	memcpy(ret->desired_nodes, c->desired.nodes, sizeof c->desired.nodes);

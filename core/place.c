@@ -1,35 +1,34 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Which node runs which group. Only the coordinator of the view (the present members) decides that,
- * and it starts and stops nothing: it writes the group's row (struct group_intent), heartbeats
- * carry the row to all nodes, and each node obeys it (group.c). A row says whether the group is
- * wanted, its owner (the one node that may run it), its target (where it should go next), and the
- * cause of the last change.
+ * The scheduler decides which node runs which group. It runs only on the coordinator, and starts
+ * and stops nothing itself. It writes the group's record (struct group_desired), heartbeats carry
+ * the record to all nodes, and each node obeys it (core/group.c). The record holds the target
+ * state, the owner (the only node that may run the group), the target (the preferred next owner)
+ * and the cause of the last change.
  *
- * So that a group never runs twice, it changes nodes in two steps (G3):
- *  - take_away(): the owner becomes nobody, and the former owner stops the group;
- *  - give(): the best node (choose.c) becomes the owner, once every member knows that row and
- *    reports the group OFFLINE, and no absent node (one outside the view) may still run it. That
- *    takes a proof (proof.c): the node's lease has run out, it was fenced, it stopped cleanly...
+ * So that a group never runs twice, it changes nodes in two steps (G3). First
+ * unassign_group_if_needed() clears the owner, and the old owner stops the group. Then
+ * assign_group_to_best_node() makes the best node (core/choose.c) the owner. That requires that
+ * every member knows the record and reports the group OFFLINE, and that every node outside the view
+ * is confirmed down (core/proof.c), for example because its lease has expired, it was fenced, or it
+ * stopped cleanly. A requested move needs only the second step, because core/request.c has already
+ * cleared the owner and set the target, which is chosen as long as it is eligible.
  *
- * A move by command needs only the second step: request.c has cleared the owner and set the target,
- * which is the best node as long as it can take the group.
- *
- * place_step(), the only entry, goes in this order:
- *  1. After a start of the whole cluster, wait a while for all nodes: is_warm().
- *  2. Once in each view, when all members know the same rows (synced()), write the rows again with
- *     the view's epoch, since nodes start nothing by older ones: reaffirm().
- *  3. Update the rows of replicated volumes (copies.c).
- *  4. For each group do the first of these that applies, in place_groups(): take it away; forget
- *     old failures or try again (retry.c); set a better node as target (move.c), so that a later
- *     pass takes it away; give it to a node, or back to the one that has not stopped it yet.
- *  5. Note the absent nodes for which a group waits until they are fenced (fence.c sees to that).
- *
- * The say_*() functions only log events. Rules in brackets: docs/protocol.md, docs/operations.md.
+ * Rule numbers refer to docs/protocol.md and docs/operations.md. scheduler_place_groups() is the
+ * only entry point, and works in this order:
+ *   1. After a cold start, wait a while for all nodes.
+ *   2. Once per view, when all members have the same records, recommit the records in the
+ *      view's epoch, because nodes start nothing on older ones.
+ *   3. Update the records of replicated volumes.
+ *   4. For each group, do the first of these that applies: unassign it; expire its
+ *      failures or retry it; set a better node as its target, so that a later pass
+ *      unassigns it; assign it to a node, or back to the node that is still stopping it.
+ *   5. Record which absent nodes must be fenced before a group can start.
  */
 #include "core/internal.h"
 
-static void log_down_confirmation(struct core *c, unsigned int a, enum down_confirmation confirmation)
+static void log_down_confirmation(struct core *c, unsigned int a,
+				  enum down_confirmation confirmation)
 {
 	if (node_mask_has(c->placement.down_logged, a))
 		return;
@@ -39,7 +38,10 @@ static void log_down_confirmation(struct core *c, unsigned int a, enum down_conf
 		 c->peers[a].silence_us);
 }
 
-/* Dark: the kernel of absent node `a` has said that it answers for no floating IP (Q6). */
+/*
+ * Logs, once per view, that the BPF filter of absent node `a` has confirmed that it blocks its
+ * floating IPs. Groups with only floating IPs need not wait for its lease to expire (Q6).
+ */
 static void log_fips_blocked(struct core *c, unsigned int a)
 {
 	if (node_mask_has(c->placement.fips_blocked_logged, a) || !down_fips_are_blocked(c, a))
@@ -59,7 +61,10 @@ static void log_awaiting_confirmation(struct core *c, unsigned int a, ha_time at
 		 at.us == UINT64_MAX ? 0 : ha_time_since(at, c->now));
 }
 
-/* No member has accepted another view. If one has, that view is near and may bring a proof. */
+/*
+ * If a member has accepted another view, that view is imminent and may confirm the absent node down
+ * without fencing.
+ */
 static bool all_members_accepted_view(const struct core *c)
 {
 	unsigned int n;
@@ -72,8 +77,8 @@ static bool all_members_accepted_view(const struct core *c)
 }
 
 /*
- * The absent nodes without a proof, which may still run groups (G3). Those of them whose proof will
- * not come by waiting are added to *ret_for_ever: only fencing helps there (X1).
+ * Returns the absent nodes that are not confirmed down, and so may still run groups (G3). Those
+ * that waiting cannot confirm are added to *ret_need_fencing (X1).
  */
 static node_mask find_unconfirmed_absent_nodes(struct core *c, node_mask *ret_need_fencing)
 {
@@ -88,7 +93,7 @@ static node_mask find_unconfirmed_absent_nodes(struct core *c, node_mask *ret_ne
 			log_down_confirmation(c, a, confirmation);
 			continue;
 		}
-		/* a node that is still heard gets time to stop by itself and say so (X3a) */
+		/* A reachable node gets time to stop its groups itself and report that (X3a). */
 		if (at.us == UINT64_MAX && !ha_time_reached(fence_grace_period_end(c, a), c->now))
 			at = fence_grace_period_end(c, a);
 		log_fips_blocked(c, a);
@@ -102,8 +107,8 @@ static node_mask find_unconfirmed_absent_nodes(struct core *c, node_mask *ret_ne
 }
 
 /*
- * After a change of the configuration, member `n` gets two heartbeats to report that it is looking
- * whether new resources run already (G22). True when that time is over.
+ * After a configuration change, member `n` gets two heartbeats to report that it is probing whether
+ * the new resources are already running (G22). Returns true once that time has passed.
  */
 static bool had_time_to_report_unmanaged(struct core *c, unsigned int n)
 {
@@ -116,8 +121,8 @@ static bool had_time_to_report_unmanaged(struct core *c, unsigned int n)
 }
 
 /*
- * The members' reports can be trusted: each member has accepted this view and has the same rows as
- * this node, and all that it reports of its groups has arrived here (N3).
+ * Whether the members' reports can be trusted: each member has accepted this view and has the same
+ * desired records as this node, and all its observed records have arrived (N3).
  */
 static bool are_members_in_sync(struct core *c)
 {
@@ -128,7 +133,7 @@ static bool are_members_in_sync(struct core *c)
 			return false;
 		if (is_self(c, n))
 			continue;
-		if (!node_has_same_objects(c, n)) /* its indexes may mean other groups (C3) */
+		if (!node_has_same_objects(c, n)) /* Its indexes may refer to other groups (C3). */
 			return false;
 		if (c->peers[n].header.desired_digest != local_hb(c)->desired_digest ||
 		    !records_peer_is_complete(c, n))
@@ -138,8 +143,9 @@ static bool are_members_in_sync(struct core *c)
 }
 
 /*
- * Whether groups may be placed yet. After a start of the whole cluster they wait for all nodes, at
- * most startup_wait, so that they start where they belong (S2). Sets `warm` when the wait ends.
+ * Whether groups may be placed yet. After a cold start they wait for all nodes, for at most
+ * `startup_wait`, so that they start on their preferred nodes (S2). Sets `startup_done` when the
+ * wait ends.
  */
 static bool check_startup_wait_done(struct core *c)
 {
@@ -150,11 +156,14 @@ static bool check_startup_wait_done(struct core *c)
 		const struct peer *p = &c->peers[n];
 
 		if (p->reachable && p->left_incarnation)
-			accounted_for |= node_bit(n); /* it has stopped cleanly: no use waiting for it */
+			/* It has stopped cleanly, so waiting for it is pointless. */
+			accounted_for |= node_bit(n);
 		if (!p->reachable && node_mask_has(c->quorum.admin_confirmed, n))
-			accounted_for |= node_bit(n); /* an administrator has confirmed that it is off */
+			/* an administrator has confirmed that it is off */
+			accounted_for |= node_bit(n);
 	}
-	if (!local_hb(c)->startup_done && (!(votes_all_nodes(c) & ~accounted_for) || ha_time_reached(until, c->now))) {
+	if (!local_hb(c)->startup_done &&
+	    (!(votes_all_nodes(c) & ~accounted_for) || ha_time_reached(until, c->now))) {
 		core_log(c, EVENT_STARTUP_DONE, NODE_NONE, local_hb(c)->installed.members,
 			 ha_time_since(c->now, c->node.started_at));
 		local_hb(c)->startup_done = c->site.cold_start = true;
@@ -171,12 +180,12 @@ static bool check_startup_wait_done(struct core *c)
 	return false;
 }
 
-/* What the members report of one group. */
+/* What the members report about one group. */
 struct group_summary {
 	node_mask active;      /* starting or online */
-	node_mask not_offline; /* anything but proven stopped */
-	node_mask unmanaged;       /* a resource runs that no agent has started (G22) */
-	node_mask probing;     /* still looking for such resources */
+	node_mask not_offline; /* in any state other than confirmed stopped */
+	node_mask unmanaged;   /* A resource runs there that no daemon has started (G22). */
+	node_mask probing;     /* still probing for such resources */
 };
 
 static struct group_summary summarize_group_reports(const struct core *c, uint16_t group)
@@ -200,7 +209,7 @@ static struct group_summary summarize_group_reports(const struct core *c, uint16
 	return s;
 }
 
-/* Writes a new version of the row; with `owner` NODE_NONE that takes the group away. */
+/* Writes a new version of the record. An `owner` of NODE_NONE unassigns the group. */
 static void set_group_owner(struct core *c, uint16_t group, uint8_t owner, uint8_t cause)
 {
 	struct group_desired *record = &c->desired.groups[group];
@@ -229,10 +238,13 @@ static void log_group_placed(struct core *c, uint16_t group)
 {
 	const struct group_desired *record = &c->desired.groups[group];
 	core_log_group(c, EVENT_GROUP_PLACED, group, record->owner, record->cause,
-		  c->groups.entries[group].last_owner, record->version.counter);
+		       c->groups.entries[group].last_owner, record->version.counter);
 }
 
-/* Why the owner cannot keep the group; CAUSE_NONE: it can. Without an owner: the row's cause. */
+/*
+ * Returns why the owner cannot keep the group, or CAUSE_NONE if it can. For a group without an
+ * owner, returns the cause in the record.
+ */
 static uint8_t owner_loss_cause(const struct core *c, uint16_t group)
 {
 	const struct group_desired *record = &c->desired.groups[group];
@@ -246,17 +258,22 @@ static uint8_t owner_loss_cause(const struct core *c, uint16_t group)
 		return CAUSE_LEAVE;
 	if (!site_group_may_start(c, group))
 		return CAUSE_SITE;
-	if (placement_lacks_disk_lock(c, owner) && c->peers[owner].groups[group].state == GROUP_OFFLINE)
-		return CAUSE_FAILOVER; /* without the quorum disk it gets no lease (B10) */
+	if (placement_lacks_disk_lock(c, owner) &&
+	    c->peers[owner].groups[group].state == GROUP_OFFLINE)
+		return CAUSE_FAILOVER; /* Without the disk lock, the owner gets no lease (B10). */
 	if (connectivity_lacks_lease(c, owner) &&
 	    c->peers[owner].groups[group].state == GROUP_OFFLINE)
 		return CAUSE_FAILOVER; /* its grants arrive too late (L21) */
 	if (!node_has_failed_group(c, group, owner) && replicas_unavailable_on(c, group, owner))
-		return CAUSE_START; /* it lacks the data: no failure of the group (U5) */
+		/* The owner lacks the data, which is not a failure of the group (U5). */
+		return CAUSE_START;
 	if (!node_has_failed_group(c, group, owner))
 		return node_mask_has(c->groups.entries[group].banned_on, owner) ? CAUSE_GATE
-									   : CAUSE_NONE;
-	/* the group has failed there; if a final action halted it, no other node gets it (G14) */
+										: CAUSE_NONE;
+	/*
+	 * The group has failed on its owner. If a final action halted it, no other node may take it
+	 * (G14).
+	 */
 	if (c->peers[owner].groups[group].halted)
 		return CAUSE_NONE;
 	/* a lost disk is no failure of the group, and does not count as one (E23) */
@@ -267,8 +284,9 @@ static uint8_t owner_loss_cause(const struct core *c, uint16_t group)
 }
 
 /*
- * With manual failover, a group that has lost its node waits for a command. A start of the whole
- * cluster ends that wait, if the row is from before it: the cause becomes an ordinary start (G8).
+ * With manual failover, a group that has lost its node waits for a request. A cold start of the
+ * cluster ends that wait if the record is older than the start: the cause becomes an ordinary start
+ * (G8).
  */
 static uint8_t reset_cause_after_cold_start(const struct core *c, uint16_t group, uint8_t cause)
 {
@@ -281,25 +299,32 @@ static uint8_t reset_cause_after_cold_start(const struct core *c, uint16_t group
 }
 
 /*
- * Writes the group's row in the epoch of this view (N3). The group has an owner afterwards only if
- * a member runs it (G4); otherwise give() places it anew.
+ * Rewrites the group's record in the epoch of this view (N3). The group keeps an owner only if a
+ * member runs it (G4); otherwise assign_group_to_best_node() places it again.
  */
 static void recommit_group_record(struct core *c, uint16_t group)
 {
 	struct group_desired *record = &c->desired.groups[group];
 	struct group_summary s = summarize_group_reports(c, group);
-	uint8_t owner = NODE_NONE, cause = reset_cause_after_cold_start(c, group, owner_loss_cause(c, group));
+	uint8_t owner = NODE_NONE,
+		cause = reset_cause_after_cold_start(c, group, owner_loss_cause(c, group));
 
-	/* to be stopped: the owner stays only while its stop waits for another group (G13) */
+	/*
+	 * A group that must stop keeps its owner only while its stop waits for another group (G13).
+	 */
 	if (record_stops_group(record)) {
 		bool waits = node_mask_has(s.active, record->owner) &&
 			     ordering_group_to_stop_first(c, group) != UINT16_MAX;
 
-		set_group_owner(c, group, waits ? record->owner : (uint8_t)NODE_NONE, record->cause);
+		set_group_owner(c, group, waits ? record->owner : (uint8_t)NODE_NONE,
+				record->cause);
 		return;
 	}
-	/* If only others run it, the lowest of them keeps it. Not if the row has taken it away; but
-	 * with an arbiter such a row may have been written without that node (A8). */
+	/*
+	 * If the group runs only on nodes other than its owner, the lowest of them keeps it. This
+	 * does not apply to an unassigned group, except with an arbiter, where the record may have
+	 * been written without that node (A8).
+	 */
 	if (node_mask_has(s.active, record->owner))
 		owner = record->owner;
 	else if (s.active && (record->owner != NODE_NONE || c->cfg.arbiter))
@@ -307,17 +332,24 @@ static void recommit_group_record(struct core *c, uint16_t group)
 	if (owner != NODE_NONE)
 		cause = record->owner == owner ? record->cause : (uint8_t)CAUSE_CONFLICT;
 	else if (cause == CAUSE_NONE)
-		cause = CAUSE_START; /* it was to run on a member that does not run it */
+		cause = CAUSE_START; /* The group was assigned to a member that does not run it. */
 	set_group_owner(c, group, owner, cause);
 }
 
-/* Once in each view: the rows of volumes, groups, nodes, cluster and monitors get its epoch. */
+/*
+ * Once per view, rewrites the records of volumes, groups, nodes, the cluster and monitors in the
+ * view's epoch.
+ */
 static void recommit_all_records(struct core *c)
 {
 	c->desired.recommitted = true;
-	if (arbiter_in_single_node_view(c)) /* then take_in() does it, group by group (A7) */
+	/* In a single-node view, recommit_under_arbiter_quorum() does this group by group (A7). */
+	if (arbiter_in_single_node_view(c))
 		return;
-	/* first: a group that keeps its owner hands its volumes to it by these rows */
+	/*
+	 * Volumes come first, because a group that keeps its owner assigns its volumes based on
+	 * these records.
+	 */
 	(void)replicas_update_records(c);
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
 		recommit_group_record(c, g);
@@ -335,19 +367,21 @@ static void log_multiple_owners(struct core *c, uint16_t group, node_mask active
 	bool conflict = node_mask_count(active) > 1;
 
 	if (conflict && !c->groups.entries[group].conflict)
-		core_log_group(c, EVENT_GROUP_CONFLICT, group, c->desired.groups[group].owner, active);
+		core_log_group(c, EVENT_GROUP_CONFLICT, group, c->desired.groups[group].owner,
+			       active);
 	c->groups.entries[group].conflict = conflict;
 }
 
 /*
- * A final action has stopped the group on its owner, and no other node is to start it. Notes that
- * in the row, where it outlives the owner (G14). True if the row has changed.
+ * If a final action has stopped the group on its owner, no other node may start it. This is stored
+ * in the record, where it outlives the owner (G14). Returns true if the record has changed.
  */
 static bool record_group_halt(struct core *c, uint16_t group)
 {
 	struct group_desired *record = &c->desired.groups[group];
 
-	if (record->failovers == FAILOVERS_HALTED || !node_has_failed_group(c, group, record->owner) ||
+	if (record->failovers == FAILOVERS_HALTED ||
+	    !node_has_failed_group(c, group, record->owner) ||
 	    !c->peers[record->owner].groups[group].halted)
 		return false;
 	record->version = records_next_version(c);
@@ -357,24 +391,27 @@ static bool record_group_halt(struct core *c, uint16_t group)
 }
 
 /*
- * Why the group is to leave its owner; CAUSE_NONE: it stays. Beyond loss_cause(): it is not wanted,
- * has another node as target, is paused (C7), or is apart from the groups that it follows (G21).
+ * Returns why the group must leave its owner, or CAUSE_NONE if it stays. In addition to
+ * owner_loss_cause(), the group may have to be offline, have another node as its target, be paused
+ * (C7), or be separated from the groups that it follows (G21).
  */
 static uint8_t unassign_cause(const struct core *c, uint16_t group)
 {
 	const struct group_desired *record = &c->desired.groups[group];
-	uint8_t cause = record->target_state == TARGET_OFFLINE ? (uint8_t)CAUSE_ADMIN : owner_loss_cause(c, group);
+	uint8_t cause = record->target_state == TARGET_OFFLINE ? (uint8_t)CAUSE_ADMIN
+							       : owner_loss_cause(c, group);
 
 	if (cause != CAUSE_NONE || node_has_failed_group(c, group, record->owner))
 		return cause;
 	if (colocation_move_is_pending(record) || record->paused)
 		return record->cause;
-	return ordering_colocation_violated(c, group) ? (uint8_t)CAUSE_COLOCATION : (uint8_t)CAUSE_NONE;
+	return ordering_colocation_violated(c, group) ? (uint8_t)CAUSE_COLOCATION
+						      : (uint8_t)CAUSE_NONE;
 }
 
 /*
- * The first step of a move or stop: sets the owner to nobody if the group is to leave it. Also
- * calls off a pause or a move that has lost its reason. True if the row has changed.
+ * The first step of a move or stop: clears the owner if the group must leave it. Also cancels a
+ * pause or a move that is no longer needed. Returns true if the record has changed.
  */
 static bool unassign_group_if_needed(struct core *c, uint16_t group)
 {
@@ -384,15 +421,16 @@ static bool unassign_group_if_needed(struct core *c, uint16_t group)
 
 	if (owner == NODE_NONE)
 		return false;
-	/* the change of the configuration is over before the group was stopped for it (C7) */
+	/* The configuration change ended before the group was stopped for it (C7). */
 	if (record->paused && !config_pause_is_active(c, group)) {
 		record->version = records_next_version(c);
 		record->paused = false;
 		record->target = record->cause == CAUSE_ADMIN ? record->target : (uint8_t)NODE_NONE;
 		return true;
 	}
+	/* The target is gone or leaving, so cancel the move. */
 	if (moving && (!node_mask_has(local_hb(c)->installed.members, record->target) ||
-		     node_is_leaving(c, record->target))) { /* the target is gone or leaves: no move */
+		       node_is_leaving(c, record->target))) {
 		record->version = records_next_version(c);
 		record->target = NODE_NONE;
 		return true;
@@ -400,26 +438,39 @@ static bool unassign_group_if_needed(struct core *c, uint16_t group)
 	cause = unassign_cause(c, group);
 	if (cause == CAUSE_NONE) {
 		ordering_clear_stop_wait(c, group);
-		return node_mask_has(local_hb(c)->installed.members, owner) && record_group_halt(c, group);
+		return node_mask_has(local_hb(c)->installed.members, owner) &&
+		       record_group_halt(c, group);
 	}
-	/* `ordered`: a stop that was asked for; `well`: no failure is why the group goes */
-	requested = !moving && (cause == CAUSE_ADMIN || cause == CAUSE_LEAVE || cause == CAUSE_SITE ||
-			    cause == CAUSE_CONFIG_CHANGE);
+	/*
+	 * `requested`: the stop was asked for. `healthy`: the group does not leave because of a
+	 * failure.
+	 */
+	requested = !moving && (cause == CAUSE_ADMIN || cause == CAUSE_LEAVE ||
+				cause == CAUSE_SITE || cause == CAUSE_CONFIG_CHANGE);
 	healthy = requested || moving || cause == CAUSE_COLOCATION || cause == CAUSE_GATE;
-	/* Maintenance mode allows only ordered stops (O1). A group that is well keeps its owner
-	 * while it waits for other groups to stop first (G13, G21). */
-	if ((!requested && core_in_maintenance_mode(c)) || (healthy && ordering_must_delay_stop(c, group)))
+	/*
+	 * Maintenance mode allows only requested stops (O1). A healthy group keeps its owner while
+	 * it waits for other groups to stop first (G13, G21).
+	 */
+	if ((!requested && core_in_maintenance_mode(c)) ||
+	    (healthy && ordering_must_delay_stop(c, group)))
 		return false;
 	set_group_owner(c, group, NODE_NONE, cause);
-	/* a group that is on its way is placed even if maintenance mode begins meanwhile (O1) */
+	/* A group in transit is placed even if maintenance mode begins meanwhile (O1). */
 	c->groups.entries[group].in_transit = healthy && !core_in_maintenance_mode(c);
-	/* with manual failover it waits for the gate (a monitor) to open on this same node (M8) */
+	/*
+	 * With manual failover, the group waits until its location constraint passes again on the
+	 * same node (M8).
+	 */
 	if (cause == CAUSE_GATE && c->cfg.groups[group].failover_manual)
 		record->target = owner;
 	return true;
 }
 
-/* Blocks that come from what is wrong on certain nodes; place_left_out() names those. */
+/*
+ * Whether the block results from problems on particular nodes, which placement_nodes_blocked_by()
+ * returns.
+ */
 static bool is_per_node_block(enum group_block block)
 {
 	return block == GROUP_BLOCK_EXCLUDED || block == GROUP_BLOCK_MONITOR_ERROR ||
@@ -444,10 +495,10 @@ static void log_group_blocked(struct core *c, uint16_t group, enum group_block b
 		return; /* these are short, or have events of their own */
 	if (block == GROUP_BLOCK_LIMIT) {
 		core_log_group(c, EVENT_GROUP_FAILOVER_LIMIT, group, NODE_NONE, record->failovers,
-			  cfg->failover_limit, cfg->failover_window_us);
+			       cfg->failover_limit, cfg->failover_window_us);
 	}
 	core_log_group(c, EVENT_GROUP_BLOCKED, group, NODE_NONE, block,
-		  is_per_node_block(block) ? placement_nodes_blocked_by(c, group, block) : 0);
+		       is_per_node_block(block) ? placement_nodes_blocked_by(c, group, block) : 0);
 }
 
 static void log_no_eligible_node(struct core *c, uint16_t group)
@@ -455,21 +506,25 @@ static void log_no_eligible_node(struct core *c, uint16_t group)
 	uint8_t attempt = c->desired.groups[group].attempt;
 
 	if (ordering_all_hosts_leaving(c))
-		return; /* the whole cluster stops: no node is missed */
+		return; /* The whole cluster is stopping, so the lack of a node is expected. */
 	if (c->groups.entries[group].no_target_attempt != attempt)
-		core_log_group(c, EVENT_GROUP_NO_TARGET, group, NODE_NONE, node_set_where_group_failed(c, group));
+		core_log_group(c, EVENT_GROUP_NO_TARGET, group, NODE_NONE,
+			       node_set_where_group_failed(c, group));
 	c->groups.entries[group].no_target_attempt = attempt;
 }
 
-/* A member other than `node` runs a resource of the group unasked, or any still looks (G22). */
+/*
+ * Whether a member other than `node` runs an unmanaged resource of the group, or any member is
+ * still probing for one (G22).
+ */
 static bool may_run_unmanaged_elsewhere(const struct group_summary *s, uint8_t node)
 {
 	return s->probing || (s->unmanaged & ~node_bit(node));
 }
 
 /*
- * Names the future owner as target, so that other members stop what they found running of the group
- * (G22). True if the row has changed.
+ * Sets the future owner as the target, so that other members stop their unmanaged resources of the
+ * group (G22). Returns true if the record has changed.
  */
 static bool announce_next_owner(struct core *c, uint16_t group, uint8_t node)
 {
@@ -484,8 +539,8 @@ static bool announce_next_owner(struct core *c, uint16_t group, uint8_t node)
 }
 
 /*
- * The second step: gives a group that is OFFLINE on all members to the best node, or logs why not.
- * True if a row has changed, which may also be just a target on the way there.
+ * The second step: assigns a group that is OFFLINE on all members to the best node, or logs why it
+ * cannot. Returns true if a record has changed, even if only its target has.
  */
 static bool assign_group_to_best_node(struct core *c, uint16_t group, const struct group_summary *s)
 {
@@ -494,7 +549,9 @@ static bool assign_group_to_best_node(struct core *c, uint16_t group, const stru
 	enum group_block block = placement_blocking_reason(c, group, &other);
 	uint8_t owner = placement_select_node(c, group);
 
-	/* no node for it beside the groups that it follows: try to move them all (G21) */
+	/*
+	 * It cannot run on the node of the groups that it follows, so try to move them all (G21).
+	 */
 	if (owner == NODE_NONE &&
 	    (block == GROUP_BLOCK_NONE || block == GROUP_BLOCK_WAIT ||
 	     (is_per_node_block(block) && block != GROUP_BLOCK_EXCLUDED)) &&
@@ -503,7 +560,7 @@ static bool assign_group_to_best_node(struct core *c, uint16_t group, const stru
 	log_group_blocked(c, group, block);
 	if (is_per_node_block(block) || (block == GROUP_BLOCK_NONE && owner == NODE_NONE))
 		c->groups.entries[group].in_transit =
-			false; /* no node can take it: its move is over */
+			false; /* No node can take it, so its move has ended. */
 	if (block == GROUP_BLOCK_WAIT)
 		ordering_track_start_wait(c, group, other);
 	if (block == GROUP_BLOCK_CONFIG_CHANGE)
@@ -517,7 +574,7 @@ static bool assign_group_to_best_node(struct core *c, uint16_t group, const stru
 	}
 	if (may_run_unmanaged_elsewhere(s, owner))
 		return !s->probing && announce_next_owner(c, group, owner);
-	/* alone with an arbiter: only if nobody answers for its floating IPs (A5, A6) */
+	/* Under arbiter quorum, its floating IPs must be confirmed unused (A5, A6). */
 	if (!address_probe_allows_start(c, group))
 		return false;
 	c->groups.entries[group].no_target_attempt = 0;
@@ -525,15 +582,17 @@ static bool assign_group_to_best_node(struct core *c, uint16_t group, const stru
 	if ((record->cause == CAUSE_FAILURE || record->cause == CAUSE_MONITOR) &&
 	    record->failovers < FAILOVERS_HALTED - 1)
 		record->failovers++;
-	set_group_owner(c, group, owner, record->cause == CAUSE_NONE ? (uint8_t)CAUSE_START : record->cause);
+	set_group_owner(c, group, owner,
+			record->cause == CAUSE_NONE ? (uint8_t)CAUSE_START : record->cause);
 	log_group_placed(c, group);
 	return true;
 }
 
 /*
- * A group that was taken away in good order is wanted again, and just one member has not stopped it
- * yet. That member gets it back at once, even if its stop hangs (G17), provided that it may have
- * the group, no other node is the target, and nothing blocks a start. True if so.
+ * Handles a gracefully unassigned group that should run again while exactly one member has not
+ * finished stopping it. That member gets it back immediately, even if its stop hangs (G17),
+ * provided that it is eligible, no other node is the target, and nothing blocks a start. Returns
+ * true in that case.
  */
 static bool reassign_to_stopping_node(struct core *c, uint16_t group, const struct group_summary *s)
 {
@@ -541,14 +600,15 @@ static bool reassign_to_stopping_node(struct core *c, uint16_t group, const stru
 	uint8_t node = (uint8_t)node_mask_first(s->not_offline);
 	uint16_t other;
 
+	/* The groups that it follows run elsewhere. */
 	if (node_mask_count(s->not_offline) != 1 ||
 	    (record->cause != CAUSE_ADMIN && record->cause != CAUSE_LEAVE &&
 	     record->cause != CAUSE_COLOCATION && record->cause != CAUSE_SITE &&
 	     record->cause != CAUSE_CONFIG_CHANGE) ||
-	    (record->target != NODE_NONE && record->target != node) || !placement_group_lists_node(c, group, node) ||
-	    !placement_is_eligible(c, group, node) ||
-	    c->peers[node].groups[group].state == GROUP_UNKNOWN || may_run_unmanaged_elsewhere(s, node) ||
-	    ordering_can_rejoin_leaders(c, group, node) || /* those that it follows run elsewhere */
+	    (record->target != NODE_NONE && record->target != node) ||
+	    !placement_group_lists_node(c, group, node) || !placement_is_eligible(c, group, node) ||
+	    c->peers[node].groups[group].state == GROUP_UNKNOWN ||
+	    may_run_unmanaged_elsewhere(s, node) || ordering_can_rejoin_leaders(c, group, node) ||
 	    placement_blocking_reason(c, group, &other) != GROUP_BLOCK_NONE)
 		return false;
 	set_group_owner(c, group, node, record->cause);
@@ -557,15 +617,16 @@ static bool reassign_to_stopping_node(struct core *c, uint16_t group, const stru
 }
 
 /*
- * Of two nodes with an arbiter, one that is alone reaffirms a row only if the group runs here, or
- * is wanted and proven free: the other node may still go by all other rows (A7). False: leave this
- * group alone for now. In any other view always true.
+ * In a single-node view with an arbiter, a record is recommitted only if the group runs here, or
+ * should run and is confirmed free. The peer may still rely on all other records (A7). Returns
+ * false if the group must be skipped for now, and always true in any other view.
  */
 static bool recommit_under_arbiter_quorum(struct core *c, uint16_t group, bool *changed)
 {
 	const struct group_desired *record = &c->desired.groups[group];
 
-	if (!arbiter_in_single_node_view(c) || record->version.epoch == local_hb(c)->installed.epoch)
+	if (!arbiter_in_single_node_view(c) ||
+	    record->version.epoch == local_hb(c)->installed.epoch)
 		return true;
 	if (c->groups.entries[group].state == GROUP_OFFLINE &&
 	    (record->target_state == TARGET_OFFLINE || !address_probe_allows_start(c, group))) {
@@ -590,7 +651,10 @@ static void clear_obsolete_waits(struct core *c, uint16_t group)
 	}
 }
 
-/* The group needs an owner, a node could take it and nothing blocks it: worth fencing for (X1). */
+/*
+ * Whether the group needs an owner, has an eligible node and is not blocked. Only such a group
+ * justifies fencing (X1).
+ */
 static bool is_ready_to_assign(const struct core *c, uint16_t group)
 {
 	const struct group_desired *record = &c->desired.groups[group];
@@ -606,10 +670,14 @@ static node_mask node_bit_or_empty(uint8_t node)
 	return node == NODE_NONE ? 0 : node_bit(node);
 }
 
-/* One pass over all groups. `all_told`: synced() holds now. True if a row has changed. */
+/*
+ * Makes one pass over all groups. `in_sync` is the result of are_members_in_sync(). Returns true if
+ * a record has changed.
+ */
 static bool schedule_all_groups(struct core *c, bool in_sync)
 {
-	node_mask need_fencing = 0, needed = 0, unconfirmed = find_unconfirmed_absent_nodes(c, &need_fencing);
+	node_mask need_fencing = 0, needed = 0,
+		  unconfirmed = find_unconfirmed_absent_nodes(c, &need_fencing);
 	bool changed = false;
 
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
@@ -620,30 +688,40 @@ static bool schedule_all_groups(struct core *c, bool in_sync)
 			continue;
 		log_multiple_owners(c, g, s.active);
 		clear_obsolete_waits(c, g);
-		c->groups.entries[g].may_run_on = placement_find_blocking_absentee(c, g, unconfirmed);
-		/* To be fenced: who gets no proof by waiting; if all have one, the node where the
-		 * group did not stop or its disk is in use (Q4, G30). */
+		c->groups.entries[g].may_run_on =
+			placement_find_blocking_absentee(c, g, unconfirmed);
+		/*
+		 * Fence the nodes that waiting cannot confirm down. If all are confirmed, fence the
+		 * node on which the group failed to stop or its disk is in use (Q4, G30).
+		 */
 		if (is_ready_to_assign(c, g))
 			needed |=
-				need_fencing | (unconfirmed ? 0 : node_bit_or_empty(c->groups.entries[g].may_run_on));
-		/* free: no absent node may still run it */
+				need_fencing |
+				(unconfirmed ? 0
+					     : node_bit_or_empty(c->groups.entries[g].may_run_on));
+		/* The group is free if no absent node may still run it. */
 		bool free = c->groups.entries[g].may_run_on == NODE_NONE;
 		if (unassign_group_if_needed(c, g) || retry_update_group(c, g, s.active) ||
-		    (free && in_sync && (auto_move_to_better_node(c, g) || auto_move_fail_back(c, g))))
+		    (free && in_sync &&
+		     (auto_move_to_better_node(c, g) || auto_move_fail_back(c, g))))
 			changed = true;
-		else if (record->target_state == TARGET_ONLINE && record->owner == NODE_NONE && free &&
-			 in_sync && (s.not_offline ? reassign_to_stopping_node(c, g, &s) : assign_group_to_best_node(c, g, &s)))
+		else if (record->target_state == TARGET_ONLINE && record->owner == NODE_NONE &&
+			 free && in_sync &&
+			 (s.not_offline ? reassign_to_stopping_node(c, g, &s)
+					: assign_group_to_best_node(c, g, &s)))
 			changed = true;
 	}
-	/* a site that gives up the active role needs a proof for every absent node, too (Z6) */
+	/*
+	 * A site that hands over the active role also needs every absent node confirmed down (Z6).
+	 */
 	c->fencing.needed = needed | (c->desired.cluster.site == SITE_LEAVING ? need_fencing : 0);
 	site_update_drained_state(c, !unconfirmed && in_sync && !changed);
 	return changed;
 }
 
 /*
- * Only the coordinator knows which groups are on their way to another node (O1). A node that is not
- * the coordinator forgets them: another one decides meanwhile.
+ * Only the coordinator knows which groups are in transit (O1). Any other node clears the flags,
+ * because another node decides meanwhile.
  */
 static void clear_in_transit_flags(struct core *c)
 {
@@ -660,7 +738,7 @@ void scheduler_place_groups(struct core *c)
 		core_set_pending(c, TODO_GROUPS);
 	core_clear_pending(c, TODO_PLACE);
 	c->placement.deadline = HA_TIME_NEVER;
-	/* only the coordinator goes on, and only while it knows of no newer view (N2, A4) */
+	/* Only the coordinator continues, and only while it knows of no newer view (N2, A4). */
 	if (!is_coordinator(c) || !node_has_accepted_view(c, c->self) ||
 	    arbiter_is_view_superseded(c, &local_hb(c)->installed)) {
 		c->desired.recommitted = c->desired.recommitted && is_coordinator(c);
@@ -675,11 +753,16 @@ void scheduler_place_groups(struct core *c)
 			return;
 		recommit_all_records(c);
 	}
-	/* volumes first: their last owner's word counts only until another node is given them */
+	/*
+	 * Volumes come first, because the reports of their last owner count only until they are
+	 * reassigned.
+	 */
 	bool volumes_changed = replicas_update_records(c);
 	if (schedule_all_groups(c, in_sync) || volumes_changed)
 		records_on_desired_change(c);
-	/* ends a change of nodes, votes or takeover once all go by it (J4, J9) */
-	member_change_try_complete(c, c->desired.cluster.changes_takeover &&
-				  down_all_confirmed_stopped(c, votes_all_nodes(c) & ~local_hb(c)->installed.members));
+	/* Complete a change of nodes, votes or `takeover` once all nodes use it (J4, J9). */
+	member_change_try_complete(
+		c, c->desired.cluster.changes_takeover &&
+			   down_all_confirmed_stopped(c, votes_all_nodes(c) &
+								 ~local_hb(c)->installed.members));
 }

@@ -2,16 +2,21 @@
 #ifndef HF_CORE_PLEDGE_H
 #define HF_CORE_PLEDGE_H
 
-/* The other site's word in the place of etcd (docs/sites.md, Z12). Stands between core/right.c and
- * core/site.c in the list of core/calls.h. */
+/*
+ * The peer-site lease: the passive site promises to stay passive, so that the active site can
+ * continue without etcd (docs/sites.md, Z12). In the layering of core/calls.h, this lies between
+ * core/right.c and core/site.c.
+ */
 #include "core/internal.h"
 
 /* ---- at the passive site ---- */
-void site_peer_lease_grant(struct core *c);	 /* the active site asks for a pledge */
-bool site_peer_lease_is_binding(const struct core *c); /* this site may not begin to be active yet */
-/* For so long at least this site will not begin to be active; 0: that cannot be said. */
+/* Grants or renews the lease at the active site's request. */
+void site_peer_lease_grant(struct core *c);
+/* Whether a lease that this site has granted still keeps it from becoming active. */
+bool site_peer_lease_is_binding(const struct core *c);
+/* Returns how long this site is guaranteed not to become active, or 0 if there is no guarantee. */
 uint64_t site_peer_lease_remaining_us(const struct core *c, ha_time now);
-/* What members tell of the pledge in `site_left`, and hear. */
+/* Encode and decode the remaining time in the heartbeat field `site_lease_left`. */
 uint16_t site_peer_lease_encode(const struct core *c, ha_time now);
 void site_peer_lease_on_heartbeat(struct core *c, const struct heartbeat_header *h);
 

@@ -1,8 +1,14 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Why an absent node certainly holds nothing (rules Q1 to Q4). */
+/*
+ * Confirms that an absent node runs nothing, which every takeover requires (Q1 to Q6). In this
+ * file, `a` is the absent node and `b` is a member.
+ */
 #include "core/internal.h"
 
-/* When what `b` granted to `a` has run out, by its newest word; it cannot say more than this. */
+/*
+ * Returns when the grants from `b` to `a` have expired, according to the newest heartbeat of `b`.
+ * The largest value of the field means that no end is known.
+ */
 static ha_time reported_grant_expiry(const struct core *c, unsigned int b, unsigned int a)
 {
 	const struct peer *p = &c->peers[b];
@@ -13,14 +19,20 @@ static ha_time reported_grant_expiry(const struct core *c, unsigned int b, unsig
 	return expiry_us == UINT32_MAX ? HA_TIME_NEVER : ha_time_add(p->header_received, expiry_us);
 }
 
-/* Rule Q1: when the last member's word says that its grants to `a` are over. */
+/*
+ * Sets *ret_at to the time at which the grants of all members to `a` have expired. Returns false if
+ * a member has not reported that in this view yet (Q1).
+ */
 static bool get_cluster_grant_expiry(const struct core *c, unsigned int a, ha_time *ret_at)
 {
 	ha_time at = HA_TIME_ZERO;
 	unsigned int b;
 
 	if (node_mask_has(c->bpf.delegated, a)) {
-		/* our kernel may be granting to it right now, and is about to let go (K9) */
+		/*
+		 * Our BPF responder may be granting to it right now, until the revocation is
+		 * confirmed (K9).
+		 */
 		*ret_at = ha_time_add(c->now, lease_expiry_wait_us(c, c->bpf.longest_lease_us));
 		return true;
 	}
@@ -34,8 +46,9 @@ static bool get_cluster_grant_expiry(const struct core *c, unsigned int a, ha_ti
 }
 
 /*
- * Rule Q4: what a member that has heard no life of `a` since its own start may have had to do with
- * before is over, without any lease, only if `a` was off at some time since then.
+ * A member that has seen no incarnation of `a` since it started may have dealt with one before.
+ * Where lease expiry does not count, that incarnation has ended only if `a` was off at some point
+ * after the member's start (Q4).
  */
 static bool was_off_since_member_start(const struct core *c, unsigned int a, unsigned int b)
 {
@@ -45,10 +58,12 @@ static bool was_off_since_member_start(const struct core *c, unsigned int a, uns
 }
 
 /*
- * Rules Q2, Q3: `incarnation` of `a` is over, and no member can have granted a lease to a later
- * one. A member that has heard none since its own start may have granted before it (rule L5).
+ * Given that `incarnation` of `a` has ended, sets *ret_at to the time from which no member can have
+ * a grant to a later one (Q2, Q3). Returns false if that cannot be established. A member that has
+ * seen no incarnation since it started may have granted before its start (L5).
  */
-static bool get_incarnation_end_time(const struct core *c, unsigned int a, uint64_t incarnation, ha_time *ret_at)
+static bool get_incarnation_end_time(const struct core *c, unsigned int a, uint64_t incarnation,
+				     ha_time *ret_at)
 {
 	const struct peer *absent = &c->peers[a];
 	bool needs_off = votes_takeover_needs_fencing(c) || !incarnation;
@@ -56,12 +71,12 @@ static bool get_incarnation_end_time(const struct core *c, unsigned int a, uint6
 	unsigned int b;
 
 	if (node_mask_has(c->bpf.delegated,
-			  a)) /* our kernel may be granting to it right now (K9) */
+			  a)) /* Our BPF responder may be granting to it right now (K9). */
 		return false;
 	node_mask_for_each (b, local_hb(c)->installed.members) {
 		const struct peer *p = &c->peers[b];
 		const struct peer_entry *e = &p->header.peer[a];
-		/* without an age it was heard before that member's start (rule P6) */
+		/* An entry without an age dates from before that member's start (P6). */
 		uint64_t newest = is_self(c, b)		    ? absent->echo_incarnation
 				  : e->age_us != UINT32_MAX ? e->incarnation
 							    : 0;
@@ -76,8 +91,12 @@ static bool get_incarnation_end_time(const struct core *c, unsigned int a, uint6
 	return true;
 }
 
-/* Whether that holds now; if it only will, *ret_at becomes not later than then. */
-static bool has_incarnation_ended(const struct core *c, unsigned int a, uint64_t incarnation, ha_time *ret_at)
+/*
+ * Whether the time from get_incarnation_end_time() has been reached. If it lies in the future,
+ * lowers *ret_at to it.
+ */
+static bool has_incarnation_ended(const struct core *c, unsigned int a, uint64_t incarnation,
+				  ha_time *ret_at)
 {
 	ha_time at;
 
@@ -90,8 +109,8 @@ static bool has_incarnation_ended(const struct core *c, unsigned int a, uint64_t
 }
 
 /*
- * Rule Q5. By its own word `a` holds nothing, and has no view by which it could begin again. A view
- * that we accepted with it is older than that word: its promise says so.
+ * Whether `a` reports that it runs nothing and has no view in which it could start again. Its
+ * promised epoch must show that the report is newer than any view that we accepted with it (Q5).
  */
 static bool reports_holding_nothing(const struct core *c, unsigned int a)
 {
@@ -103,8 +122,8 @@ static bool reports_holding_nothing(const struct core *c, unsigned int a)
 }
 
 /*
- * Rule X13: who may only have been cut off from its storage answers for its addresses until its
- * lease is over.
+ * A node that may only have been fenced from its storage answers for its addresses until its lease
+ * expires (X13).
  */
 static bool storage_fenced_lease_expired(const struct core *c, unsigned int a, ha_time *ret_at)
 {
@@ -125,7 +144,8 @@ void down_update_released_nodes(struct core *c)
 	node_mask released = 0;
 	unsigned int a;
 
-	node_mask_for_each (a, votes_all_nodes(c) & ~local_hb(c)->accepted.members & ~node_bit(c->self))
+	node_mask_for_each (a, votes_all_nodes(c) & ~local_hb(c)->accepted.members &
+				       ~node_bit(c->self))
 		released |= reports_holding_nothing(c, a) ? node_bit(a) : 0;
 	if (released == local_hb(c)->released)
 		return;
@@ -133,20 +153,23 @@ void down_update_released_nodes(struct core *c)
 	core_set_pending(c, TODO_PLACE | TODO_AGAIN);
 }
 
-/* The word of `a` is newer than any view that member `b` has accepted with it. */
+/* Whether the report of `a` is newer than any view that member `b` has accepted with it. */
 static bool member_confirms_release(const struct core *c, unsigned int a, unsigned int b)
 {
 	const struct heartbeat_header *h = &c->peers[b].header;
 
 	if (is_self(c, b))
 		return node_mask_has(local_hb(c)->released, a);
-	return node_mask_has(h->released, a) || /* it heard it itself; or we did: */
+	/* Either `b` received the report itself, or we did and the epochs show that it is newer. */
+	return node_mask_has(h->released, a) ||
 	       (node_mask_has(local_hb(c)->released, a) &&
 		c->peers[a].header.promised + h->left_out_epochs >= h->accepted.epoch);
 }
 
-/* `a` is released for so many members that without them no quorum can have given `a` a lease
- * since. */
+/*
+ * Whether so many members confirm the release that the remaining nodes cannot have formed a quorum
+ * that gave `a` a new lease.
+ */
 static bool is_release_confirmed_by_quorum(const struct core *c, unsigned int a)
 {
 	node_mask others = votes_all_nodes(c);
@@ -156,18 +179,23 @@ static bool is_release_confirmed_by_quorum(const struct core *c, unsigned int a)
 		if (node_has_accepted_view(c, b) && member_confirms_release(c, a, b))
 			others &= ~node_bit(b);
 	}
-	return !votes_is_majority(c, others) && !(votes_is_decidable_half(c, others) && !qdisk_lock_is_held(c, others));
+	return !votes_is_majority(c, others) &&
+	       !(votes_is_decidable_half(c, others) && !qdisk_lock_is_held(c, others));
 }
 
 uint64_t down_arbiter_wait_us(const struct core *c)
 {
-	uint64_t peer_lease_us = c->peers[core_pair_peer(c)].header.lease_us, longest = c->lease.longest_us;
+	uint64_t peer_lease_us = c->peers[core_pair_peer(c)].header.lease_us,
+		 longest = c->lease.longest_us;
 
 	longest = longest > local_hb(c)->lease_us ? longest : local_hb(c)->lease_us;
 	return lease_expiry_wait_us(c, peer_lease_us > longest ? peer_lease_us : longest);
 }
 
-/* Rule B11. */
+/*
+ * In an even split, down confirmations are valid only while the coordinator holds the disk lock
+ * (B11).
+ */
 static bool view_lacks_disk_lock(const struct core *c)
 {
 	return c->cfg.disk_timeout_us && !votes_is_majority(c, local_hb(c)->installed.members) &&
@@ -176,11 +204,16 @@ static bool view_lacks_disk_lock(const struct core *c)
 
 bool down_fips_are_blocked(const struct core *c, unsigned int a)
 {
-	return local_hb(c)->installed.epoch && c->peers[a].responder.fips_blocked_epoch == local_hb(c)->installed.epoch &&
-	       !votes_takeover_needs_fencing(c) && node_has_same_objects(c, a) && !view_lacks_disk_lock(c);
+	return local_hb(c)->installed.epoch &&
+	       c->peers[a].responder.fips_blocked_epoch == local_hb(c)->installed.epoch &&
+	       !votes_takeover_needs_fencing(c) && node_has_same_objects(c, a) &&
+	       !view_lacks_disk_lock(c);
 }
 
-/* The proof that absent node `a` holds nothing; if there is none yet, when a lease will be. */
+/*
+ * Returns the evidence that absent node `a` runs nothing. If there is none yet, *ret_at is the time
+ * at which lease expiry will provide it, or HA_TIME_NEVER.
+ */
 enum down_confirmation down_get_confirmation(const struct core *c, unsigned int a, ha_time *ret_at)
 {
 	const struct peer *p = &c->peers[a];
@@ -196,11 +229,13 @@ enum down_confirmation down_get_confirmation(const struct core *c, unsigned int 
 	if (is_release_confirmed_by_quorum(c, a))
 		return DOWN_RELEASED;
 	if (!p->reachable && (p->fenced_incarnation || p->fenced_at.us) &&
-	    has_incarnation_ended(c, a, p->fenced_incarnation, ret_at) && storage_fenced_lease_expired(c, a, ret_at))
+	    has_incarnation_ended(c, a, p->fenced_incarnation, ret_at) &&
+	    storage_fenced_lease_expired(c, a, ret_at))
 		return c->cfg.nodes[a].storage_levels ? DOWN_STORAGE_FENCED : DOWN_FENCED;
-	if (votes_takeover_needs_fencing(c) || !node_has_accepted_view(c, c->self) || !get_cluster_grant_expiry(c, a, &at))
+	if (votes_takeover_needs_fencing(c) || !node_has_accepted_view(c, c->self) ||
+	    !get_cluster_grant_expiry(c, a, &at))
 		return DOWN_UNCONFIRMED;
-	/* rule A5: its lease may go on by the arbiter */
+	/* The arbiter may be extending its lease (A5). */
 	if (c->cfg.arbiter)
 		at = c->arbiter.quorate_since.us
 			     ? ha_time_max(at, ha_time_add(c->arbiter.quorate_since,
@@ -256,7 +291,10 @@ void down_record_node_off(struct core *c, uint8_t target, uint64_t incarnation, 
 {
 	struct peer *p = &c->peers[target];
 
-	/* two facts: lives up to that one are over; it was off at that time */
+	/*
+	 * These are two independent facts: all incarnations up to this one have ended, and the node
+	 * was off at that time.
+	 */
 	if (incarnation <= p->fenced_incarnation && !ha_time_before(p->fenced_at, at))
 		return;
 	if (incarnation > p->fenced_incarnation)

@@ -1,14 +1,23 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The timeout ratio: what is in force here, and when it ends (rules R1 to R6). */
+/*
+ * The timeout multiplier ("ratio"): which timeouts and lease duration are in force on this node,
+ * and when the multiplier ends (R1 to R6).
+ */
 #include "core/internal.h"
 
-/* A dead peer is found within this after a ratio that shrank, however large that was (rule R4). */
+/*
+ * After the multiplier shrinks, a dead peer is detected within this time, however large the
+ * multiplier was (R4).
+ */
 #define OLD_TIMEOUT_MAX_US (60 * USEC_PER_SEC)
 
-/* While a ratio runs, what is left of it is written this often (rule R6). */
+/* While a multiplier is in force, its remaining time is written to disk this often (R6). */
 #define REMAINING_WRITE_INTERVAL_US (60 * USEC_PER_SEC)
 
-/* By the cluster row and our own count; whether the disk allows it yet is another matter (R5). */
+/*
+ * Returns the multiplier according to the cluster record and the local countdown. It may not be in
+ * force yet, because a longer lease must first be on disk (R5).
+ */
 static uint16_t desired_ratio(const struct core *c)
 {
 	if (c->desired.cluster.ratio <= 1 || ha_time_reached(c->ratio.until, c->now))
@@ -22,15 +31,16 @@ static uint64_t desired_lease_us(const struct core *c)
 }
 
 /*
- * The timeout for a peer (R4, R5): ours, cut to the lease that the peer tells; or the timeout that
- * the peer tells, if that is larger.
+ * The timeout for a peer is ours, capped at the lease duration that the peer reports, or the peer's
+ * own timeout if that is larger (R4, R5).
  */
 static uint64_t compute_peer_timeout_us(const struct core *c, const struct peer *p)
 {
 	const struct heartbeat_header *h = &p->header;
 	uint64_t ours = local_hb(c)->timeout_us;
 
-	if (!p->verified || !member_change_grants_count(c, (unsigned int)(p - c->peers)) || !h->lease_us)
+	if (!p->verified || !member_change_grants_count(c, (unsigned int)(p - c->peers)) ||
+	    !h->lease_us)
 		return ours;
 	if (ours > h->lease_us)
 		ours = h->lease_us;
@@ -42,7 +52,10 @@ static void raise_timeout_to(uint64_t *limit, uint64_t us)
 	*limit = *limit > us ? *limit : us;
 }
 
-/* Rule R4: the limit of one silence only grows; a beat that ends the silence may lower it. */
+/*
+ * During a silence, the timeout can only grow. The heartbeat that ends the silence may lower it
+ * (R4).
+ */
 void timeout_reset_on_heartbeat(struct core *c, uint8_t node, uint8_t link)
 {
 	struct peer *p = &c->peers[node];
@@ -67,9 +80,9 @@ static void raise_peer_timeouts(struct core *c)
 }
 
 /*
- * How long a silence of `silence_us` may still last. Since our timeout shrank only so much of
- * it counts against the old one, else who died under a ratio of 10000 would be found days
- * later.
+ * Returns how much longer a silence of `silence_us` may last. After our timeout has shrunk, the old
+ * one applies only for a limited time. Otherwise a node that died under a multiplier of 10000 would
+ * be detected days later.
  */
 static uint64_t remaining_silence_us(const struct core *c, uint64_t silence_us, uint64_t limit_us)
 {
@@ -100,7 +113,8 @@ uint64_t timeout_link_remaining_us(const struct core *c, unsigned int node, uint
 	return remaining_silence_us(c, p->link_silence_us[link], p->link_limit_us[link]);
 }
 
-uint64_t timeout_responder_remaining_us(const struct core *c, unsigned int node, uint64_t silence_us)
+uint64_t timeout_responder_remaining_us(const struct core *c, unsigned int node,
+					uint64_t silence_us)
 {
 	return remaining_silence_us(c, silence_us, c->peers[node].limit_us);
 }
@@ -121,7 +135,7 @@ void timeout_ratio_start_countdown(struct core *c, uint64_t left_us)
 	c->ratio.until = until;
 }
 
-/* Rule R2: news of the same row, by somebody else's count. */
+/* Adopts a peer's countdown for the same record if it ends earlier (R2). */
 void timeout_ratio_sync_countdown(struct core *c, uint64_t left_us)
 {
 	if (c->desired.cluster.ratio > 1)
@@ -135,7 +149,10 @@ static void log_ratio_change(struct core *c, uint16_t ratio)
 	c->ratio.renewed = false;
 }
 
-/* Tells the drivers the ratio of the row: they need not wait for our disk. */
+/*
+ * The drivers get the multiplier from the record immediately, because they need not wait for our
+ * disk.
+ */
 static void send_ratio_to_drivers(struct core *c)
 {
 	uint16_t ratio = desired_ratio(c), last_sent = c->ratio.reported ? c->ratio.reported : 1;
@@ -152,8 +169,8 @@ static void send_ratio_to_drivers(struct core *c)
 }
 
 /*
- * Rules P4, R5: a longer lease comes into force when it is on disk, and the longer timeout with
- * it; shorter ones at once. Until then all stays as it was.
+ * A longer lease, and the longer timeout with it, takes effect only once it is on disk. Shorter
+ * ones take effect immediately (P4, R5).
  */
 void timeout_ratio_apply(struct core *c)
 {
@@ -177,7 +194,9 @@ void timeout_ratio_apply(struct core *c)
 	core_set_pending(c, TODO_SEND | TODO_AGAIN);
 }
 
-/* The coordinator ends the ratio for all, unless it has promised to follow another (R3, N2). */
+/*
+ * The coordinator ends the multiplier for all nodes, unless it has promised a newer view (R3, N2).
+ */
 static void reset_expired_ratio_record(struct core *c)
 {
 	if (c->desired.cluster.ratio <= 1 || !ha_time_reached(c->ratio.until, c->now) ||
@@ -188,10 +207,14 @@ static void reset_expired_ratio_record(struct core *c)
 	records_on_desired_change(c);
 }
 
-/* When the rest of the ratio is written next: restarts must not make it last for ever (R6). */
+/*
+ * The remaining time is written periodically, so that restarts cannot prolong the multiplier
+ * forever (R6).
+ */
 static ha_time next_countdown_write_at(const struct core *c)
 {
-	return desired_ratio(c) > 1 ? ha_time_add(c->ratio.stored_at, REMAINING_WRITE_INTERVAL_US) : HA_TIME_NEVER;
+	return desired_ratio(c) > 1 ? ha_time_add(c->ratio.stored_at, REMAINING_WRITE_INTERVAL_US)
+				    : HA_TIME_NEVER;
 }
 
 void timeout_ratio_update(struct core *c)
@@ -204,24 +227,29 @@ void timeout_ratio_update(struct core *c)
 		core_set_pending(c, TODO_PERSIST);
 }
 
-/* Grants that were longer than ours are over: from here on ours are the longest (rule P4). */
+/*
+ * Lowers the recorded maximum lease to the current one, once all longer grants have expired (P4).
+ */
 void timeout_lower_max_lease(struct core *c)
 {
 	uint64_t lease_us = desired_lease_us(c);
 
 	if (lease_us < local_hb(c)->lease_us)
 		lease_us = local_hb(c)->lease_us;
-	/* rule K9: the kernel may still grant longer ones in our name */
+	/* The BPF responder may still be granting longer leases on our behalf (K9). */
 	if (c->bpf.longest_lease_us > lease_us)
 		return;
-	if (c->lease.longest_us <= lease_us ||
-	    ha_time_since(c->now, c->lease.shortened_at) <= lease_expiry_wait_us(c, c->lease.longest_us))
+	if (c->lease.longest_us <= lease_us || ha_time_since(c->now, c->lease.shortened_at) <=
+						       lease_expiry_wait_us(c, c->lease.longest_us))
 		return;
 	c->lease.longest_us = lease_us;
 	core_set_pending(c, TODO_PERSIST);
 }
 
-/* What is being written counts from now on, unless it is longer: that counts when it is written. */
+/*
+ * A shorter maximum lease counts as durable as soon as its write begins, and a longer one only when
+ * the write has completed.
+ */
 void timeout_ratio_on_write_start(struct core *c)
 {
 	c->ratio.stored_at = c->now;
@@ -233,7 +261,9 @@ void timeout_ratio_on_write_start(struct core *c)
 ha_time timeout_ratio_next_deadline(const struct core *c)
 {
 	if (desired_ratio(c) == 1)
-		return HA_TIME_NEVER; /* if it is over here, the row waits for a coordinator */
-	return ha_time_reached(next_countdown_write_at(c), c->now) ? c->ratio.until
-						    : ha_time_min(c->ratio.until, next_countdown_write_at(c));
+		/* If the multiplier has expired locally, a coordinator resets the record. */
+		return HA_TIME_NEVER;
+	return ha_time_reached(next_countdown_write_at(c), c->now)
+		       ? c->ratio.until
+		       : ha_time_min(c->ratio.until, next_countdown_write_at(c));
 }

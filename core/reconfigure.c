@@ -1,21 +1,27 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Another configuration of the same nodes, without an end (rule C4): everything is carried over
- * by name, and what has no name in the new one is dropped. Indexes change, so rows of peers
- * count again when they have the new objects too (rule C3).
+ * Applies a new configuration to a running core (C4). All state is carried over by name, and the
+ * state of objects that no longer exist is dropped. Indexes change, so a peer's records count again
+ * only when that peer has the new objects too (C3).
  */
 #include "core/internal.h"
 
 #include <errno.h>
 #include <string.h>
 
-/* By the index in the new configuration: the one in the old; UINT16_MAX: it is new. */
+/*
+ * Maps each index in the new configuration to the index in the old one, or to UINT16_MAX for a new
+ * object.
+ */
 struct index_map {
 	uint16_t group[GROUPS_MAX], resource[RESOURCES_MAX], monitor[MONITORS_MAX],
 		volume[VOLUMES_MAX];
 };
 
-/* Nodes, votes, links and takeover are the same; others need the cluster's agreement (J3). */
+/*
+ * Whether nodes, votes, links and `takeover` are unchanged. A change of these needs the cluster's
+ * agreement (J3).
+ */
 static bool has_same_membership(const struct core_config *a, const struct core_config *b)
 {
 	if (a->n_nodes != b->n_nodes || a->self != b->self || a->n_links != b->n_links ||
@@ -31,8 +37,9 @@ static bool has_same_membership(const struct core_config *a, const struct core_c
 	return true;
 }
 
-/* The resource of the same name, in a group of the same name. */
-static uint16_t find_resource_by_name(const struct core_config *cfg, const char *name, const char *group)
+/* Returns the index of the resource with this name in the group with this name, or UINT16_MAX. */
+static uint16_t find_resource_by_name(const struct core_config *cfg, const char *name,
+				      const char *group)
 {
 	for (uint16_t i = 0; i < cfg->n_resources; i++)
 		if (object_name_equal(cfg->resources[i].name, name) &&
@@ -41,13 +48,14 @@ static uint16_t find_resource_by_name(const struct core_config *cfg, const char 
 	return UINT16_MAX;
 }
 
-static void build_index_map(const struct core_config *old, const struct core_config *cfg, struct index_map *map)
+static void build_index_map(const struct core_config *old, const struct core_config *cfg,
+			    struct index_map *map)
 {
 	for (uint16_t g = 0; g < cfg->n_groups; g++)
 		map->group[g] = restore_find_group(old, cfg->groups[g].name);
 	for (uint16_t i = 0; i < cfg->n_resources; i++)
 		map->resource[i] = find_resource_by_name(old, cfg->resources[i].name,
-						 cfg->groups[cfg->resources[i].group].name);
+							 cfg->groups[cfg->resources[i].group].name);
 	for (uint16_t m = 0; m < cfg->n_monitors; m++)
 		map->monitor[m] = restore_find_monitor(old, cfg->monitors[m].name);
 	for (uint16_t v = 0; v < cfg->n_volumes; v++)
@@ -55,8 +63,9 @@ static void build_index_map(const struct core_config *old, const struct core_con
 }
 
 /*
- * A resource that would be lost, or is something else then, must not run: nobody could stop it
- * any more. One that could not be stopped anyway is lost with consent (agent/api/config.c).
+ * A resource that is removed or changes its kind must not be running, because it could no longer be
+ * stopped. One whose stop has failed anyway is dropped with the administrator's consent
+ * (agent/api/config.c).
  */
 static bool would_drop_running_resource(const struct core *old, const struct core_config *cfg)
 {
@@ -74,8 +83,9 @@ static bool would_drop_running_resource(const struct core *old, const struct cor
 	return false;
 }
 
-/* Rule G12: bits count from the first resource of the group. */
-static void remap_stopped_bits(const struct core *old, struct core *c, const struct index_map *map, uint16_t g)
+/* The bits are numbered from the group's first resource (G12). */
+static void remap_stopped_bits(const struct core *old, struct core *c, const struct index_map *map,
+			       uint16_t g)
 {
 	const struct group *now = &c->groups.entries[g];
 	uint16_t old_group = map->group[g];
@@ -84,14 +94,18 @@ static void remap_stopped_bits(const struct core *old, struct core *c, const str
 	for (uint16_t replica = 0; replica < now->n; replica++) {
 		uint16_t from = map->resource[now->first + replica];
 
-		record_set_resource_stop(&c->desired.groups[g], replica,
-			     from != UINT16_MAX &&
-				     record_stops_resource(&old->desired.groups[old_group],
-					       from - old->groups.entries[old_group].first));
+		record_set_resource_stop(
+			&c->desired.groups[g], replica,
+			from != UINT16_MAX &&
+				record_stops_resource(&old->desired.groups[old_group],
+						      from - old->groups.entries[old_group].first));
 	}
 }
 
-/* What was at the old index, to the new one; what is new stays as it is. */
+/*
+ * Copies each element from its old index to its new one. Elements for new objects are left
+ * unchanged.
+ */
 static void remap_array(void *to, const void *from, size_t size, const uint16_t *map, uint16_t n)
 {
 	for (uint16_t i = 0; i < n; i++)
@@ -105,45 +119,50 @@ static void migrate_group_state(const struct core *old, struct core *c, const st
 
 	c->arbiter.probing.round.spoiled = true; /* its target may have another index now */
 	remap_array(c->desired.groups, old->desired.groups, sizeof *c->desired.groups, map->group,
-	      cfg->n_groups);
+		    cfg->n_groups);
 	for (uint16_t g = 0; g < cfg->n_groups; g++) {
 		uint16_t first = c->groups.entries[g].first, n = c->groups.entries[g].n;
 
 		if (map->group[g] == UINT16_MAX)
 			continue;
 		c->groups.entries[g] = old->groups.entries[map->group[g]];
-		c->groups.entries[g].failed_by = 0; /* monitors may have other numbers */
+		c->groups.entries[g].failed_by = 0; /* Monitor indexes may have changed. */
 		c->groups.entries[g].first = first;
 		c->groups.entries[g].n = n;
 		remap_stopped_bits(old, c, map, g);
 	}
 	remap_array(c->groups.resources, old->groups.resources, sizeof *c->groups.resources,
-	      map->resource, cfg->n_resources);
-	/* perhaps by another program now: what did not stop is told again at once */
+		    map->resource, cfg->n_resources);
+	/* The stop program may have changed, so retry failed stops immediately. */
 	for (uint16_t i = 0; i < cfg->n_resources; i++)
 		if (c->groups.resources[i].state == RESOURCE_STOP_FAILED)
 			c->groups.resources[i].deadline = c->now;
-	remap_array(c->desired.monitors, old->desired.monitors, sizeof *c->desired.monitors, map->monitor,
-	      cfg->n_monitors);
-	remap_array(c->monitors.entries, old->monitors.entries, sizeof *c->monitors.entries, map->monitor,
-	      cfg->n_monitors);
-	/* they begin anew; until they say otherwise, what they found is so */
+	remap_array(c->desired.monitors, old->desired.monitors, sizeof *c->desired.monitors,
+		    map->monitor, cfg->n_monitors);
+	remap_array(c->monitors.entries, old->monitors.entries, sizeof *c->monitors.entries,
+		    map->monitor, cfg->n_monitors);
+	/* Monitors are restarted, and their last results hold until they report new ones. */
 	for (uint16_t m = 0; m < cfg->n_monitors; m++) {
 		c->monitors.entries[m].untried |= map->monitor[m] == UINT16_MAX;
 		c->monitors.entries[m].run = c->monitors.entries[m].failing =
-			c->monitors.entries[m].result_logged = c->monitors.entries[m].recovery_due = false;
+			c->monitors.entries[m].result_logged = c->monitors.entries[m].recovery_due =
+				false;
 	}
 }
 
-/* What was known of a copy that this node has no more, or has got, is not known of another one. And
- * who has gone from here is not heard any more (rule U17). */
+/*
+ * If this node gains or loses its replica, the old replica's state does not apply any more. Nodes
+ * that no longer have a replica are removed from all masks (U17).
+ */
 static void migrate_replica_state(const struct core *old, struct core *c, uint16_t was, uint16_t v)
 {
-	node_mask replica_nodes = c->cfg.volumes[v].replica_nodes, before = old->cfg.volumes[was].replica_nodes;
+	node_mask replica_nodes = c->cfg.volumes[v].replica_nodes,
+		  before = old->cfg.volumes[was].replica_nodes;
 	struct local_replica *replica = &c->replicas.entries[v];
 
 	if ((replica_nodes ^ before) & node_bit(c->self)) {
-		*replica = (struct local_replica){.maybe_stale_before = replica->maybe_stale_before, .directive.number = replica->directive.number};
+		*replica = (struct local_replica){.maybe_stale_before = replica->maybe_stale_before,
+						  .directive.number = replica->directive.number};
 		return;
 	}
 	replica->report.connected &= replica_nodes;
@@ -154,14 +173,16 @@ static void migrate_replica_state(const struct core *old, struct core *c, uint16
 	replica->disconnected &= replica_nodes;
 }
 
-/* The kernel is told anew, by other indexes. */
-static void migrate_volume_state(const struct core *old, struct core *c, const struct index_map *map)
+/* All directives are sent again, because the volume indexes have changed. */
+static void migrate_volume_state(const struct core *old, struct core *c,
+				 const struct index_map *map)
 {
 	uint16_t n = c->cfg.n_volumes;
 
-	remap_array(c->desired.volumes, old->desired.volumes, sizeof *c->desired.volumes, map->volume, n);
-	remap_array(c->replicas.entries, old->replicas.entries, sizeof *c->replicas.entries, map->volume,
-	      n);
+	remap_array(c->desired.volumes, old->desired.volumes, sizeof *c->desired.volumes,
+		    map->volume, n);
+	remap_array(c->replicas.entries, old->replicas.entries, sizeof *c->replicas.entries,
+		    map->volume, n);
 	for (uint16_t v = 0; v < n; v++) {
 		c->replicas.entries[v].directive_sent = false;
 		if (map->volume[v] == UINT16_MAX)
@@ -171,7 +192,8 @@ static void migrate_volume_state(const struct core *old, struct core *c, const s
 	}
 	for (uint16_t v = 0; v < old->cfg.n_volumes; v++) {
 		const struct core_volume_config *was = &old->cfg.volumes[v];
-		struct stored_volume_record record = {.id = was->id, .desired = old->desired.volumes[v]};
+		struct stored_volume_record record = {.id = was->id,
+						      .desired = old->desired.volumes[v]};
 
 		memcpy(record.name, was->name, NAME_SIZE);
 		if (!old->replicas.entries[v].maybe_stale_before &&
@@ -180,8 +202,12 @@ static void migrate_volume_state(const struct core *old, struct core *c, const s
 	}
 }
 
-/* What is new has never run here; what peers say of it is not known yet, and blocks takeovers. */
-static void migrate_peer_records(const struct core *old, struct core *c, const struct index_map *map, uint8_t n)
+/*
+ * New objects have never run on this node. Their state on peers is unknown until reported, which
+ * blocks takeovers.
+ */
+static void migrate_peer_records(const struct core *old, struct core *c,
+				 const struct index_map *map, uint8_t n)
 {
 	const struct core_config *cfg = &c->cfg;
 	const struct peer *from = &old->peers[n];
@@ -196,22 +222,27 @@ static void migrate_peer_records(const struct core *old, struct core *c, const s
 	for (uint16_t i = 0; is_self(c, n) && i < cfg->n_resources; i++)
 		p->resources[i].state = RESOURCE_OFFLINE;
 	remap_array(p->groups, from->groups, sizeof *p->groups, map->group, cfg->n_groups);
-	remap_array(p->resources, from->resources, sizeof *p->resources, map->resource, cfg->n_resources);
-	remap_array(p->monitors, from->monitors, sizeof *p->monitors, map->monitor, cfg->n_monitors);
+	remap_array(p->resources, from->resources, sizeof *p->resources, map->resource,
+		    cfg->n_resources);
+	remap_array(p->monitors, from->monitors, sizeof *p->monitors, map->monitor,
+		    cfg->n_monitors);
 	remap_array(p->volumes, from->volumes, sizeof *p->volumes, map->volume, cfg->n_volumes);
 	for (uint16_t v = 0; v < cfg->n_volumes; v++)
 		if (map->volume[v] != UINT16_MAX &&
-		    ((cfg->volumes[v].replica_nodes ^ old->cfg.volumes[map->volume[v]].replica_nodes) &
+		    ((cfg->volumes[v].replica_nodes ^
+		      old->cfg.volumes[map->volume[v]].replica_nodes) &
 		     node_bit(n)))
-			p->volumes[v] = (struct volume_observed){.report_seq = p->volumes[v].report_seq};
+			p->volumes[v] =
+				(struct volume_observed){.report_seq = p->volumes[v].report_seq};
 	p->observed_digest_stale = true;
 	p->config_differs = p->verified && p->header.config_hash != cfg->config_hash;
 	p->objects_differ = p->verified && p->header.objects_hash != cfg->objects_hash;
 	p->config_since = p->objects_differ_since = c->now;
 }
 
-/* Commands in hand name objects by index. */
-static void remap_queued_requests(const struct core *old, struct core *c, const struct index_map *map)
+/* Queued requests refer to objects by index. */
+static void remap_queued_requests(const struct core *old, struct core *c,
+				  const struct index_map *map)
 {
 	for (uint32_t q = 0; q < c->requests.n_queued; q++) {
 		struct request *r = &c->requests.queue[q].request;
@@ -236,7 +267,7 @@ static void remap_queued_requests(const struct core *old, struct core *c, const 
 	}
 }
 
-/* What is counted by index starts as in a new core. */
+/* Resets all state that is indexed by object, as in a new core. */
 static void reset_indexed_state(struct core *c)
 {
 	memset(c->desired.groups, 0, sizeof c->desired.groups);
@@ -263,7 +294,7 @@ static void migrate_core_state(const struct core *old, struct core *c, const str
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++) {
 		bool had = old->cfg.nodes[n].n_fence_levels, has = c->cfg.nodes[n].n_fence_levels;
 
-		if (had != has && n != c->self) /* what was checked were other devices */
+		if (had != has && n != c->self) /* The last check was of other devices. */
 			c->peers[c->self].fences[n].check =
 				has ? FENCE_CHECK_UNKNOWN : FENCE_CHECK_NONE;
 	}
@@ -272,7 +303,7 @@ static void migrate_core_state(const struct core *old, struct core *c, const str
 		cluster_on_config_staged(c, &(struct core_event){0});
 	local_hb(c)->desired_digest = records_desired_digest(c);
 	local_hb(c)->durable_digest = c->persist.digest =
-		0; /* of these indexes nothing was ever written */
+		0; /* Nothing has been written with the new indexes yet. */
 	local_hb(c)->observed_digest = records_observed_digest(c, &c->peers[c->self]);
 	core_set_pending(c, TODO_PLACE | TODO_GROUPS | TODO_MONITORS | TODO_PERSIST);
 	core_set_pending(c, TODO_SEND);
@@ -283,7 +314,8 @@ int core_check_member_change(const struct core *c, const struct core_config *con
 {
 	int r = has_same_membership(&c->cfg, config) ? 0 : member_change_validate(c, config);
 
-	return r > 0 && !down_all_confirmed(c, member_change_removed_nodes(c, config)) ? -EADDRINUSE : r;
+	return r > 0 && !down_all_confirmed(c, member_change_removed_nodes(c, config)) ? -EADDRINUSE
+										       : r;
 }
 
 int core_reconfigure(const struct core *old, const struct core_config *config, struct core **ret)
@@ -299,9 +331,13 @@ int core_reconfigure(const struct core *old, const struct core_config *config, s
 	r = changes_members ? core_check_member_change(old, config) : 0;
 	if (r < 0)
 		return r;
-	/* nothing that runs may be lost, and the others have to know of a change of nodes */
+	/*
+	 * No running resource may be dropped, and the other members must have agreed to a
+	 * membership change.
+	 */
 	if (would_drop_running_resource(old, config) ||
-	    (changes_members && local_hb(old)->installed.epoch && !old->desired.cluster.changes_members))
+	    (changes_members && local_hb(old)->installed.epoch &&
+	     !old->desired.cluster.changes_members))
 		return -EBUSY;
 	c = malloc(sizeof *c);
 	map = calloc(1, sizeof *map);

@@ -1,20 +1,19 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * What follows a monitor's error (rules M1, M2, M3, M5): the next step that is left, after its
- * program. A step is over when nothing of what it touched is being started or stopped any more.
+ * Recovery after a monitor's error (M1, M2, M3, M5). Each error leads to the first of these steps
+ * that is not used up: a restart in place, a failover, the final action. struct monitor holds the
+ * counters.
  *
- *                        +-- well meanwhile, or not possible any more --+
- *                        v                                              |
- *   checks --ERROR--> program, if there is one for this step ---------->+
- *     ^                  |
- *     |                  v
- *     |               restart in place; failover; final action (the first of these that is left)
- *     |                  |
- *     +--- over: anew ---+   the counters are in struct monitor
+ * If the step has a pre-recovery hook, the hook runs first, and the step is skipped if the monitor
+ * has recovered or the step has become impossible meanwhile. A step is finished when none of the
+ * affected resources is starting or stopping any more. The monitor then starts checking again.
  */
 #include "core/internal.h"
 
-/* The group that a monitor's target is part of; UINT16_MAX: the node, or nothing. */
+/*
+ * Returns the group of the monitor's recovery target, or UINT16_MAX if the target is the node or
+ * there is none.
+ */
 static uint16_t recovery_target_group(const struct core *c, const struct core_monitor_config *cfg)
 {
 	if (cfg->recovery == RECOVER_RESOURCE)
@@ -27,7 +26,7 @@ static uint16_t recovery_target_resource(const struct core_monitor_config *cfg)
 	return cfg->recovery == RECOVER_RESOURCE ? cfg->target : UINT16_MAX;
 }
 
-/* The group runs here and is not on its way to anything else. */
+/* Whether the group is online here, and is not stopping, restarting or waiting for its disk. */
 static bool is_group_steadily_online(const struct core *c, uint16_t group)
 {
 	const struct group *g = &c->groups.entries[group];
@@ -84,7 +83,7 @@ bool recovery_pauses_monitor(const struct core *c, uint16_t monitor)
 	return cfg->recovery == RECOVER_NODE && any_group_restarting(c);
 }
 
-/* What the step of this monitor began is not over. */
+/* Whether an operation that this monitor's recovery step began is still in progress. */
 static bool is_recovery_target_busy(const struct core *c, const struct core_monitor_config *cfg)
 {
 	uint16_t group = recovery_target_group(c, cfg);
@@ -99,7 +98,8 @@ static bool is_recovery_target_busy(const struct core *c, const struct core_moni
 
 /* ---- the next step (rule M2) ---- */
 
-static unsigned int monitor_failover_limit(const struct core *c, const struct core_monitor_config *cfg)
+static unsigned int monitor_failover_limit(const struct core *c,
+					   const struct core_monitor_config *cfg)
 {
 	uint16_t group = recovery_target_group(c, cfg);
 
@@ -108,7 +108,7 @@ static unsigned int monitor_failover_limit(const struct core *c, const struct co
 	return group == UINT16_MAX ? c->cfg.n_nodes : c->cfg.groups[group].n_nodes;
 }
 
-/* Another node would be given the group. */
+/* Whether the coordinator would assign the group to another node. */
 static bool group_could_fail_over(const struct core *c, uint16_t group)
 {
 	return is_group_steadily_online(c, group) && !placement_at_failover_limit(c, group) &&
@@ -132,16 +132,19 @@ static enum recovery_step next_recovery_step(const struct core *c, uint16_t moni
 	const struct core_monitor_config *cfg = &c->cfg.monitors[monitor];
 	const struct monitor *m = &c->monitors.entries[monitor];
 	bool has_target = cfg->recovery != RECOVER_NOTHING &&
-			(cfg->recovery != RECOVER_NODE || any_group_steadily_online(c));
+			  (cfg->recovery != RECOVER_NODE || any_group_steadily_online(c));
 
 	if (has_target && m->restarts < cfg->restarts)
 		return RECOVERY_RESTART;
-	if (has_target && m->failovers < monitor_failover_limit(c, cfg) && target_could_fail_over(c, cfg))
+	if (has_target && m->failovers < monitor_failover_limit(c, cfg) &&
+	    target_could_fail_over(c, cfg))
 		return RECOVERY_FAILOVER;
 	return m->final ? RECOVERY_STEP_COUNT_ : RECOVERY_FINAL;
 }
 
-/* Another monitor is at work on the same group, or on the node. */
+/*
+ * Whether another monitor is recovering the same group, or either recovery concerns the whole node.
+ */
 static bool has_overlapping_recovery(const struct core *c, uint16_t monitor)
 {
 	const struct core_monitor_config *cfg = &c->cfg.monitors[monitor];
@@ -183,7 +186,7 @@ static void restart_recovery_target(struct core *c, uint16_t monitor)
 
 	c->monitors.entries[monitor].restarts++;
 	struct event *e = core_log_monitor(c, EVENT_MONITOR_RESTART, monitor,
-				      c->monitors.entries[monitor].restarts, cfg->restarts);
+					   c->monitors.entries[monitor].restarts, cfg->restarts);
 	e->group = recovery_target_group(c, cfg);
 	e->resource = recovery_target_resource(cfg);
 	if (cfg->recovery == RECOVER_RESOURCE) {
@@ -196,7 +199,8 @@ static void restart_recovery_target(struct core *c, uint16_t monitor)
 	}
 }
 
-static void fail_group_for_monitor(struct core *c, uint16_t group, uint16_t resource, uint16_t monitor)
+static void fail_group_for_monitor(struct core *c, uint16_t group, uint16_t resource,
+				   uint16_t monitor)
 {
 	group_fail_locally(c, group, resource, CAUSE_MONITOR);
 	c->groups.entries[group].failed_by = (uint16_t)(monitor + 1);
@@ -208,9 +212,9 @@ static void fail_over_recovery_target(struct core *c, uint16_t monitor)
 	uint16_t group = recovery_target_group(c, cfg);
 
 	c->monitors.entries[monitor].failovers++;
-	struct event *e =
-		core_log_monitor(c, EVENT_MONITOR_FAILOVER, monitor,
-			    c->monitors.entries[monitor].failovers, monitor_failover_limit(c, cfg));
+	struct event *e = core_log_monitor(c, EVENT_MONITOR_FAILOVER, monitor,
+					   c->monitors.entries[monitor].failovers,
+					   monitor_failover_limit(c, cfg));
 	e->group = group;
 	e->resource = recovery_target_resource(cfg);
 	if (group != UINT16_MAX) {
@@ -235,7 +239,8 @@ static void take_monitor_final_action(struct core *c, uint16_t monitor)
 	if (cfg->final == FINAL_STOP_GROUP && origin.group == UINT16_MAX) {
 		for (origin.group = 0; origin.group < c->cfg.n_groups; origin.group++)
 			if (is_group_steadily_online(c, origin.group))
-				(void)group_take_final_action(c, cfg->final, cfg->final_alone, &origin);
+				(void)group_take_final_action(c, cfg->final, cfg->final_alone,
+							      &origin);
 		return;
 	}
 	(void)group_take_final_action(c, cfg->final, cfg->final_alone, &origin);
@@ -253,11 +258,12 @@ static void execute_recovery_step(struct core *c, uint16_t monitor, enum recover
 	core_set_pending(c, TODO_PLACE | TODO_GROUPS | TODO_AGAIN);
 }
 
-/* ---- programs before a step (rule M5) ---- */
+/* ---- pre-recovery hooks (M5) ---- */
 
 enum script_progress { SCRIPT_STARTED, SCRIPT_SUCCEEDED, SCRIPT_FAILED };
 
-static void log_recovery_hook(struct core *c, uint16_t monitor, enum script_progress progress, const char *text)
+static void log_recovery_hook(struct core *c, uint16_t monitor, enum script_progress progress,
+			      const char *text)
 {
 	struct event *e = core_log_monitor(c, EVENT_MONITOR_SCRIPT, monitor);
 
@@ -274,7 +280,10 @@ static void start_recovery_hook(struct core *c, uint16_t monitor, enum recovery_
 
 	m->script = core_next_operation_id(c);
 	m->step = (uint8_t)step;
-	/* the driver ends it in time, and says so: this is for a driver that does not */
+	/*
+	 * The driver normally enforces the time limit and reports the result. This deadline covers
+	 * a driver that does not.
+	 */
 	m->script_deadline =
 		ha_time_add(c->now, c->cfg.monitors[monitor].script_timeout_us + KILL_GRACE_US);
 	a->script.operation = m->script;
@@ -297,7 +306,7 @@ static void log_recovery_skipped(struct core *c, uint16_t monitor, enum monitor_
 	e->arg[1] = reason;
 }
 
-/* Whether an error may have a consequence now; else it is said why not. */
+/* Whether the error may trigger a recovery now. If not, logs the reason. */
 static bool check_recovery_allowed(struct core *c, uint16_t monitor)
 {
 	if (local_hb(c)->mode != NODE_MODE_ONLINE)
@@ -323,7 +332,7 @@ static void start_monitor_recovery(struct core *c, uint16_t monitor)
 
 	m->recovery_due = false;
 	if (cfg->recovery == RECOVER_NOTHING && cfg->final == FINAL_NONE)
-		return; /* nothing was configured */
+		return; /* No recovery is configured. */
 	if (!check_recovery_allowed(c, monitor))
 		return;
 	step = next_recovery_step(c, monitor);
@@ -338,7 +347,7 @@ static void start_monitor_recovery(struct core *c, uint16_t monitor)
 		execute_recovery_step(c, monitor, step);
 }
 
-/* The step itself, unless the reason for it has gone meanwhile. */
+/* Executes the recovery step, unless its reason has gone while the hook ran. */
 static void continue_after_hook(struct core *c, uint16_t monitor, bool ok, const char *text)
 {
 	struct monitor *m = &c->monitors.entries[monitor];
@@ -351,7 +360,8 @@ static void continue_after_hook(struct core *c, uint16_t monitor, bool ok, const
 	if (next_recovery_step(c, monitor) == m->step)
 		execute_recovery_step(c, monitor, (enum recovery_step)m->step);
 	else
-		m->recovery_due = true; /* that step is not possible any more: another one is */
+		/* That step is no longer possible, so choose another one. */
+		m->recovery_due = true;
 }
 
 void recovery_on_hook_done(struct core *c, const struct core_event *event)
@@ -372,7 +382,7 @@ void recovery_process_errors(struct core *c)
 
 		if (!m->recovering || is_recovery_target_busy(c, &c->cfg.monitors[i]))
 			continue;
-		m->recovering = false; /* rule M3: it begins anew */
+		m->recovering = false; /* The monitor starts checking again (M3). */
 		core_set_pending(c, TODO_AGAIN);
 	}
 	for (uint16_t i = 0; i < c->cfg.n_monitors; i++) {

@@ -1,14 +1,17 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Other nodes, votes or takeover while the cluster runs (J1 to J9): for a moment some nodes go
- * by the former configuration and some by the next one. What keeps them from deciding against each
- * other is that every majority of the one has a voter in common with every majority of the other.
+ * Changes nodes, votes or `takeover` while the cluster runs (J1 to J9). For a moment, some nodes
+ * use the old configuration and some the new one. They cannot make conflicting decisions, because
+ * every majority of one configuration shares a voter with every majority of the other.
  */
 #include "core/internal.h"
 
 #include <errno.h>
 
-/* Rule J2. `most`: the votes of both together, by node the more of the two. */
+/*
+ * Whether every majority of `a` shares a voter with every majority of `b` (J2). `combined` is the
+ * sum of each node's larger vote count.
+ */
 static bool majorities_intersect(const struct core_config *a, const struct core_config *b)
 {
 	uint64_t votes_a = 0, votes_b = 0, combined = 0;
@@ -24,7 +27,10 @@ static bool majorities_intersect(const struct core_config *a, const struct core_
 	return votes_a / 2 + 1 + votes_b / 2 + 1 > combined;
 }
 
-/* Who alone is a majority has a lease without an end, and nobody else knows of any (rule J2). */
+/*
+ * A node that is a majority by itself has a lease that never expires and that no other node knows
+ * of. It must therefore remain a majority (J2).
+ */
 static bool node_loses_sole_majority(const struct core_config *a, const struct core_config *b)
 {
 	uint64_t votes_a = 0, votes_b = 0;
@@ -39,7 +45,7 @@ static bool node_loses_sole_majority(const struct core_config *a, const struct c
 	return false;
 }
 
-/* Rule J1: numbers in heartbeats and rows go on to mean the same nodes. */
+/* Node numbers in heartbeats and records must keep referring to the same nodes (J1). */
 static bool node_numbers_are_preserved(const struct core_config *a, const struct core_config *b)
 {
 	if (b->n_nodes < a->n_nodes || b->self != a->self)
@@ -54,7 +60,7 @@ static bool node_numbers_are_preserved(const struct core_config *a, const struct
 	return true;
 }
 
-/* ---- nodes that go (rule J8) ---- */
+/* ---- removing nodes (J8) ---- */
 
 static node_mask nodes_removed_by(const struct core_config *a, const struct core_config *b)
 {
@@ -65,7 +71,10 @@ static node_mask nodes_removed_by(const struct core_config *a, const struct core
 	return mask;
 }
 
-/* One that is left alone could not be told from one that is cut off, by who comes back. */
+/*
+ * At least two voters must remain. A returning node could not tell a sole remaining voter from one
+ * that is cut off.
+ */
 static bool enough_voters_remain(const struct core_config *a, const struct core_config *b)
 {
 	unsigned int voters = 0;
@@ -75,11 +84,12 @@ static bool enough_voters_remain(const struct core_config *a, const struct core_
 	return !nodes_removed_by(a, b) || voters > 1;
 }
 
-/* ---- another takeover (rule J9) ---- */
+/* ---- changing `takeover` (J9) ---- */
 
 /*
- * Whoever is lost while some go by leases and some by fencing has to be switched off by those who
- * are left: by the devices of the configuration that says "fence", which the next one has, too.
+ * A node that is lost while some nodes use leases and others use fencing must be fenced by the
+ * survivors. They use the devices of the configuration that says "fence", so the new configuration
+ * must keep those.
  */
 static bool is_takeover_change_safe(const struct core_config *a, const struct core_config *b)
 {
@@ -97,9 +107,9 @@ static bool is_takeover_change_safe(const struct core_config *a, const struct co
 	return true;
 }
 
-/* ---- whether, and when ---- */
+/* ---- whether and when the change may proceed ---- */
 
-/* Some node goes by `next` already, and can never join a view of those who do not. */
+/* Whether a peer already uses `next`. It can never join a view of nodes that do not. */
 static bool peer_runs_next_config(const struct core *c, const struct core_config *next)
 {
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
@@ -109,11 +119,16 @@ static bool peer_runs_next_config(const struct core *c, const struct core_config
 	return false;
 }
 
-/* Who was away may have missed several steps: it has no view that would have to go on. */
+/*
+ * A node that was absent may have missed several changes. It may skip them, because it has no view
+ * that would have to continue.
+ */
 static bool is_online_change_possible(const struct core *c, const struct core_config *next)
 {
-	bool agreed = c->desired.cluster.config_hash == next->config_hash || peer_runs_next_config(c, next);
-	bool meet = majorities_intersect(&c->cfg, next) && !node_loses_sole_majority(&c->cfg, next) &&
+	bool agreed = c->desired.cluster.config_hash == next->config_hash ||
+		      peer_runs_next_config(c, next);
+	bool meet = majorities_intersect(&c->cfg, next) &&
+		    !node_loses_sole_majority(&c->cfg, next) &&
 		    is_takeover_change_safe(&c->cfg, next);
 
 	return node_numbers_are_preserved(&c->cfg, next) && enough_voters_remain(&c->cfg, next) &&
@@ -121,21 +136,25 @@ static bool is_online_change_possible(const struct core *c, const struct core_co
 	       !c->cfg.disk_timeout_us == !next->disk_timeout_us;
 }
 
-/* The view can go on by the next votes. */
+/* Whether the installed view is still quorate with the new votes. */
 static bool view_survives_change(const struct core *c, const struct core_config *next)
 {
 	uint32_t votes = 0, total = 0;
 
 	if (c->cfg.disk_timeout_us && c->cfg.takeover != next->takeover)
-		return true; /* rule J9: also one of a half, as votes and disk stay */
+		/* Votes and disk are unchanged, so even the view of one half continues (J9). */
+		return true;
 	for (uint8_t n = 0; n < next->n_nodes; n++) {
 		total += next->nodes[n].votes;
-		votes += node_mask_has(local_hb(c)->installed.members, n) ? next->nodes[n].votes : 0;
+		votes +=
+			node_mask_has(local_hb(c)->installed.members, n) ? next->nodes[n].votes : 0;
 	}
 	return !local_hb(c)->installed.epoch || votes * 2 > total;
 }
 
-/* A view is being made by the present votes, and all of its members can still accept it. */
+/*
+ * Whether a view is being formed with the current votes, and all its members can still accept it.
+ */
 static bool is_view_change_in_progress(const struct core *c)
 {
 	const struct view *v = &local_hb(c)->accepted;
@@ -155,10 +174,15 @@ static bool may_switch_config_now(const struct core *c, const struct core_config
 	return view_survives_change(c, next) || peer_runs_next_config(c, next);
 }
 
-/* The nodes that `next` removes and that need a proof; none if others have begun or gone on. */
+/*
+ * Returns the nodes that `next` removes and that must be confirmed down. There are none if this
+ * node has no view, or a peer has already switched.
+ */
 node_mask member_change_removed_nodes(const struct core *c, const struct core_config *next)
 {
-	return local_hb(c)->installed.epoch && !peer_runs_next_config(c, next) ? nodes_removed_by(&c->cfg, next) : 0;
+	return local_hb(c)->installed.epoch && !peer_runs_next_config(c, next)
+		       ? nodes_removed_by(&c->cfg, next)
+		       : 0;
 }
 
 int member_change_validate(const struct core *c, const struct core_config *next)
@@ -168,20 +192,24 @@ int member_change_validate(const struct core *c, const struct core_config *next)
 	return may_switch_config_now(c, next) ? 1 : -EBUSY;
 }
 
-/* As in a core that begins: any life of it may have been granted something up to now (L5, L8). */
+/*
+ * As in a new core, assume that any incarnation of the node may have been granted a lease until now
+ * (L5, L8).
+ */
 static void init_added_peer(struct core *c, uint8_t node)
 {
 	struct peer *p = &c->peers[node];
 
 	p->excluded = p->included = local_hb(c)->promised;
 	p->grant_expiry = ha_time_add(c->now, lease_expiry_wait_us(c, c->lease.longest_us));
-	if (!c->desired.nodes[node].version.epoch) /* else it had a row before it was removed */
-		c->desired.nodes[node] =
-			(struct node_desired){.target_state = TARGET_ONLINE, .request.node = NODE_NONE};
+	/* Otherwise it has a record from before it was removed. */
+	if (!c->desired.nodes[node].version.epoch)
+		c->desired.nodes[node] = (struct node_desired){.target_state = TARGET_ONLINE,
+							       .request.node = NODE_NONE};
 	local_hb(c)->replies[node] = (struct request_reply){.id.node = NODE_NONE};
 }
 
-/* `node` was removed: nothing is heard of it from now on, and nothing that it has said counts. */
+/* Nothing more is received from a removed node, and its earlier reports no longer count. */
 static void clear_removed_peer(struct core *c, uint8_t node)
 {
 	struct peer *p = &c->peers[node];
@@ -195,7 +223,9 @@ static void clear_removed_peer(struct core *c, uint8_t node)
 	local_hb(c)->replies[node] = (struct request_reply){.id.node = NODE_NONE};
 }
 
-/* Rule J6: the lease runs out, and the view with it; without one there is just the view. */
+/*
+ * Lets the lease expire, and the view with it. Without a lease, discards the view immediately (J6).
+ */
 static void let_view_expire(struct core *c)
 {
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
@@ -208,8 +238,8 @@ static void let_view_expire(struct core *c)
 }
 
 /*
- * Rule J4: each half that is left then has a voter in common with each former majority, since who
- * was removed can be in none any more.
+ * After a pure removal, each remaining half shares a voter with each old majority, because the
+ * removed nodes can no longer be part of one (J4).
  */
 static bool change_only_removes_nodes(const struct core_config *a, const struct core_config *b)
 {
@@ -237,7 +267,7 @@ void member_change_migrate_state(const struct core *old, struct core *c)
 			init_added_peer(c, n);
 		else if (!is_self(c, n) && p->verified)
 			p->mismatch = p->header.safety_hash != c->cfg.safety_hash;
-		/* rule J9: what was granted before may need the wait that watchdogs ask for now */
+		/* Earlier grants may now need the longer wait that watchdogs require (J9). */
 		if (old->cfg.takeover != c->cfg.takeover)
 			p->grant_expiry = ha_time_max(
 				p->grant_expiry,
@@ -245,7 +275,10 @@ void member_change_migrate_state(const struct core *old, struct core *c)
 	}
 }
 
-/* Rule J6: of the two configurations of a change `node` has the one, and this node the other. */
+/*
+ * Whether `node` uses one of the two configurations of the current change, and this node the other
+ * (J6).
+ */
 static bool is_on_other_side_of_change(const struct core *c, unsigned int node)
 {
 	uint64_t next = c->desired.cluster.config_hash;
@@ -255,7 +288,10 @@ static bool is_on_other_side_of_change(const struct core *c, unsigned int node)
 	       (c->cfg.config_hash == next) != (c->peers[node].header.config_hash == next);
 }
 
-/* `node` goes by our nodes and votes, or by those of the next step or the last (rule J6). */
+/*
+ * Grants count if `node` has our nodes and votes, or those on the other side of the current change
+ * (J6).
+ */
 bool member_change_grants_count(const struct core *c, unsigned int node)
 {
 	return !c->peers[node].mismatch || is_on_other_side_of_change(c, node);
@@ -266,7 +302,10 @@ static uint64_t switchover_time_limit_us(const struct core *c)
 	return c->cfg.request_timeout_us * c->cfg.n_nodes;
 }
 
-/* The configuration of the sender was agreed on after ours, of the same numbers (rule J1). */
+/*
+ * Whether the sender's configuration was agreed after ours. Node numbers then mean the same in both
+ * (J1).
+ */
 bool member_change_sender_is_newer(const struct core *c, const struct heartbeat_header *h)
 {
 	return h->config_hash == h->cluster.config_hash &&
@@ -277,19 +316,24 @@ static bool peer_has_newer_config(const struct core *c, unsigned int node)
 {
 	const struct peer *p = &c->peers[node];
 
-	return !is_self(c, node) && p->reachable && p->mismatch && member_change_sender_is_newer(c, &p->header);
+	return !is_self(c, node) && p->reachable && p->mismatch &&
+	       member_change_sender_is_newer(c, &p->header);
 }
 
-/* The node is about to follow, or to be followed: one after the other. */
+/* Whether one of the two nodes has switched and the other is expected to follow in its turn. */
 static bool is_switchover_pending(const struct core *c, unsigned int node)
 {
 	const struct peer *p = &c->peers[node];
 
-	return p->reachable && is_on_other_side_of_change(c, node) && ha_time_since(c->now, p->config_since) < switchover_time_limit_us(c);
+	return p->reachable && is_on_other_side_of_change(c, node) &&
+	       ha_time_since(c->now, p->config_since) < switchover_time_limit_us(c);
 }
 
-/* The node had the next configuration ready, and was not heard since. Under load the next process
- * takes longer than a stall may last; who has failed delays the others, not the groups. */
+/*
+ * Whether the node had staged the next configuration and has been unreachable since. Under load,
+ * its restart can take longer than `stall_timeout`. If it has failed instead, it delays only the
+ * switch of other nodes, not the groups.
+ */
 static bool is_restarting_for_change(const struct core *c, unsigned int node)
 {
 	const struct peer *p = &c->peers[node];
@@ -299,8 +343,9 @@ static bool is_restarting_for_change(const struct core *c, unsigned int node)
 }
 
 /*
- * Rule J7: an agent that changes over is away for a moment. So that leases go on, and failures are
- * found, no two are away at once: the lower numbers go first, but for those who are gone.
+ * A daemon that switches configuration is away for a moment. So that leases continue and failures
+ * are detected, only one is away at a time: lower node numbers go first, and nodes that are gone
+ * are skipped (J7).
  */
 bool member_change_is_local_turn(const struct core *c)
 {
@@ -311,7 +356,8 @@ bool member_change_is_local_turn(const struct core *c)
 
 		if (p->header.config_hash == c->desired.cluster.config_hash)
 			continue;
-		if (p->reachable ? node_mask_has(local_hb(c)->installed.members, n) : is_restarting_for_change(c, n))
+		if (p->reachable ? node_mask_has(local_hb(c)->installed.members, n)
+				 : is_restarting_for_change(c, n))
 			return false;
 	}
 	return true;
@@ -322,15 +368,16 @@ ha_time member_change_view_frozen_until(const struct core *c)
 	ha_time until = HA_TIME_ZERO;
 	unsigned int n;
 
-	node_mask_for_each (n, c->desired.cluster.changes_members ? local_hb(c)->installed.members : 0) {
+	node_mask_for_each (n, c->desired.cluster.changes_members ? local_hb(c)->installed.members
+								  : 0) {
 		if (!is_self(c, n) && is_switchover_pending(c, n))
-			until = ha_time_max(until,
-					    ha_time_add(c->peers[n].config_since, switchover_time_limit_us(c)));
+			until = ha_time_max(until, ha_time_add(c->peers[n].config_since,
+							       switchover_time_limit_us(c)));
 	}
 	return until;
 }
 
-/* Rule J8: what was ordered for a node that was removed is not for a later one of its number. */
+/* Monitor settings for a removed node must not apply to a later node with the same number (J8). */
 static void purge_removed_from_monitors(struct core *c)
 {
 	for (uint16_t m = 0; m < c->cfg.n_monitors; m++) {
@@ -345,8 +392,9 @@ static void purge_removed_from_monitors(struct core *c)
 }
 
 /*
- * All voters go by the new configuration, so nobody could decide by the former one (J4). For
- * another takeover all members do, so none runs anything by the former one (J9).
+ * Whether all voters use the new configuration, so that no quorum can form under the old one (J4).
+ * For a change of `takeover`, all members must use it, so that none runs anything under the old one
+ * (J9).
  */
 static bool all_use_new_config(const struct core *c)
 {
@@ -362,7 +410,8 @@ static bool all_use_new_config(const struct core *c)
 		     record_version_compare(&h->cluster.version, &c->desired.cluster.version) != 0))
 			return false;
 	}
-	return votes_is_majority(c, members); /* a half would lose what it has by fencing */
+	/* A half would lose the quorum that it has through fencing. */
+	return votes_is_majority(c, members);
 }
 
 void member_change_try_complete(struct core *c, bool others_off)
@@ -373,13 +422,16 @@ void member_change_try_complete(struct core *c, bool others_off)
 		return;
 	purge_removed_from_monitors(c);
 	c->desired.cluster.version = records_next_version(c);
-	/* rule J9: an arbiter decides only when fencing does so for nobody any more */
+	/* The arbiter may decide only after no node relies on fencing any more (J9). */
 	c->desired.cluster.changes_members = c->desired.cluster.changes_takeover && c->cfg.arbiter;
 	c->desired.cluster.changes_takeover = false;
 	records_on_desired_change(c);
 }
 
-/* Rule J3: of who goes by other nodes than we nothing else counts; but this was agreed on. */
+/*
+ * Nothing else from a peer with other nodes counts, but its cluster record does, because a quorum
+ * has agreed on it (J3).
+ */
 const struct cluster_desired *member_change_newest_record(const struct core *c)
 {
 	const struct cluster_desired *newest = &c->desired.cluster;
@@ -387,7 +439,8 @@ const struct cluster_desired *member_change_newest_record(const struct core *c)
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++) {
 		const struct cluster_desired *record = &c->peers[n].header.cluster;
 
-		if (peer_has_newer_config(c, n) && record_version_compare(&record->version, &newest->version) > 0)
+		if (peer_has_newer_config(c, n) &&
+		    record_version_compare(&record->version, &newest->version) > 0)
 			newest = record;
 	}
 	return newest;

@@ -6,53 +6,77 @@
 
 #include "core/internal.h"
 
-/* ---- copies.c: which copies of volumes have the data ---- */
-bool replica_is_consistent(uint8_t state); /* by its own metadata: neither old nor half written */
-/* The copy on `node` is whole, or a command says that it may be used as it is (U12). */
+/* ---- core/copies.c: which replicas of a volume have the current data ---- */
+/* Whether its own metadata shows it neither outdated nor partly written. */
+bool replica_is_consistent(uint8_t state);
+/*
+ * Whether the replica on `node` is consistent, or an administrator has allowed its use anyway
+ * (U12).
+ */
 bool replicas_usable_on(const struct core *c, unsigned int volume, unsigned int node);
-/* `node` has all data of all volumes of the group (U5); at least one of `nodes` has. */
+/*
+ * Whether `node`, or at least one of `nodes`, has up-to-date replicas of all volumes of the group
+ * (U5).
+ */
 bool replicas_up_to_date_on(const struct core *c, uint16_t group, unsigned int node);
 bool replicas_up_to_date_on_any(const struct core *c, uint16_t group, node_mask nodes);
-/* Some of `nodes` have data of the group's volumes, and none of those has all. */
+/* Whether some of `nodes` have data of the group's volumes, but none of them is up to date. */
 bool replicas_all_stale_on(const struct core *c, uint16_t group, node_mask nodes);
-/* A volume of the group is neither complete on `node` nor promoted there already. */
+/* Whether a volume of the group is neither up to date nor already promoted on `node`. */
 bool replicas_unavailable_on(const struct core *c, uint16_t group, unsigned int node);
-/* `node` has yet to report a copy that the group needs, or that copy is being created. */
+/* Whether `node` has not yet reported a replica that the group needs, or is still creating it. */
 bool replicas_unreported_on(const struct core *c, uint16_t group, unsigned int node);
-/* Rule Y5: another site may have a volume of the group in use. Here only its volumes run then. */
+/*
+ * Whether another site may be using a volume of the group. Only the group's volumes run here then
+ * (Y5).
+ */
 bool replicas_used_by_other_site(const struct core *c, uint16_t group);
-/* A volume of the group is paired with one of another site. */
+/* Whether a volume of the group is replicated to another site. */
 bool replicas_span_sites(const struct core *c, uint16_t group);
-/* This resource promotes a volume. */
+/* Whether this resource promotes a volume. */
 bool replicas_resource_is_volume(const struct core *c, uint16_t resource);
-/* A member uses the volume, or may for all that is known. */
+/* Whether a member uses the volume, or may be using it. */
 bool replicas_volume_in_use(const struct core *c, unsigned int volume);
-/* An event about the volume arg[0] becomes that about a database, if it is one. Returns it. */
+/*
+ * If the volume in arg[0] is a database, turns `e` into the corresponding database event. Returns
+ * `e`.
+ */
 struct event *replicas_adapt_database_event(const struct core *c, struct event *e);
-/* This node may have lost rows of volumes: it doubts them all until it has learned them (U11). */
+/* Marks all volume records as possibly stale, because this node may have lost newer ones (U11). */
 void replicas_mark_records_stale(struct core *c);
-/* In each step: ends the doubt about rows that it has learned since. */
+/* Clears that mark for the records that this node has learned since. Called in every step. */
 void replicas_update_staleness(struct core *c);
-uint8_t replicas_local_staleness(const struct core *c, unsigned int volume); /* enum volume_doubt */
-bool replicas_records_are_current(const struct core *c); /* all rows are of the installed view */
-/* A newer row of the volume may exist than any member knows (U11). */
+/* Returns an enum record_staleness. */
+uint8_t replicas_local_staleness(const struct core *c, unsigned int volume);
+/* Whether all volume records are from the installed view. */
+bool replicas_records_are_current(const struct core *c);
+/* Whether a newer record of the volume may exist than any member knows (U11). */
 bool replicas_record_maybe_stale(const struct core *c, unsigned int volume);
-/* By the row here, no node was ever given the volume, and no command has chosen a copy. */
+/*
+ * Whether the local record shows that the volume was never assigned, and that no administrator has
+ * chosen a replica.
+ */
 bool replicas_never_assigned(const struct core *c, unsigned int volume);
-/* As coordinator: brings the rows of volumes into this view, and up to date. True: one changed. */
+/*
+ * On the coordinator: rewrites the volume records in this epoch and applies the owners' reports.
+ * Returns true if a record has changed.
+ */
 bool replicas_update_records(struct core *c);
-/* `node` becomes the owner of the group, and so of its volumes, but for those in doubt. */
+/* Assigns the group's volumes to its new owner `node`, except those whose records may be stale. */
 void replicas_assign_to_node(struct core *c, uint16_t group, uint8_t node);
 uint8_t replicas_handle_promote_request(struct core *c, const struct request *r);
-/* The row is the result of this very command, which is not to be carried out twice (N4). */
+/* Whether the record results from this very request, which must not be executed twice (N4). */
 bool replicas_request_is_applied(const struct core *c, const struct request *r);
 
-/* ---- volume.c: this node's copies of volumes ---- */
+/* ---- core/volume.c: this node's replicas ---- */
 void replica_on_drbd_report(struct core *c, const struct core_event *event);
 void replica_update_all_local(struct core *c);
-/* True if this resource promotes none, or can now; else that is prepared (rule U6). */
+/*
+ * Returns true if the resource promotes no volume, or can promote it now. Otherwise prepares the
+ * promotion (U6).
+ */
 bool replica_prepare_promotion(struct core *c, uint16_t index);
-/* Fills in how the resource's volume is to be promoted: alone, by force. */
+/* Sets `standalone` and `force` in the action that starts a volume's resource. */
 void replica_set_promotion_flags(const struct core *c, uint16_t index, struct core_action *start);
 
 #endif

@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The way of an admin command, a request, to the coordinator and of its answer back (rule N4):
- *  1. It enters the queue of the node where it was given: request_enter().
- *  2. Each heartbeat of that node carries the first request of the queue: request_tell(). The
- *     other nodes keep the newest head of each peer (vector.c), and so that request.
- *  3. The coordinator has it carried out, once, by the table below: coordinate(). That writes a
- *     row. It is accepted when that row is on the disk of every member: finish_answers().
- *  4. The coordinator's heartbeats carry the answer. The first node finds it there, and gives it
- *     to its agent: follow_own().
- * request_step() does 3 and 4. After it stands what the coordinator makes of commands about groups
- * and resources; those about nodes and the cluster are in operate.c.
+ * Carries an administrator's request to the coordinator, and the reply back (N4). The second half
+ * of this file handles the requests about groups and resources; those about nodes and the cluster
+ * are in core/operate.c. request_process_pending() performs steps 3 and 4.
+ *   1. The request is queued on the node where it was submitted.
+ *   2. Every heartbeat of that node carries the first request in the queue. Peers keep
+ *      the newest header of each node, and with it that request.
+ *   3. The coordinator executes it once, through the table below, which writes a record.
+ *      The request is accepted when that record is on the disk of every member.
+ *   4. The coordinator's heartbeats carry the reply. The first node finds it there and
+ *      passes it to its daemon.
  */
 #include "core/internal.h"
 #include "include/request.h"
@@ -19,15 +19,18 @@
 
 /* ---- kinds of requests ---- */
 
-/* As coordinator. Returns an enum answer_code; ANSWER_NONE: the row is written, and the answer
- * waits for the disks. */
+/*
+ * Executes a request on the coordinator, and returns an enum reply_code. REPLY_NONE means that the
+ * record is written, and the reply waits until it is on disk.
+ */
 typedef uint8_t request_handler_fn(struct core *c, const struct request *r);
 
 static request_handler_fn handle_group_start, handle_group_stop, handle_group_move;
 static request_handler_fn handle_group_pause, handle_resource_start, handle_resource_stop;
 
 static const struct {
-	bool moves_groups; /* something may start, stop or move: not in maintenance mode (O1) */
+	/* It may start, stop or move groups, so it is rejected in maintenance mode (O1). */
+	bool moves_groups;
 	request_handler_fn *handler;
 } request_handlers[REQUEST_KIND_COUNT_] = {
 	[REQUEST_GROUP_START] = {true, handle_group_start},
@@ -43,7 +46,7 @@ static const struct {
 	[REQUEST_NODE_STOP] = {true, cluster_handle_node_stop},
 	[REQUEST_NODE_SHUTDOWN] = {true, cluster_handle_node_stop},
 	[REQUEST_NODE_REBOOT] = {true, cluster_handle_node_stop},
-	[REQUEST_FENCE_CONFIRM] = {false, NULL}, /* a word of here, for nobody else */
+	[REQUEST_FENCE_CONFIRM] = {false, NULL}, /* handled locally, never by the coordinator */
 	[REQUEST_CLUSTER_START] = {false, cluster_handle_start_all},
 	[REQUEST_CLUSTER_STOP] = {true, cluster_handle_stop_all},
 	[REQUEST_CLUSTER_SHUTDOWN] = {true, cluster_handle_stop_all},
@@ -64,15 +67,16 @@ static enum request_object_type get_object_type(const struct request *r)
 	return request_kind_object_type(r->kind);
 }
 
-/* The node that a command is about, for its events. */
+/* Returns the node that the request refers to, for its events, or NODE_NONE. */
 static uint8_t get_request_node(const struct request *r)
 {
-	return get_object_type(r) == REQUEST_ON_NODE || get_object_type(r) == REQUEST_ON_MONITOR || get_object_type(r) == REQUEST_ON_VOLUME
+	return get_object_type(r) == REQUEST_ON_NODE || get_object_type(r) == REQUEST_ON_MONITOR ||
+			       get_object_type(r) == REQUEST_ON_VOLUME
 		       ? r->target
 		       : NODE_NONE;
 }
 
-/* The group that it is about, of a resource that of the resource; UINT16_MAX: none. */
+/* Returns the group that the request or its resource belongs to, or UINT16_MAX. */
 static uint16_t get_request_group(const struct core *c, const struct request *r)
 {
 	if (get_object_type(r) == REQUEST_ON_GROUP && r->group < c->cfg.n_groups)
@@ -141,7 +145,7 @@ uint64_t core_get_request_revision(const struct core *c, const struct request *r
 			return 0;
 		for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
 			all = hash64_u64(all, node_request_revision(c, n));
-		return all >> 2 | 1; /* JSON has no larger integers */
+		return all >> 2 | 1; /* The result must fit a JSON integer. */
 	case REQUEST_ON_SITE:
 		return site_request_revision(c);
 	case REQUEST_ON_MONITOR:
@@ -155,7 +159,7 @@ uint64_t core_get_request_revision(const struct core *c, const struct request *r
 	return 0;
 }
 
-/* The sender of the order did not know what is wanted by now. */
+/* Whether another request has changed the object since the sender last saw it. */
 static bool is_request_outdated(const struct core *c, const struct request *r)
 {
 	uint64_t revision = core_get_request_revision(c, r);
@@ -163,9 +167,12 @@ static bool is_request_outdated(const struct core *c, const struct request *r)
 	return revision && r->value && r->value != revision && r->value != VALUE_REBOOT_LOCK;
 }
 
-/* ---- 1. a request enters ---- */
+/* ---- 1. submitting a request ---- */
 
-/* What {operand} of the catalogue shows: the index, ratio, force or hash that its kind names. */
+/*
+ * Returns the operand that the request's events show: an index, a multiplier, the force flag or a
+ * hash, depending on the kind.
+ */
 static uint64_t request_event_operand(const struct request *r)
 {
 	if (get_object_type(r) == REQUEST_ON_NODE || get_object_type(r) == REQUEST_ON_SITE)
@@ -221,7 +228,7 @@ void request_submit(struct core *c, const struct core_event *event)
 	core_set_event_text(e, event->request.text);
 	if (!is_request_valid(c, &r)) {
 		reply_to_client(c, event->request.token, &r, REPLY_BAD_TARGET);
-	} else if (r.kind == REQUEST_FENCE_CONFIRM) { /* a word of here, for nobody to carry out */
+	} else if (r.kind == REQUEST_FENCE_CONFIRM) { /* A confirmation is handled locally. */
 		reply_to_client(c, event->request.token, &r, split_handle_admin_confirm(c, &r));
 	} else if (c->requests.n_queued == REQUESTS_MAX) {
 		reply_to_client(c, event->request.token, &r, REPLY_BUSY);
@@ -236,7 +243,7 @@ void request_submit(struct core *c, const struct core_event *event)
 	}
 }
 
-/* ---- 2. heartbeats carry it, and the answers ---- */
+/* ---- 2. requests and replies in heartbeats ---- */
 
 void request_fill_heartbeat(const struct core *c, struct heartbeat_header *h)
 {
@@ -248,16 +255,17 @@ void request_fill_heartbeat(const struct core *c, struct heartbeat_header *h)
 			h->replies[h->n_replies++] = local_hb(c)->replies[n];
 }
 
-/* ---- 3. the coordinator decides ---- */
+/* ---- 3. execution on the coordinator ---- */
 
-/* A row that a former coordinator wrote for this very command. */
+/* Whether an earlier coordinator has already written a record for this request. */
 static bool is_request_already_applied(const struct core *c, const struct request *r)
 {
 	uint16_t group = get_request_group(c, r);
 
 	if (group != UINT16_MAX)
 		return request_id_equal(&c->desired.groups[group].request, &r->id);
-	return cluster_request_is_applied(c, r) || monitor_request_is_applied(c, r) || replicas_request_is_applied(c, r);
+	return cluster_request_is_applied(c, r) || monitor_request_is_applied(c, r) ||
+	       replicas_request_is_applied(c, r);
 }
 
 static bool any_member_store_failed(const struct core *c)
@@ -271,8 +279,9 @@ static bool any_member_store_failed(const struct core *c)
 	return false;
 }
 
-/* Of these two orders only the one that is carried out last would hold. */
-static bool requests_conflict(const struct core *c, const struct request *a, const struct request *b)
+/* Whether the later of the two requests would override the earlier one. */
+static bool requests_conflict(const struct core *c, const struct request *a,
+			      const struct request *b)
 {
 	enum request_object_type x = get_object_type(a), y = get_object_type(b);
 	bool same = a->kind == b->kind && a->target == b->target;
@@ -297,8 +306,8 @@ static bool requests_conflict(const struct core *c, const struct request *a, con
 }
 
 /*
- * Rule N4: another order is about to be accepted that this one would make void. Whoever gives one
- * after that knows, or can know, what he replaces.
+ * Whether this request would override another one that is about to be accepted (N4). A requester
+ * who submits it after the acceptance can know what it replaces.
  */
 static bool conflicts_with_pending_request(const struct core *c, const struct request *r)
 {
@@ -316,13 +325,18 @@ static bool conflicts_with_pending_request(const struct core *c, const struct re
 	return false;
 }
 
-/* Rule N4: the command takes groups from nodes where they are well, and none can have them yet. */
+/*
+ * A request that takes healthy groups off a node waits while a member is unresponsive, because no
+ * node could start them yet (N4). A site request waits for a recent read of etcd.
+ */
 static bool must_defer_request(struct core *c, const struct request *r)
 {
 	bool unassigns_groups =
-		r->kind == REQUEST_GROUP_MOVE || (get_object_type(r) == REQUEST_ON_NODE && request_handlers[r->kind].moves_groups);
+		r->kind == REQUEST_GROUP_MOVE ||
+		(get_object_type(r) == REQUEST_ON_NODE && request_handlers[r->kind].moves_groups);
 
-	return (unassigns_groups && core_has_unresponsive_member(c) && !core_in_maintenance_mode(c) && !is_request_already_applied(c, r)) ||
+	return (unassigns_groups && core_has_unresponsive_member(c) &&
+		!core_in_maintenance_mode(c) && !is_request_already_applied(c, r)) ||
 	       (get_object_type(r) == REQUEST_ON_SITE && !site_ready_for_request(c));
 }
 
@@ -335,21 +349,23 @@ static void execute_request(struct core *c, const struct request *r)
 	a->id = r->id;
 	if (is_request_already_applied(c, r))
 		a->code = REPLY_NONE;
-	else if (any_member_store_failed(c)) /* could not be accepted: leave all as it is */
+	/* The request could not become durable, so change nothing. */
+	else if (any_member_store_failed(c))
 		a->code = REPLY_STORE_FAILED;
 	else if (is_request_outdated(c, r) || conflicts_with_pending_request(c, r))
 		a->code = REPLY_BUSY;
 	else if (request_handlers[r->kind].moves_groups && core_in_maintenance_mode(c))
 		a->code = REPLY_SUSPENDED;
 	else
-		a->code = request_handlers[r->kind].handler ? request_handlers[r->kind].handler(c, r)
-						   : (uint8_t)REPLY_BAD_TARGET;
+		a->code = request_handlers[r->kind].handler
+				  ? request_handlers[r->kind].handler(c, r)
+				  : (uint8_t)REPLY_BAD_TARGET;
 	core_set_pending(c, TODO_AGAIN);
 }
 
 /*
- * Who runs with the configuration that this command is about had its row on disk before (rule C1),
- * and since then tells digests of other objects: it would be waited for without end.
+ * A member that already runs the requested configuration had the record on disk before it switched
+ * (C1). Its digests now cover other objects, so waiting for them to match would never end.
  */
 static bool is_config_request_durable(const struct core *c, const struct request_id *id)
 {
@@ -365,7 +381,8 @@ static bool is_config_request_durable(const struct core *c, const struct request
 		const struct heartbeat_header *h = &c->peers[n].header;
 
 		if (h->config_hash != c->desired.cluster.config_hash &&
-		    (h->durable_digest != local_hb(c)->desired_digest || !node_has_accepted_view(c, n)))
+		    (h->durable_digest != local_hb(c)->desired_digest ||
+		     !node_has_accepted_view(c, n)))
 			return false;
 	}
 	return true;
@@ -386,12 +403,12 @@ static void accept_durable_requests(struct core *c)
 	}
 }
 
-/* ---- 4. the answer comes back ---- */
+/* ---- 4. receiving the reply ---- */
 
 static void complete_oldest_request(struct core *c, uint8_t code)
 {
 	if (c->requests.queue[0].restarted && code == REPLY_NOTHING_TO_DO)
-		code = REPLY_ACCEPTED; /* what was to be done began when it entered */
+		code = REPLY_ACCEPTED; /* The request already took effect when it was submitted. */
 	reply_to_client(c, c->requests.queue[0].token, &c->requests.queue[0].request, code);
 	c->requests.n_queued--;
 	for (uint32_t i = 0; i < c->requests.n_queued; i++)
@@ -399,7 +416,10 @@ static void complete_oldest_request(struct core *c, uint8_t code)
 	core_set_pending(c, TODO_AGAIN);
 }
 
-/* Whose answer we wait for: our coordinator, or outside of a view the newest one we hear of. */
+/*
+ * Returns the node whose reply we wait for: our coordinator or, without a view, that of the newest
+ * reachable view. Returns NODE_NONE if there is none.
+ */
 static uint8_t find_current_coordinator(const struct core *c)
 {
 	uint64_t epoch = 0;
@@ -420,7 +440,7 @@ static uint8_t find_current_coordinator(const struct core *c)
 }
 
 static const struct request_reply *find_request_reply(const struct core *c, uint8_t from,
-					const struct request_id *id)
+						      const struct request_id *id)
 {
 	const struct heartbeat_header *h = &c->peers[from].header;
 
@@ -431,13 +451,15 @@ static const struct request_reply *find_request_reply(const struct core *c, uint
 }
 
 /*
- * Who goes by other nodes tells no answers to who does not. But the coordinator goes by what this
- * command is about only since he has accepted it (rule J3).
+ * After a membership change, the coordinator's replies do not reach a node that still has the old
+ * configuration. But the coordinator switches only after it has accepted the request, so the switch
+ * implies the reply (J3).
  */
-static bool coordinator_applied_config(const struct core *c, uint8_t coordinator, const struct request *r)
+static bool coordinator_applied_config(const struct core *c, uint8_t coordinator,
+				       const struct request *r)
 {
-	return c->desired.cluster.changes_members && r->kind == REQUEST_CONFIG && !is_self(c, coordinator) &&
-	       request_id_equal(&c->desired.cluster.request, &r->id) &&
+	return c->desired.cluster.changes_members && r->kind == REQUEST_CONFIG &&
+	       !is_self(c, coordinator) && request_id_equal(&c->desired.cluster.request, &r->id) &&
 	       c->peers[coordinator].header.config_hash == r->value;
 }
 
@@ -451,13 +473,16 @@ static void poll_local_request_reply(struct core *c)
 	uint8_t from = find_current_coordinator(c);
 	const struct request_reply *a;
 
-	/* rule C4: its object has gone with another configuration */
+	/* A new configuration may have removed the request's object (C4). */
 	while (c->requests.n_queued && !is_request_valid(c, &c->requests.queue[0].request))
 		complete_oldest_request(c, REPLY_BAD_TARGET);
 	if (!c->requests.n_queued)
 		return;
 	if (from == NODE_NONE) {
-		/* a start may be what brings the quorum: it waits for those who are coming */
+		/*
+		 * A start request may itself restore quorum, so it waits for the nodes that are
+		 * starting.
+		 */
 		if (!is_node_start_kind(c->requests.queue[0].request.kind) ||
 		    ha_time_reached(c->requests.queue[0].deadline, c->now))
 			complete_oldest_request(c, REPLY_NO_QUORUM);
@@ -472,7 +497,7 @@ static void poll_local_request_reply(struct core *c)
 		complete_oldest_request(c, REPLY_TIMEOUT);
 }
 
-/* ---- commands that bring this node back ---- */
+/* ---- requests that restart this node's cluster service ---- */
 
 static bool request_starts_local_node(const struct core *c, const struct request *r)
 {
@@ -480,7 +505,9 @@ static bool request_starts_local_node(const struct core *c, const struct request
 	       (r->kind == REQUEST_NODE_START && is_self(c, r->target));
 }
 
-/* A row tells this node to leave, or to come back. */
+/*
+ * Restarts the service, or cancels its stop, if this node's record says that it should be online.
+ */
 static void apply_node_start_record(struct core *c)
 {
 	const struct node_desired *record = &c->desired.nodes[c->self];
@@ -490,7 +517,7 @@ static void apply_node_start_record(struct core *c)
 	     (!c->node.stopped_incarnation || record->incarnation < c->node.stopped_incarnation)))
 		return;
 	if (c->node.stop_latched && request_id_equal(&record->request, &c->node.stop_request))
-		return; /* it is from before a final action stopped us */
+		return; /* The record predates the final action that stopped this node. */
 	if (record->target_state != TARGET_ONLINE || c->node.leave_requested)
 		return;
 	if (local_hb(c)->mode == NODE_MODE_STOPPED)
@@ -500,8 +527,8 @@ static void apply_node_start_record(struct core *c)
 }
 
 /*
- * Where all have stopped there is no coordinator to write a row: who hears that somebody wants
- * it to start, comes back by itself, once for each command (rule O3).
+ * If all nodes have stopped, no coordinator can write a record. So a stopped node that sees a start
+ * request in a peer's heartbeat restarts by itself, once per request (O3).
  */
 static void restart_on_peer_request(struct core *c)
 {
@@ -511,30 +538,34 @@ static void restart_on_peer_request(struct core *c)
 
 		if (local_hb(c)->mode != NODE_MODE_STOPPED || c->node.leave_requested)
 			return;
-		if (is_self(c, n) || !p->reachable || p->mismatch || !request_starts_local_node(c, r) ||
-		    r->id.node != n || request_id_equal(&r->id, &c->node.start_request) ||
-		    is_request_outdated(c, r))
+		if (is_self(c, n) || !p->reachable || p->mismatch ||
+		    !request_starts_local_node(c, r) || r->id.node != n ||
+		    request_id_equal(&r->id, &c->node.start_request) || is_request_outdated(c, r))
 			continue;
 		c->node.start_request = r->id;
 		node_mode_start_incarnation(c);
 	}
 }
 
-/* ---- each step ---- */
+/* ---- periodic work ---- */
 
 void request_process_pending(struct core *c)
 {
 	apply_node_start_record(c);
 	restart_on_peer_request(c);
 	if (is_coordinator(c) && c->desired.recommitted) {
-		/* who has promised a newer view must not write rows of this one (N2) */
+		/*
+		 * A coordinator that has promised a newer view must not write records in this one
+		 * (N2).
+		 */
 		bool may_write = core_may_write_records(c);
 
 		for (uint8_t n = 0; may_write && n < c->cfg.n_nodes; n++) {
 			const struct peer *p = &c->peers[n];
 
 			if (!is_self(c, n) && p->reachable && node_has_same_objects(c, n) &&
-			    p->header.request.kind != REQUEST_NONE && p->header.request.id.node == n)
+			    p->header.request.kind != REQUEST_NONE &&
+			    p->header.request.id.node == n)
 				execute_request(c, &p->header.request);
 		}
 		if (may_write && c->requests.n_queued)
@@ -550,21 +581,21 @@ ha_time request_next_deadline(const struct core *c)
 }
 
 /*
- * ---- commands about groups and resources (rules G8 to G13) ----
+ * ---- requests about groups and resources (G8 to G13) ----
  *
- * Such a command starts and stops nothing: it is refused, or it writes the group's row. The rest
- * follows from the row: the former owner stops the group (group.c), and a group without an owner is
- * given to a node (place.c), best to the target in the row.
+ * These handlers start and stop nothing. They either reject the request or write the group's
+ * record. The old owner then stops the group (core/group.c), and the scheduler assigns a group
+ * without an owner to a node, preferably the record's target (core/place.c).
  */
 
-/* ---- where the group is ---- */
+/* ---- where the group runs ---- */
 
 static bool is_starting_or_online(uint8_t state)
 {
 	return state == GROUP_STARTING || state == GROUP_ONLINE;
 }
 
-/* The member where it is active; NODE_NONE if on none. */
+/* Returns the member on which the group is starting or online, or NODE_NONE. */
 static uint8_t find_active_member(const struct core *c, uint16_t group)
 {
 	unsigned int n;
@@ -587,7 +618,10 @@ static bool is_offline_on_all_members(const struct core *c, uint16_t group)
 	return true;
 }
 
-/* The group runs by order, and only there: what is to change can change in place. */
+/*
+ * Whether the group is active on its owner and has not failed there, so that it can be changed in
+ * place.
+ */
 static bool is_active_on_owner(const struct core *c, uint16_t group)
 {
 	const struct group_desired *record = &c->desired.groups[group];
@@ -596,7 +630,10 @@ static bool is_active_on_owner(const struct core *c, uint16_t group)
 	       !node_has_failed_group(c, group, record->owner);
 }
 
-/* One of these resources failed to start or stop on `node`: an order to start has a meaning. */
+/*
+ * Whether one of these resources failed to start or stop on `node`. A start request then has an
+ * effect.
+ */
 static bool any_resource_failed_on(const struct core *c, uint16_t first, uint16_t end, uint8_t node)
 {
 	for (uint16_t i = first; i < end; i++) {
@@ -612,21 +649,25 @@ static bool group_has_failed_resource(const struct core *c, uint16_t group)
 {
 	const struct group *g = &c->groups.entries[group];
 
-	return any_resource_failed_on(c, g->first, (uint16_t)(g->first + g->n), c->desired.groups[group].owner);
+	return any_resource_failed_on(c, g->first, (uint16_t)(g->first + g->n),
+				      c->desired.groups[group].owner);
 }
 
-/* Where the group is well, or is sent from there; NODE_NONE: it can still start where an order
- * says. */
+/*
+ * Returns the node on which the group runs without failures, or to which it is moving from there.
+ * NODE_NONE means that a request may still choose where it starts.
+ */
 static uint8_t healthy_group_destination(const struct core *c, uint16_t group)
 {
 	const struct group_desired *record = &c->desired.groups[group];
 
-	if (record->target_state != TARGET_ONLINE || !is_active_on_owner(c, group) || group_has_failed_resource(c, group))
+	if (record->target_state != TARGET_ONLINE || !is_active_on_owner(c, group) ||
+	    group_has_failed_resource(c, group))
 		return NODE_NONE;
 	return colocation_move_is_pending(record) ? record->target : record->owner;
 }
 
-/* ---- where it may go ---- */
+/* ---- where the group may go ---- */
 
 /* A named target must be in the group's list and be able to take it now. */
 static uint8_t validate_target_node(const struct core *c, uint16_t group, uint8_t target)
@@ -646,13 +687,17 @@ static uint8_t validate_target_node(const struct core *c, uint16_t group, uint8_
 		return REPLY_UNMET_PREREQ;
 	if (!replicas_up_to_date_on(c, group, target))
 		return REPLY_STALE_REPLICA;
-	/* it would go on to a better one at once (M9) */
-	return placement_is_banned_by_monitor(c, group, target) || placement_find_preferred_node(c, group, target) != NODE_NONE
+	/* The group would immediately move on to a preferred node (M9). */
+	return placement_is_banned_by_monitor(c, group, target) ||
+			       placement_find_preferred_node(c, group, target) != NODE_NONE
 		       ? REPLY_MONITOR_ERROR
 		       : REPLY_NONE;
 }
 
-/* check_target() for the group and for its team, which goes with it (rule G21). */
+/*
+ * Applies validate_target_node() to the group and to the colocated groups that would move with it
+ * (G21).
+ */
 static uint8_t validate_colocated_target(const struct core *c, uint16_t group, uint8_t target)
 {
 	uint8_t code = validate_target_node(c, group, target);
@@ -660,12 +705,16 @@ static uint8_t validate_colocated_target(const struct core *c, uint16_t group, u
 	for (uint16_t g = 0; target != NODE_NONE && g < c->cfg.n_groups; g++)
 		if (code == REPLY_NONE && colocation_in_same_set(c, group, g) &&
 		    c->desired.groups[g].owner != NODE_NONE &&
-		    c->desired.groups[g].target_state == TARGET_ONLINE && validate_target_node(c, g, target))
+		    c->desired.groups[g].target_state == TARGET_ONLINE &&
+		    validate_target_node(c, g, target))
 			code = REPLY_COLOCATION;
 	return code;
 }
 
-/* Whether the group may start on `target`, or anywhere: not apart from those that it follows. */
+/*
+ * Checks whether the group may start on `target`, which may be NODE_NONE. It must not be running
+ * elsewhere, or be separated from the groups that it follows.
+ */
 static uint8_t validate_start_target(const struct core *c, uint16_t group, uint8_t target)
 {
 	uint8_t at = healthy_group_destination(c, group), code;
@@ -681,10 +730,11 @@ static uint8_t validate_start_target(const struct core *c, uint16_t group, uint8
 	return code;
 }
 
-/* ---- its row ---- */
+/* ---- the group's record ---- */
 
-/* An order: whatever is known of failures is forgotten (rules G6, G8, G10). */
-static void write_group_record(struct core *c, const struct request *r, uint16_t group, uint8_t target_state)
+/* A request begins a new attempt, which clears all recorded failures (G6, G8, G10). */
+static void write_group_record(struct core *c, const struct request *r, uint16_t group,
+			       uint8_t target_state)
 {
 	struct group_desired *record = &c->desired.groups[group];
 
@@ -698,8 +748,12 @@ static void write_group_record(struct core *c, const struct request *r, uint16_t
 	records_on_desired_change(c);
 }
 
-/* As write_group_row(), and the group is placed anew, best at `target`. */
-static void request_new_placement(struct core *c, const struct request *r, uint16_t group, uint8_t target)
+/*
+ * Like write_group_record(), but also unassigns the group so that it is placed again, preferably on
+ * `target`.
+ */
+static void request_new_placement(struct core *c, const struct request *r, uint16_t group,
+				  uint8_t target)
 {
 	struct group_desired *record = &c->desired.groups[group];
 
@@ -732,8 +786,10 @@ static bool depends_directly_on(const struct core *c, uint16_t dependent, uint16
 	return false;
 }
 
-/* The bits of `index` and of all that depends on it are set, or those of what it depends on
- * cleared. True if one has changed. */
+/*
+ * Sets the stop bits of `index` and its dependents, or clears those of `index` and its
+ * dependencies. Returns true if a bit has changed.
+ */
 static bool set_resource_stop_bits(struct core *c, uint16_t index, bool stopped)
 {
 	uint16_t group = c->cfg.resources[index].group, first = c->groups.entries[group].first;
@@ -765,8 +821,10 @@ static uint8_t handle_resource_start(struct core *c, const struct request *r)
 
 	if (code != REPLY_NONE)
 		return code;
-	bool should_run = record->target_state == TARGET_ONLINE, on_owner = is_active_on_owner(c, group);
-	bool failed = on_owner && any_resource_failed_on(c, r->object, (uint16_t)(r->object + 1), record->owner);
+	bool should_run = record->target_state == TARGET_ONLINE,
+	     on_owner = is_active_on_owner(c, group);
+	bool failed = on_owner && any_resource_failed_on(c, r->object, (uint16_t)(r->object + 1),
+							 record->owner);
 	for (uint16_t i = 0; !should_run && i < c->groups.entries[group].n; i++)
 		record_set_resource_stop(record, i, true);
 	if (!set_resource_stop_bits(c, r->object, false) && should_run && on_owner && !failed)
@@ -785,11 +843,12 @@ static uint8_t handle_resource_stop(struct core *c, const struct request *r)
 	bool stuck = record->owner != NODE_NONE &&
 		     core_get_resource_state(c, r->object, record->owner) == RESOURCE_STOP_FAILED;
 
-	if (record->target_state == TARGET_OFFLINE || (!set_resource_stop_bits(c, r->object, true) && !stuck))
+	if (record->target_state == TARGET_OFFLINE ||
+	    (!set_resource_stop_bits(c, r->object, true) && !stuck))
 		return REPLY_NOTHING_TO_DO;
 	record->version = records_next_version(c);
 	record->request = r->id;
-	if (stuck) /* a new attempt tries it again at once (rule G15) */
+	if (stuck) /* A new attempt retries the failed stop immediately (G15). */
 		record->attempt = next_attempt_number(record->attempt);
 	records_on_desired_change(c);
 	return REPLY_NONE;
@@ -805,14 +864,19 @@ static uint8_t handle_group_start(struct core *c, const struct request *r)
 
 	if (code != REPLY_NONE)
 		return code;
-	/* where it goes by a former order or a failure is not where this one wants it */
-	bool in_transit = record->target_state == TARGET_ONLINE && find_active_member(c, r->group) != NODE_NONE &&
-		    !is_active_on_owner(c, r->group) && r->target == NODE_NONE;
+	/*
+	 * A group that is in transit after an earlier request or a failure needs no start, unless
+	 * this request names a target.
+	 */
+	bool in_transit = record->target_state == TARGET_ONLINE &&
+			  find_active_member(c, r->group) != NODE_NONE &&
+			  !is_active_on_owner(c, r->group) && r->target == NODE_NONE;
 	if (none_stopped && (in_transit || healthy_group_destination(c, r->group) != NODE_NONE))
 		return REPLY_NOTHING_TO_DO;
 	memset(record->stopped, 0, sizeof record->stopped);
-	if (is_active_on_owner(c, r->group) && (r->target == NODE_NONE || r->target == record->owner ||
-				     r->target == healthy_group_destination(c, r->group)))
+	if (is_active_on_owner(c, r->group) &&
+	    (r->target == NODE_NONE || r->target == record->owner ||
+	     r->target == healthy_group_destination(c, r->group)))
 		write_group_record(c, r, r->group, TARGET_ONLINE);
 	else
 		request_new_placement(c, r, r->group, r->target);
@@ -827,8 +891,11 @@ static uint8_t handle_group_stop(struct core *c, const struct request *r)
 		return REPLY_NOTHING_TO_DO;
 	record->target_state = TARGET_OFFLINE;
 	c->groups.entries[r->group].last_owner =
-		NODE_NONE; /* who starts it again moves it from nowhere */
-	/* rule G13: who waits keeps its owner; the order is in the row all the same */
+		NODE_NONE; /* A later start is not logged as a move from the old owner. */
+	/*
+	 * A group that must wait for another to stop keeps its owner, but the request is recorded
+	 * anyway (G13).
+	 */
 	if (record->owner != NODE_NONE && ordering_group_to_stop_first(c, r->group) == UINT16_MAX)
 		record->owner = NODE_NONE;
 	record->target = NODE_NONE;
@@ -838,8 +905,9 @@ static uint8_t handle_group_stop(struct core *c, const struct request *r)
 }
 
 /*
- * Stops the group for a change of the configuration (C7). Afterwards it runs where it did: pinned
- * by a command as before, or until a failback (G9). A group that somebody has stopped stays so.
+ * Stops the group for a configuration change (C7). Afterwards it resumes on the same node, where it
+ * stays if a request had pinned it, and otherwise until a failback (G9). A group that was already
+ * stopped stays stopped.
  */
 static uint8_t handle_group_pause(struct core *c, const struct request *r)
 {
@@ -867,7 +935,10 @@ static uint8_t handle_group_pause(struct core *c, const struct request *r)
 
 /* ---- groups: move ---- */
 
-/* The next one of the group's list after `current` that can take it, best in good company. */
+/*
+ * Returns the next eligible node after `current` in the group's list. Nodes without monitor errors
+ * or discouraged neighbours are preferred.
+ */
 static uint8_t choose_next_move_target(const struct core *c, uint16_t group, uint8_t current)
 {
 	const struct core_group_config *g = &c->cfg.groups[group];
@@ -897,7 +968,8 @@ bool request_set_group_target(struct core *c, uint16_t group, uint8_t target, ui
 		struct group_desired *record = &c->desired.groups[g];
 
 		if (!colocation_in_same_set(c, group, g) || record->target_state != TARGET_ONLINE ||
-		    record->owner == NODE_NONE || (record->owner == target && !colocation_move_is_pending(record)))
+		    record->owner == NODE_NONE ||
+		    (record->owner == target && !colocation_move_is_pending(record)))
 			continue;
 		record->version = records_next_version(c);
 		record->target = target;
@@ -907,16 +979,18 @@ bool request_set_group_target(struct core *c, uint16_t group, uint8_t target, ui
 	return any;
 }
 
-/* The group's team goes with it, also to a node where one of them has failed before. */
+/* Colocated groups move too, even to a node on which one of them has failed before. */
 static void move_with_colocated_groups(struct core *c, const struct request *r, uint8_t target)
 {
 	struct group_desired *record = &c->desired.groups[r->group];
-	bool any = colocation_move_is_pending(record) && record->owner == target; /* it is still on `target` */
+	/* The group is still on `target`. */
+	bool any = colocation_move_is_pending(record) && record->owner == target;
 
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
 		struct group_desired *other = &c->desired.groups[g];
 
-		if (g == r->group || !colocation_in_same_set(c, r->group, g) || other->owner == NODE_NONE)
+		if (g == r->group || !colocation_in_same_set(c, r->group, g) ||
+		    other->owner == NODE_NONE)
 			continue;
 		other->version = records_next_version(c);
 		other->attempt = next_attempt_number(other->attempt);
@@ -943,12 +1017,16 @@ static uint8_t handle_group_move(struct core *c, const struct request *r)
 		target = choose_next_move_target(c, r->group, current);
 	if (target == NODE_NONE)
 		return REPLY_NO_TARGET;
-	/* one that a former order takes away from there is to come back */
+	/*
+	 * If an earlier request is moving the group away from the target, this one must bring it
+	 * back.
+	 */
 	if (target == current && target == c->desired.groups[r->group].owner &&
 	    !colocation_move_is_pending(&c->desired.groups[r->group]))
 		return REPLY_NOTHING_TO_DO;
 	if (current != NODE_NONE && current != target && down_nodes_needing_fencing(c))
-		return REPLY_NOT_CONFIRMED_DOWN; /* it would be stopped, and could not be started again */
+		/* The group would be stopped, and could not be started again. */
+		return REPLY_NOT_CONFIRMED_DOWN;
 	move_with_colocated_groups(c, r, target);
 	return REPLY_NONE;
 }

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The intent rows that a start begins with, and those that another node has left on the quorum
- * disk. The configuration may have changed since they were written: rows on disk belong to names,
- * and so do the node numbers in them (rule P5).
+ * Loads desired records from this node's state file at start-up, and from another node's state on
+ * the quorum disk. The configuration may have changed since they were written, so stored records
+ * and the node numbers in them are matched by name (P5).
  */
 #include "core/internal.h"
 
 #include <string.h>
 
-/* By the node number of the state on disk: the number now; NODE_NONE if it is gone. */
+/* Maps each stored node number to the current one, or to NODE_NONE if the node no longer exists. */
 struct node_map {
 	uint8_t current[NODES_MAX];
 };
@@ -50,14 +50,17 @@ uint16_t restore_find_volume(const struct core_config *cfg, const char name[NAME
 	return UINT16_MAX;
 }
 
-/* Keeps the row of a volume that is not configured; without room, in the place of the oldest. */
+/*
+ * Keeps the record of a volume that is not configured. If the archive is full, replaces the oldest
+ * record.
+ */
 void restore_archive_volume_record(struct core *c, const struct stored_volume_record *record)
 {
 	struct stored_volume_record *at = &c->replicas.retired[0];
 
 	for (uint16_t i = 1; c->replicas.n_retired == VOLUMES_MAX && i < VOLUMES_MAX; i++)
-		if (record_version_compare(&c->replicas.retired[i].desired.version, &at->desired.version) <
-		    0)
+		if (record_version_compare(&c->replicas.retired[i].desired.version,
+					   &at->desired.version) < 0)
 			at = &c->replicas.retired[i];
 	if (c->replicas.n_retired < VOLUMES_MAX)
 		at = &c->replicas.retired[c->replicas.n_retired++];
@@ -86,7 +89,7 @@ static struct request_id remap_request_id(const struct node_map *map, struct req
 	return id.node == NODE_NONE ? none : id;
 }
 
-/* Where the resources of a group began, in the state on disk. */
+/* Returns the index of the group's first resource in the stored state. */
 static uint16_t first_stored_resource(const struct durable_state *d, uint16_t group)
 {
 	uint16_t i = 0;
@@ -96,8 +99,9 @@ static uint16_t first_stored_resource(const struct durable_state *d, uint16_t gr
 	return i;
 }
 
-/* Rule G12: bit i of a row meant the resource of that name, wherever it is now. */
-static void remap_stopped_bits(struct core *c, const struct durable_state *d, uint16_t stored_group, uint16_t group)
+/* Each stop bit follows its resource by name, wherever that resource is now (G12). */
+static void remap_stopped_bits(struct core *c, const struct durable_state *d, uint16_t stored_group,
+			       uint16_t group)
 {
 	struct group_desired *record = &c->desired.groups[group];
 	uint16_t first = first_stored_resource(d, stored_group), k = 0;
@@ -108,8 +112,9 @@ static void remap_stopped_bits(struct core *c, const struct durable_state *d, ui
 
 		if (r->group != group)
 			continue;
-		for (uint16_t j = first;
-		     j < d->n_resources && j < RESOURCES_MAX && d->resource_groups[j] == stored_group; j++)
+		for (uint16_t j = first; j < d->n_resources && j < RESOURCES_MAX &&
+					 d->resource_groups[j] == stored_group;
+		     j++)
 			if (record_stops_resource(&d->desired_groups[stored_group], j - first) &&
 			    object_name_equal(r->name, d->resource_names[j]))
 				record_set_resource_stop(record, k, true);
@@ -117,8 +122,12 @@ static void remap_stopped_bits(struct core *c, const struct durable_state *d, ui
 	}
 }
 
-/* Rows of nobody's view are those of the configuration, which may be another one now. */
-static bool accept_newer_version(struct core *c, const struct record_version *theirs, const struct record_version *ours)
+/*
+ * A record that no coordinator has written is never newer. It only holds the defaults of a
+ * configuration that may have changed since.
+ */
+static bool accept_newer_version(struct core *c, const struct record_version *theirs,
+				 const struct record_version *ours)
 {
 	if (record_version_compare(theirs, ours) <= 0)
 		return false;
@@ -127,13 +136,13 @@ static bool accept_newer_version(struct core *c, const struct record_version *th
 }
 
 static void restore_group_records(struct core *c, const struct durable_state *durable,
-			   const struct node_map *map)
+				  const struct node_map *map)
 {
 	for (uint16_t i = 0; i < durable->n_groups && i < GROUPS_MAX; i++) {
 		uint16_t g = restore_find_group(&c->cfg, durable->group_names[i]);
 
-		if (g == UINT16_MAX ||
-		    !accept_newer_version(c, &durable->desired_groups[i].version, &c->desired.groups[g].version))
+		if (g == UINT16_MAX || !accept_newer_version(c, &durable->desired_groups[i].version,
+							     &c->desired.groups[g].version))
 			continue;
 		c->desired.groups[g] = durable->desired_groups[i];
 		c->desired.groups[g].request = remap_request_id(map, c->desired.groups[g].request);
@@ -154,14 +163,15 @@ static node_mask remap_node_mask(const struct node_map *map, node_mask nodes)
 }
 
 static void restore_monitor_records(struct core *c, const struct durable_state *durable,
-			     const struct node_map *map)
+				    const struct node_map *map)
 {
 	for (uint16_t i = 0; i < durable->n_monitors && i < MONITORS_MAX; i++) {
 		uint16_t m = restore_find_monitor(&c->cfg, durable->monitor_names[i]);
 		struct monitor_desired *record;
 
-		if (m == UINT16_MAX || !accept_newer_version(c, &durable->desired_monitors[i].version,
-						 &c->desired.monitors[m].version))
+		if (m == UINT16_MAX ||
+		    !accept_newer_version(c, &durable->desired_monitors[i].version,
+					  &c->desired.monitors[m].version))
 			continue;
 		record = &c->desired.monitors[m];
 		*record = durable->desired_monitors[i];
@@ -171,7 +181,8 @@ static void restore_monitor_records(struct core *c, const struct durable_state *
 	}
 }
 
-static struct stored_volume_record remap_volume_record(const struct node_map *map, struct stored_volume_record record)
+static struct stored_volume_record remap_volume_record(const struct node_map *map,
+						       struct stored_volume_record record)
 {
 	record.desired.request = remap_request_id(map, record.desired.request);
 	record.desired.up_to_date = remap_node_mask(map, record.desired.up_to_date);
@@ -180,24 +191,29 @@ static struct stored_volume_record remap_volume_record(const struct node_map *ma
 }
 
 static void restore_volume_records(struct core *c, const struct durable_state *durable,
-			    const struct node_map *map)
+				   const struct node_map *map)
 {
 	for (uint16_t i = 0; i < durable->n_volumes && i < VOLUMES_MAX; i++) {
-		const struct stored_volume_record record = remap_volume_record(map, durable->volumes[i]);
+		const struct stored_volume_record record =
+			remap_volume_record(map, durable->volumes[i]);
 		uint16_t v = restore_find_volume(&c->cfg, record.name, record.id);
 
-		if (v != UINT16_MAX &&
-		    accept_newer_version(c, &record.desired.version, &c->desired.volumes[v].version))
+		if (v != UINT16_MAX && accept_newer_version(c, &record.desired.version,
+							    &c->desired.volumes[v].version))
 			c->desired.volumes[v] = record.desired;
 	}
 }
 
-/* Of which volumes this node has kept a row; one that is not in use keeps it, too. */
+/*
+ * A volume with a stored record is not stale. Records of volumes that are no longer configured are
+ * archived.
+ */
 static void mark_stored_volumes_current(struct core *c, const struct durable_state *durable,
-			   const struct node_map *map)
+					const struct node_map *map)
 {
 	for (uint16_t i = 0; i < durable->n_volumes && i < VOLUMES_MAX; i++) {
-		const struct stored_volume_record record = remap_volume_record(map, durable->volumes[i]);
+		const struct stored_volume_record record =
+			remap_volume_record(map, durable->volumes[i]);
 		uint16_t v = restore_find_volume(&c->cfg, record.name, record.id);
 
 		if (v == UINT16_MAX)
@@ -219,7 +235,10 @@ void restore_default_records(struct core *c)
 		};
 	for (uint16_t m = 0; m < MONITORS_MAX; m++)
 		c->desired.monitors[m].request.node = NODE_NONE;
-	/* whoever makes a new volume sees to it that its copies are the same, or not whole */
+	/*
+	 * The creator of a new volume ensures that its replicas are identical or marked
+	 * inconsistent.
+	 */
 	for (uint16_t v = 0; v < c->cfg.n_volumes; v++)
 		c->desired.volumes[v] = (struct volume_desired){
 			.up_to_date = c->cfg.volumes[v].replica_nodes,
@@ -229,21 +248,22 @@ void restore_default_records(struct core *c)
 }
 
 static void restore_node_records(struct core *c, const struct durable_state *durable,
-			  const struct node_map *map)
+				 const struct node_map *map)
 {
 	for (uint8_t i = 0; i < durable->n_nodes && i < NODES_MAX; i++) {
 		uint8_t n = map->current[i];
 
-		if (n == NODE_NONE ||
-		    !accept_newer_version(c, &durable->desired_nodes[i].version, &c->desired.nodes[n].version))
+		if (n == NODE_NONE || !accept_newer_version(c, &durable->desired_nodes[i].version,
+							    &c->desired.nodes[n].version))
 			continue;
 		c->desired.nodes[n] = durable->desired_nodes[i];
-		c->desired.nodes[n].request = remap_request_id(map, durable->desired_nodes[i].request);
+		c->desired.nodes[n].request =
+			remap_request_id(map, durable->desired_nodes[i].request);
 	}
 }
 
 static void restore_all_records(struct core *c, const struct durable_state *durable,
-			 const struct node_map *map)
+				const struct node_map *map)
 {
 	restore_group_records(c, durable, map);
 	restore_monitor_records(c, durable, map);
@@ -253,7 +273,8 @@ static void restore_all_records(struct core *c, const struct durable_state *dura
 		return;
 	c->desired.cluster = durable->cluster;
 	c->desired.cluster.request = remap_request_id(map, c->desired.cluster.request);
-	timeout_ratio_start_countdown(c, durable->ratio_left_us); /* restarts must not make it last for ever (R6) */
+	/* Restarts must not prolong the multiplier forever (R6). */
+	timeout_ratio_start_countdown(c, durable->ratio_left_us);
 }
 
 static struct node_map build_node_map(const struct core *c, const struct durable_state *durable)
@@ -302,7 +323,8 @@ void restore_initial_state(struct core *c, const struct durable_state *durable)
 		local_hb(c)->never_joined = local_hb(c)->never_joined && !durable->last_seen[i];
 		p->last_seen_stamp = durable->last_seen_stamp[i];
 		if (is_self(c, map.current[i]))
-			c->arbiter.pair.stop_mark = durable->last_seen_never_joined[i]; /* rule A12 */
+			/* This node's own entry holds the stop mark (A12). */
+			c->arbiter.pair.stop_mark = durable->last_seen_never_joined[i];
 		else
 			p->never_joined = durable->last_seen_never_joined[i];
 	}

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * A core that outlives its agent (rule K16). What a step decided and its agent did not live to do
- * is made up for here: either it is decided again, or it counts as failed.
+ * Hot restart: a new daemon continues with the core of the previous one (K16). Any action that the
+ * old daemon did not live to complete is either issued again or counted as failed.
  */
 #include "core/internal.h"
 
@@ -27,7 +27,10 @@ static bool has_same_config(const struct core_config *a, const struct core_confi
 	       a->objects_hash == b->objects_hash && a->config_generation == b->config_generation;
 }
 
-/* The disk has what this core was told that it has, and nothing that another life wrote. */
+/*
+ * Whether the disk holds all that this core believes it has written, and nothing from another
+ * incarnation.
+ */
 static bool durable_state_matches(const struct core *c, const struct durable_state *durable)
 {
 	return c->node.incarnation_stored && durable &&
@@ -36,9 +39,11 @@ static bool durable_state_matches(const struct core *c, const struct durable_sta
 	       durable->generation <= c->persist.generation;
 }
 
-/* The system of this node told the agent to leave, or it did so by itself: whoever started an agent
- * again wants it to take part. An order to leave stands, also if the agent that carried it out was
- * killed (O2). */
+/*
+ * If the system or a final action told the daemon to stop, a new daemon is meant to join afresh, so
+ * the core is not resumed. A stop that the cluster requested still holds, even if the daemon was
+ * killed during it (O2).
+ */
 static bool is_resumable_mode(const struct core *c)
 {
 	uint8_t mode = local_hb(c)->mode;
@@ -47,23 +52,29 @@ static bool is_resumable_mode(const struct core *c)
 	       !c->node.leave_requested && !c->node.stop_latched && !c->node.power_issued;
 }
 
-/* Answers to the former agent's questions are lost: the count of rule A5 begins anew. */
+/*
+ * The results of the old daemon's probes are lost, so the evidence for a takeover is collected
+ * again (A5).
+ */
 static void reset_address_probes(struct core *c)
 {
 	c->arbiter.quorate_since = HA_TIME_ZERO;
 	c->arbiter.probing = (struct probing){.peer_alive = c->arbiter.probing.peer_alive};
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
-		c->groups.entries[g].address_probe =
-			(struct address_probe_state){.holder = c->groups.entries[g].address_probe.holder};
+		c->groups.entries[g].address_probe = (struct address_probe_state){
+			.holder = c->groups.entries[g].address_probe.holder};
 }
 
-/* What was being started or stopped may be half running: it is stopped first, if it is wanted. */
+/*
+ * A resource that was starting or stopping may be partly running. It is stopped first, even if it
+ * should run.
+ */
 static void fail_interrupted_operations(struct core *c)
 {
 	for (uint16_t i = 0; i < c->cfg.n_resources; i++) {
 		struct resource *r = &c->groups.resources[i];
 
-		if (r->unmanaged == UNMANAGED_PROBING) /* who looked has gone */
+		if (r->unmanaged == UNMANAGED_PROBING) /* The probe ended with the old daemon. */
 			r->unmanaged = UNMANAGED_NONE;
 		if (!r->operation)
 			continue;
@@ -72,7 +83,7 @@ static void fail_interrupted_operations(struct core *c)
 		r->state = RESOURCE_START_FAILED;
 		r->deadline = HA_TIME_NEVER;
 	}
-	for (uint8_t n = 0; n < c->cfg.n_nodes; n++) { /* these count as not answered */
+	for (uint8_t n = 0; n < c->cfg.n_nodes; n++) { /* Let fence operations time out now. */
 		struct fence_job *job = &c->fencing.jobs[n];
 
 		if (job->state == FENCE_RUNNING)
@@ -82,7 +93,7 @@ static void fail_interrupted_operations(struct core *c)
 	}
 }
 
-/* Monitors begin anew; until they say otherwise, what they found is so. */
+/* Monitors are restarted, and their last results hold until they report new ones. */
 static void reset_monitor_state(struct core *c)
 {
 	for (uint16_t i = 0; i < c->cfg.n_monitors; i++) {
@@ -96,14 +107,14 @@ static void reset_monitor_state(struct core *c)
 	c->ratio.reported = 0;
 }
 
-/* What follows DRBD begins anew, and reports all of it. */
+/* The volume helper is restarted, and reports the full state again. */
 static void reset_replica_reports(struct core *c)
 {
 	for (uint16_t v = 0; v < c->cfg.n_volumes; v++)
 		c->replicas.entries[v].reported = c->replicas.entries[v].directive_sent = false;
 }
 
-/* A write whose end is not known is one that failed: the disk has either state (rule P2). */
+/* A write with an unknown outcome counts as failed, because the disk may hold either state (P2). */
 static void fail_interrupted_write(struct core *c)
 {
 	c->persist.busy = false;
@@ -112,7 +123,7 @@ static void fail_interrupted_write(struct core *c)
 }
 
 int core_resume_after_restart(struct core *c, const struct core_config *config,
-		const struct durable_state *durable)
+			      const struct durable_state *durable)
 {
 	if (!has_same_config(&c->cfg, config))
 		return -EINVAL;
@@ -120,7 +131,7 @@ int core_resume_after_restart(struct core *c, const struct core_config *config,
 		return -ESTALE;
 	if (!is_resumable_mode(c))
 		return -ESHUTDOWN;
-	c->cfg = *config; /* the same, but for what another build did not know */
+	c->cfg = *config; /* It is identical, except for fields that an older build did not have. */
 	c->actions = NULL;
 	memset(&c->heartbeat.out, 0, sizeof c->heartbeat.out);
 	fail_interrupted_operations(c);
@@ -131,16 +142,16 @@ int core_resume_after_restart(struct core *c, const struct core_config *config,
 	fail_interrupted_write(c);
 	qdisk_after_hot_restart(c);
 	site_after_hot_restart(c);
-	if (c->offload.probers) /* the alarm was that of the former agent */
+	if (c->offload.probers) /* The wakeup timer belonged to the old daemon. */
 		offload_end(c);
-	c->requests.n_queued = 0; /* who asked has gone */
+	c->requests.n_queued = 0; /* The clients have lost their connections. */
 	cluster_on_config_staged(c, &(struct core_event){0});
-	/* lease and delegation are told again, before anything is sent (rule K9) */
+	/* The lease and the delegation are issued again before anything is sent (K9). */
 	memset(&c->lease.reported, 0, sizeof c->lease.reported);
 	c->bpf.must_resend = c->node.input_missed = true;
 	core_set_pending(c, TODO_PLACE | TODO_GROUPS | TODO_MONITORS);
 	core_set_pending(c, TODO_SEND);
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
-		c->peers[n].sync_identity = 0; /* the last changes may not have been sent */
+		c->peers[n].sync_identity = 0; /* The last changes may not have been sent. */
 	return 0;
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * What time does to failures: they count no more when the group has been online for long enough
- * (rules G6, G10), and a group that failed everywhere is tried again, ever more slowly (G20).
+ * Expires a group's failures once it has been online for long enough (G6, G10), and retries a group
+ * that has failed everywhere, with exponential backoff (G20).
  */
 #include "core/internal.h"
 #include "util/backoff.h"
@@ -10,13 +10,16 @@
 #define RETRY_MAX_US	(300 * USEC_PER_SEC)
 #define RETRY_DOUBLINGS 5
 
-/* The wait before the next attempt, after `retries` of them. */
+/* Returns the wait before the next attempt, after `retries` earlier ones. */
 static uint64_t retry_backoff_us(unsigned int retries)
 {
 	return backoff_delay_us(retries, RETRY_US, RETRY_MAX_US);
 }
 
-/* The group has been online where it belongs, and only there, for `limit_us` (0: never is). */
+/*
+ * Whether the group has been online on its owner, and nowhere else, for `limit_us`. Always false if
+ * the limit is 0.
+ */
 static bool has_been_online_for(struct core *c, uint16_t group, node_mask active, uint64_t limit_us)
 {
 	const struct group_desired *record = &c->desired.groups[group];
@@ -28,7 +31,7 @@ static bool has_been_online_for(struct core *c, uint16_t group, node_mask active
 	a = &c->peers[record->owner].groups[group];
 	if (a->state != GROUP_ONLINE)
 		return false;
-	/* `since` is on the owner's clock: how long ago, then on ours */
+	/* `since` is on the owner's clock, so convert it through its age to our clock. */
 	since = is_self(c, record->owner) ? c->now : c->peers[record->owner].header.stamp;
 	at = is_self(c, record->owner) ? c->now : c->peers[record->owner].header_received;
 	at = ha_time_add(at, limit_us);
@@ -40,14 +43,14 @@ static bool has_been_online_for(struct core *c, uint16_t group, node_mask active
 }
 
 /*
- * Failures of long ago no longer count, once the group has been online elsewhere for a while; until
- * then a group that fails everywhere would wander for ever.
+ * Failures expire only after the group has been online for a while. If they expired earlier, a
+ * group that fails everywhere would move around forever.
  */
 static bool expire_group_failures(struct core *c, uint16_t group, node_mask active)
 {
 	struct group_desired *record = &c->desired.groups[group];
-	bool marks =
-		node_set_where_group_failed(c, group) && has_been_online_for(c, group, active, c->cfg.failure_expiry_us);
+	bool marks = node_set_where_group_failed(c, group) &&
+		     has_been_online_for(c, group, active, c->cfg.failure_expiry_us);
 	bool count = record->failovers && record->failovers != FAILOVERS_HALTED &&
 		     has_been_online_for(c, group, active, c->cfg.groups[group].failover_window_us);
 
@@ -59,7 +62,7 @@ static bool expire_group_failures(struct core *c, uint16_t group, node_mask acti
 	return true;
 }
 
-/* A final action that ends its node would be taken at every round. */
+/* Such a group is not retried, because each retry would take a node down. */
 static bool has_node_level_final_action(const struct core *c, uint16_t group)
 {
 	const struct group *g = &c->groups.entries[group];
@@ -70,7 +73,7 @@ static bool has_node_level_final_action(const struct core *c, uint16_t group)
 	return false;
 }
 
-/* Nothing but time or a command can help. */
+/* Whether the group has failed so that only a later retry or a request can start it. */
 static bool group_needs_retry(const struct core *c, uint16_t group)
 {
 	const struct group_desired *record = &c->desired.groups[group];
@@ -88,7 +91,8 @@ static bool group_needs_retry(const struct core *c, uint16_t group)
 	return (block == GROUP_BLOCK_NONE || block == GROUP_BLOCK_EXCLUDED ||
 		block == GROUP_BLOCK_MONITOR_ERROR || block == GROUP_BLOCK_MISSING ||
 		block == GROUP_BLOCK_DATA) &&
-	       node_set_where_group_failed(c, group) && placement_select_node(c, group) == NODE_NONE;
+	       node_set_where_group_failed(c, group) &&
+	       placement_select_node(c, group) == NODE_NONE;
 }
 
 static bool retry_group_when_due(struct core *c, uint16_t group)
@@ -102,8 +106,8 @@ static bool retry_group_when_due(struct core *c, uint16_t group)
 	}
 	if (!g->retry_at.us) {
 		g->retry_at = ha_time_add(c->now, retry_backoff_us(g->retries));
-		core_log_group(c, EVENT_GROUP_RETRY_WAIT, group, record->owner, retry_backoff_us(g->retries),
-			  g->retries);
+		core_log_group(c, EVENT_GROUP_RETRY_WAIT, group, record->owner,
+			       retry_backoff_us(g->retries), g->retries);
 	}
 	if (!ha_time_reached(g->retry_at, c->now)) {
 		c->placement.deadline = ha_time_min(c->placement.deadline, g->retry_at);

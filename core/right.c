@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The right to run what only the active one of two sites runs (docs/sites.md, Z3): what it lets a
- * node do, and how members tell each other.
+ * The site lease, which allows a node to run the groups that only the active site may run
+ * (docs/sites.md, Z3). This file decides what the lease permits, and shares it between members.
  */
 #include "core/pledge.h"
 
@@ -49,7 +49,10 @@ bool site_group_may_be_placed(const struct core *c, uint16_t group)
 	return site_group_may_start(c, group) && !(c->cfg.groups[group].site && c->site.cold_start);
 }
 
-/* Nothing of the group runs on any member, nor can start; volumes copied between sites may. */
+/*
+ * Whether no resource of the group runs or can start on any member. Volumes that are replicated
+ * between sites are exempt.
+ */
 static bool is_group_drained(const struct core *c, uint16_t group)
 {
 	const struct group *g = &c->groups.entries[group];
@@ -61,7 +64,7 @@ static bool is_group_drained(const struct core *c, uint16_t group)
 		drained &= paired || c->peers[n].groups[group].state == GROUP_OFFLINE;
 		for (uint16_t i = g->first; paired && i < g->first + g->n; i++)
 			drained &= replicas_resource_is_volume(c, i) ||
-				 c->peers[n].resources[i].state == RESOURCE_OFFLINE;
+				   c->peers[n].resources[i].state == RESOURCE_OFFLINE;
 	}
 	return drained;
 }
@@ -99,11 +102,16 @@ void site_lease_on_heartbeat(struct core *c, const struct heartbeat_header *h)
 		site_peer_lease_on_heartbeat(c, h);
 		return;
 	}
-	/* it was sent after that stamp of ours: what it says runs out is counted from there (Z3) */
+	/*
+	 * The heartbeat was sent after the stamp of ours that it echoes, so the remaining time is
+	 * counted from that stamp (Z3).
+	 */
 	if (h->site_lease_left && our_entry->incarnation == local_hb(c)->incarnation &&
 	    ha_time_reached(our_entry->stamp, c->now))
-		site_lease_extend(c, ha_time_add(our_entry->stamp, (uint64_t)h->site_lease_left * SITE_LEASE_UNIT_US),
-				h->cluster.site_term);
+		site_lease_extend(c,
+				  ha_time_add(our_entry->stamp,
+					      (uint64_t)h->site_lease_left * SITE_LEASE_UNIT_US),
+				  h->cluster.site_term);
 }
 
 uint16_t site_lease_encode_remaining(const struct core *c, ha_time now)
@@ -118,13 +126,17 @@ uint16_t site_lease_encode_remaining(const struct core *c, ha_time now)
 	return left < UINT16_MAX ? (uint16_t)left : UINT16_MAX;
 }
 
-/* The other site's wait: the lease, drift of clocks, and what goes on here without an agent. */
+/*
+ * The other site waits for the site lease, clock drift, and the time for which groups can keep
+ * running here without a daemon.
+ */
 uint64_t site_lease_expiry_wait_us(const struct core *c)
 {
 	uint64_t lease = c->cfg.site_lease_us;
 
 	return lease + lease / 1000000 * c->cfg.drift_ppm + c->cfg.site_margin_us +
-	       c->cfg.stall_timeout_us * c->ratio.applied + lease_expiry_wait_us(c, c->lease.longest_us);
+	       c->cfg.stall_timeout_us * c->ratio.applied +
+	       lease_expiry_wait_us(c, c->lease.longest_us);
 }
 
 bool site_record_is_recent(const struct core *c, ha_time now)

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Switching on a silent node that has lost its power and is needed (docs/fencing.md, rule X15):
- * without it something that is wanted runs nowhere, say because only it has the newest data.
+ * Powers on an unreachable node that has lost power and is needed (docs/fencing.md, X15). A node is
+ * needed if a group can run nowhere else, for example because only that node has the newest data.
  */
 #include "core/internal.h"
 #include "util/backoff.h"
 
-/* By all that is known `node` has the newest data of all volumes of the group. */
+/* Whether `node` may have the newest data of all volumes of the group, as far as is known. */
 static bool may_have_newest_data(const struct core *c, uint16_t group, unsigned int node)
 {
 	for (unsigned int v = 0; v < c->cfg.n_volumes; v++) {
@@ -15,7 +15,8 @@ static bool may_have_newest_data(const struct core *c, uint16_t group, unsigned 
 		if (cfg->resource == UINT16_MAX || c->cfg.resources[cfg->resource].group != group)
 			continue;
 		if (!node_mask_has(cfg->replica_nodes, node) ||
-		    (!replicas_record_maybe_stale(c, v) && !node_mask_has(c->desired.volumes[v].up_to_date, node)))
+		    (!replicas_record_maybe_stale(c, v) &&
+		     !node_mask_has(c->desired.volumes[v].up_to_date, node)))
 			return false;
 	}
 	return true;
@@ -32,18 +33,25 @@ static bool any_node_can_run_group(const struct core *c, uint16_t group, node_ma
 	return false;
 }
 
-/* A group that is wanted, and could run on `node` and on none of `here`; UINT16_MAX. */
+/*
+ * Returns a group that should be online and could run on `node` but on none of `present`, or
+ * UINT16_MAX.
+ */
 static uint16_t find_group_needing_node(const struct core *c, unsigned int node, node_mask present)
 {
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
-		if (c->desired.groups[g].target_state == TARGET_ONLINE && placement_group_lists_node(c, g, node) &&
-		    site_group_may_start(c, g) && may_have_newest_data(c, g, node) && !any_node_can_run_group(c, g, present))
+		if (c->desired.groups[g].target_state == TARGET_ONLINE &&
+		    placement_group_lists_node(c, g, node) && site_group_may_start(c, g) &&
+		    may_have_newest_data(c, g, node) && !any_node_can_run_group(c, g, present))
 			return g;
 	}
 	return UINT16_MAX;
 }
 
-/* Some member has `node` confirmed off, and not by an order of the cluster: by a person's (X12). */
+/*
+ * Whether a member reports `node` as confirmed off by an administrator and not by the cluster
+ * (X12).
+ */
 static bool was_powered_off_by_admin(const struct core *c, unsigned int node, node_mask present)
 {
 	unsigned int n;
@@ -61,11 +69,12 @@ static bool may_power_on_node(const struct core *c, unsigned int node, node_mask
 {
 	const struct core_node_config *cfg = &c->cfg.nodes[node];
 
-	return !c->peers[node].reachable && !c->peers[node].left_incarnation && c->cfg.fence_reboot &&
-	       cfg->n_fence_levels && !(cfg->storage_levels & 1) && !was_powered_off_by_admin(c, node, present);
+	return !c->peers[node].reachable && !c->peers[node].left_incarnation &&
+	       c->cfg.fence_reboot && cfg->n_fence_levels && !(cfg->storage_levels & 1) &&
+	       !was_powered_off_by_admin(c, node, present);
 }
 
-/* The target is being switched off or on. */
+/* Whether the target is being powered off or on. */
 static bool is_fence_job_busy(const struct fence_job *job)
 {
 	return job->on_operation || (job->state != FENCE_IDLE && job->state != FENCE_CONFIRMED);
@@ -85,7 +94,8 @@ static void power_on_if_off_when_due(struct core *c, uint8_t node, uint16_t grou
 	if (!ha_time_reached(job->power_check_at, c->now))
 		return;
 	job->power_check_at = ha_time_add(c->now, job->power_check_interval_us);
-	job->power_check_interval_us = backoff_delay_us(1, job->power_check_interval_us, 10 * first_us);
+	job->power_check_interval_us =
+		backoff_delay_us(1, job->power_check_interval_us, 10 * first_us);
 	if (is_fence_job_busy(job))
 		return;
 	a = core_emit_action(c, CORE_ACTION_FENCE);

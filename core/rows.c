@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Rows: their versions, and digests of them (rules N1, N2). */
+/* Versions, digests and durability of replicated records (N1, N2). */
 #include "core/internal.h"
 #include "util/hash.h"
 
@@ -22,10 +22,11 @@ static uint64_t hash_cluster_record(uint64_t h, const struct cluster_desired *re
 	if (!record->version.epoch)
 		return h;
 	h = hash64_u64(hash64_u64(h, record->version.epoch), record->version.counter);
-	h = hash64_u64(h, (uint64_t)record->changes_takeover << 33 | (uint64_t)record->changes_members << 32 |
+	h = hash64_u64(h, (uint64_t)record->changes_takeover << 33 |
+				  (uint64_t)record->changes_members << 32 |
 				  (uint64_t)record->site << 24 | (uint64_t)record->mode << 16 |
 				  record->ratio);
-	if (record->site_term) /* without sites the digest is that of older versions */
+	if (record->site_term) /* Without sites, the digest must match that of older versions. */
 		h = hash64_u64(h, record->site_term);
 	return hash64_u64(hash64_u64(h, record->config_generation), record->config_hash);
 }
@@ -36,7 +37,7 @@ void records_observe_epoch(struct core *c, uint64_t epoch)
 		c->membership.highest_epoch = epoch;
 }
 
-/* Rows that nobody has written yet come from the configuration and do not count. */
+/* Records that no coordinator has written only hold configuration defaults, and are left out. */
 uint64_t records_desired_digest(const struct core *c)
 {
 	uint64_t h = HASH64_INIT;
@@ -59,7 +60,8 @@ uint64_t records_desired_digest(const struct core *c)
 		if (!n->version.epoch)
 			continue;
 		h = hash_version(hash64_u64(h, 1000U + i), &n->version);
-		h = hash64_u64(hash64_u64(h, n->incarnation), (uint64_t)n->power << 8 | n->target_state);
+		h = hash64_u64(hash64_u64(h, n->incarnation),
+			       (uint64_t)n->power << 8 | n->target_state);
 	}
 	for (uint16_t i = 0; i < c->cfg.n_monitors; i++) {
 		const struct monitor_desired *m = &c->desired.monitors[i];
@@ -76,7 +78,8 @@ uint64_t records_desired_digest(const struct core *c)
 			continue;
 		h = hash_version(hash64_u64(h, 3000U + i), &v->version);
 		h = hash64_u64(hash64_u64(h, v->report_seq), v->lost_s);
-		h = hash64_u64(h, (uint64_t)v->up_to_date << 16 | (uint64_t)v->last_owner << 8 | v->force);
+		h = hash64_u64(h, (uint64_t)v->up_to_date << 16 | (uint64_t)v->last_owner << 8 |
+					  v->force);
 	}
 	return hash_cluster_record(h, &c->desired.cluster);
 }
@@ -101,16 +104,17 @@ uint64_t records_observed_digest(const struct core *c, const struct peer *p)
 					  (uint64_t)p->monitors[i].status << 16 |
 					  (uint64_t)p->monitors[i].restarts << 8 |
 					  p->monitors[i].failovers);
-	/* how far a resync is may be told late */
+	/* Resync progress is left out, because it may be reported late. */
 	for (uint16_t i = 0; i < c->cfg.n_volumes; i++) {
 		h = hash64_u64(hash64_u64(h, p->volumes[i].report_seq), p->volumes[i].lost_s);
 		h = hash64_u64(h, (uint64_t)p->volumes[i].in_sync << 16 |
-					  (uint64_t)p->volumes[i].replica_state << 8 | p->volumes[i].maybe_stale);
+					  (uint64_t)p->volumes[i].replica_state << 8 |
+					  p->volumes[i].maybe_stale);
 	}
 	return h;
 }
 
-/* Our copy of the actual rows of `node` is what it said last. */
+/* Whether our copy of the observed records of `node` matches the digest in its newest heartbeat. */
 bool records_peer_is_complete(struct core *c, unsigned int node)
 {
 	struct peer *p = &c->peers[node];
@@ -142,7 +146,7 @@ void records_on_desired_change(struct core *c)
 struct record_version records_next_version(struct core *c)
 {
 	return (struct record_version){.epoch = local_hb(c)->installed.epoch,
-				.counter = ++c->desired.version_counter};
+				       .counter = ++c->desired.version_counter};
 }
 
 bool records_survive_view_change(const struct core *c)
@@ -153,7 +157,8 @@ bool records_survive_view_change(const struct core *c)
 	node_mask_for_each (n, members) {
 		const struct heartbeat_header *h = &c->peers[n].header;
 
-		if (!node_has_accepted_view(c, n) || h->desired_digest != local_hb(c)->desired_digest)
+		if (!node_has_accepted_view(c, n) ||
+		    h->desired_digest != local_hb(c)->desired_digest)
 			return false;
 		kept |= h->durable_digest == local_hb(c)->desired_digest ? node_bit(n) : 0;
 	}
@@ -171,7 +176,8 @@ enum durability records_durability(const struct core *c)
 
 		if (h->store_failed)
 			return DURABLE_FAILED;
-		if (h->durable_digest != local_hb(c)->desired_digest || !node_has_accepted_view(c, n))
+		if (h->durable_digest != local_hb(c)->desired_digest ||
+		    !node_has_accepted_view(c, n))
 			d = DURABLE_NOT_YET;
 	}
 	return d;

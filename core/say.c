@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Acting and saying: the only ways in which a step has an effect outside of the core. */
+/* Emits actions and events, which are the only effects that a step has outside the core. */
 #include "core/internal.h"
 
 #include <assert.h>
@@ -57,7 +57,7 @@ void core_set_event_text(struct event *e, const char *text)
 }
 
 struct event *core_log_group_event(struct core *c, enum event_id id, uint16_t group, uint8_t node,
-			     const uint64_t arg[4])
+				   const uint64_t arg[4])
 {
 	struct event *e = core_log_event(c, id, node, arg);
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * A core in the middle of a state that others tell: for `holdfast simulate`, which asks the same
- * code what it would do. No rule is bent for it: what is set here is what the nodes say of
- * themselves.
+ * Creates a core from a snapshot of a running cluster, so that `holdfast simulate` can ask the real
+ * decision code what it would do. No rule is bypassed: this file only sets what the nodes report
+ * about themselves.
  */
 #include "core/internal.h"
 
@@ -18,13 +18,14 @@ static void load_desired_records(struct core *c, const struct core_sim_state *sn
 	}
 	for (uint16_t m = 0; m < c->cfg.n_monitors; m++) {
 		c->desired.monitors[m] = snapshot->desired_monitors[m];
-		if (snapshot->desired_monitors[m].suspended || snapshot->desired_monitors[m].failing)
+		if (snapshot->desired_monitors[m].suspended ||
+		    snapshot->desired_monitors[m].failing)
 			c->desired.monitors[m].version = version;
 	}
 	c->desired.cluster = snapshot->cluster;
 	c->desired.cluster.version = version;
 	c->desired.version_counter = 1;
-	c->desired.recommitted = true; /* looked at only by the coordinator */
+	c->desired.recommitted = true; /* Only the coordinator reads this flag. */
 }
 
 static void load_local_group_states(struct core *c, const struct core_sim_state *snapshot)
@@ -60,8 +61,8 @@ static void load_view_and_lease(struct core *c, const struct core_sim_state *sna
 			node_mask_has(snapshot->view.members, n) ? SIM_INCARNATION : 0;
 }
 
-int core_new_from_sim_state(const struct core_config *config, const struct core_sim_state *snapshot, ha_time now,
-		    struct core **ret)
+int core_new_from_sim_state(const struct core_config *config, const struct core_sim_state *snapshot,
+			    ha_time now, struct core **ret)
 {
 	struct core *c = NULL;
 	int r = core_new(config, NULL, NULL, now, &c);
@@ -72,12 +73,13 @@ int core_new_from_sim_state(const struct core_config *config, const struct core_
 	c->persist.epoch_reserve = snapshot->view.epoch + EPOCH_BLOCK;
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++) {
 		c->peers[n].excluded = 0;
-		c->peers[n].grant_expiry = now; /* what a former run granted is over */
+		c->peers[n].grant_expiry = now; /* No grants from an earlier run are outstanding. */
 	}
 	local_hb(c)->incarnation = c->node.first_incarnation = SIM_INCARNATION;
 	c->node.incarnation_stored = local_hb(c)->startup_done = true;
 	core_clear_pending(c, TODO_PERSIST);
-	local_hb(c)->mode = node_mask_has(snapshot->offline, c->self) ? NODE_MODE_STOPPED : NODE_MODE_ONLINE;
+	local_hb(c)->mode =
+		node_mask_has(snapshot->offline, c->self) ? NODE_MODE_STOPPED : NODE_MODE_ONLINE;
 	load_desired_records(c, snapshot);
 	timeout_ratio_start_countdown(c, snapshot->ratio_left_us);
 	c->lease.longest_us = c->persist.lease_max_us =
@@ -85,7 +87,8 @@ int core_new_from_sim_state(const struct core_config *config, const struct core_
 	timeout_ratio_apply(c);
 	load_local_group_states(c, snapshot);
 	load_view_and_lease(c, snapshot);
-	local_hb(c)->desired_digest = local_hb(c)->durable_digest = c->persist.digest = records_desired_digest(c);
+	local_hb(c)->desired_digest = local_hb(c)->durable_digest = c->persist.digest =
+		records_desired_digest(c);
 	core_set_pending(c, TODO_PLACE | TODO_GROUPS);
 	*ret = c;
 	return 0;

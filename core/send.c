@@ -1,15 +1,19 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* When the vector is sent (each interval, and soon after a change), and who gets all of its rows.
- * What it says is in vector.c. */
+/*
+ * Decides when heartbeats are sent (every interval, and soon after a change), and which peers are
+ * sent all records. core/vector.c defines their contents.
+ */
 #include "core/internal.h"
 #include "util/hash.h"
 
-#define READS_PER_INTERVAL 5 /* at what waits, while nothing happens */
-#define RESENDS_PER_INTERVAL  4 /* while one is missing */
-#define RESEND_GAP_MIN_US  (5 * USEC_PER_MSEC)
-#define FAST_INTERVALS_MIN   5 /* to a timeout; of fewer each one is sent in its own time */
+/* how often queued heartbeats are read while the cluster is quiescent */
+#define READS_PER_INTERVAL   5
+#define RESENDS_PER_INTERVAL 4 /* while a heartbeat is missing */
+#define RESEND_GAP_MIN_US    (5 * USEC_PER_MSEC)
+/* With fewer intervals per timeout, heartbeats are neither repeated nor synchronised. */
+#define FAST_INTERVALS_MIN 5
 
-/* Rule D9: something of ours waits in a queue, and nobody is heard without one. */
+/* Whether our packets are delayed by a queue on the path to every reachable peer (D9). */
 static bool are_all_paths_congested(const struct core *c)
 {
 	bool queued = false;
@@ -22,7 +26,10 @@ static bool are_all_paths_congested(const struct core *c)
 	return queued;
 }
 
-/* Changes are not sent closer together than this: a storm of them must not become one of ours. */
+/*
+ * Rate-limits the heartbeats that announce changes, so that a burst of changes causes no packet
+ * storm.
+ */
 static uint64_t min_send_gap_us(const struct core *c)
 {
 	uint64_t gap = c->cfg.interval_us / 10;
@@ -38,18 +45,21 @@ static uint64_t hash_view(uint64_t h, const struct view *v)
 }
 
 /*
- * Of many nodes that start together each hears one after the other. A view with more nodes mostly
- * waits for a timeout (V3), so the next beat is soon enough to tell of them.
+ * When many nodes start together, each discovers the others one by one. A view that adds nodes
+ * usually waits for a timeout anyway (V3), so the next periodic heartbeat is soon enough to report
+ * them.
  */
 static bool may_defer_membership_updates(const struct core *c)
 {
-	return c->cfg.n_nodes > SMALL_CLUSTER_MAX && !(local_hb(c)->installed.members & ~local_hb(c)->proposed);
+	return c->cfg.n_nodes > SMALL_CLUSTER_MAX &&
+	       !(local_hb(c)->installed.members & ~local_hb(c)->proposed);
 }
 
-/* Over what peers act on, so that any change of it is sent soon. */
+/* Covers all state that peers act on, so that any change of it is sent promptly. */
 static uint64_t hash_advertised_state(const struct core *c)
 {
-	uint64_t h = hash_view(hash_view(HASH64_INIT, &local_hb(c)->accepted), &local_hb(c)->installed);
+	uint64_t h =
+		hash_view(hash_view(HASH64_INIT, &local_hb(c)->accepted), &local_hb(c)->installed);
 	bool later = may_defer_membership_updates(c);
 
 	h = hash64_mix(hash64_mix(h, local_hb(c)->promised),
@@ -67,24 +77,31 @@ static uint64_t hash_advertised_state(const struct core *c)
 
 		h = hash64_mix(hash64_mix(h, f->off_incarnation), f->executor_epoch);
 		h = hash64_mix(h, (uint64_t)f->executor << 16 | (uint64_t)f->state << 8 | f->check);
-		h = hash64_mix(h,
-			       later ? 0 : c->peers[n].echo_incarnation << 1 | c->peers[n].reachable);
+		h = hash64_mix(
+			h, later ? 0 : c->peers[n].echo_incarnation << 1 | c->peers[n].reachable);
 		h = hash64_mix(h, local_hb(c)->replies[n].id.number);
 		h = hash64_mix(h, local_hb(c)->replies[n].code);
 	}
 	return h;
 }
 
-/* Changes when what `n` knows of our rows begins anew, or some may have been lost. */
+/*
+ * The result changes whenever `n` may have lost or missed our records, as after a restart or a
+ * configuration change.
+ */
 static uint64_t compute_sync_identity(const struct core *c, unsigned int n)
 {
 	const struct peer *p = &c->peers[n];
-	uint64_t h = hash64_mix(hash64_mix(HASH64_INIT, local_hb(c)->incarnation), c->cfg.objects_hash);
+	uint64_t h =
+		hash64_mix(hash64_mix(HASH64_INIT, local_hb(c)->incarnation), c->cfg.objects_hash);
 
 	return hash64_mix(h, p->echo_incarnation << 1 | node_has_same_objects(c, (uint8_t)n));
 }
 
-/* Rule N3: he who makes a view waits until all in it know the same rows. */
+/*
+ * Compares only the coordinator with its members, because the coordinator waits until all of them
+ * have the same records (N3).
+ */
 static bool records_differ_from_peer(const struct core *c, unsigned int n)
 {
 	const struct view *v = &local_hb(c)->accepted;
@@ -93,7 +110,10 @@ static bool records_differ_from_peer(const struct core *c, unsigned int n)
 	       c->peers[n].header.desired_digest != local_hb(c)->desired_digest;
 }
 
-/* `n` is to be sent all rows: at once in a new view; else while they differ, ever more rarely. */
+/*
+ * A peer whose records differ is sent all of them immediately in a new view, and otherwise with
+ * exponential backoff.
+ */
 static bool is_full_resend_due(struct core *c, unsigned int n, bool periodic)
 {
 	struct peer *p = &c->peers[n];
@@ -106,10 +126,14 @@ static bool is_full_resend_due(struct core *c, unsigned int n, bool periodic)
 		return true;
 	if (periodic && p->out_of_sync_beats < 1U << 7)
 		p->out_of_sync_beats++;
-	return periodic && p->out_of_sync_beats > 1 && !(p->out_of_sync_beats & (p->out_of_sync_beats - 1));
+	return periodic && p->out_of_sync_beats > 1 &&
+	       !(p->out_of_sync_beats & (p->out_of_sync_beats - 1));
 }
 
-/* Who may lack rows is sent all of them; others get those that change (hb/wire_tell.c). */
+/*
+ * Returns the peers that may lack records and are sent all of them. The others get only the changed
+ * records (hb/wire_tell.c).
+ */
 static node_mask select_full_sync_peers(struct core *c, bool periodic)
 {
 	node_mask peers = 0;
@@ -134,13 +158,20 @@ static node_mask select_full_sync_peers(struct core *c, bool periodic)
 	return peers;
 }
 
-/* Few nodes, and many beats to a timeout: only then rules D6 and D7 apply. */
+/*
+ * Heartbeats are repeated (D6) and synchronised (D7) only in a small cluster with many intervals
+ * per timeout.
+ */
 static bool uses_fast_heartbeats(const struct core *c)
 {
-	return c->cfg.n_nodes <= SMALL_CLUSTER_MAX && c->cfg.timeout_us >= FAST_INTERVALS_MIN * c->cfg.interval_us;
+	return c->cfg.n_nodes <= SMALL_CLUSTER_MAX &&
+	       c->cfg.timeout_us >= FAST_INTERVALS_MIN * c->cfg.interval_us;
 }
 
-/* Until a beat of this member counts as missing here, or as it tells one of ours there. */
+/*
+ * Returns the time until this member's heartbeat counts as missing, or 0 if it already does or the
+ * member reports one of ours missing.
+ */
 static uint64_t time_until_heartbeat_missed(const struct core *c, const struct peer *p)
 {
 	uint64_t late = c->cfg.interval_us + c->cfg.interval_us / 4;
@@ -151,8 +182,9 @@ static uint64_t time_until_heartbeat_missed(const struct core *c, const struct p
 }
 
 /*
- * Rule D6: what is missing is asked for again and again, so that a burst of loss costs little more
- * than itself. So is the kernel of a stalled one: by that alone its lease goes on.
+ * While a heartbeat is missing, ours is repeated, so that a burst of loss costs little more than
+ * its own length (D6). The BPF responder of an unresponsive member is probed as often, because only
+ * those probes extend its lease.
  */
 static ha_time next_resend_time(const struct core *c, bool *ret_unresponsive)
 {
@@ -163,7 +195,9 @@ static ha_time next_resend_time(const struct core *c, bool *ret_unresponsive)
 	node_mask_for_each (n, local_hb(c)->installed.members & ~node_bit(c->self)) {
 		const struct peer *p = &c->peers[n];
 		bool waits = !p->reachable || responder_path_is_congested(c, n);
-		uint64_t us = waits ? UINT64_MAX : p->unresponsive ? 0 : time_until_heartbeat_missed(c, p);
+		uint64_t us = waits		? UINT64_MAX
+			      : p->unresponsive ? 0
+						: time_until_heartbeat_missed(c, p);
 
 		*ret_unresponsive &= p->unresponsive || us > 0;
 		left = us < left ? us : left;
@@ -176,8 +210,8 @@ static ha_time next_resend_time(const struct core *c, bool *ret_unresponsive)
 }
 
 /*
- * The others beat right after the coordinator: each wakes up once for both, and he, who mostly runs
- * the groups, is granted what he has just sent.
+ * Members send right after the coordinator's heartbeat. Each then wakes up once for both, and the
+ * coordinator, which usually runs the groups, gets a grant for its newest stamp.
  */
 static bool is_paced_by_coordinator(const struct core *c)
 {
@@ -198,11 +232,12 @@ static void schedule_next_heartbeat(struct core *c, bool triggered)
 {
 	uint64_t interval = c->cfg.interval_us;
 
-	/* the phase is kept; beats that a stall swallowed are not made up for */
+	/* Keep the phase, and do not make up for heartbeats that were missed during a stall. */
 	c->heartbeat.next_at = ha_time_add(triggered ? c->now : c->heartbeat.next_at, interval);
 	if (ha_time_reached(c->heartbeat.next_at, c->now))
 		c->heartbeat.next_at = ha_time_add(c->now, interval);
-	if (is_paced_by_coordinator(c)) /* his next one comes first, if it comes */
+	/* Leave time for the coordinator's next heartbeat to arrive first. */
+	if (is_paced_by_coordinator(c))
 		c->heartbeat.next_at = ha_time_add(c->heartbeat.next_at, interval / 8);
 }
 
@@ -223,16 +258,20 @@ static bool is_update_due(const struct core *c)
 	       ha_time_since(c->now, c->heartbeat.last_sent_at) >= min_send_gap_us(c);
 }
 
-/* Rule K20: pacers beat by probes. Vectors are rare, and follow that of the first pacer. */
+/*
+ * During offload, probers send probes instead of heartbeats. The rare heartbeats follow that of the
+ * lowest prober (K20).
+ */
 static void send_during_offload(struct core *c)
 {
 	unsigned int first = node_mask_first(c->offload.probers);
 	uint64_t silent_us = ha_time_since(c->now, c->heartbeat.last_sent_at);
 	bool periodic = offload_is_local_prober(c) && ha_time_reached(c->heartbeat.next_at, c->now);
 	bool triggered = !is_self(c, first) && c->peers[first].header_received.us == c->now.us &&
-		      silent_us >= c->cfg.offload_interval_us / 2;
+			 silent_us >= c->cfg.offload_interval_us / 2;
 
-	if (triggered || is_update_due(c) || (periodic && is_self(c, first) && silent_us >= c->cfg.offload_interval_us)) {
+	if (triggered || is_update_due(c) ||
+	    (periodic && is_self(c, first) && silent_us >= c->cfg.offload_interval_us)) {
 		emit_heartbeat(c, periodic || triggered, triggered);
 	} else if (periodic) {
 		core_emit_action(c, CORE_ACTION_PROBE)->send.beat = true;
@@ -274,14 +313,19 @@ void heartbeat_send_if_due(struct core *c)
 		send_without_offload(c);
 }
 
-/* Of many nodes that start together each is heard by each, and until they agree on a view nobody
- * has anything to lose. */
+/*
+ * When many nodes start together, each receives heartbeats from all others. Until they agree on a
+ * view, reading those late costs nothing.
+ */
 static bool has_no_view_or_lease(const struct core *c)
 {
 	return !local_hb(c)->installed.epoch && !local_hb(c)->accepted.members && !c->lease.valid;
 }
 
-/* Whoever is late is listened to: he is judged soon. */
+/*
+ * The cluster is not quiescent while a member is late, because that member may soon be declared
+ * failed.
+ */
 bool core_is_quiescent(const struct core *c, ha_time now, ha_time *ret_read_at)
 {
 	uint64_t interval = c->cfg.interval_us;
@@ -290,7 +334,7 @@ bool core_is_quiescent(const struct core *c, ha_time now, ha_time *ret_read_at)
 	*ret_read_at = ha_time_add(now, interval / READS_PER_INTERVAL);
 	if (c->cfg.n_nodes > SMALL_CLUSTER_MAX && has_no_view_or_lease(c))
 		return true;
-	/* a command may follow at once what others say of a configuration that is ready */
+	/* While a configuration is staged, a request may follow the peers' reports immediately. */
 	if (c->cfg.n_nodes <= SMALL_CLUSTER_MAX || !c->lease.valid || c->requests.n_queued ||
 	    local_hb(c)->pending_hash || core_is_pending(c, TODO_SEND) ||
 	    local_hb(c)->proposed != local_hb(c)->installed.members ||

@@ -1,27 +1,31 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Which of two sites is active (docs/sites.md). The cluster row says what this one is:
- *
- *   PASSIVE --ordered, or by itself--> TAKES --> ACTIVE --ordered--> LEAVES --stopped--> PASSIVE
- *                                                 ^----- undone -----'
- *
- * The newest switch counts (the row's term), wherever it was made: it is read in etcd, or heard of
- * the other site. With etcd this site is active only while it renews the record there.
+ * Decides which of two sites is active (docs/sites.md). The cluster record holds this site's role.
+ * The switch with the highest term counts, whichever site made it; it is learned from etcd or from
+ * the other site. With etcd, this site is active only while it renews the record there.
+ *   PASSIVE -> TAKING    on request, or by automatic failover
+ *   TAKING  -> ACTIVE    the site has taken the role
+ *   ACTIVE  -> LEAVING   on request
+ *   LEAVING -> PASSIVE   the groups have stopped
+ *   LEAVING -> ACTIVE    the switch is rolled back
  */
 #include "core/pledge.h"
 
-#define PEER_SITE_TIMEOUT_US   (10 * USEC_PER_SEC)	 /* then the other site is away */
-#define SWITCH_TIMEOUT_US (60 * USEC_PER_SEC)	 /* for data to arrive there, or for it to begin */
-#define RENEWALS_PER_LEASE	    5			 /* with etcd, while a lease lasts */
-#define CONFLICT_RETRY_US    (20 * USEC_PER_MSEC) /* somebody else has written first */
-#define RECENT_READ_US    (100 * USEC_PER_MSEC)
+/* The other site counts as unreachable after this time. */
+#define PEER_SITE_TIMEOUT_US (10 * USEC_PER_SEC)
+/* time for the data to reach the other site, or for that site to become active */
+#define SWITCH_TIMEOUT_US  (60 * USEC_PER_SEC)
+#define RENEWALS_PER_LEASE 5			/* etcd requests per site lease */
+#define CONFLICT_RETRY_US  (20 * USEC_PER_MSEC) /* retry delay after another writer came first */
+#define RECENT_READ_US	   (100 * USEC_PER_MSEC)
 
 static bool is_peer_site_reachable(const struct core *c)
 {
-	return c->site.peer_report_at.us && ha_time_since(c->now, c->site.peer_report_at) < PEER_SITE_TIMEOUT_US;
+	return c->site.peer_report_at.us &&
+	       ha_time_since(c->now, c->site.peer_report_at) < PEER_SITE_TIMEOUT_US;
 }
 
-/* ---- the row ---- */
+/* ---- the role in the cluster record ---- */
 
 static const enum event_id role_events[SITE_ROLE_COUNT_] = {
 	[SITE_PASSIVE] = EVENT_SITE_PASSIVE,
@@ -45,7 +49,7 @@ void site_on_cluster_record_change(struct core *c, const struct cluster_desired 
 static void write_site_role(struct core *c, enum site_role role, uint32_t term)
 {
 	const struct cluster_desired previous = c->desired.cluster;
-	bool first = role == SITE_TAKING && is_peer_site_reachable(c); /* no site is active yet */
+	bool first = role == SITE_TAKING && is_peer_site_reachable(c); /* No site is active yet. */
 
 	c->desired.cluster.version = records_next_version(c);
 	c->desired.cluster.site = (uint8_t)role;
@@ -55,7 +59,10 @@ static void write_site_role(struct core *c, enum site_role role, uint32_t term)
 	records_on_desired_change(c);
 }
 
-/* The numbers of two sites differ, so that no two switches have the same (Z1). */
+/*
+ * One site uses the odd terms and the other the even ones, so that no two switches share a term
+ * (Z1).
+ */
 static uint32_t next_site_term(const struct core *c)
 {
 	uint32_t newest = c->desired.cluster.site_term;
@@ -73,8 +80,11 @@ static bool is_term_too_far_ahead(const struct core *c, uint32_t term)
 	       term - c->desired.cluster.site_term > SITE_TERMS_AHEAD;
 }
 
-/* Who is paired anew begins afresh (rule Z1). Not at once: members may still have the former
- * configuration, where the right to be active is one of that term. */
+/*
+ * An unpaired site resets its term, so that a new pairing starts afresh (Z1). It waits first,
+ * because members may still have the old configuration, in which the site lease belongs to that
+ * term.
+ */
 static ha_time term_reset_time(const struct core *c)
 {
 	return !c->cfg.site && c->desired.cluster.site_term > 1
@@ -94,65 +104,76 @@ static void reset_site_term(struct core *c)
 	records_on_desired_change(c);
 }
 
-/* ---- the record ---- */
+/* ---- the record in etcd ---- */
 
-/* Somebody else renews the record. */
 static bool is_record_renewed_by_other(const struct core *c)
 {
-	return c->site.renewed.us && ha_time_since(c->now, c->site.renewed) < site_lease_expiry_wait_us(c);
+	return c->site.renewed.us &&
+	       ha_time_since(c->now, c->site.renewed) < site_lease_expiry_wait_us(c);
 }
 
-/* Rule Z4: whoever was active has ended, wherever it was. */
+/* Whether the previously active site, whichever it was, has certainly stopped (Z4). */
 static bool is_site_lease_free(const struct core *c)
 {
 	const struct site *s = &c->site;
 	const struct site_record *r = &s->record;
-	uint64_t wait = site_lease_expiry_wait_us(c) > r->wait_us ? site_lease_expiry_wait_us(c) : r->wait_us;
+	uint64_t wait = site_lease_expiry_wait_us(c) > r->wait_us ? site_lease_expiry_wait_us(c)
+								  : r->wait_us;
 
 	if (!s->read_at.us)
 		return false;
 	if (!r->revision && is_peer_site_reachable(c) && s->peer_report.role == SITE_PASSIVE &&
 	    s->peer_report.term <= c->desired.cluster.site_term)
-		return true; /* nobody has written one yet */
+		return true; /* No site has written a record yet. */
 	return (r->term && !r->held) ||
 	       ha_time_since(c->now, s->unchanged_since) > wait + wait / 1000000 * c->cfg.drift_ppm;
 }
 
-/* The newest round was answered. */
+/* True also while a request is in progress. */
 static bool etcd_answered_last_request(const struct core *c)
 {
 	return c->site.round || ha_time_reached(c->site.sent, c->site.read_at);
 }
 
-/* The role can be given away: its groups are stopped, the other site has the data, etcd answers. */
+/*
+ * Whether the role can be handed over: the groups are stopped, the other site has the data, and
+ * etcd answers.
+ */
 static bool can_hand_over_role(const struct core *c)
 {
 	const struct site *s = &c->site;
 
 	return c->desired.cluster.site == SITE_LEAVING && !s->undo && s->drained_at.us &&
-	       s->peer_report.has_all_data && core_may_write_records(c) && etcd_answered_last_request(c);
-}
-
-/* The coordinator renews the record; others only when half of the site's lease is gone. */
-static bool should_renew_record(const struct core *c)
-{
-	return is_coordinator(c) || ha_time_since(site_lease_end(c), c->now) < c->cfg.site_lease_us / 2;
+	       s->peer_report.has_all_data && core_may_write_records(c) &&
+	       etcd_answered_last_request(c);
 }
 
 /*
- * Nobody else can be active, whatever the record says; or nobody has written since this node did,
- * which was the last that etcd took before it was away.
+ * The coordinator renews the record. Other members do so only when half of the site lease has
+ * elapsed.
+ */
+static bool should_renew_record(const struct core *c)
+{
+	return is_coordinator(c) ||
+	       ha_time_since(site_lease_end(c), c->now) < c->cfg.site_lease_us / 2;
+}
+
+/*
+ * Either the site lease is valid, so that no other site can be active whatever the record says, or
+ * this node's own write is still the newest one that etcd has.
  */
 static bool may_continue_as_active(const struct core *c)
 {
 	const struct site_record *r = &c->site.record;
 
-	return site_lease_is_valid(c) || (r->written_locally && r->ours && r->term == c->desired.cluster.site_term);
+	return site_lease_is_valid(c) ||
+	       (r->written_locally && r->ours && r->term == c->desired.cluster.site_term);
 }
 
 /*
- * What the record is to say. False: it may stay as it is. Never is a newer switch written over
- * (rule Z2): this node may not have heard that its site has given the role away.
+ * Builds the record to write, and returns false if no write is needed or allowed. A newer term is
+ * never overwritten, because this node may not know yet that its site has handed over the role
+ * (Z2).
  */
 static bool build_next_site_record(const struct core *c, struct site_record *ret)
 {
@@ -171,7 +192,8 @@ static bool build_next_site_record(const struct core *c, struct site_record *ret
 	if (c->desired.cluster.site == SITE_TAKING) {
 		ret->term = next_site_term(c);
 		ret->automatic = c->site.automatic;
-		return core_may_write_records(c) && is_site_lease_free(c) && !site_peer_lease_is_binding(c);
+		return core_may_write_records(c) && is_site_lease_free(c) &&
+		       !site_peer_lease_is_binding(c);
 	}
 	if (!site_role_is_active(c->desired.cluster.site))
 		return false;
@@ -180,7 +202,8 @@ static bool build_next_site_record(const struct core *c, struct site_record *ret
 		ret->ours = ret->held = ret->automatic = false;
 		return true;
 	}
-	if (c->site.undo) { /* makes void what may be on its way to give it away */
+	/* A new term invalidates any handover write that may still be in flight. */
+	if (c->site.undo) {
 		ret->term = next_site_term(c);
 		ret->automatic = false;
 	}
@@ -216,14 +239,14 @@ static void log_etcd_availability(struct core *c, const struct core_event *event
 		return;
 	c->site.etcd_lost_logged = lost;
 	core_set_event_text(core_log(c, lost ? EVENT_ETCD_LOST : EVENT_ETCD_BACK, c->self),
-		      event->site_record.text);
+			    event->site_record.text);
 }
 
 static void cache_site_record(struct core *c, const struct site_record *r, bool written)
 {
 	struct site *s = &c->site;
 	const struct site_record *old = &s->record;
-	/* what was not watched may have been anything */
+	/* A record that was not watched continuously may have changed in any way meanwhile. */
 	bool watched = site_record_is_recent(c, c->now);
 
 	if (!watched || r->revision != old->revision) {
@@ -236,7 +259,8 @@ static void cache_site_record(struct core *c, const struct site_record *r, bool 
 	s->read_at = c->now;
 	s->record = *r;
 	s->term_rejected[1] = is_term_too_far_ahead(c, r->term);
-	if (s->term_rejected[1]) /* it says nothing, as one that somebody has edited */
+	/* Treat it as unreadable, like a record that was edited by hand. */
+	if (s->term_rejected[1])
 		s->record = (struct site_record){.revision = r->revision, .wait_us = r->wait_us};
 }
 
@@ -251,7 +275,11 @@ static void on_etcd_reply(struct core *c, const struct core_event *event)
 	s->next = ha_time_add(s->sent, c->cfg.site_lease_us / RENEWALS_PER_LEASE);
 	log_etcd_availability(c, event);
 	if (event->site_record.result < 0)
-		return; /* done or not: the next write only counts if it was not (Z2) */
+		/*
+		 * The outcome is unknown, but the next write succeeds only if this one did not take
+		 * effect (Z2).
+		 */
+		return;
 	s->auto_failover = event->site_record.auto_failover;
 	cache_site_record(c, &event->site_record.record, written);
 	if (s->writes && !written)
@@ -262,7 +290,8 @@ static void on_etcd_reply(struct core *c, const struct core_event *event)
 	s->acquired_lease = (struct site_lease){HA_TIME_ZERO, 0};
 	if (!s->pending_record.ours)
 		return;
-	s->acquired_lease = (struct site_lease){ha_time_add(s->sent, c->cfg.site_lease_us), s->pending_record.term};
+	s->acquired_lease = (struct site_lease){ha_time_add(s->sent, c->cfg.site_lease_us),
+						s->pending_record.term};
 	site_lease_extend(c, s->acquired_lease.until, s->acquired_lease.term);
 }
 
@@ -288,35 +317,45 @@ void site_dispatch_event(struct core *c, const struct core_event *event)
 		on_etcd_reply(c, event);
 }
 
-/* Rule Z5: what was decided elsewhere. */
+/* Adopts a switch that was decided elsewhere (Z5). */
 static void adopt_newer_role(struct core *c)
 {
 	const struct site_record *r = &c->site.record;
-	bool uses_etcd = c->cfg.site_lease_us, reads = uses_etcd && site_record_is_recent(c, c->now);
+	bool uses_etcd = c->cfg.site_lease_us,
+	     reads = uses_etcd && site_record_is_recent(c, c->now);
 	uint32_t term = uses_etcd ? r->term : c->site.peer_report.term;
 	bool ours = uses_etcd ? r->ours : !site_role_is_active(c->site.peer_report.role);
-	/* without etcd both may have been active before they were paired: then one of them stays */
+	/*
+	 * Without etcd, both sites may have been active before they were paired. One of them then
+	 * stays active.
+	 */
 	bool same = ours == site_role_is_active(c->desired.cluster.site) ||
 		    (!uses_etcd && (ours || c->cfg.site_odd));
 
-	if (uses_etcd && !reads && is_peer_site_reachable(c) && site_role_is_active(c->site.peer_report.role) &&
-	    c->site.peer_report.term > c->desired.cluster.site_term) { /* following is safe: passive */
+	/* Becoming passive is always safe. */
+	if (uses_etcd && !reads && is_peer_site_reachable(c) &&
+	    site_role_is_active(c->site.peer_report.role) &&
+	    c->site.peer_report.term > c->desired.cluster.site_term) {
 		write_site_role(c, SITE_PASSIVE, c->site.peer_report.term);
 		return;
 	}
 	if (!term || (term == c->desired.cluster.site_term && same))
 		return;
-	/* what it was given it may take at once: the other one does not go on after that (Z6) */
+	/*
+	 * A peer-site lease delays only a role that was taken. A role that was handed over may be
+	 * adopted immediately, because the other site has stopped (Z6).
+	 */
 	if (ours && uses_etcd && r->held && !site_role_is_active(c->desired.cluster.site) &&
 	    site_peer_lease_is_binding(c))
 		return;
-	if (term < c->desired.cluster.site_term && (!reads || !is_record_renewed_by_other(c) || site_lease_is_valid(c)))
-		return; /* etcd has lost what was written since, or the other site does not know */
+	if (term < c->desired.cluster.site_term &&
+	    (!reads || !is_record_renewed_by_other(c) || site_lease_is_valid(c)))
+		return; /* etcd has lost later writes, or the other site does not know of them. */
 	write_site_role(c, ours ? SITE_ACTIVE : SITE_PASSIVE, term);
 	c->site.automatic = false;
 }
 
-/* ---- steps of a switch, at the coordinator ---- */
+/* ---- the steps of a switch, on the coordinator ---- */
 
 static void roll_back_switch(struct core *c, enum site_undo reason)
 {
@@ -342,7 +381,7 @@ static bool any_site_group_stop_failed(const struct core *c)
 	return false;
 }
 
-/* Rule Z6: until the active role is given away it can be taken back. */
+/* The switch can be rolled back until the active role has been handed over (Z6). */
 static void advance_role_handover(struct core *c)
 {
 	const struct site *s = &c->site;
@@ -365,13 +404,13 @@ static void advance_role_takeover(struct core *c)
 
 	if (!c->cfg.site_lease_us && site_peer_lease_is_binding(c))
 		return;
-	if (!c->cfg.site_lease_us) /* a person has said that the other site is down (Z7) */
+	if (!c->cfg.site_lease_us) /* An administrator has declared the other site down (Z7). */
 		write_site_role(c, SITE_ACTIVE, next_site_term(c));
 	else if (ha_time_before(ha_time_add(s->since, c->cfg.site_lease_us), s->renewed))
 		roll_back_switch(c, SITE_UNDO_ACTIVE);
 }
 
-/* Rule Z8: the other site asks another etcd, where it renews its record. */
+/* Whether the other site renews its record in a different etcd cluster (Z8). */
 static bool peer_site_uses_other_etcd(const struct core *c)
 {
 	const struct peer_site_report *report = &c->site.peer_report;
@@ -381,14 +420,17 @@ static bool peer_site_uses_other_etcd(const struct core *c)
 	       ha_time_since(c->now, c->site.peer_report_at) < c->cfg.site_lease_us;
 }
 
-/* Rules Z6, Z8: the active site is lost, or has not begun. */
+/*
+ * Begins a takeover if the active site is lost, or has not become active after a handover (Z6, Z8).
+ */
 static void take_over_if_peer_site_lost(struct core *c)
 {
 	struct site *s = &c->site;
 	uint64_t unchanged_us = ha_time_since(c->now, s->unchanged_since);
 
-	if (!s->record.term || s->record.ours || !is_site_lease_free(c) || core_in_maintenance_mode(c) ||
-	    site_peer_lease_is_binding(c) || peer_site_uses_other_etcd(c))
+	if (!s->record.term || s->record.ours || !is_site_lease_free(c) ||
+	    core_in_maintenance_mode(c) || site_peer_lease_is_binding(c) ||
+	    peer_site_uses_other_etcd(c))
 		return;
 	if (!(!s->record.held && unchanged_us >= SWITCH_TIMEOUT_US) &&
 	    !(s->auto_failover && unchanged_us >= c->cfg.site_failover_us))
@@ -425,7 +467,7 @@ void site_update_role(struct core *c)
 		core_set_pending(c, TODO_PLACE | TODO_GROUPS | TODO_AGAIN);
 	}
 	if (s->cold_start && (s->peer_report_at.us || c->cfg.site_lease_us || !c->cfg.site ||
-			ha_time_reached(cold_start_wait_end(c), c->now))) {
+			      ha_time_reached(cold_start_wait_end(c), c->now))) {
 		s->cold_start = false;
 		core_set_pending(c, TODO_PLACE | TODO_AGAIN);
 	}
@@ -449,7 +491,7 @@ ha_time site_next_deadline(const struct core *c)
 	return s->serves ? ha_time_min(t, site_lease_end(c)) : t;
 }
 
-/* ---- other agents and configurations ---- */
+/* ---- hot restart and reconfiguration ---- */
 
 void site_after_hot_restart(struct core *c)
 {
@@ -461,7 +503,7 @@ void site_after_reconfigure(struct core *c, const struct core_config *previous)
 {
 	struct site *s = &c->site;
 
-	if (!c->cfg.site) { /* what was said last is of a site that is another one then */
+	if (!c->cfg.site) { /* The last reports do not apply to a site that is paired later. */
 		s->peer_report = (struct peer_site_report){0};
 		s->record = (struct site_record){0};
 		s->peer_report_at = s->read_at = HA_TIME_ZERO;
@@ -471,12 +513,15 @@ void site_after_reconfigure(struct core *c, const struct core_config *previous)
 	if (previous->site_lease_us || !c->cfg.site_lease_us ||
 	    !site_role_is_active(c->desired.cluster.site))
 		return;
-	/* until now only a person could make the other one active: there is time to write it */
+	/*
+	 * Until now, only an administrator could activate the other site, so there is time to write
+	 * the first record.
+	 */
 	s->lease = (struct site_lease){ha_time_add(c->now, c->cfg.site_lease_us),
 				       c->desired.cluster.site_term};
 }
 
-/* ---- orders ---- */
+/* ---- requests ---- */
 
 uint64_t site_request_revision(const struct core *c)
 {
@@ -497,23 +542,27 @@ bool site_ready_for_request(struct core *c)
 	struct site *s = &c->site;
 	uint64_t old_us = ha_time_since(c->now, s->read_at);
 
-	if (!c->cfg.site_lease_us || c->desired.cluster.site == SITE_LEAVING || old_us < RECENT_READ_US ||
-	    (!etcd_answered_last_request(c) && old_us > c->cfg.site_lease_us / 2)) /* etcd is away: refused */
+	/* etcd is unavailable, so the request will be rejected. */
+	if (!c->cfg.site_lease_us || c->desired.cluster.site == SITE_LEAVING ||
+	    old_us < RECENT_READ_US ||
+	    (!etcd_answered_last_request(c) && old_us > c->cfg.site_lease_us / 2))
 		return true;
 	if (etcd_answered_last_request(c))
 		s->next = c->now;
 	return false;
 }
 
-/* `accepted`: also if somebody has edited the record. */
+/* With `forced`, a record that was edited by hand does not prevent the switch. */
 static bool etcd_allows_switch(const struct core *c, bool forced)
 {
 	return !c->cfg.site_lease_us || (ha_time_since(c->now, c->site.read_at) < RECENT_READ_US &&
 					 (forced || site_record_is_valid(c, c->now)));
 }
 
-/* Rule Z12: this site has the role, and its right is over. By the word of the other site it begins
- * again, also if it was restarted since. */
+/*
+ * This site has the active role, but its site lease has expired. The request lets it resume on a
+ * peer-site lease, even if it was restarted since (Z12).
+ */
 static uint8_t reactivate_with_peer_lease(struct core *c, const struct request *r)
 {
 	if (site_lease_is_valid(c) || site_record_is_recent(c, c->now))
@@ -527,7 +576,7 @@ static uint8_t reactivate_with_peer_lease(struct core *c, const struct request *
 
 uint8_t site_handle_promote_request(struct core *c, const struct request *r)
 {
-	/* no site is active, as far as both know */
+	/* As far as both sites know, neither is active. */
 	bool first = is_peer_site_reachable(c) && c->site.peer_report.role == SITE_PASSIVE &&
 		     c->site.peer_report.term == c->desired.cluster.site_term &&
 		     (c->site.record.ours || !c->site.record.held);
@@ -542,8 +591,9 @@ uint8_t site_handle_promote_request(struct core *c, const struct request *r)
 	}
 	if (!etcd_allows_switch(c, r->force))
 		return REPLY_NOT_READY;
-	if (!first && (is_peer_site_reachable(c) || (c->cfg.site_lease_us && is_record_renewed_by_other(c))))
-		return REPLY_TARGET_UP; /* the other site is to give the role away */
+	if (!first &&
+	    (is_peer_site_reachable(c) || (c->cfg.site_lease_us && is_record_renewed_by_other(c))))
+		return REPLY_TARGET_UP; /* The other site must hand the role over. */
 	if (!first && !r->force)
 		return REPLY_TARGET_DOWN;
 	return write_requested_role(c, r, SITE_TAKING);
@@ -562,13 +612,14 @@ uint8_t site_handle_demote_request(struct core *c, const struct request *r)
 	if (!etcd_allows_switch(c, false))
 		return REPLY_NOT_READY;
 	if (down_nodes_needing_fencing(c))
-		return REPLY_NOT_CONFIRMED_DOWN; /* what stops could not be started again, here or there */
+		/* The stopped groups could not be started again at either site. */
+		return REPLY_NOT_CONFIRMED_DOWN;
 	(void)write_requested_role(c, r, SITE_LEAVING);
 	c->site.handover_unsent = true;
 	return REPLY_NONE;
 }
 
-/* ---- questions ---- */
+/* ---- queries ---- */
 
 void core_get_site_info(const struct core *c, ha_time now, struct core_site_info *ret)
 {
@@ -590,7 +641,8 @@ void core_get_site_info(const struct core *c, ha_time now, struct core_site_info
 	*ret = (struct core_site_info){
 		.role = c->desired.cluster.site,
 		.term = c->desired.cluster.site_term,
-		.durable = local_hb(c)->installed.epoch && records_durability(c) == DURABLE_EVERYWHERE,
+		.durable =
+			local_hb(c)->installed.epoch && records_durability(c) == DURABLE_EVERYWHERE,
 		.known = known,
 		.serves = serves,
 		.role_age_us = ha_time_since(now, s->since),
@@ -603,7 +655,8 @@ void core_get_site_info(const struct core *c, ha_time now, struct core_site_info
 		.renewed_by_other = is_record_renewed_by_other(c) && s->record.ours && !serves,
 		.read_us = s->read_at.us ? ha_time_since(now, s->read_at) : UINT64_MAX,
 		.record = s->record,
-		.report_age_us = s->peer_report_at.us ? ha_time_since(now, s->peer_report_at) : UINT64_MAX,
+		.report_age_us =
+			s->peer_report_at.us ? ha_time_since(now, s->peer_report_at) : UINT64_MAX,
 		.peer_report = s->peer_report,
 	};
 }

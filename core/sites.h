@@ -6,38 +6,47 @@
 
 #include "core/internal.h"
 
-/* ---- right.c: what only the active one of two sites may run ---- */
+/* ---- core/right.c: the site lease, which allows the active site to run its groups ---- */
 bool site_role_is_active(uint8_t role);
-/* No other site can be active before that; ZERO: this one is not. */
+/* Returns the time before which no other site can be active, or ZERO if this site is not active. */
 ha_time site_lease_end(const struct core *c);
-bool site_lease_is_valid(const struct core *c); /* site_until() is still ahead */
+bool site_lease_is_valid(const struct core *c); /* Whether site_lease_end() is in the future. */
 void site_lease_extend(struct core *c, ha_time until, uint32_t term);
-uint64_t site_lease_expiry_wait_us(const struct core *c); /* for others, when it is not renewed any more */
-/* What runs of the group may go on; it may start; it may be given to a node. One whose volumes are
- * copied between the sites runs at the passive one, too, but nothing of it but volumes. */
+/* how long the other site must wait after the last renewal */
+uint64_t site_lease_expiry_wait_us(const struct core *c);
+/*
+ * Whether the group may keep running, may start, may be assigned to a node, and may run all its
+ * resources. A group whose volumes are replicated between sites also runs at the passive site, but
+ * only its volumes do.
+ */
 bool site_group_may_run(const struct core *c, uint16_t group);
 bool site_group_may_start(const struct core *c, uint16_t group);
 bool site_group_may_be_placed(const struct core *c, uint16_t group);
 bool site_group_may_serve(const struct core *c, uint16_t group);
-/* After a look at all groups. `proven`: nobody outside holds anything, and all members know all. */
+/*
+ * Call this after a placement pass. `all_confirmed` says that all absent nodes are confirmed down
+ * and all members have the same records.
+ */
 void site_update_drained_state(struct core *c, bool all_confirmed);
-/* What vectors tell of the right to be active (`site_left`): ours, and a peer's. */
+/* Encode and decode the heartbeat field `site_lease_left`. */
 uint16_t site_lease_encode_remaining(const struct core *c, ha_time now);
 void site_lease_on_heartbeat(struct core *c, const struct heartbeat_header *h);
-/* The record in etcd is read again and again; and makes sense. */
+/* Whether the record in etcd has been read recently, and whether it is also valid. */
 bool site_record_is_recent(const struct core *c, ha_time now);
 bool site_record_is_valid(const struct core *c, ha_time now);
 
-/* ---- core/pledge.h, then site.c: which of two sites is active ---- */
+/* ---- core/pledge.h, then core/site.c: which of two sites is active ---- */
 void site_dispatch_event(struct core *c, const struct core_event *event);
-/* The cluster row is another one. */
+/* Call this after the cluster record has changed. */
 void site_on_cluster_record_change(struct core *c, const struct cluster_desired *previous);
 void site_after_hot_restart(struct core *c);
 void site_after_reconfigure(struct core *c, const struct core_config *previous);
 void site_update_role(struct core *c);
 ha_time site_next_deadline(const struct core *c);
 uint64_t site_request_revision(const struct core *c);
-/* Orders are decided by what stands in etcd now. False: that is being asked. */
+/*
+ * Site requests are decided on a recent read of etcd. Returns false while that read is outstanding.
+ */
 bool site_ready_for_request(struct core *c);
 uint8_t site_handle_promote_request(struct core *c, const struct request *r);
 uint8_t site_handle_demote_request(struct core *c, const struct request *r);

@@ -45,17 +45,20 @@ void storage_loss_on_report(struct core *c, const struct core_event *event)
 }
 
 /* Rule E22: `node` has a path, and the outage is this node's alone. */
-static bool peer_has_storage_path(struct core *c, const struct storage_loss *loss, unsigned int node)
+static bool peer_has_storage_path(struct core *c, const struct storage_loss *loss,
+				  unsigned int node)
 {
 	const struct peer *p = &c->peers[node];
-	ha_time returned = ha_time_max(p->prereq_restored_at, p->incarnation_since), at = loss->earliest;
+	ha_time returned = ha_time_max(p->prereq_restored_at, p->incarnation_since),
+		at = loss->earliest;
 
 	if (ha_time_before(loss->since, returned))
 		at = ha_time_max(at, ha_time_add(returned, RECONNECT_US));
 	if (!connectivity_get_report(c, node).checks_paths)
 		at = ha_time_max(at, ha_time_add(loss->since, UNCHECKED_US));
 	/* The echo of our stamp proves that the report is not older than `at`. */
-	return ha_time_reached(at, p->header.peer[c->self].stamp) && records_peer_is_complete(c, node);
+	return ha_time_reached(at, p->header.peer[c->self].stamp) &&
+	       records_peer_is_complete(c, node);
 }
 
 static uint8_t find_node_with_storage(struct core *c, uint16_t group)
@@ -89,8 +92,10 @@ static void hand_over_group_if_possible(struct core *c, uint16_t group)
 	}
 }
 
-/* Rule E23: the group did not fail by its own fault, so this node is a candidate again as soon as
- * it has a path. Until then its obstacle keeps the group away. */
+/*
+ * The group did not fail by its own fault, so this node is eligible again as soon as it has a path.
+ * Until then, its unmet prerequisite keeps the group away (E23).
+ */
 static void clear_storage_failure(struct core *c, uint16_t group)
 {
 	struct group *g = &c->groups.entries[group];

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Groups that share their node (rule G21): one follows those of its start_after. All that are tied
- * to each other by that, directly or not, are a team. Questions only.
+ * Queries about colocated groups (G21). A group with `start_same_node` follows the groups in its
+ * `start_after`. All groups that are connected in this way, directly or not, form a colocation set.
  */
 #include "core/internal.h"
 
@@ -27,9 +27,12 @@ void colocation_compute_sets(struct core *c)
 			for (uint16_t o = 0; o < c->cfg.n_groups; o++) {
 				struct group *a = &c->groups.entries[g], *b = &c->groups.entries[o];
 
-				if (a->colocation_set == b->colocation_set || !group_follows(c, g, o))
+				if (a->colocation_set == b->colocation_set ||
+				    !group_follows(c, g, o))
 					continue;
-				a->colocation_set = b->colocation_set = a->colocation_set < b->colocation_set ? a->colocation_set : b->colocation_set;
+				a->colocation_set = b->colocation_set =
+					a->colocation_set < b->colocation_set ? a->colocation_set
+									      : b->colocation_set;
 				changed = true;
 			}
 	}
@@ -42,16 +45,21 @@ bool colocation_in_same_set(const struct core *c, uint16_t group, uint16_t other
 
 bool colocation_move_is_pending(const struct group_desired *record)
 {
-	return record->owner != NODE_NONE && record->target != NODE_NONE && record->target != record->owner;
+	return record->owner != NODE_NONE && record->target != NODE_NONE &&
+	       record->target != record->owner;
 }
 
-/* Nothing of its own takes it away from its node. */
+/*
+ * Whether the group itself has no reason to leave its node, regardless of the groups that it
+ * follows.
+ */
 static bool has_no_reason_to_move(const struct core *c, uint16_t group)
 {
 	const struct group_desired *record = &c->desired.groups[group];
 
-	return record->owner != NODE_NONE && !record_stops_group(record) && !colocation_move_is_pending(record) &&
-	       !node_is_leaving(c, record->owner) && !node_has_failed_group(c, group, record->owner) &&
+	return record->owner != NODE_NONE && !record_stops_group(record) &&
+	       !colocation_move_is_pending(record) && !node_is_leaving(c, record->owner) &&
+	       !node_has_failed_group(c, group, record->owner) &&
 	       !node_mask_has(c->groups.entries[group].banned_on, record->owner);
 }
 
@@ -68,7 +76,7 @@ bool colocation_group_stays(const struct core *c, uint16_t group)
 		if (!has_no_reason_to_move(c, at) ||
 		    c->desired.groups[at].owner != c->desired.groups[group].owner)
 			return false;
-		/* one that can do without the others stays without them */
+		/* A group that can run without its leaders stays when they leave. */
 		if (!cfg->start_same_node || cfg->start_wait_continue)
 			continue;
 		for (uint8_t i = 0; i < cfg->n_start_after; i++) {
@@ -98,7 +106,10 @@ static bool is_failure_cause(uint8_t cause)
 	return cause == CAUSE_FAILOVER || cause == CAUSE_FAILURE || cause == CAUSE_MONITOR;
 }
 
-/* The group is to run, and needs no command for that: the others are to be where it can be. */
+/*
+ * Whether the group should run and needs no request to start. The other groups of its set must then
+ * be placed where it can run.
+ */
 static bool group_constrains_placement(const struct core *c, uint16_t group)
 {
 	const struct group_desired *record = &c->desired.groups[group];
@@ -112,11 +123,13 @@ static bool group_constrains_placement(const struct core *c, uint16_t group)
 bool colocation_set_fits_node(const struct core *c, uint16_t group, unsigned int node)
 {
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
-		if (g == group || !colocation_in_same_set(c, group, g) || !group_constrains_placement(c, g))
+		if (g == group || !colocation_in_same_set(c, group, g) ||
+		    !group_constrains_placement(c, g))
 			continue;
-		/* one that runs would be in the way there, too */
+		/* A running group that excludes this one would conflict with it there too. */
 		if (!placement_any_eligible(c, g, node_bit(node)) ||
-		    (c->desired.groups[g].owner != NODE_NONE && exclusion_separates_groups(c, group, g)))
+		    (c->desired.groups[g].owner != NODE_NONE &&
+		     exclusion_separates_groups(c, group, g)))
 			return false;
 	}
 	return true;
@@ -125,8 +138,8 @@ bool colocation_set_fits_node(const struct core *c, uint16_t group, unsigned int
 bool colocation_set_stays_elsewhere(const struct core *c, uint16_t group, unsigned int node)
 {
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
-		if (g != group && colocation_in_same_set(c, group, g) && has_no_reason_to_move(c, g) &&
-		    c->desired.groups[g].owner != node)
+		if (g != group && colocation_in_same_set(c, group, g) &&
+		    has_no_reason_to_move(c, g) && c->desired.groups[g].owner != node)
 			return true;
 	return false;
 }

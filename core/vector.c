@@ -1,16 +1,17 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The vector: what the cores of two nodes tell each other in a heartbeat. It has a head about the
- * sender, with its request or its answers (request.c), and rows. A row says what the coordinator
- * wants of an object (intent), or how that object is on the sender (actual). A vector is a state,
- * not a message: the next one takes its place.
+ * Builds and receives heartbeats. A heartbeat has a header that describes the sender, including its
+ * request or its replies (core/request.c), followed by records. A desired record says what the
+ * coordinator wants of an object, and an observed record gives that object's state on the sender. A
+ * heartbeat is a state and not a message, so each one replaces the one before.
  *
- * core_vector() makes this node's vector, when send.c has asked for a heartbeat. vector_heard(), at
- * the end, takes in that of a peer, as far as it counts (rules D1, D2, D4).
+ * core_vector() builds this node's heartbeat when core/send.c has requested one.
+ * heartbeat_receive(), at the end of the file, applies as much of a peer's heartbeat as can be
+ * trusted (D1, D2, D4).
  */
 #include "core/internal.h"
 
-/* ---- what this node tells ---- */
+/* ---- building this node's heartbeat ---- */
 
 static uint32_t saturate_u32(uint64_t v)
 {
@@ -24,7 +25,7 @@ static uint16_t epoch_distance_u16(uint64_t earlier, uint64_t epoch)
 	return n > UINT16_MAX ? UINT16_MAX : (uint16_t)n;
 }
 
-/* Says "granted" and notes it in the same breath (rules L1, L4). */
+/* A grant is recorded at the moment at which it is put into the entry (L1, L4). */
 static struct peer_entry build_peer_entry(struct core *c, uint8_t n, ha_time now)
 {
 	struct peer *p = &c->peers[n];
@@ -41,7 +42,7 @@ static struct peer_entry build_peer_entry(struct core *c, uint8_t n, ha_time now
 					   .stamp = now,
 					   .age_us = connectivity_pack(c->connectivity.local),
 					   .paths = (uint8_t)c->offload.probers};
-	if (!p->echo_incarnation) { /* by our disk only (rule P6) */
+	if (!p->echo_incarnation) { /* The peer is known only from our state file (P6). */
 		e.incarnation = p->never_joined ? 0 : p->last_seen;
 		e.stamp = p->last_seen_stamp;
 		e.age_us = UINT32_MAX;
@@ -50,13 +51,18 @@ static struct peer_entry build_peer_entry(struct core *c, uint8_t n, ha_time now
 	}
 	if (lease_is_granted_to(c, n)) {
 		e.grant = true;
-		p->grant_expiry = ha_time_max(
-			p->grant_expiry,
-			ha_time_add(p->echo_received, lease_expiry_wait_us(c, local_hb(c)->lease_us)));
+		p->grant_expiry =
+			ha_time_max(p->grant_expiry,
+				    ha_time_add(p->echo_received,
+						lease_expiry_wait_us(c, local_hb(c)->lease_us)));
 	}
 	e.grant_expiry_us = saturate_u32(ha_time_since(p->grant_expiry, now));
 	if (node_mask_has(c->bpf.delegated,
-			  n)) { /* rule K9: our kernel may be granting right now */
+			  /*
+			 * Our BPF responder may be granting right now, so no expiry can be given
+			 * (K9).
+			 */
+			  n)) {
 		e.grant_expiry_us = UINT32_MAX;
 		c->bpf.sent_while_revoking |= c->bpf.delegation.incarnation[n] ? 0 : node_bit(n);
 	}
@@ -92,7 +98,8 @@ const struct heartbeat *core_build_heartbeat(struct core *c, ha_time now)
 	h->sequence = ++c->heartbeat.sequence;
 	h->stamp = now;
 	if (h->mode == NODE_MODE_STOPPED && !arbiter_may_announce_stop(c))
-		h->mode = NODE_MODE_STOPPING; /* rule A12 */
+		/* STOPPED may be announced only when the stop mark is on disk (A12). */
+		h->mode = NODE_MODE_STOPPING;
 	state_loss_record_sent_stamp(c, now);
 	h->cluster = c->desired.cluster;
 	h->ratio_left_us = timeout_ratio_remaining_us(c, now);
@@ -108,7 +115,7 @@ const struct heartbeat *core_build_heartbeat(struct core *c, ha_time now)
 	return &c->heartbeat.out;
 }
 
-/* ---- a peer's head ---- */
+/* ---- a peer's header ---- */
 
 static void update_peer_echo(struct core *c, uint8_t node, const struct heartbeat_header *h)
 {
@@ -139,7 +146,7 @@ static void reset_peer_for_incarnation(struct core *c, uint8_t node, uint64_t in
 {
 	struct peer *p = &c->peers[node];
 
-	/* who has stopped cleanly comes back, and says so itself */
+	/* A restart after a clean stop is expected, and the node logs it itself. */
 	if (p->verified && p->left_incarnation != p->header.incarnation)
 		core_log(c, EVENT_NODE_RESTARTED, node, incarnation, p->header.incarnation);
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
@@ -149,7 +156,10 @@ static void reset_peer_for_incarnation(struct core *c, uint8_t node, uint64_t in
 	for (uint16_t i = 0; i < c->cfg.n_monitors; i++)
 		p->monitors[i] = (struct monitor_observed){0};
 	for (uint16_t v = 0; v < c->cfg.n_volumes; v++)
-		/* its rows may come later than it: until then it may have forgotten (U11) */
+		/*
+		 * Its records may arrive after its header. Until then, assume that it may have lost
+		 * them (U11).
+		 */
 		p->volumes[v] = (struct volume_observed){.maybe_stale = MAYBE_STALE_LOCAL};
 	core_set_pending(c, TODO_MONITORS);
 	p->observed_digest_stale = true;
@@ -190,37 +200,46 @@ static void apply_peer_mode(struct core *c, uint8_t node, const struct heartbeat
 	if (h->mode != p->header.mode && h->mode == NODE_MODE_STOPPING)
 		core_log(c, EVENT_NODE_LEAVING, node, h->incarnation);
 	if (h->mode != NODE_MODE_STOPPED) {
-		p->left_incarnation = 0; /* rule Q3: any newer word ends the proof */
+		/* Any newer heartbeat ends the confirmation that the node has left (Q3). */
+		p->left_incarnation = 0;
 	} else if (p->left_incarnation != h->incarnation) {
 		p->left_incarnation = h->incarnation;
 		core_log(c, EVENT_NODE_LEFT, node, h->incarnation);
 	}
 }
 
-/* Head `a` tells when the peer's grants to some node end, and `b` did not (rules L4, K9). */
-static bool newly_reports_grant_expiry(const struct heartbeat_header *a, const struct heartbeat_header *b)
+/*
+ * Whether header `a` gives the expiry of the peer's grants to some node, while `b` did not (L4,
+ * K9).
+ */
+static bool newly_reports_grant_expiry(const struct heartbeat_header *a,
+				       const struct heartbeat_header *b)
 {
 	for (uint8_t n = 0; n < a->n_peers; n++)
-		if (a->peer[n].grant_expiry_us != UINT32_MAX && b->peer[n].grant_expiry_us == UINT32_MAX)
+		if (a->peer[n].grant_expiry_us != UINT32_MAX &&
+		    b->peer[n].grant_expiry_us == UINT32_MAX)
 			return true;
 	return false;
 }
 
-/* Part of place_step()'s input changed, rather than just times. */
-static bool header_affects_placement(const struct heartbeat_header *a, const struct heartbeat_header *b)
+/* Whether an input of scheduler_place_groups() has changed, and not only time stamps. */
+static bool header_affects_placement(const struct heartbeat_header *a,
+				     const struct heartbeat_header *b)
 {
-	return a->incarnation != b->incarnation || a->mode != b->mode || a->startup_done != b->startup_done ||
-	       !view_equal(&a->accepted, &b->accepted) ||
-	       !view_equal(&a->installed, &b->installed) || a->desired_digest != b->desired_digest ||
-	       a->observed_digest != b->observed_digest || a->durable_digest != b->durable_digest ||
-	       a->pending_hash != b->pending_hash || a->config_hash != b->config_hash ||
+	return a->incarnation != b->incarnation || a->mode != b->mode ||
+	       a->startup_done != b->startup_done || !view_equal(&a->accepted, &b->accepted) ||
+	       !view_equal(&a->installed, &b->installed) ||
+	       a->desired_digest != b->desired_digest || a->observed_digest != b->observed_digest ||
+	       a->durable_digest != b->durable_digest || a->pending_hash != b->pending_hash ||
+	       a->config_hash != b->config_hash ||
 	       connectivity_placement_bits(a, heartbeat_connectivity(a)) !=
 		       connectivity_placement_bits(b, heartbeat_connectivity(b));
 }
 
 /*
- * Rule J6. From a member that has yet to change over, or has when this node has not, grants count;
- * from one that goes by nodes or votes that were agreed on since, that there is a view without us.
+ * Handles a peer with other nodes or votes (J6). Its grants count if it is on the other side of the
+ * current membership change. If its configuration was agreed after ours, its report of a view
+ * without us counts too.
  */
 static void apply_mismatched_header(struct core *c, uint8_t node, const struct heartbeat_header *h)
 {
@@ -241,7 +260,8 @@ static void apply_peer_header(struct core *c, uint8_t node, const struct heartbe
 		reset_peer_for_incarnation(c, node, h->incarnation);
 	compare_config_hashes(c, node, h);
 	apply_peer_mode(c, node, h);
-	if (!p->verified || header_affects_placement(h, &p->header) || newly_reports_grant_expiry(h, &p->header)) {
+	if (!p->verified || header_affects_placement(h, &p->header) ||
+	    newly_reports_grant_expiry(h, &p->header)) {
 		c->heartbeat.changed_at = c->now;
 		core_set_pending(c, TODO_PLACE);
 	}
@@ -253,18 +273,19 @@ static void apply_peer_header(struct core *c, uint8_t node, const struct heartbe
 	records_observe_epoch(c, h->promised);
 	records_observe_epoch(c, h->accepted.epoch);
 	records_observe_epoch(c, h->installed.epoch);
-	if (p->mismatch) { /* its numbers may mean other nodes (D4) */
+	if (p->mismatch) { /* Its node numbers may refer to other nodes (D4). */
 		apply_mismatched_header(c, node, h);
 		return;
 	}
-	local_hb(c)->startup_done |= h->startup_done; /* the start of the cluster is over for all (S2) */
+	/* Once the start-up wait has ended on one node, it has ended on all (S2). */
+	local_hb(c)->startup_done |= h->startup_done;
 	cluster_merge_peer_record(c, node, h);
 	lease_apply_heartbeat_grant(c, node, h);
 	site_lease_on_heartbeat(c, h);
 	lease_check_for_exclusion(c, node, h);
 }
 
-/* ---- a peer's rows ---- */
+/* ---- a peer's records ---- */
 
 static void store_node_record(struct core *c, uint8_t node, const struct node_desired *record)
 {
@@ -275,7 +296,7 @@ static void store_node_record(struct core *c, uint8_t node, const struct node_de
 		quarantine_release_node(c, node);
 }
 
-/* Rule N1: of each row that a coordinator has written, the newer version counts. */
+/* For each desired record, the higher version wins (N1). */
 static void merge_desired_records(struct core *c, const struct heartbeat *v)
 {
 	bool changed = monitor_merge_peer_records(c, v);
@@ -284,8 +305,9 @@ static void merge_desired_records(struct core *c, const struct heartbeat *v)
 		const struct group_desired *record = &v->desired_groups[i];
 		unsigned int g = v->first_group + i;
 
-		if (g >= c->cfg.n_groups || !lease_check_newer_record(c, v->header.node, &record->version,
-								&c->desired.groups[g].version))
+		if (g >= c->cfg.n_groups ||
+		    !lease_check_newer_record(c, v->header.node, &record->version,
+					      &c->desired.groups[g].version))
 			continue;
 		c->desired.groups[g] = *record;
 		changed = true;
@@ -294,8 +316,9 @@ static void merge_desired_records(struct core *c, const struct heartbeat *v)
 		const struct node_desired *record = &v->desired_nodes[i];
 		unsigned int n = v->first_node + i;
 
-		if (n >= c->cfg.n_nodes || !lease_check_newer_record(c, v->header.node, &record->version,
-							       &c->desired.nodes[n].version))
+		if (n >= c->cfg.n_nodes ||
+		    !lease_check_newer_record(c, v->header.node, &record->version,
+					      &c->desired.nodes[n].version))
 			continue;
 		store_node_record(c, (uint8_t)n, record);
 		changed = true;
@@ -304,8 +327,9 @@ static void merge_desired_records(struct core *c, const struct heartbeat *v)
 		const struct volume_desired *record = &v->desired_volumes[i];
 		unsigned int at = v->first_volume + i;
 
-		if (at >= c->cfg.n_volumes || !lease_check_newer_record(c, v->header.node, &record->version,
-								  &c->desired.volumes[at].version))
+		if (at >= c->cfg.n_volumes ||
+		    !lease_check_newer_record(c, v->header.node, &record->version,
+					      &c->desired.volumes[at].version))
 			continue;
 		c->desired.volumes[at] = *record;
 		changed = true;
@@ -314,15 +338,16 @@ static void merge_desired_records(struct core *c, const struct heartbeat *v)
 		records_on_desired_change(c);
 }
 
-/* Rule G29: notes when the peer that last served the group has let go of it. */
+/* Also records when the peer that last served the group released it (G29). */
 static void store_observed_group(struct core *c, struct peer *p, uint16_t group,
-		       const struct group_observed *current)
+				 const struct group_observed *current)
 {
 	const struct group_observed *previous = &p->groups[group];
 	ha_time *released_at = &c->groups.entries[group].released_at;
 
 	if (current->state != previous->state) {
-		bool served = previous->state == GROUP_ONLINE && previous->unmet_prereq < PREREQ_ADDRESS_CONFLICT;
+		bool served = previous->state == GROUP_ONLINE &&
+			      previous->unmet_prereq < PREREQ_ADDRESS_CONFLICT;
 
 		served |= previous->state == GROUP_STOPPING && released_at->us;
 		if (served && c->desired.groups[group].target_state == TARGET_ONLINE)
@@ -351,7 +376,10 @@ static void apply_peer_records(struct core *c, uint8_t node, const struct heartb
 		core_set_pending(c, TODO_MONITORS);
 	if (v->n_groups || v->n_resources || v->n_monitors || v->n_volumes) {
 		p->observed_digest_stale = true;
-		/* the head came with an earlier part: place_step() may wait for these rows */
+		/*
+		 * The header came in an earlier datagram, and scheduler_place_groups() may be
+		 * waiting for these records.
+		 */
 		if (p->observed_digest != p->header.observed_digest)
 			core_set_pending(c, TODO_PLACE);
 	}
@@ -360,34 +388,40 @@ static void apply_peer_records(struct core *c, uint8_t node, const struct heartb
 	merge_desired_records(c, v);
 }
 
-/* ---- whether a peer's vector counts ---- */
+/* ---- deciding whether a peer's heartbeat counts ---- */
 
 void heartbeat_receive(struct core *c, const struct heartbeat *v, uint8_t link)
 {
 	const struct heartbeat_header *h = &v->header;
 	struct peer *p;
 
-	if (!node_mask_has(votes_all_nodes(c), h->node) || is_self(c, h->node) || h->n_peers <= c->self ||
+	if (!node_mask_has(votes_all_nodes(c), h->node) || is_self(c, h->node) ||
+	    h->n_peers <= c->self ||
 	    (h->n_peers != c->cfg.n_nodes && h->safety_hash == c->cfg.safety_hash))
 		return;
 	p = &c->peers[h->node];
 	if (state_loss_peer_is_unaware(c, h->node, h) || h->incarnation < p->last_seen)
-		return; /* a former life, or one that does not remember it yet (D2, P6) */
+		/*
+		 * It is from an earlier incarnation, or from a node that does not know of its state
+		 * loss yet (D2, P6).
+		 */
+		return;
 	update_peer_echo(c, h->node, h);
 	state_loss_check_heartbeat(c, h);
 	if (h->peer[c->self].incarnation != local_hb(c)->incarnation || !c->node.incarnation_stored)
-		return; /* it has not heard this life of ours: it may be a recording (D1) */
+		return; /* It does not echo our incarnation, so it may be a replay (D1). */
 	if (p->verified) {
 		bool older = h->incarnation != p->header.incarnation
 				     ? h->incarnation < p->header.incarnation
 				     : h->sequence < p->header.sequence;
 		if (older)
-			return; /* it came late, by a slower link (D2) */
+			return; /* It arrived late, over a slower link (D2). */
 	}
 	if (!p->verified || h->incarnation != p->header.incarnation ||
 	    h->sequence != p->header.sequence)
 		apply_peer_header(c, h->node, h);
-	if (node_has_same_objects(c, h->node)) /* else its indexes mean other groups (D4, C3) */
+	/* Otherwise its indexes refer to other groups (D4, C3). */
+	if (node_has_same_objects(c, h->node))
 		apply_peer_records(c, h->node, v);
 	p->silence_us = 0;
 	p->late = false;

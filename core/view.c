@@ -1,15 +1,20 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Views (rules V1 to V6). No message is ever awaited: each step looks at the newest vectors.
+ * The membership protocol (V1 to V7). It never waits for a particular message; each step evaluates
+ * the newest heartbeats.
  *
- *   clique changes -> wanted = clique -> all of it want the same -> (one of them) propose
- *        -> accept -> all accepted -> install          lease ended -> void, from the start
+ * Each node advertises its clique in `proposed`. When all nodes of a clique advertise the same set,
+ * one of them proposes it as a view, and the others accept it. When all have accepted, the view is
+ * installed. A node whose lease ends discards its view and starts over.
  */
 #include "core/internal.h"
 
 #include <string.h>
 
-/* Rule C3: until then a member may have other objects than we: one of us is about to follow. */
+/*
+ * Until the returned time, a member may have other objects than we do, because one of us is about
+ * to apply a new configuration (C3).
+ */
 static ha_time config_grace_period_end(const struct core *c, unsigned int n)
 {
 	return ha_time_add(c->peers[n].objects_differ_since, c->cfg.request_timeout_us);
@@ -22,8 +27,8 @@ static bool is_in_config_grace_period(const struct core *c, unsigned int n)
 }
 
 /*
- * Rule C3: who comes from outside has the objects that a quorum has; else those of all members, so
- * that all of them want him.
+ * A joining node must have the same objects as a quorum or, failing that, as all members, so that
+ * all of them will propose it (C3).
  */
 static bool joiner_has_matching_objects(const struct core *c, unsigned int n)
 {
@@ -42,7 +47,7 @@ static bool joiner_has_matching_objects(const struct core *c, unsigned int n)
 	       (votes_is_quorate(c, same) || !(others & local_hb(c)->installed.members));
 }
 
-/* Rule J8: a node that is being removed joins no view, so that it goes on holding nothing. */
+/* A node that is being removed joins no view, so that it continues to run nothing (J8). */
 static bool is_being_removed(const struct core *c, unsigned int n)
 {
 	return c->desired.cluster.changes_members &&
@@ -60,8 +65,8 @@ static bool is_view_candidate(const struct core *c, unsigned int n)
 }
 
 /*
- * Leaves out the candidates that still have other objects after objects_until(); but to keep one is
- * better than to have no quorum.
+ * Drops the candidates that still have other objects after config_grace_period_end(), unless the
+ * rest would have no quorum.
  */
 static node_mask drop_mismatched_candidates(const struct core *c, node_mask candidates)
 {
@@ -75,7 +80,7 @@ static node_mask drop_mismatched_candidates(const struct core *c, node_mask cand
 	return votes_is_quorate(c, candidates & ~others) ? candidates & ~others : candidates;
 }
 
-/* The nodes that `n` hears and that hear it. */
+/* Returns the nodes that `n` can reach and that can reach `n`. */
 static node_mask mutually_reachable_nodes(const node_mask reaches[NODES_MAX], unsigned int n)
 {
 	node_mask mask = 0;
@@ -87,7 +92,7 @@ static node_mask mutually_reachable_nodes(const node_mask reaches[NODES_MAX], un
 }
 
 static void build_clique_input(const struct core *c, const struct clique_cache_key *q,
-		       const node_mask reaches[NODES_MAX], struct clique_input *ret)
+			       const node_mask reaches[NODES_MAX], struct clique_input *ret)
 {
 	unsigned int n;
 
@@ -103,11 +108,11 @@ static void build_clique_input(const struct core *c, const struct clique_cache_k
 }
 
 /*
- * Rule V1. A view that has quorum and whose members hear each other is only added to: whoever is
- * outside cannot end it, however many he hears.
+ * A quorate view whose members reach each other is only ever extended. A node outside cannot break
+ * it up, however many nodes it reaches (V1).
  */
 static node_mask choose_best_clique(const struct core *c, const struct clique_input *in,
-			 const struct clique_cache_key *q)
+				    const struct clique_cache_key *q)
 {
 	node_mask self = node_bit(c->self), current = q->members;
 
@@ -118,10 +123,12 @@ static node_mask choose_best_clique(const struct core *c, const struct clique_in
 }
 
 /*
- * Rule D5: a node counts as not hearing those whom it keeps out, but for members of the view;
- * unless there is no quorum then, since a node that flaps is better than none.
+ * A node counts as unable to reach the nodes that it has quarantined, unless both are members of
+ * the view. If that leaves no quorum, quarantines are ignored, because a flapping node is better
+ * than none (D5).
  */
-static node_mask search_clique_with_quarantine(const struct core *c, const struct clique_cache_key *q)
+static node_mask search_clique_with_quarantine(const struct core *c,
+					       const struct clique_cache_key *q)
 {
 	node_mask reaches[NODES_MAX] = {0}, quarantined = 0, best;
 	struct clique_input in;
@@ -164,7 +171,7 @@ static node_mask compute_local_clique(struct core *c)
 		key.reaches[n] = c->membership.reachable_from[n] & candidates;
 		key.quarantines[n] = c->peers[n].header.quarantined;
 	}
-	/* a search can take long for 32 nodes: only when something changed */
+	/* The search can be slow with 32 nodes, so it runs only when its input has changed. */
 	if (memcmp(&key, &c->membership.clique_key, sizeof key) != 0) {
 		c->membership.clique_key = key;
 		c->membership.clique = search_clique_with_quarantine(c, &key);
@@ -176,7 +183,10 @@ static void update_proposed_members(struct core *c)
 {
 	bool out = local_hb(c)->mode == NODE_MODE_STOPPED || !c->node.incarnation_stored ||
 		   state_loss_qdisk_wait_until(c).us;
-	node_mask proposed = out ? 0 : member_change_view_frozen_until(c).us ? local_hb(c)->installed.members : compute_local_clique(c);
+	node_mask proposed = out ? 0
+			     : member_change_view_frozen_until(c).us
+				     ? local_hb(c)->installed.members
+				     : compute_local_clique(c);
 
 	if (proposed == local_hb(c)->proposed)
 		return;
@@ -187,7 +197,8 @@ static void update_proposed_members(struct core *c)
 	core_set_pending(c, TODO_AGAIN);
 }
 
-static void log_view_event(struct core *c, enum event_id id, const struct view *v, node_mask previous)
+static void log_view_event(struct core *c, enum event_id id, const struct view *v,
+			   node_mask previous)
 {
 	struct event *e = core_log(c, id, v->coordinator);
 
@@ -196,7 +207,10 @@ static void log_view_event(struct core *c, enum event_id id, const struct view *
 	e->arg[1] = previous;
 }
 
-/* Rule V4, second half: never beyond what is on disk. */
+/*
+ * An epoch may be promised only if it is within the reserve on disk (V4). Otherwise this schedules
+ * a write and returns false.
+ */
 static bool ensure_epoch_reserved(struct core *c, uint64_t epoch)
 {
 	if (epoch <= c->persist.epoch_reserve)
@@ -206,15 +220,19 @@ static bool ensure_epoch_reserved(struct core *c, uint64_t epoch)
 	return false;
 }
 
-/* Rule V7. A view that ended with a lease still names its coordinator: it may have stood. */
+/*
+ * A withdrawn view names no coordinator. One that ended with a lease still does, because it may
+ * have been installed (V7).
+ */
 static bool is_acceptance_withdrawn(const struct view *accepted)
 {
 	return accepted->epoch && !accepted->members && accepted->coordinator == NODE_NONE;
 }
 
 /*
- * Rule L8: only its coordinator can make it the view of anybody (V5), and he has gone on to another
- * one without doing so, or withdrawn it (V7).
+ * Only its coordinator can install a view first (V5). So the view was never installed if its
+ * coordinator has withdrawn it (V7), or has promised a newer one while an older one is still
+ * installed (L8).
  */
 static bool was_view_never_installed(const struct core *c, const struct view *v)
 {
@@ -228,8 +246,9 @@ static bool was_view_never_installed(const struct core *c, const struct view *v)
 }
 
 /*
- * Whom an accepted view left out has lost nothing by it if it came to nothing. Its coordinator may
- * say so only after a newer view of somebody else has arrived, so this is looked at again.
+ * An accepted view that was never installed must not count against the nodes that it excluded. Its
+ * coordinator may report that only after another node's newer view has arrived, so this is checked
+ * repeatedly.
  */
 static void undo_aborted_view_exclusions(struct core *c, const struct view *v)
 {
@@ -253,23 +272,24 @@ static void accept_view(struct core *c, const struct view *v)
 		c->membership.unconfirmed_view = local_hb(c)->accepted;
 	undo_aborted_view_exclusions(c, &c->membership.unconfirmed_view);
 	if (is_self(c, c->membership.unconfirmed_view.coordinator))
-		c->membership.unconfirmed_view.members =
-			0; /* our own, and not undone above: it was installed */
+		/* This was our own proposal and was not undone above, so it was installed. */
+		c->membership.unconfirmed_view.members = 0;
 	local_hb(c)->promised = v->epoch;
 	local_hb(c)->accepted = *v;
 	records_observe_epoch(c, v->epoch);
 	c->membership.left_out_epoch = 0;
 	node_mask_for_each (n, votes_all_nodes(c) & ~v->members) {
 		c->peers[n].excluded_before = c->peers[n].excluded;
-		c->peers[n].excluded = v->epoch; /* no grant to an older lease of it (L8) */
+		/* An older lease of that node is no longer extended (L8). */
+		c->peers[n].excluded = v->epoch;
 		if (c->peers[n].included > c->membership.left_out_epoch)
 			c->membership.left_out_epoch = c->peers[n].included;
 	}
 	split_restore_votes(c, v->members);
 	node_mask_for_each (n, v->members) {
 		c->peers[n].member_incarnation = c->peers[n].header.incarnation;
-		c->peers[n].included =
-			v->epoch; /* an older word that it holds nothing is void (Q5) */
+		/* Its earlier reports that it runs nothing no longer count (Q5). */
+		c->peers[n].included = v->epoch;
 	}
 	core_set_pending(c, TODO_PLACE | TODO_GROUPS | TODO_AGAIN);
 }
@@ -285,8 +305,10 @@ static bool all_propose_same_members(const struct core *c)
 	return true;
 }
 
-/* Rule V3: nobody else can come, and nobody is put out: there is nothing to wait for. Few nodes,
- * with short timeouts, wait all the same. */
+/*
+ * If all configured nodes are present and none has a view, no node can still join or be excluded,
+ * so there is nothing to wait for (V3). Small clusters, which have short timeouts, wait anyway.
+ */
 static bool is_large_full_cold_start(const struct core *c)
 {
 	unsigned int n;
@@ -301,8 +323,8 @@ static bool is_large_full_cold_start(const struct core *c)
 }
 
 /*
- * Rule V2: when all members have been heard for one timeout. Links that come back do so one after
- * the other, and what could be a view for a moment must not put anybody out.
+ * Agreement requires that every node of the clique has been reachable for one timeout (V2). Links
+ * come back one after another, and a transient clique must not exclude any node.
  */
 static ha_time membership_agreed_at(const struct core *c)
 {
@@ -319,8 +341,9 @@ static ha_time membership_agreed_at(const struct core *c)
 }
 
 /*
- * Rule V2: all of the wanted view want it, and each has told that all others told it so. A node
- * that has just gone deaf still says whom it heard, but it never answers to what is wanted since.
+ * Every node of the clique must propose it, and report that all others do too (V2). A node that has
+ * just stopped receiving still reports its old peers as reachable, but can never confirm a newer
+ * proposal.
  */
 bool view_is_agreed_by_all(const struct core *c)
 {
@@ -333,7 +356,7 @@ bool view_is_agreed_by_all(const struct core *c)
 	return all_propose_same_members(c);
 }
 
-/* The view `v` of ours has been accepted by all of its members, in the incarnations we meant. */
+/* Whether all members have accepted our view `v`, in the incarnations for which it was proposed. */
 static bool all_members_accepted(const struct core *c, const struct view *v)
 {
 	unsigned int n;
@@ -348,14 +371,15 @@ static bool all_members_accepted(const struct core *c, const struct view *v)
 	return true;
 }
 
-/* A proposal of ours that can still succeed. */
+/* Whether this node has a proposal that can still succeed. */
 static bool is_local_proposal_pending(const struct core *c)
 {
 	unsigned int n;
 
 	if (!local_hb(c)->accepted.members || local_hb(c)->accepted.coordinator != c->self ||
 	    local_hb(c)->accepted.members != local_hb(c)->proposed ||
-	    arbiter_is_view_superseded(c, &local_hb(c)->accepted) || local_hb(c)->accepted.epoch != local_hb(c)->promised)
+	    arbiter_is_view_superseded(c, &local_hb(c)->accepted) ||
+	    local_hb(c)->accepted.epoch != local_hb(c)->promised)
 		return false;
 	node_mask_for_each (n, local_hb(c)->accepted.members) {
 		const struct peer *p = &c->peers[n];
@@ -364,12 +388,13 @@ static bool is_local_proposal_pending(const struct core *c)
 			return false;
 		if (p->header.promised >= local_hb(c)->accepted.epoch &&
 		    !view_equal(&p->header.accepted, &local_hb(c)->accepted))
-			return false; /* it promised something else, or its lease has lapsed */
+			/* That node has promised another view, or its lease has expired. */
+			return false;
 	}
 	return true;
 }
 
-/* Rule V3: adds nobody, so it need not wait. */
+/* A proposal that adds no node and no new incarnation need not wait (V3). */
 static bool proposal_only_removes_nodes(const struct core *c, node_mask m)
 {
 	unsigned int n;
@@ -390,12 +415,13 @@ static bool may_propose_view(const struct core *c)
 	node_mask m = local_hb(c)->proposed;
 
 	return m && split_choose_proposer(c, m) == c->self && votes_is_quorate(c, m) &&
-	       state_loss_allows_view(c, m) && view_is_agreed_by_all(c) && !is_local_proposal_pending(c);
+	       state_loss_allows_view(c, m) && view_is_agreed_by_all(c) &&
+	       !is_local_proposal_pending(c);
 }
 
 static ha_time earliest_proposal_time(const struct core *c)
 {
-	/* rule A3: another node that comes and goes must not keep this one from serving */
+	/* A flapping peer must not keep this node from serving (A3). */
 	bool single_node = c->cfg.arbiter && local_hb(c)->proposed == node_bit(c->self);
 
 	if (proposal_only_removes_nodes(c, local_hb(c)->proposed) || is_large_full_cold_start(c))
@@ -404,14 +430,20 @@ static ha_time earliest_proposal_time(const struct core *c)
 			   c->cfg.timeout_us);
 }
 
-/* Rule B12: a half's epoch is on the quorum disk first, so that the other half goes on above it. */
+/*
+ * The epoch of an even-split view must be on the quorum disk first, so that the other half later
+ * continues above it (B12).
+ */
 static bool is_epoch_reserved_on_qdisk(const struct core *c, const struct view *v)
 {
 	return !c->cfg.disk_timeout_us || votes_is_majority(c, v->members) ||
 	       v->epoch <= c->qdisk.epoch;
 }
 
-/* The newest view that one of them comes from, without a break (docs/volumes.md, rule U11). */
+/*
+ * Returns the epoch of the newest view that one of `members` still has installed (docs/volumes.md,
+ * U11).
+ */
 static uint64_t newest_installed_epoch(const struct core *c, node_mask members)
 {
 	uint64_t epoch = 0;
@@ -438,10 +470,14 @@ static void propose_view_if_ready(struct core *c)
 	accept_view(c, &v);
 }
 
-/* Accepts what one of our clique proposes, if it is just what we want ourselves (V4). */
+/*
+ * Accepts the view of our clique's proposer if it has exactly the members that we propose ourselves
+ * (V4).
+ */
 static void accept_peer_proposal(struct core *c)
 {
-	unsigned int proposer = local_hb(c)->proposed ? split_choose_proposer(c, local_hb(c)->proposed) : c->self;
+	unsigned int proposer =
+		local_hb(c)->proposed ? split_choose_proposer(c, local_hb(c)->proposed) : c->self;
 	const struct view *v = &c->peers[proposer].header.accepted;
 
 	if (proposer == c->self || !c->peers[proposer].reachable || v->coordinator != proposer ||
@@ -452,7 +488,9 @@ static void accept_peer_proposal(struct core *c)
 	log_view_event(c, EVENT_VIEW_ACCEPTED, v, local_hb(c)->installed.members);
 }
 
-/* Rule V7: a node without a view withdraws its acceptance of one that it no longer wants. */
+/*
+ * A node without an installed view withdraws its acceptance of a view that it no longer wants (V7).
+ */
 static void withdraw_stale_acceptance(struct core *c)
 {
 	if (local_hb(c)->installed.epoch || !local_hb(c)->accepted.members ||
@@ -465,8 +503,8 @@ static void withdraw_stale_acceptance(struct core *c)
 }
 
 /*
- * Rule V7: whoever has no view promises not to accept any that is older than one which went on
- * without him. So his word that he holds nothing counts (Q5).
+ * A node without a view promises the epoch of any installed view that excludes it, so that it
+ * cannot accept an older one (V7). This makes its report that it runs nothing reliable (Q5).
  */
 static void promise_excluding_view_epochs(struct core *c)
 {
@@ -488,11 +526,14 @@ static void install_view_if_accepted(struct core *c)
 	struct view previous = local_hb(c)->installed;
 	unsigned int coordinator = local_hb(c)->accepted.coordinator;
 
-	if (!local_hb(c)->accepted.members || view_equal(&local_hb(c)->accepted, &local_hb(c)->installed))
+	if (!local_hb(c)->accepted.members ||
+	    view_equal(&local_hb(c)->accepted, &local_hb(c)->installed))
 		return;
-	if (is_self(c, coordinator) ? !all_members_accepted(c, &local_hb(c)->accepted)
-			  : !view_equal(&c->peers[coordinator].header.installed, &local_hb(c)->accepted))
-		return; /* some member may still refuse it, and then it is nobody's view (V5) */
+	if (is_self(c, coordinator)
+		    ? !all_members_accepted(c, &local_hb(c)->accepted)
+		    : !view_equal(&c->peers[coordinator].header.installed, &local_hb(c)->accepted))
+		/* A member may still reject the view, and then no node may install it (V5). */
+		return;
 	local_hb(c)->installed = local_hb(c)->accepted;
 	c->membership.installed_at = c->now;
 	c->fencing.needed = 0;
@@ -548,5 +589,6 @@ ha_time view_next_deadline(const struct core *c)
 	if (!c->node.incarnation_stored || !may_propose_view(c))
 		return t;
 	at = earliest_proposal_time(c);
-	return ha_time_reached(at, c->now) ? t : ha_time_min(t, at); /* past: waits for the disk */
+	/* If the time has passed, the proposal is waiting for a disk write. */
+	return ha_time_reached(at, c->now) ? t : ha_time_min(t, at);
 }

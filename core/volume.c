@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * This node's copy of each replicated volume (docs/volumes.md): what it tells of it, and what its
- * kernel may do. Whoever has a volume says which copies have every write, and when the row says the
- * same, and is kept (rule U4a), his kernel need not wait for the others:
- *
- *   report --> word --> coordinator: row (copies.c) --> on disks --> CORE_ACTION_VOLUME
+ * Manages this node's replica of each volume (docs/volumes.md): what the node reports about it, and
+ * what DRBD may do. The owner of a volume reports which replicas have every write. Once the record
+ * says the same and is safely stored (U4a), DRBD need not wait for the other replicas:
+ *   DRBD state -> owner's report -> coordinator's record -> disks -> replica directive
  */
 #include "core/internal.h"
 
@@ -15,24 +14,26 @@ static const struct core_volume_config *get_volume_config(const struct core *c, 
 	return &c->cfg.volumes[v];
 }
 
-/* ---- its word (rules U4, U6) ---- */
+/* ---- the owner's report (U4, U6) ---- */
 
-/* The row is of this view, and this node was given the volume last. */
+/* Whether the record is from this view and names this node as the volume's last owner. */
 static bool is_assigned_locally(const struct core *c, unsigned int v)
 {
 	const struct volume_desired *record = &c->desired.volumes[v];
 
-	return local_hb(c)->installed.epoch && record->version.epoch == local_hb(c)->installed.epoch &&
+	return local_hb(c)->installed.epoch &&
+	       record->version.epoch == local_hb(c)->installed.epoch &&
 	       record->last_owner == c->self;
 }
 
-/* The row says what this node said last. */
 static bool record_matches_local_report(const struct core *c, unsigned int v)
 {
 	const struct volume_desired *record = &c->desired.volumes[v];
 	const struct volume_observed *observed = &c->peers[c->self].volumes[v];
 
-	return is_assigned_locally(c, v) && observed->in_sync && record->report_seq >= observed->report_seq && record->up_to_date == observed->in_sync;
+	return is_assigned_locally(c, v) && observed->in_sync &&
+	       record->report_seq >= observed->report_seq &&
+	       record->up_to_date == observed->in_sync;
 }
 
 static bool is_promoted_locally(const struct core *c, unsigned int v)
@@ -42,11 +43,12 @@ static bool is_promoted_locally(const struct core *c, unsigned int v)
 
 static bool is_fully_disconnected(const struct local_replica *replica)
 {
-	return replica->directive_sent && !replica->directive.may_connect && replica->report.applied_directive == replica->directive.number &&
+	return replica->directive_sent && !replica->directive.may_connect &&
+	       replica->report.applied_directive == replica->directive.number &&
 	       !replica->report.connected;
 }
 
-/* The copy was not promoted, and that is not tried again at once. */
+/* Whether the replica was not promoted, and no immediate retry will follow. */
 static bool is_promotion_abandoned(const struct core *c, unsigned int v)
 {
 	uint16_t i = get_volume_config(c, v)->resource;
@@ -58,22 +60,23 @@ static bool is_promotion_abandoned(const struct core *c, unsigned int v)
 }
 
 /*
- * The row names this copy alone, and nothing was written here without the others: it was to be
- * promoted by a former agent, and was not. What a person chose is nothing of that kind.
+ * Whether the record names only this replica although nothing was written here without the others.
+ * That happens if a previous daemon prepared a standalone promotion and did not complete it. A
+ * replica that an administrator has chosen does not count.
  */
 static bool is_standalone_record_unused(const struct core *c, unsigned int v)
 {
 	const struct volume_desired *record = &c->desired.volumes[v];
 	const struct replica_report *report = &c->replicas.entries[v].report;
 
-	return is_assigned_locally(c, v) && record->up_to_date == node_bit(c->self) && !record->request.number &&
-	       replica_is_consistent(report->state) && !report->ahead && !c->replicas.entries[v].used &&
-	       !c->replicas.entries[v].ran;
+	return is_assigned_locally(c, v) && record->up_to_date == node_bit(c->self) &&
+	       !record->request.number && replica_is_consistent(report->state) && !report->ahead &&
+	       !c->replicas.entries[v].used && !c->replicas.entries[v].ran;
 }
 
 /*
- * Rule U6: if it could not be promoted nothing was written, and the row is to say what it said
- * before. One that was online was promoted, also if it stopped before that was reported.
+ * If the promotion failed, nothing was written, and the record must be restored (U6). A resource
+ * that has been online was promoted, even if it stopped before DRBD reported that.
  */
 static void update_standalone_state(struct core *c, unsigned int v)
 {
@@ -81,8 +84,9 @@ static void update_standalone_state(struct core *c, unsigned int v)
 	uint16_t i = get_volume_config(c, v)->resource;
 
 	replica->ran |= i != UINT16_MAX && c->groups.resources[i].state == RESOURCE_ONLINE;
-	if (replica->standalone == STANDALONE_NO && get_volume_config(c, v)->resource != UINT16_MAX &&
-	    is_standalone_record_unused(c, v) && is_promotion_abandoned(c, v)) {
+	if (replica->standalone == STANDALONE_NO &&
+	    get_volume_config(c, v)->resource != UINT16_MAX && is_standalone_record_unused(c, v) &&
+	    is_promotion_abandoned(c, v)) {
 		replica->previous_up_to_date = get_volume_config(c, v)->replica_nodes;
 		replica->standalone = STANDALONE_REVERTING;
 	}
@@ -92,17 +96,20 @@ static void update_standalone_state(struct core *c, unsigned int v)
 	    (replica->standalone == STANDALONE_REVERTING && record_matches_local_report(c, v)))
 		replica->standalone = STANDALONE_NO;
 	else if (is_promotion_abandoned(c, v))
-		replica->standalone = replica->report.ahead || replica->ran ? STANDALONE_NO : STANDALONE_REVERTING;
+		replica->standalone = replica->report.ahead || replica->ran ? STANDALONE_NO
+									    : STANDALONE_REVERTING;
 }
 
 /*
- * Others were brought up to date while nobody had the volume, and nobody could write. If nobody
- * knows who had everything before, it takes all of them (rule U11).
+ * Returns the up-to-date replicas if a resync has added some while the volume was not promoted, so
+ * that no node could write. Otherwise returns 0. If the record may be stale, all replicas must be
+ * in sync (U11).
  */
 static node_mask replicas_resynced_while_idle(const struct core *c, unsigned int v)
 {
 	const struct replica_report *report = &c->replicas.entries[v].report;
-	node_mask current = c->desired.volumes[v].up_to_date, replica_nodes = get_volume_config(c, v)->replica_nodes;
+	node_mask current = c->desired.volumes[v].up_to_date,
+		  replica_nodes = get_volume_config(c, v)->replica_nodes;
 	node_mask same = report->in_sync & local_hb(c)->installed.members;
 
 	if (report->promoted || !replica_is_consistent(report->state))
@@ -114,7 +121,10 @@ static node_mask replicas_resynced_while_idle(const struct core *c, unsigned int
 		       : 0;
 }
 
-/* Who has every write, by what the kernel says; 0: this node does not have the volume. */
+/*
+ * Returns the replicas that have every write according to DRBD, or 0 if this node does not own the
+ * volume.
+ */
 static node_mask compute_in_sync_replicas(const struct core *c, unsigned int v)
 {
 	const struct local_replica *replica = &c->replicas.entries[v];
@@ -123,40 +133,50 @@ static node_mask compute_in_sync_replicas(const struct core *c, unsigned int v)
 	if (replica->standalone == STANDALONE_REVERTING)
 		return replica->previous_up_to_date;
 	if (replica->standalone == STANDALONE_REQUESTED)
-		return is_fully_disconnected(replica) && replicas_usable_on(c, v, c->self) ? node_bit(c->self) : 0;
+		return is_fully_disconnected(replica) && replicas_usable_on(c, v, c->self)
+			       ? node_bit(c->self)
+			       : 0;
 	if (i == UINT16_MAX)
 		return 0;
 	if (c->groups.resources[i].state == RESOURCE_OFFLINE)
 		return replicas_resynced_while_idle(c, v);
 	if (!is_promoted_locally(c, v))
 		return 0;
-	if (!local_hb(c)->installed.epoch) /* nobody writes rows */
+	/* Without a view no record can be written, so keep the last report. */
+	if (!local_hb(c)->installed.epoch)
 		return c->peers[c->self].volumes[v].in_sync;
 	return (replica_is_consistent(replica->report.state) ? node_bit(c->self) : 0) |
-	       (replica->report.in_sync & local_hb(c)->installed.members & get_volume_config(c, v)->replica_nodes);
+	       (replica->report.in_sync & local_hb(c)->installed.members &
+		get_volume_config(c, v)->replica_nodes);
 }
 
-/* True if it is a new word. */
+/* Returns true if the report has changed. */
 static bool update_in_sync_report(struct core *c, unsigned int v)
 {
 	const struct volume_desired *record = &c->desired.volumes[v];
 	struct volume_observed *observed = &c->peers[c->self].volumes[v];
 	node_mask in_sync = compute_in_sync_replicas(c, v);
-	bool overwritten = is_assigned_locally(c, v) && record->report_seq >= observed->report_seq && record->up_to_date != in_sync;
+	bool overwritten = is_assigned_locally(c, v) &&
+			   record->report_seq >= observed->report_seq &&
+			   record->up_to_date != in_sync;
 
 	if (in_sync == observed->in_sync && !(in_sync && overwritten))
 		return false;
-	observed->report_seq = (observed->report_seq > record->report_seq ? observed->report_seq : record->report_seq) + 1;
-	observed->lost_s = record->up_to_date & ~in_sync ? c->replicas.entries[v].report.wall_s : record->lost_s;
+	observed->report_seq = (observed->report_seq > record->report_seq ? observed->report_seq
+									  : record->report_seq) +
+			       1;
+	observed->lost_s = record->up_to_date & ~in_sync ? c->replicas.entries[v].report.wall_s
+							 : record->lost_s;
 	observed->in_sync = in_sync;
 	return true;
 }
 
-/* ---- what its kernel may do (rules U4, U8, U16) ---- */
+/* ---- directives for DRBD (U4, U8, U16) ---- */
 
 /*
- * Whether this copy may connect to that of `node` (U8). DRBD overwrites by who was promoted last,
- * and a frozen copy goes on without asking when the other is back from a reboot.
+ * Whether this replica may connect to the one on `node` (U8). Connecting is not always safe: DRBD
+ * lets the replica that was promoted last overwrite the other, and a suspended replica resumes by
+ * itself when its peer returns from a reboot.
  */
 static bool may_connect_to_replica(const struct core *c, unsigned int v, unsigned int node)
 {
@@ -164,7 +184,8 @@ static bool may_connect_to_replica(const struct core *c, unsigned int v, unsigne
 
 	if (!node_mask_has(local_hb(c)->installed.members, node))
 		return false;
-	if (replicas_record_maybe_stale(c, v)) /* both are there, so DRBD finds the newer one (rule U11) */
+	/* Both nodes are present, so DRBD determines the newer replica (U11). */
+	if (replicas_record_maybe_stale(c, v))
 		return !replicas_volume_in_use(c, v);
 	if (record->version.epoch != local_hb(c)->installed.epoch)
 		return false;
@@ -173,13 +194,17 @@ static bool may_connect_to_replica(const struct core *c, unsigned int v, unsigne
 	       (node_mask_has(record->up_to_date, node) && !replicas_volume_in_use(c, v));
 }
 
-/* The copy on `node` is connected, or is allowed to connect and has not dropped out since. */
+/*
+ * Whether the replica on `node` is connected, or is allowed to connect and has not disconnected
+ * since.
+ */
 static bool is_connected_or_connecting(const struct core *c, unsigned int v, unsigned int node)
 {
 	const struct local_replica *replica = &c->replicas.entries[v];
 
 	return node_mask_has(replica->report.connected, node) ||
-	       (replica->directive_sent && node_mask_has(replica->directive.may_connect & ~replica->disconnected, node) &&
+	       (replica->directive_sent &&
+		node_mask_has(replica->directive.may_connect & ~replica->disconnected, node) &&
 		node_mask_has(local_hb(c)->installed.members, node));
 }
 
@@ -194,9 +219,10 @@ static node_mask compute_allowed_connections(const struct core *c, unsigned int 
 	if (!local_hb(c)->installed.epoch)
 		return replica->report.connected;
 	node_mask_for_each (n, get_volume_config(c, v)->replica_nodes & ~node_bit(c->self)) {
-		/* whoever has it waits for nobody who has left the view */
+		/* The promoted replica does not wait for a node that has left the view. */
 		bool stays = is_connected_or_connecting(c, v, n) &&
-			     (!is_promoted_locally(c, v) || node_mask_has(local_hb(c)->installed.members, n));
+			     (!is_promoted_locally(c, v) ||
+			      node_mask_has(local_hb(c)->installed.members, n));
 
 		mask |= stays || may_connect_to_replica(c, v, n) ? node_bit(n) : 0;
 	}
@@ -204,8 +230,9 @@ static node_mask compute_allowed_connections(const struct core *c, unsigned int 
 }
 
 /*
- * All members have told what they know, and nobody remembers that it was ever used: two copies that
- * were never written are complete. If it was, their data are lost (rule U11b).
+ * Whether all members have reported their records, and none shows any use of the volume. Two empty
+ * replicas are then up to date. If the volume was used, empty replicas mean that its data is lost
+ * (U11b).
  */
 static bool is_volume_known_unused(const struct core *c, unsigned int v)
 {
@@ -224,17 +251,19 @@ static void send_replica_directive(struct core *c, unsigned int v, bool committe
 		.volume = (uint8_t)v,
 		.number = replica->directive.number + 1,
 		.report_seq = replica->report.seq,
-		.resume_io = committed && is_promoted_locally(c, v) && node_mask_has(in_sync, c->self) &&
-			 in_sync != get_volume_config(c, v)->replica_nodes,
+		.resume_io = committed && is_promoted_locally(c, v) &&
+			     node_mask_has(in_sync, c->self) &&
+			     in_sync != get_volume_config(c, v)->replica_nodes,
 		.leaving = local_hb(c)->mode == NODE_MODE_STOPPED,
 		.never_used = is_volume_known_unused(c, v),
 		.may_connect = compute_allowed_connections(c, v),
 	};
 
 	replica->disconnected = 0;
-	/* to go on is allowed for that very state; all else stands */
+	/* Permission to resume I/O applies to one report only. All other fields stay valid. */
 	if (replica->directive_sent && directive.resume_io == replica->directive.resume_io &&
-	    directive.leaving == replica->directive.leaving && directive.never_used == replica->directive.never_used &&
+	    directive.leaving == replica->directive.leaving &&
+	    directive.never_used == replica->directive.never_used &&
 	    directive.may_connect == replica->directive.may_connect &&
 	    (!directive.resume_io || directive.report_seq == replica->directive.report_seq))
 		return;
@@ -250,7 +279,7 @@ static const char *describe_write_suspension(const struct core *c, unsigned int 
 	if (replicas_record_maybe_stale(c, v))
 		return "no node remembers which copy is the newest";
 	return record_matches_local_report(c, v) ? "too few nodes can write their state file"
-			       : "the other nodes have not answered yet";
+						 : "the other nodes have not answered yet";
 }
 
 static void log_suspended_writes(struct core *c, unsigned int v)
@@ -265,29 +294,35 @@ static void log_suspended_writes(struct core *c, unsigned int v)
 		return;
 	}
 	replica->wait_logged = true;
-	core_set_event_text(replicas_adapt_database_event(c, core_log(c, EVENT_VOLUME_WAITS, c->self, v,
-					     ha_time_since(c->now, replica->frozen_since))),
-		      describe_write_suspension(c, v));
+	core_set_event_text(replicas_adapt_database_event(
+				    c, core_log(c, EVENT_VOLUME_WAITS, c->self, v,
+						ha_time_since(c->now, replica->frozen_since))),
+			    describe_write_suspension(c, v));
 }
 
-/* The end of a wait, and which copies it was for. */
+/*
+ * Logs which replicas writes now continue without and how long they waited, or that all replicas
+ * are back.
+ */
 static void log_missing_replicas(struct core *c, unsigned int v)
 {
 	struct local_replica *replica = &c->replicas.entries[v];
-	node_mask missing = get_volume_config(c, v)->replica_nodes & ~c->peers[c->self].volumes[v].in_sync;
-	uint64_t waited_us = replica->report.frozen ? ha_time_since(c->now, replica->frozen_since) : 0;
+	node_mask missing =
+		get_volume_config(c, v)->replica_nodes & ~c->peers[c->self].volumes[v].in_sync;
+	uint64_t waited_us =
+		replica->report.frozen ? ha_time_since(c->now, replica->frozen_since) : 0;
 
 	if (missing & ~replica->missing)
-		replicas_adapt_database_event(c, core_log(c, EVENT_VOLUME_COPY_LOST, c->self, v, missing & ~replica->missing,
-				       waited_us));
+		replicas_adapt_database_event(c, core_log(c, EVENT_VOLUME_COPY_LOST, c->self, v,
+							  missing & ~replica->missing, waited_us));
 	else if (replica->missing && !missing)
 		replicas_adapt_database_event(c, core_log(c, EVENT_VOLUME_COMPLETE, c->self, v));
 	replica->missing = missing;
 }
 
 /*
- * Others that are there, and as good, have a moment to connect, as after a start of all nodes: else
- * they would have to be brought up to date.
+ * Up-to-date peers that are present get a moment to connect, as after a cold start. Otherwise they
+ * would need a resync.
  */
 static ha_time peer_connect_deadline(const struct core *c, unsigned int v)
 {
@@ -297,20 +332,25 @@ static ha_time peer_connect_deadline(const struct core *c, unsigned int v)
 	return ha_time_add(g->goal_since, 2 * c->cfg.timeout_us);
 }
 
-/* So long a start waits for clearance to promote alone; then it is tried, and says why it fails. */
+/*
+ * A start waits until this time for permission to promote standalone. It is then attempted anyway,
+ * so that it fails with a reason.
+ */
 static ha_time standalone_approval_deadline(const struct core *c, unsigned int v)
 {
 	return ha_time_add(c->replicas.entries[v].standalone_requested_at,
 			   c->cfg.resources[get_volume_config(c, v)->resource].start_timeout_us);
 }
 
-/* The next moment that its start depends on. */
+/* Schedules a step for the next deadline on which the volume's start depends. */
 static void schedule_promotion_deadline(struct core *c, unsigned int v)
 {
 	const struct local_replica *replica = &c->replicas.entries[v];
-	ha_time at = replica->waits ? peer_connect_deadline(c, v) : standalone_approval_deadline(c, v);
+	ha_time at =
+		replica->waits ? peer_connect_deadline(c, v) : standalone_approval_deadline(c, v);
 
-	if ((replica->waits || (replica->standalone == STANDALONE_REQUESTED && !replica->ready)) && !ha_time_reached(at, c->now))
+	if ((replica->waits || (replica->standalone == STANDALONE_REQUESTED && !replica->ready)) &&
+	    !ha_time_reached(at, c->now))
 		c->groups.deadline = ha_time_min(c->groups.deadline, at);
 }
 
@@ -322,7 +362,7 @@ static bool update_local_replica(struct core *c, unsigned int v, bool durable)
 	bool committed;
 
 	observed->maybe_stale = replicas_local_staleness(c, v);
-	if (get_volume_config(c, v)->resource == UINT16_MAX) { /* it was deleted */
+	if (get_volume_config(c, v)->resource == UINT16_MAX) { /* Its resource was deleted. */
 		replica->standalone = STANDALONE_NO;
 		replica->waits = false;
 	}
@@ -344,7 +384,8 @@ static bool update_local_replica(struct core *c, unsigned int v, bool durable)
 	send_replica_directive(c, v, committed);
 	if (get_volume_config(c, v)->resource != UINT16_MAX)
 		schedule_promotion_deadline(c, v);
-	return report_changed || observed->replica_state != before.replica_state || observed->maybe_stale != before.maybe_stale;
+	return report_changed || observed->replica_state != before.replica_state ||
+	       observed->maybe_stale != before.maybe_stale;
 }
 
 void replica_update_all_local(struct core *c)
@@ -374,16 +415,18 @@ void replica_on_drbd_report(struct core *c, const struct core_event *event)
 		replica->wait_logged = false;
 	}
 	replica->used |= report->promoted || report->connected;
-	replica->disconnected |= replica->reported ? replica->report.connected & ~report->connected : 0;
+	replica->disconnected |=
+		replica->reported ? replica->report.connected & ~report->connected : 0;
 	replica->report = *report;
 	replica->reported = true;
-	replica->directive_sent = replica->directive_sent && report->applied_directive; /* 0: that process began after the last one */
+	/* 0 means that the volume helper was started after our last directive. */
+	replica->directive_sent = replica->directive_sent && report->applied_directive;
 	core_set_pending(c, TODO_GROUPS);
 }
 
-/* ---- its start (rule U6) ---- */
+/* ---- promotion (U6) ---- */
 
-/* Which volume this resource promotes; n_volumes: none. */
+/* Returns the volume that this resource promotes, or n_volumes if there is none. */
 static unsigned int find_volume_by_resource(const struct core *c, uint16_t resource)
 {
 	unsigned int v = 0;
@@ -394,8 +437,9 @@ static unsigned int find_volume_by_resource(const struct core *c, uint16_t resou
 }
 
 /*
- * The other copies that each write will wait for. Who has it promoted was to stop it, which may
- * have failed (U10). A standby connects afterwards, and nothing is acknowledged before (U23).
+ * Returns the other replicas that every write will wait for. A peer that is still promoted is
+ * excluded, because its stop may have failed (U10). A database standby connects only after the
+ * promotion, and nothing is acknowledged before it does (U23).
  */
 static node_mask get_synchronous_peers(const struct core *c, unsigned int v)
 {
@@ -406,7 +450,9 @@ static node_mask get_synchronous_peers(const struct core *c, unsigned int v)
 	if (!get_volume_config(c, v)->database)
 		return report->connected & members & ~report->promoted;
 	node_mask_for_each (n, members & c->desired.volumes[v].up_to_date)
-		up_to_date |= replica_is_consistent(c->peers[n].volumes[v].replica_state) ? node_bit(n) : 0;
+		up_to_date |= replica_is_consistent(c->peers[n].volumes[v].replica_state)
+				      ? node_bit(n)
+				      : 0;
 	return up_to_date;
 }
 
@@ -423,17 +469,26 @@ bool replica_prepare_promotion(struct core *c, uint16_t index)
 	if (!replica->reported || !is_assigned_locally(c, v))
 		return false;
 	if (!replica_is_consistent(replica->report.state) && !record->force)
-		return false; /* it is being overwritten: another node is given the group (U5) */
+		/*
+		 * The replica is being overwritten, so the group will be assigned to another node
+		 * (U5).
+		 */
+		return false;
 	if (replica->standalone == STANDALONE_NO) {
-		missing = get_volume_config(c, v)->replica_nodes & ~node_bit(c->self) & ~get_synchronous_peers(c, v);
-		if (!missing && replica_is_consistent(replica->report.state)) /* nobody has it (G3) */
+		missing = get_volume_config(c, v)->replica_nodes & ~node_bit(c->self) &
+			  ~get_synchronous_peers(c, v);
+		/* No other node has the volume promoted (G3). */
+		if (!missing && replica_is_consistent(replica->report.state))
 			return true;
-		replica->waits = !get_volume_config(c, v)->database &&
-			   (missing & members & (record->up_to_date | replica->report.promoted)) &&
-			   !ha_time_reached(peer_connect_deadline(c, v), c->now);
+		replica->waits =
+			!get_volume_config(c, v)->database &&
+			(missing & members & (record->up_to_date | replica->report.promoted)) &&
+			!ha_time_reached(peer_connect_deadline(c, v), c->now);
 		if (replica->waits)
 			return false;
-		replica->previous_up_to_date = is_standalone_record_unused(c, v) ? get_volume_config(c, v)->replica_nodes : record->up_to_date;
+		replica->previous_up_to_date = is_standalone_record_unused(c, v)
+						       ? get_volume_config(c, v)->replica_nodes
+						       : record->up_to_date;
 	}
 	if (replica->standalone != STANDALONE_REQUESTED) {
 		replica->standalone = STANDALONE_REQUESTED;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Sets of nodes: their votes, and when these are enough. */
+/* Counts the votes of node sets, and decides which sets are quorate. */
 #include "core/internal.h"
 
 node_mask votes_all_nodes(const struct core *c)
@@ -27,7 +27,7 @@ uint32_t votes_sum(const struct core *c, node_mask mask)
 	return votes;
 }
 
-/* Nodes without votes break no tie. */
+/* Nodes without votes play no part in deciding an even split. */
 node_mask votes_voting_nodes(const struct core *c)
 {
 	node_mask mask = 0;
@@ -47,7 +47,10 @@ bool votes_takeover_needs_fencing(const struct core *c)
 	return c->cfg.takeover == TAKEOVER_FENCE || c->desired.cluster.changes_takeover;
 }
 
-/* Fencing could decide between halves (X8), whether or not the configuration asks for that. */
+/*
+ * Whether fencing could decide an even split (X8), regardless of whether the configuration asks for
+ * that.
+ */
 static bool fencing_could_decide_split(const struct core *c)
 {
 	unsigned int n;
@@ -62,14 +65,17 @@ static bool fencing_could_decide_split(const struct core *c)
 }
 
 /*
- * Rule J4: while some may go by other nodes or votes, only majorities meet. Rule J9: but fencing
- * goes on to decide if only takeover changes, also for who has changed over to leases.
+ * During a membership change only majorities count, because only they are certain to intersect
+ * (J4). If only `takeover` changes, fencing continues to decide, even on nodes that have switched
+ * to leases (J9).
  */
 bool votes_fencing_decides_split(const struct core *c)
 {
 	if (!c->desired.cluster.changes_members || c->cfg.takeover == TAKEOVER_FENCE)
-		return c->cfg.fence_tie && c->desired.cluster.changes_members == c->desired.cluster.changes_takeover;
-	return c->desired.cluster.changes_takeover && c->desired.cluster.config_hash == c->cfg.config_hash &&
+		return c->cfg.fence_tie &&
+		       c->desired.cluster.changes_members == c->desired.cluster.changes_takeover;
+	return c->desired.cluster.changes_takeover &&
+	       c->desired.cluster.config_hash == c->cfg.config_hash &&
 	       fencing_could_decide_split(c);
 }
 
@@ -78,7 +84,10 @@ bool votes_is_fencing_split(const struct core *c, node_mask mask)
 	return votes_sum(c, mask) * 2 == c->quorum.votes_total && votes_fencing_decides_split(c);
 }
 
-/* Rule J4. Rule J9: another takeover leaves the halves as they are, and the disk is the same. */
+/*
+ * The disk does not decide during a membership change, except after a pure removal (J4). A change
+ * of `takeover` affects neither the halves nor the disk (J9).
+ */
 static bool qdisk_decides_split(const struct core *c)
 {
 	bool meets =
@@ -96,22 +105,29 @@ bool votes_is_decidable_half(const struct core *c, node_mask mask)
 
 bool votes_is_half_with_disk_lock(const struct core *c, node_mask mask)
 {
-	return votes_is_decidable_half(c, mask) && qdisk_lock_is_held(c, votes_all_nodes(c) & ~mask);
+	return votes_is_decidable_half(c, mask) &&
+	       qdisk_lock_is_held(c, votes_all_nodes(c) & ~mask);
 }
 
 /*
- * Half of the votes is enough only if every voter of the other half is certainly out (X9), while
- * this node has the hold on the quorum disk (B10), or for one that is alone and has an arbiter
+ * Half of the votes is enough in three cases: every voter of the other half is confirmed down (X9),
+ * this node holds the quorum disk lock (B10), or this node is one of a pair and has the arbiter
  * (A3).
  */
 bool votes_is_quorate(const struct core *c, node_mask mask)
 {
-	return votes_is_majority(c, mask) || (mask == node_bit(c->self) && arbiter_gives_quorum(c)) ||
-	       (votes_is_fencing_split(c, mask) && !(votes_voting_nodes(c) & ~mask & ~c->quorum.discounted)) ||
-	       (votes_is_decidable_half(c, mask) && qdisk_lock_has_time_left(c, votes_all_nodes(c) & ~mask));
+	return votes_is_majority(c, mask) ||
+	       (mask == node_bit(c->self) && arbiter_gives_quorum(c)) ||
+	       (votes_is_fencing_split(c, mask) &&
+		!(votes_voting_nodes(c) & ~mask & ~c->quorum.discounted)) ||
+	       (votes_is_decidable_half(c, mask) &&
+		qdisk_lock_has_time_left(c, votes_all_nodes(c) & ~mask));
 }
 
-/* Half of the votes, with the vote of the quorum disk: each of them needs it (rule B10). */
+/*
+ * Every node of the half must reach the quorum disk, because each needs the lock for its lease
+ * (B10).
+ */
 static bool half_could_take_disk_lock(const struct core *c, node_mask half)
 {
 	unsigned int n;
@@ -123,13 +139,16 @@ static bool half_could_take_disk_lock(const struct core *c, node_mask half)
 	return votes_is_decidable_half(c, half);
 }
 
-/* Who leaves in good order is waived (rules X9, A3); who is absent must have been with us (L9). */
+/*
+ * The votes of nodes that leave gracefully are discounted (X9, A3). Nodes that are already absent
+ * must have shared a view with this incarnation (L9).
+ */
 bool votes_keep_quorum_after_leave(const struct core *c, node_mask staying)
 {
 	node_mask absent = votes_voting_nodes(c) & ~local_hb(c)->installed.members;
 
 	return votes_is_quorate(c, staying) || c->cfg.arbiter ||
-	       (c->cfg.disk_timeout_us
-			? half_could_take_disk_lock(c, staying)
-			: votes_is_fencing_split(c, staying) && !(absent & ~c->quorum.synced_peers));
+	       (c->cfg.disk_timeout_us ? half_could_take_disk_lock(c, staying)
+				       : votes_is_fencing_split(c, staying) &&
+						 !(absent & ~c->quorum.synced_peers));
 }

@@ -1,28 +1,33 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Groups that wait for others to start or to stop (rule G13). How long is counted by the
- * coordinator; a new one counts from the start. Nothing waits at the end of a lease: that is
- * decided by the node alone (L3).
+ * Ordering constraints: groups that wait for other groups to start or stop (G13). The coordinator
+ * measures the waits, and a new coordinator restarts them. Nothing waits when a lease ends, because
+ * the node then stops its groups by itself (L3).
  *
- * EVENT_GROUP_WAITING: arg[0] the other group, arg[1] 0 for a start and 1 for a stop, arg[2] how
- * long it may last. EVENT_GROUP_WAIT_TIMEOUT: arg[0] and arg[1] likewise, arg[2] how long it
- * lasted, arg[3] 0: given up, 1: goes on all the same.
+ * In EVENT_GROUP_WAITING, arg[0] is the other group, arg[1] is 0 for a start and 1 for a stop, and
+ * arg[2] is the time limit. In EVENT_GROUP_WAIT_TIMEOUT, arg[0] and arg[1] are the same, arg[2] is
+ * the time waited, and arg[3] is 0 if the group gives up and 1 if it proceeds anyway.
  */
 #include "core/internal.h"
 
-/* Members where it is online by order, and is to stay. */
+/* Returns the group's owner as a mask if the group is online there and will stay, otherwise 0. */
 static node_mask stable_online_node(const struct core *c, uint16_t group)
 {
 	uint8_t owner = c->desired.groups[group].owner;
 
-	return node_mask_has(local_hb(c)->installed.members, owner) && colocation_group_stays(c, group) &&
+	return node_mask_has(local_hb(c)->installed.members, owner) &&
+			       colocation_group_stays(c, group) &&
 			       c->peers[owner].groups[group].state == GROUP_ONLINE
 		       ? node_bit(owner)
 		       : 0;
 }
 
-/* Nodes where all that the group waits for is online; *ret_missing: the first group that is not. */
-static node_mask nodes_with_predecessors_online(const struct core *c, uint16_t group, uint16_t *ret_missing)
+/*
+ * Returns the nodes for which all groups in `start_after` are online. If there are none,
+ * *ret_missing is the first group that is missing.
+ */
+static node_mask nodes_with_predecessors_online(const struct core *c, uint16_t group,
+						uint16_t *ret_missing)
 {
 	const struct core_group_config *cfg = &c->cfg.groups[group];
 	node_mask nodes = votes_all_nodes(c);
@@ -40,7 +45,7 @@ static node_mask nodes_with_predecessors_online(const struct core *c, uint16_t g
 	return nodes;
 }
 
-/* The time of this wait is over, and no command has come since. */
+/* Whether the wait has timed out, and no request has begun a new attempt since. */
 static bool has_start_wait_expired(const struct core *c, uint16_t group)
 {
 	const struct group *g = &c->groups.entries[group];
@@ -57,13 +62,17 @@ node_mask ordering_allowed_nodes(const struct core *c, uint16_t group)
 	return nodes_with_predecessors_online(c, group, &missing);
 }
 
-/* Why the group cannot be on `nodes`, with those that it waits for; NONE: for another reason. */
+/*
+ * Returns why the group cannot join its predecessors on `nodes`, or GROUP_BLOCK_NONE if the reason
+ * is neither a monitor nor a missing prerequisite.
+ */
 static enum group_block block_reason_on_nodes(const struct core *c, uint16_t group, node_mask nodes)
 {
 	if (placement_nodes_blocked_by(c, group, GROUP_BLOCK_MONITOR_ERROR) & nodes)
 		return GROUP_BLOCK_MONITOR_ERROR;
-	return placement_nodes_blocked_by(c, group, GROUP_BLOCK_MISSING) & nodes ? GROUP_BLOCK_MISSING
-								     : GROUP_BLOCK_NONE;
+	return placement_nodes_blocked_by(c, group, GROUP_BLOCK_MISSING) & nodes
+		       ? GROUP_BLOCK_MISSING
+		       : GROUP_BLOCK_NONE;
 }
 
 enum group_block ordering_start_block(const struct core *c, uint16_t group, uint16_t *ret_for)
@@ -74,7 +83,10 @@ enum group_block ordering_start_block(const struct core *c, uint16_t group, uint
 	if (!cfg->n_start_after)
 		return GROUP_BLOCK_NONE;
 	node_mask nodes = nodes_with_predecessors_online(c, group, &missing);
-	/* all are there, but not where this one could go; if it has failed there it says so */
+	/*
+	 * All predecessors are online, but not on a node where this group can run. If it has failed
+	 * there, the failure is reported instead.
+	 */
 	if (nodes && cfg->start_same_node && !placement_any_eligible(c, group, nodes) &&
 	    !node_has_failed_group(c, group, node_mask_first(nodes)))
 		missing = cfg->start_after[0];
@@ -90,12 +102,13 @@ enum group_block ordering_start_block(const struct core *c, uint16_t group, uint
 	return GROUP_BLOCK_WAIT;
 }
 
-static void log_ordering_wait(struct core *c, enum event_id id, uint16_t group, uint16_t other, bool stop)
+static void log_ordering_wait(struct core *c, enum event_id id, uint16_t group, uint16_t other,
+			      bool stop)
 {
 	const struct group *g = &c->groups.entries[group];
 	const struct core_group_config *cfg = &c->cfg.groups[group];
-	struct event *e = core_log_group(c, id, group, stop ? c->desired.groups[group].owner : NODE_NONE,
-				    other, stop);
+	struct event *e = core_log_group(
+		c, id, group, stop ? c->desired.groups[group].owner : NODE_NONE, other, stop);
 	if (id == EVENT_GROUP_WAITING) {
 		e->arg[2] = stop ? cfg->stop_wait_us : cfg->start_wait_us;
 		return;
@@ -110,9 +123,13 @@ void ordering_track_start_wait(struct core *c, uint16_t group, uint16_t other)
 	uint16_t missing;
 	ha_time until;
 
-	/* no time limit if it stopped for the others' sake, or they run and it cannot join them */
+	/*
+	 * There is no time limit if the group was stopped for its predecessors' sake, or if they
+	 * run and it cannot join them.
+	 */
 	if (!c->cfg.groups[group].start_wait_continue &&
-	    (c->desired.groups[group].cause == CAUSE_COLOCATION || nodes_with_predecessors_online(c, group, &missing)))
+	    (c->desired.groups[group].cause == CAUSE_COLOCATION ||
+	     nodes_with_predecessors_online(c, group, &missing)))
 		return;
 	if (!g->waiting || g->wait_attempt != c->desired.groups[group].attempt) {
 		g->waiting = true;
@@ -136,7 +153,9 @@ void ordering_clear_start_wait(struct core *c, uint16_t group)
 	c->groups.entries[group].waiting = c->groups.entries[group].wait_over = false;
 }
 
-/* On its way to stop, by a command or with its node, and not yet there. */
+/*
+ * Whether the group must stop, on request or because its node is leaving, and is not OFFLINE yet.
+ */
 static bool is_group_stopping(const struct core *c, uint16_t group)
 {
 	unsigned int n;
@@ -160,7 +179,7 @@ bool ordering_all_hosts_leaving(const struct core *c)
 	return true;
 }
 
-/* What its stop is part of, of enum stop_wait. */
+/* Returns the enum stop_wait that describes why the group stops. */
 static uint8_t classify_stop(const struct core *c, uint16_t group)
 {
 	if (record_stops_group(&c->desired.groups[group]))
@@ -231,7 +250,7 @@ bool ordering_colocation_violated(const struct core *c, uint16_t group)
 
 	if (!cfg->start_same_node || !cfg->start_wait_continue)
 		return !colocation_group_stays(c, group);
-	/* it can do without them, but if it can be with them, it is */
+	/* The group can run without its leaders, but joins them whenever it can. */
 	return ordering_can_rejoin_leaders(c, group, c->desired.groups[group].owner);
 }
 

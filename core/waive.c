@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Two halves (docs/fencing.md, rules X8, X9, X11, L9): when exactly half of the votes is enough.
- * For a lease it is when all the others were with us in this incarnation; for a view only when
- * each of them is certainly out.
+ * Decides when exactly half of the votes is enough (docs/fencing.md, X8, X9, X11, L9). For a lease,
+ * all other voters must have shared a view and its records with this incarnation. For a view, each
+ * of them must also be confirmed down, so that its votes can be discounted.
  */
 #include "core/internal.h"
 
 /*
- * Rule L9: also for who has joined a half whose view is installed: some member was with the others,
- * and waived them.
+ * This also holds for a node that has joined a half with an installed view, because some member of
+ * that view has discounted the other voters (L9).
  */
 bool split_half_sustains_lease(const struct core *c, node_mask mask)
 {
@@ -18,7 +18,7 @@ bool split_half_sustains_lease(const struct core *c, node_mask mask)
 	       (local_hb(c)->installed.epoch && !(local_hb(c)->installed.members & ~mask));
 }
 
-/* Rule X9: the newest incarnation of `n` that we or those who want the same view have heard. */
+/* Returns the newest incarnation of `n` that this node or any node of its clique has seen (X9). */
 static uint64_t newest_incarnation_in_clique(const struct core *c, unsigned int n)
 {
 	uint64_t newest = c->peers[n].echo_incarnation;
@@ -37,16 +37,20 @@ static bool is_voter_confirmed_down(const struct core *c, unsigned int n)
 {
 	const struct peer *p = &c->peers[n];
 	uint64_t ended = p->left_incarnation > p->fenced_incarnation ? p->left_incarnation
-								    : p->fenced_incarnation;
+								     : p->fenced_incarnation;
 
-	/* no life known, and off: only a person's word brings that here */
+	/*
+	 * Here, only an administrator's confirmation can mark a node off without a known
+	 * incarnation.
+	 */
 	return (ended || p->fenced_at.us) && newest_incarnation_in_clique(c, n) <= ended &&
 	       (!p->reachable || p->left_incarnation == p->header.incarnation);
 }
 
 /*
- * Rule X4: whoever is in the same view and tells the same rows knows all that was ever accepted
- * before, and we know it too. A head alone may come before the rows.
+ * A member that has accepted the same view and reports the same records knows every request that
+ * was ever accepted, and so do we (X4). The view alone is not enough, because a header may arrive
+ * before the records.
  */
 static void record_synced_members(struct core *c)
 {
@@ -54,7 +58,8 @@ static void record_synced_members(struct core *c)
 
 	node_mask_for_each (n, local_hb(c)->installed.members & ~node_bit(c->self) &
 				       ~c->quorum.synced_peers) {
-		if (node_has_accepted_view(c, n) && node_has_accepted_view(c, c->self) && node_has_same_objects(c, n) &&
+		if (node_has_accepted_view(c, n) && node_has_accepted_view(c, c->self) &&
+		    node_has_same_objects(c, n) &&
 		    c->peers[n].header.desired_digest == local_hb(c)->desired_digest)
 			c->quorum.synced_peers |= node_bit(n);
 	}
@@ -68,7 +73,8 @@ void split_discount_down_voters(struct core *c)
 	unsigned int n;
 
 	record_synced_members(c);
-	others = votes_voting_nodes(c) & c->quorum.synced_peers & ~local_hb(c)->proposed & ~c->quorum.discounted;
+	others = votes_voting_nodes(c) & c->quorum.synced_peers & ~local_hb(c)->proposed &
+		 ~c->quorum.discounted;
 	if (!votes_fencing_decides_split(c) || !local_hb(c)->proposed)
 		return;
 	node_mask_for_each (n, others) {
@@ -85,7 +91,10 @@ void split_discount_down_voters(struct core *c)
 	}
 }
 
-/* A view with `members` has been accepted: from now on they may know more than we. */
+/*
+ * Called when a view with `members` is accepted. From now on they may learn more than we know, so
+ * their votes count again.
+ */
 void split_restore_votes(struct core *c, node_mask members)
 {
 	c->quorum.discounted &= ~members;
@@ -98,9 +107,10 @@ void split_reset_state(struct core *c)
 }
 
 /*
- * Rule X11: after a person's word, epochs jump to a block that is this node's alone, so that what
- * the other half writes by such a word is never taken for ours. The block grows with the time of
- * the word (`seconds` of the calendar), so the half that went on last wins, if clocks are right.
+ * After an administrator's confirmation, epochs jump to a block that only this node uses. Records
+ * that the other half writes after a similar confirmation can then never be mistaken for ours. The
+ * block grows with the Unix time in `seconds`, so the half that was confirmed last wins if the
+ * clocks are right (X11).
  */
 static uint64_t next_private_epoch_block(const struct core *c, uint64_t seconds)
 {
@@ -122,8 +132,8 @@ uint8_t split_handle_admin_confirm(struct core *c, const struct request *r)
 	if (is_self(c, r->target))
 		return REPLY_BAD_TARGET;
 	/* rule A13: heartbeats in one direction, or a kernel with a lease, show that it runs */
-	if (p->reachable ||
-	    (c->cfg.arbiter && (arbiter_receives_peer_heartbeats(c) || (p->responder.paths && p->responder.lease_valid))))
+	if (p->reachable || (c->cfg.arbiter && (arbiter_receives_peer_heartbeats(c) ||
+						(p->responder.paths && p->responder.lease_valid))))
 		return REPLY_TARGET_UP;
 	down_record_node_off(c, r->target, incarnation, c->now);
 	if (votes_fencing_decides_split(c) && !node_mask_has(c->quorum.synced_peers, r->target))

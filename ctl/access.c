@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Who a client is and what it may do, from the credentials the kernel keeps for its socket. */
+/* Determines a client's identity and access level from its socket credentials. */
 #include "ctl/internal.h"
 #include "util/log.h"
 
@@ -9,7 +9,7 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#define GROUPS_INITIAL 64
+#define GROUPS_INITIAL	64
 #define API_SERVER_USER "holdfast-rest"
 
 static bool resolve_group_id(const char *name, gid_t *ret_gid)
@@ -30,8 +30,10 @@ static bool resolve_group_id(const char *name, gid_t *ret_gid)
 	return true;
 }
 
-static const char *const access_names[VARLINK_ACCESS_COUNT_] = {
-	[VARLINK_ACCESS_VIEW] = "view", [VARLINK_ACCESS_OPERATE] = "operate", [VARLINK_ACCESS_ADMIN] = "admin"};
+static const char *const access_names[VARLINK_ACCESS_COUNT_] = {[VARLINK_ACCESS_VIEW] = "view",
+								[VARLINK_ACCESS_OPERATE] =
+									"operate",
+								[VARLINK_ACCESS_ADMIN] = "admin"};
 
 const char *varlink_access_to_string(enum varlink_access access)
 {
@@ -46,7 +48,8 @@ enum varlink_access varlink_access_from_string(const char *name)
 	return VARLINK_ACCESS_NONE;
 }
 
-void varlink_groups_load(struct varlink_groups *groups, const char *const names[VARLINK_ACCESS_COUNT_])
+void varlink_groups_load(struct varlink_groups *groups,
+			 const char *const names[VARLINK_ACCESS_COUNT_])
 {
 	const struct passwd *api_user = getpwnam(API_SERVER_USER);
 
@@ -55,14 +58,15 @@ void varlink_groups_load(struct varlink_groups *groups, const char *const names[
 		groups->by_access[i].exists = resolve_group_id(names[i], &groups->by_access[i].gid);
 }
 
-enum varlink_access varlink_access_for_user(const struct varlink_groups *groups, uid_t uid, const gid_t *gids,
-				  size_t n)
+enum varlink_access varlink_access_for_user(const struct varlink_groups *groups, uid_t uid,
+					    const gid_t *gids, size_t n)
 {
 	unsigned int access = uid == 0 ? VARLINK_ACCESS_ADMIN : VARLINK_ACCESS_NONE;
 
 	for (size_t i = 0; i < n; i++)
 		for (unsigned int level = access + 1; level < VARLINK_ACCESS_COUNT_; level++)
-			if (groups->by_access[level].exists && gids[i] == groups->by_access[level].gid)
+			if (groups->by_access[level].exists &&
+			    gids[i] == groups->by_access[level].gid)
 				access = level;
 	return (enum varlink_access)access;
 }
@@ -110,8 +114,9 @@ int varlink_read_peer_creds(int fd, const struct varlink_groups *groups, struct 
 	by_primary = varlink_access_for_user(groups, cred.uid, &cred.gid, 1);
 	by_other = varlink_access_for_user(groups, cred.uid, gids, n_gids);
 	*ret = (struct varlink_peer){.uid = cred.uid,
-				 .pid = cred.pid,
-				 .access = by_primary > by_other ? by_primary : by_other,
-				 .may_impersonate = cred.uid == groups->api_server_uid || cred.uid == 0};
+				     .pid = cred.pid,
+				     .access = by_primary > by_other ? by_primary : by_other,
+				     .may_impersonate =
+					     cred.uid == groups->api_server_uid || cred.uid == 0};
 	return 0;
 }

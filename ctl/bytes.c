@@ -4,10 +4,11 @@
 #include <errno.h>
 #include <string.h>
 
-#define BYTES_SIZE_MIN	4096
-#define BYTES_SIZE_KEEP 65536 /* an empty queue that grew beyond this gives its memory back */
+#define BYTES_SIZE_MIN 4096
+/* A queue that has grown beyond this size is freed when it becomes empty. */
+#define BYTES_SIZE_KEEP 65536
 
-/* Makes room for `n` more bytes behind data[end]. */
+/* Ensures that `n` more bytes fit after data[end]. */
 static int reserve_space(struct varlink_buffer *b, size_t n)
 {
 	size_t count = varlink_buffer_length(b);

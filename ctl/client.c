@@ -10,11 +10,11 @@
 #include <sys/socket.h>
 #include <sys/time.h>
 
-#define CONNECT_TIMEOUT_S 5 /* a living agent accepts at once; its queue may be full */
-#define SEND_TIMEOUT_US	  10000000ULL
-#define HOST_TIMEOUT_US	  120000000ULL /* the channel gives up sooner, and says why */
-#define STATUS_SOCKET_TIMEOUT_US	  500000ULL
-#define REPLY_MAX	  (VARLINK_QUEUE_MAX + 4096)
+#define CONNECT_TIMEOUT_S	 5 /* A running agent accepts at once, unless its backlog is full. */
+#define SEND_TIMEOUT_US		 10000000ULL
+#define HOST_TIMEOUT_US		 120000000ULL /* The proxy times out earlier and reports the reason. */
+#define STATUS_SOCKET_TIMEOUT_US 500000ULL
+#define REPLY_MAX		 (VARLINK_QUEUE_MAX + 4096)
 
 struct varlink_client {
 	int fd;
@@ -71,7 +71,7 @@ static ha_time deadline_after(uint64_t timeout_us)
 	return ha_time_add(clock_boottime(), timeout_us);
 }
 
-/* 0: ready; -ETIMEDOUT. */
+/* Returns 0 when the descriptor is ready, or -ETIMEDOUT. */
 static int wait_fd_ready(int fd, short events, ha_time deadline)
 {
 	struct pollfd p = {.fd = fd, .events = events};
@@ -93,8 +93,10 @@ static int wait_fd_ready(int fd, short events, ha_time deadline)
 	}
 }
 
-/* An agent that closed may have said why before: -EPIPE is found by the reader as its last word
- * or the end of the stream, so it is no error here. */
+/*
+ * EPIPE is not an error here: the agent may have sent an error reply before closing, and the reader
+ * will see either that reply or the end of the stream.
+ */
 static int send_all(struct varlink_client *client, const char *data, size_t n)
 {
 	ha_time deadline = deadline_after(SEND_TIMEOUT_US);
@@ -121,7 +123,8 @@ static int send_all(struct varlink_client *client, const char *data, size_t n)
 	return 0;
 }
 
-static int send_call(struct varlink_client *client, const char *method, json_t *parameters, bool more)
+static int send_call(struct varlink_client *client, const char *method, json_t *parameters,
+		     bool more)
 {
 	_cleanup_json_ json_t *message = NULL;
 	_cleanup_free_ char *text = NULL;
@@ -179,7 +182,8 @@ static int receive_message(struct varlink_client *client, ha_time deadline, json
 		if (r < 0)
 			return r;
 	}
-	message = json_loadb(client->in.data + client->in.start, n - 1, JSON_REJECT_DUPLICATES, NULL);
+	message =
+		json_loadb(client->in.data + client->in.start, n - 1, JSON_REJECT_DUPLICATES, NULL);
 	varlink_buffer_consume(&client->in, n);
 	client->scanned = 0;
 	if (!json_is_object(message)) {
@@ -204,7 +208,7 @@ static int save_error_reply(struct varlink_client *client, const char *name, jso
 	return -EREMOTEIO;
 }
 
-/* 1: one of several; 0: the last one. */
+/* Returns 1 if more replies follow, 0 for the last reply, or -errno. */
 static int receive_reply(struct varlink_client *client, ha_time deadline, json_t **ret)
 {
 	_cleanup_json_ json_t *message = NULL;
@@ -218,7 +222,9 @@ static int receive_reply(struct varlink_client *client, ha_time deadline, json_t
 	if (r == -ETIMEDOUT && client->more)
 		return r;
 	if (r < 0) {
-		/* After a timeout the late reply would be taken for that of the next call. */
+		/*
+		 * After a timeout, a late reply would be mistaken for the reply to the next call.
+		 */
 		client->broken = r;
 		return r;
 	}
@@ -236,9 +242,9 @@ static int receive_reply(struct varlink_client *client, ha_time deadline, json_t
 	return json_is_true(json_object_get(message, "continues")) ? 1 : 0;
 }
 
-/* ---- another node ---- */
+/* ---- Connections to other nodes ---- */
 
-/* The line that the channel answers with: "ok", or "error WORD SENTENCE". */
+/* Reads the proxy's result line: "ok" or "error ID MESSAGE". */
 static int receive_line(struct varlink_client *client, ha_time deadline, char *line, size_t size)
 {
 	size_t n;
@@ -264,8 +270,9 @@ static int receive_line(struct varlink_client *client, ha_time deadline, char *l
 	return 0;
 }
 
-/* -EREMOTEIO, -ENXIO: there is no way to the node, `error` is the sentence that says why. */
-static int receive_proxy_result(struct varlink_client *client, ha_time deadline, char error[VARLINK_HOST_ERROR_SIZE])
+/* Returns -EREMOTEIO or -ENXIO, with a message in `error`, if the proxy cannot reach the node. */
+static int receive_proxy_result(struct varlink_client *client, ha_time deadline,
+				char error[VARLINK_HOST_ERROR_SIZE])
 {
 	char line[VARLINK_HOST_ERROR_SIZE], error_id[32];
 	int r = receive_line(client, deadline, line, sizeof line), n = 0;
@@ -278,7 +285,7 @@ static int receive_proxy_result(struct varlink_client *client, ha_time deadline,
 	return strcmp(error_id, "no-such-node") == 0 ? -ENXIO : -EREMOTEIO;
 }
 
-/* A line for the channel, which is to lead to that node. */
+/* Tells the proxy which node to connect to. */
 static int send_proxy_target(struct varlink_client *client, const char *node)
 {
 	char line[VARLINK_HOST_ERROR_SIZE];
@@ -337,13 +344,13 @@ int varlink_client_fd(const struct varlink_client *client)
 }
 
 int varlink_client_finish_connect(struct varlink_client *client, uint64_t timeout_us,
-		       char error[VARLINK_HOST_ERROR_SIZE])
+				  char error[VARLINK_HOST_ERROR_SIZE])
 {
 	return receive_proxy_result(client, deadline_after(timeout_us), error);
 }
 
-int varlink_client_connect_host(const char *path, const char *node, char error[VARLINK_HOST_ERROR_SIZE],
-			    struct varlink_client **ret)
+int varlink_client_connect_host(const char *path, const char *node,
+				char error[VARLINK_HOST_ERROR_SIZE], struct varlink_client **ret)
 {
 	struct varlink_client *client = NULL;
 	int r = varlink_client_start_connect(path, node, &client);
@@ -358,7 +365,7 @@ int varlink_client_connect_host(const char *path, const char *node, char error[V
 }
 
 int varlink_client_from_fd(int fd, uint64_t timeout_us, char error[VARLINK_HOST_ERROR_SIZE],
-		    struct varlink_client **ret)
+			   struct varlink_client **ret)
 {
 	struct varlink_client *client = calloc(1, sizeof *client);
 	int r;
@@ -379,7 +386,7 @@ int varlink_client_from_fd(int fd, uint64_t timeout_us, char error[VARLINK_HOST_
 /* ---- calls ---- */
 
 int varlink_client_call(struct varlink_client *client, const char *method, json_t *parameters,
-		    uint64_t timeout_us, json_t **ret_parameters)
+			uint64_t timeout_us, json_t **ret_parameters)
 {
 	json_t *reply = NULL;
 	int r;
@@ -399,7 +406,10 @@ int varlink_client_call(struct varlink_client *client, const char *method, json_
 	return 0;
 }
 
-/* In a folder that others may write to, anybody could have made the socket beside the agent's. */
+/*
+ * If other users can write to the directory, any of them could have created the status socket.
+ * Check that its peer is the owner of the agent's socket.
+ */
 static bool is_peer_socket_owner(int fd, const char *path)
 {
 	struct ucred peer;
@@ -437,7 +447,8 @@ int varlink_client_call_more(struct varlink_client *client, const char *method, 
 	return 0;
 }
 
-int varlink_client_next_reply(struct varlink_client *client, uint64_t timeout_us, json_t **ret_parameters)
+int varlink_client_next_reply(struct varlink_client *client, uint64_t timeout_us,
+			      json_t **ret_parameters)
 {
 	int r;
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Members of any JSON object that goes over the socket (include/status.h). */
+/* Accessors for fields of JSON messages (include/status.h). */
 #include "include/status.h"
 
 #include "util/utf8.h"
@@ -57,7 +57,7 @@ bool field_get_bool(const json_t *object, const char *name)
 	return json_is_true(json_object_get(object, name));
 }
 
-/* jansson takes NULL for an empty array or object everywhere. */
+/* jansson treats NULL as an empty array or object. */
 const json_t *field_get_array(const json_t *object, const char *name)
 {
 	const json_t *array = json_object_get(object, name);

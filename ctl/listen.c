@@ -10,9 +10,12 @@
 #include <sys/file.h>
 #include <sys/socket.h>
 
-/* Socket files: created beside nobody else, removed only if they are still ours. */
+/*
+ * Creates socket files without displacing another listener, and removes them only while they are
+ * still ours.
+ */
 
-#define BACKLOG	 64
+#define BACKLOG	       64
 #define CLOSE_TIMER_NS 1000000
 
 #ifndef SO_PASSRIGHTS
@@ -24,7 +27,7 @@ struct lock {
 	char path[sizeof(((struct sockaddr_un *)NULL)->sun_path) + 8];
 };
 
-/* ---- descriptors that clients attach ---- */
+/* ---- Protection against descriptors attached by clients ---- */
 
 static void on_close_timer_signal(int)
 {
@@ -32,14 +35,15 @@ static void on_close_timer_signal(int)
 
 struct varlink_close_timer varlink_close_timer_start(bool needed)
 {
-	const struct sigaction action = {.sa_handler = on_close_timer_signal, .sa_flags = SA_RESTART};
+	const struct sigaction action = {.sa_handler = on_close_timer_signal,
+					 .sa_flags = SA_RESTART};
 	const struct itimerspec again = {.it_value.tv_nsec = CLOSE_TIMER_NS,
 					 .it_interval.tv_nsec = CLOSE_TIMER_NS};
 	struct sigevent event = {.sigev_notify = SIGEV_SIGNAL, .sigev_signo = SIGURG};
 	struct varlink_close_timer timer = {.armed = false};
 
 	timer.armed = needed && sigaction(SIGURG, &action, NULL) == 0 &&
-		   timer_create(CLOCK_MONOTONIC, &event, &timer.timer) == 0;
+		      timer_create(CLOCK_MONOTONIC, &event, &timer.timer) == 0;
 	if (timer.armed)
 		(void)timer_settime(timer.timer, 0, &again, NULL);
 	return timer;
@@ -93,9 +97,9 @@ int varlink_status_address(const char *path, struct sockaddr_un *ret)
 }
 
 /*
- * Against a second agent that starts in the same moment: both could find a dead socket file, and
- * the slower one would remove the other's new one. The file is one that others cannot open, since
- * who can open a file can lock it; it is there only while it is locked.
+ * Two agents that start at the same time could both find a stale socket, and the slower one would
+ * remove the other's new socket. The lock file prevents this. Its mode is 0600 because any user
+ * that can open a file can lock it, and it exists only while locked.
  */
 static int lock_socket_path(const char *path, struct lock *ret)
 {
@@ -108,7 +112,7 @@ static int lock_socket_path(const char *path, struct lock *ret)
 		return -errno;
 	if (flock(fd, LOCK_EX | LOCK_NB) < 0)
 		return errno == EWOULDBLOCK ? -EADDRINUSE : -errno;
-	/* Who had it before may have removed it meanwhile. */
+	/* The previous holder may have removed the file in the meantime. */
 	if (fstat(fd, &ours) < 0 || stat(ret->path, &current) < 0 || ours.st_ino != current.st_ino)
 		return -EADDRINUSE;
 	ret->fd = TAKE_FD(fd);
@@ -136,7 +140,10 @@ static int remove_stale_socket(const struct sockaddr_un *address)
 	fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 	if (fd < 0)
 		return -errno;
-	/* Anything but a clear refusal (a full queue, say) means that somebody is there. */
+	/*
+	 * Any result other than ECONNREFUSED, such as a full backlog, means that a process is
+	 * listening.
+	 */
 	if (connect(fd, (const struct sockaddr *)address, sizeof(*address)) >= 0 ||
 	    errno != ECONNREFUSED)
 		return -EADDRINUSE;
@@ -166,7 +173,7 @@ int varlink_listener_open(struct varlink_listener *listener, const char *path)
 	(void)setsockopt(fd, SOL_SOCKET, SO_PASSRIGHTS, &(int){0}, sizeof(int));
 	if (bind(fd, (const struct sockaddr *)&address, sizeof(address)) < 0)
 		return -errno;
-	/* Everybody may knock: who may do what is decided by the peer's credentials. */
+	/* Any user may connect; access is decided by peer credentials. */
 	if (chmod(path, 0666) < 0 || lstat(path, &st) < 0 || listen(fd, BACKLOG) < 0) {
 		r = -errno;
 		(void)unlink(path);
@@ -179,7 +186,8 @@ int varlink_listener_open(struct varlink_listener *listener, const char *path)
 
 void varlink_listener_close(struct varlink_listener *listener)
 {
-	_varlink_close_timer_ struct varlink_close_timer timer = varlink_close_timer_start(listener->fd >= 0);
+	_varlink_close_timer_ struct varlink_close_timer timer =
+		varlink_close_timer_start(listener->fd >= 0);
 	struct stat st;
 
 	if (listener->fd < 0)

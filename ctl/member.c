@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Whom to ask about the cluster: a node outside knows its own part only, and can order nothing. */
+/*
+ * Finds a cluster member to talk to. A node outside the cluster knows only its own state and cannot
+ * run cluster commands.
+ */
 #include "ctl/internal.h"
 #include "include/member.h"
 #include "include/status.h"
@@ -10,15 +13,17 @@
 #include <stdio.h>
 #include <string.h>
 
-#define LOCAL_TIMEOUT_US  (5 * USEC_PER_SEC) /* of this node's agent */
-#define SEARCH_US  (2 * USEC_PER_SEC) /* all that are tried, together */
-#define CHANGE_US  USEC_PER_SEC	      /* while members change nobody has a quorum for a moment */
-#define RETRY_MS   100
-#define CANDIDATES_MAX  8	     /* at once: others of this user have connections, too */
-#define CANDIDATE_TIMEOUT_US 500000ULL /* whoever has begun to answer ends soon */
+#define LOCAL_TIMEOUT_US (5 * USEC_PER_SEC) /* Timeout for the local agent. */
+#define SEARCH_US	 (2 * USEC_PER_SEC) /* Timeout for all candidates together. */
+#define CHANGE_US	 USEC_PER_SEC /* During a membership change, no node has quorum for a moment. */
+#define RETRY_MS	 100
+/* Limits parallel connections, since the same user may have other clients. */
+#define CANDIDATES_MAX	     8
+#define CANDIDATE_TIMEOUT_US 500000ULL /* A node that has started to reply will finish soon. */
 
-/* What the agent says of the cluster; with the servers if `servers`. */
-static int query_status(struct varlink_client *client, bool servers, uint64_t timeout_us, json_t **ret)
+/* Fetches the cluster status, including the node list if `servers` is set. */
+static int query_status(struct varlink_client *client, bool servers, uint64_t timeout_us,
+			json_t **ret)
 {
 	json_t *reply = NULL;
 	json_t *lists =
@@ -35,27 +40,29 @@ static int query_status(struct varlink_client *client, bool servers, uint64_t ti
 static bool is_quorate(struct varlink_client *client, uint64_t timeout_us)
 {
 	json_t *status = NULL;
-	bool quorate =
-		query_status(client, false, timeout_us, &status) >= 0 && field_get_bool(status, "quorate");
+	bool quorate = query_status(client, false, timeout_us, &status) >= 0 &&
+		       field_get_bool(status, "quorate");
 
 	json_decref(status);
 	return quorate;
 }
 
-/* ---- those that are tried ---- */
+/* ---- Candidates ---- */
 
 struct candidate {
 	const char *name;
-	struct varlink_client *client; /* NULL: it is none, or cannot be reached */
+	struct varlink_client *client; /* NULL if the node is not a member or is unreachable. */
 };
 
 static bool is_node_reachable(const json_t *server)
 {
-	return !field_equals(server, "state", "silent") && !field_equals(server, "state", "unknown");
+	return !field_equals(server, "state", "silent") &&
+	       !field_equals(server, "state", "unknown");
 }
 
-/* Begins to connect to other nodes, first to those that this node hears. */
-static size_t connect_candidates(const char *path, const json_t *status, struct candidate candidates[CANDIDATES_MAX])
+/* Starts connecting to other nodes, preferring those from which this node receives heartbeats. */
+static size_t connect_candidates(const char *path, const json_t *status,
+				 struct candidate candidates[CANDIDATES_MAX])
 {
 	const json_t *server;
 	size_t n = 0;
@@ -64,7 +71,8 @@ static size_t connect_candidates(const char *path, const json_t *status, struct 
 		field_each (server, status, "servers") {
 			struct candidate *t = &candidates[n];
 
-			if (n == CANDIDATES_MAX || field_get_bool(server, "self") || is_node_reachable(server) == unreachable)
+			if (n == CANDIDATES_MAX || field_get_bool(server, "self") ||
+			    is_node_reachable(server) == unreachable)
 				continue;
 			*t = (struct candidate){.name = field_get_string(server, "name")};
 			n += varlink_client_start_connect(path, t->name, &t->client) >= 0;
@@ -72,17 +80,18 @@ static size_t connect_candidates(const char *path, const json_t *status, struct 
 	return n;
 }
 
-/* The next node of which the channel says whether there is a way to it; false: none in time. */
-static bool wait_for_candidate(struct candidate candidates[CANDIDATES_MAX], size_t n, ha_time until, size_t *ret)
+/* Waits until the proxy reports a result for any candidate. Returns false on timeout. */
+static bool wait_for_candidate(struct candidate candidates[CANDIDATES_MAX], size_t n, ha_time until,
+			       size_t *ret)
 {
 	struct pollfd fds[CANDIDATES_MAX];
 	uint64_t left_us = ha_time_since(until, clock_boottime());
 	bool any = false;
 
 	for (size_t i = 0; i < n; i++) {
-		fds[i] =
-			(struct pollfd){.fd = candidates[i].client ? varlink_client_fd(candidates[i].client) : -1,
-					.events = POLLIN};
+		fds[i] = (struct pollfd){
+			.fd = candidates[i].client ? varlink_client_fd(candidates[i].client) : -1,
+			.events = POLLIN};
 		any |= candidates[i].client != NULL;
 	}
 	if (!any || left_us == 0 || poll(fds, n, (int)(left_us / USEC_PER_MSEC) + 1) <= 0)
@@ -95,7 +104,7 @@ static bool wait_for_candidate(struct candidate candidates[CANDIDATES_MAX], size
 	return false;
 }
 
-/* -EINPROGRESS: some answer, but none of them has a quorum. */
+/* Returns -EINPROGRESS if some nodes reply but none has quorum. */
 static int find_quorate_peer(const char *path, const json_t *status, struct varlink_member *ret)
 {
 	ha_time until = ha_time_add(clock_boottime(), SEARCH_US);
@@ -119,7 +128,7 @@ static int find_quorate_peer(const char *path, const json_t *status, struct varl
 	return r;
 }
 
-/* Of a cluster that was stopped every node knows all. */
+/* If the whole cluster was stopped, every node knows the complete state. */
 static bool have_all_nodes_left(const json_t *status)
 {
 	const json_t *server;
@@ -138,7 +147,9 @@ static int try_find_member(const char *path, struct varlink_member *ret)
 
 	*ret = (struct varlink_member){0};
 	if (r >= 0)
-		r = is_quorate(client, LOCAL_TIMEOUT_US) ? 0 : query_status(client, true, LOCAL_TIMEOUT_US, &status);
+		r = is_quorate(client, LOCAL_TIMEOUT_US)
+			    ? 0
+			    : query_status(client, true, LOCAL_TIMEOUT_US, &status);
 	(void)varlink_client_free(client);
 	if (r < 0 || !status)
 		return r;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What the agent and the keeper of a PostgreSQL tell each other (include/postgres.h). */
+/* Messages between the agent and a PostgreSQL supervisor (include/postgres.h). */
 #include "include/postgres.h"
 
 #include "util/cleanup.h"
@@ -22,7 +22,9 @@ static json_t *addresses_to_json(const char addresses[LINKS_MAX][INET6_ADDRSTRLE
 	return list;
 }
 
-/* Such texts become parts of the server's configuration. */
+/*
+ * These strings end up in the server's configuration, so only the allowed characters are accepted.
+ */
 static bool copy_validated_string(const char *text, const char *allowed, char *ret, size_t size)
 {
 	if (!text || strlen(text) >= size || text[strspn(text, allowed)])
@@ -35,7 +37,7 @@ static bool addresses_from_json(const json_t *list, char ret[LINKS_MAX][INET6_AD
 {
 	for (size_t i = 0; i < LINKS_MAX && i < json_array_size(list); i++)
 		if (!copy_validated_string(json_string_value(json_array_get(list, i)),
-			       "0123456789abcdef.:", ret[i], INET6_ADDRSTRLEN))
+					   "0123456789abcdef.:", ret[i], INET6_ADDRSTRLEN))
 			return false;
 	return json_array_size(list) > 0;
 }
@@ -43,12 +45,13 @@ static bool addresses_from_json(const json_t *list, char ret[LINKS_MAX][INET6_AD
 json_t *postgres_directive_to_json(const struct postgres_directive *clearance)
 {
 	return json_pack("{s:s, s:o, s:o, s:s, s:I, s:b, s:b, s:b, s:I, s:b, s:b, s:I}", "other",
-			 clearance->peer, "theirs", addresses_to_json(clearance->peer_addresses), "ours",
-			 addresses_to_json(clearance->local_addresses), "secret", clearance->secret,
-			 "timeout_ms", (json_int_t)clearance->timeout_ms, "there", clearance->peer_is_member,
-			 "follow", clearance->follow, "old", clearance->stale, "chosen",
-			 (json_int_t)clearance->chosen, "doubt", clearance->newest_unknown, "go_on",
-			 clearance->allow_async, "change", (json_int_t)clearance->change);
+			 clearance->peer, "theirs", addresses_to_json(clearance->peer_addresses),
+			 "ours", addresses_to_json(clearance->local_addresses), "secret",
+			 clearance->secret, "timeout_ms", (json_int_t)clearance->timeout_ms,
+			 "there", clearance->peer_is_member, "follow", clearance->follow, "old",
+			 clearance->stale, "chosen", (json_int_t)clearance->chosen, "doubt",
+			 clearance->newest_unknown, "go_on", clearance->allow_async, "change",
+			 (json_int_t)clearance->change);
 }
 
 int postgres_directive_from_json(const json_t *json, struct postgres_directive *ret)
@@ -84,10 +87,10 @@ int postgres_directive_from_json(const json_t *json, struct postgres_directive *
 json_t *postgres_report_to_json(const struct postgres_report *r)
 {
 	return json_pack("{s:s, s:i, s:i, s:I, s:b, s:b, s:b, s:b, s:I, s:s}", "other", r->peer,
-			 "copy", r->replica_state, "percent", r->percent, "change", (json_int_t)r->change,
-			 "promoted", r->promoted, "in_sync", r->in_sync, "frozen", r->frozen,
-			 "ahead", r->ahead, "behind_bytes", (json_int_t)r->behind_bytes, "problem",
-			 r->problem);
+			 "copy", r->replica_state, "percent", r->percent, "change",
+			 (json_int_t)r->change, "promoted", r->promoted, "in_sync", r->in_sync,
+			 "frozen", r->frozen, "ahead", r->ahead, "behind_bytes",
+			 (json_int_t)r->behind_bytes, "problem", r->problem);
 }
 
 int postgres_report_from_json(const json_t *json, struct postgres_report *ret)
@@ -112,7 +115,8 @@ int postgres_report_from_json(const json_t *json, struct postgres_report *ret)
 					.ahead = ahead,
 					.behind_bytes = behind};
 	(void)snprintf(ret->peer, sizeof ret->peer, "%s", other);
-	for (size_t i = 0; i < sizeof ret->problem - 1 && problem[i]; i++) /* a line of the log */
+	/* The text will be logged, so keep it printable. */
+	for (size_t i = 0; i < sizeof ret->problem - 1 && problem[i]; i++)
 		ret->problem[i] = (char)(problem[i] < ' ' || problem[i] > '~' ? '?' : problem[i]);
 	return 0;
 }
@@ -144,7 +148,8 @@ int postgres_receive_message(int fd, json_t **ret)
 	return *ret ? 0 : -EBADMSG;
 }
 
-static int create_supervisor_socket(const char *run_directory, const char *name, struct sockaddr_un *ret)
+static int create_supervisor_socket(const char *run_directory, const char *name,
+				    struct sockaddr_un *ret)
 {
 	int fd;
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The listening socket and its clients on sd-event. Nobody is waited for: each client has a
- * bounded queue in each direction, does a bounded amount of work per turn, and is dropped when
- * it does not read what it asked for.
+ * The Varlink server on sd-event. It never blocks on a client: each client has a bounded queue in
+ * each direction, gets a bounded amount of work per loop iteration, and is disconnected if it does
+ * not read its replies.
  */
 #include "ctl/internal.h"
 #include "util/clock.h"
@@ -16,21 +16,22 @@
 #include <sys/socket.h>
 
 /* Heartbeats and timers of the agent come first. */
-#define VARLINK_PRIORITY	 (SD_EVENT_PRIORITY_NORMAL + 10)
+#define VARLINK_PRIORITY   (SD_EVENT_PRIORITY_NORMAL + 10)
 #define ACCEPTS_PER_WAKEUP 16
-#define ACCEPT_PAUSE_US	 1000000ULL /* out of descriptors: look again after that */
-#define READ_BYTES	 16384
+#define ACCEPT_PAUSE_US	   1000000ULL /* Retry interval after running out of descriptors. */
+#define READ_BYTES	   16384
 
 struct varlink_conn {
-	struct varlink_session session; /* first: callbacks of the session cast back */
+	/* Must be first, because session callbacks cast back to the connection. */
+	struct varlink_session session;
 	struct varlink_server *server;
 	int fd;
-	bool end_of_input; /* it will send nothing more, but may still read */
+	bool end_of_input; /* The client will send nothing more, but may still read. */
 	sd_event_source *io, *deferred, *slow_timer;
 	LIST_ENTRY(varlink_conn) entry;
 };
 
-/* How much one client has got done without a break. */
+/* Work done for one client since it last yielded. */
 struct time_slice {
 	ha_time start;
 	unsigned int calls;
@@ -53,14 +54,16 @@ struct varlink_server {
 
 static void close_client(int fd, uid_t uid)
 {
-	_varlink_close_timer_ struct varlink_close_timer timer = varlink_close_timer_start(uid != 0);
+	_varlink_close_timer_ struct varlink_close_timer timer =
+		varlink_close_timer_start(uid != 0);
 
 	(void)close(fd);
 }
 
 static ssize_t conn_recv(const struct varlink_conn *conn, void *buf, size_t n)
 {
-	_varlink_close_timer_ struct varlink_close_timer timer = varlink_close_timer_start(conn->session.peer.uid != 0);
+	_varlink_close_timer_ struct varlink_close_timer timer =
+		varlink_close_timer_start(conn->session.peer.uid != 0);
 
 	return recv(conn->fd, buf, n, MSG_DONTWAIT);
 }
@@ -88,7 +91,10 @@ static void conn_drop(struct varlink_conn *conn, const char *reason)
 	conn_free(conn);
 }
 
-/* Sends what waits. 1: something went out; 0: the socket is full, or nothing waits; -errno. */
+/*
+ * Sends queued replies. Returns 1 if any bytes were sent, 0 if the socket is full or nothing is
+ * queued, or -errno.
+ */
 static int conn_flush(struct varlink_conn *conn)
 {
 	struct varlink_buffer *out = &conn->session.out;
@@ -108,7 +114,10 @@ static int conn_flush(struct varlink_conn *conn)
 	return progress;
 }
 
-/* Reads at most a buffer of what the session has room for. -errno if the client is lost. */
+/*
+ * Reads at most one buffer, limited by the session's free space. Returns -errno if the connection
+ * is lost.
+ */
 static int conn_read(struct varlink_conn *conn)
 {
 	char buf[READ_BYTES];
@@ -127,7 +136,7 @@ static int conn_read(struct varlink_conn *conn)
 	return varlink_session_add_input(&conn->session, buf, (size_t)n);
 }
 
-/* The time that a client may leave its replies unread starts, starts again, or stops. */
+/* Starts, restarts or stops the timer that limits how long replies may stay unread. */
 static int conn_update_slow_timer(struct varlink_conn *conn, bool progress)
 {
 	int enabled, r;
@@ -164,7 +173,6 @@ static int conn_update_events(struct varlink_conn *conn, bool progress, bool aga
 	return conn_update_slow_timer(conn, progress);
 }
 
-/* Nothing is left to do for it. */
 static bool is_conn_finished(const struct varlink_conn *conn)
 {
 	const struct varlink_session *session = &conn->session;
@@ -174,19 +182,21 @@ static bool is_conn_finished(const struct varlink_conn *conn)
 	return session->close_reason || (conn->end_of_input && !session->call);
 }
 
-/* Handles a request. False: there is none to handle now. */
+/* Handles one request. Returns false if none is ready. */
 static bool conn_handle_request(struct varlink_conn *conn, struct time_slice *slice)
 {
 	bool again = varlink_session_handle_next(&conn->session);
 
 	slice->calls++;
 	slice->exhausted = slice->calls >= VARLINK_CALLS_PER_SLICE ||
-		     ha_time_since(clock_boottime(), slice->start) >= VARLINK_SLICE_US;
+			   ha_time_since(clock_boottime(), slice->start) >= VARLINK_SLICE_US;
 	return again;
 }
 
-/* Sends replies and handles requests until one of them has to wait, or it had its share: then it
- * goes on in its next turn. May free `conn`. */
+/*
+ * Sends replies and handles requests until it would block or the time slice is used up; the rest is
+ * deferred. May free `conn`.
+ */
 static void conn_process_requests(struct varlink_conn *conn)
 {
 	struct time_slice slice = {.start = clock_boottime()};
@@ -195,7 +205,7 @@ static void conn_process_requests(struct varlink_conn *conn)
 
 	while (again && !slice.exhausted) {
 		r = conn_flush(conn);
-		if (r < 0) { /* it has gone: an everyday matter */
+		if (r < 0) { /* The client has disconnected, which is not worth logging. */
 			conn_free(conn);
 			return;
 		}
@@ -218,14 +228,17 @@ static void conn_process_requests(struct varlink_conn *conn)
 		conn_drop(conn, strerror(-r));
 }
 
-/* Both directions of the connection are shut: nobody is left to read a reply. What it sent before
- * is still carried out, as far as one turn goes. */
+/*
+ * The client has closed the connection and cannot read replies. Requests that it has already sent
+ * are still executed, for up to one time slice.
+ */
 static void conn_drain_requests(struct varlink_conn *conn)
 {
 	struct time_slice slice = {.start = clock_boottime()};
 
 	do
-		varlink_buffer_consume(&conn->session.out, varlink_buffer_length(&conn->session.out));
+		varlink_buffer_consume(&conn->session.out,
+				       varlink_buffer_length(&conn->session.out));
 	while (conn_handle_request(conn, &slice) && !slice.exhausted);
 }
 
@@ -258,13 +271,13 @@ static int on_slow_client_timeout(sd_event_source *, uint64_t, void *userdata)
 	return 0;
 }
 
-/* Not at once: the caller may be in the middle of something with the call. */
+/* Processing is deferred because the caller may still be using the call. */
 static void on_session_changed(struct varlink_session *session)
 {
 	struct varlink_conn *conn = (struct varlink_conn *)session;
 
 	if (sd_event_source_set_enabled(conn->deferred, SD_EVENT_ONESHOT) < 0)
-		session->overrun = true; /* noticed with its next event */
+		session->overrun = true; /* The connection is closed at its next event. */
 }
 
 static int conn_add_sources(struct varlink_conn *conn)
@@ -281,8 +294,8 @@ static int conn_add_sources(struct varlink_conn *conn)
 	r = sd_event_source_set_enabled(conn->deferred, SD_EVENT_OFF);
 	if (r < 0)
 		return r;
-	r = sd_event_add_time_relative(event, &conn->slow_timer, CLOCK_MONOTONIC, conn->server->slow_us,
-				       0, on_slow_client_timeout, conn);
+	r = sd_event_add_time_relative(event, &conn->slow_timer, CLOCK_MONOTONIC,
+				       conn->server->slow_us, 0, on_slow_client_timeout, conn);
 	if (r < 0)
 		return r;
 	r = sd_event_source_set_enabled(conn->slow_timer, SD_EVENT_OFF);
@@ -294,7 +307,7 @@ static int conn_add_sources(struct varlink_conn *conn)
 	return r;
 }
 
-/* Takes over `fd`. */
+/* Takes ownership of `fd`. */
 static int conn_new(struct varlink_server *server, int fd, const struct varlink_peer *peer)
 {
 	struct varlink_conn *conn = calloc(1, sizeof(*conn));
@@ -323,7 +336,8 @@ int varlink_call_get_socket(const struct varlink_call *call)
 
 /* ---- accepting ---- */
 
-static bool has_connection_slot(const struct varlink_server *server, const struct varlink_peer *peer)
+static bool has_connection_slot(const struct varlink_server *server,
+				const struct varlink_peer *peer)
 {
 	unsigned int all = 0, others = 0, same = 0, no_access = 0;
 	const struct varlink_conn *conn;
@@ -340,7 +354,8 @@ static bool has_connection_slot(const struct varlink_server *server, const struc
 		return all < VARLINK_CLIENTS_MAX;
 	if (peer->access == VARLINK_ACCESS_NONE && no_access >= VARLINK_CLIENTS_NO_ACCESS_MAX)
 		return false;
-	return same < VARLINK_CLIENTS_UID_MAX && others < VARLINK_CLIENTS_MAX - VARLINK_CLIENTS_ROOT;
+	return same < VARLINK_CLIENTS_UID_MAX &&
+	       others < VARLINK_CLIENTS_MAX - VARLINK_CLIENTS_ROOT;
 }
 
 static unsigned int count_user_connections(const struct varlink_server *server, uid_t uid)
@@ -353,18 +368,22 @@ static unsigned int count_user_connections(const struct varlink_server *server, 
 	return n;
 }
 
-/* No user can keep out others: who has most of the places gives one up to who has fewer, the oldest
- * of those that ask nothing, else of all. */
+/*
+ * Keeps one user from locking out others: the user with the most connections loses one to a user
+ * with fewer. The oldest idle connection is chosen, or else the oldest of all.
+ */
 static void evict_connection(struct varlink_server *server, const struct varlink_peer *peer)
 {
-	unsigned int most = 2 * count_user_connections(server, peer->uid) + 4; /* a user with 2 more */
+	/* The victim must have at least two more connections. */
+	unsigned int most = 2 * count_user_connections(server, peer->uid) + 4;
 	struct varlink_conn *last = NULL, *conn = NULL;
 
 	if (peer->uid == 0 || peer->access == VARLINK_ACCESS_NONE)
 		return;
 	LIST_FOREACH (conn, &server->conns, entry) {
 		const struct varlink_session *session = &conn->session;
-		unsigned int weight = 2 * count_user_connections(server, session->peer.uid) + !session->call;
+		unsigned int weight =
+			2 * count_user_connections(server, session->peer.uid) + !session->call;
 
 		if (session->peer.uid == 0 || weight < most)
 			continue;
@@ -375,7 +394,7 @@ static void evict_connection(struct varlink_server *server, const struct varlink
 		conn_drop(last, "another user needs a connection, and this one has most of them");
 }
 
-/* Says why in the place of the reply to a call that it will not be able to make. */
+/* Sends the Busy error, which the client will read as the reply to its first call. */
 static void send_busy_error(int fd)
 {
 	static const char busy[] = "{\"error\":\"io.holdfast.Agent.Busy\",\"parameters\":{}}";
@@ -383,7 +402,10 @@ static void send_busy_error(int fd)
 	(void)send(fd, busy, sizeof(busy), MSG_DONTWAIT | MSG_NOSIGNAL); /* best effort */
 }
 
-/* 0: one was accepted or turned away; -EAGAIN: none waits; -errno: cannot accept now. */
+/*
+ * Returns 0 if a client was accepted or rejected, -EAGAIN if none is waiting, or another -errno if
+ * accepting failed.
+ */
 static int accept_client(struct varlink_server *server)
 {
 	_cleanup_close_ int fd = -1;
@@ -473,7 +495,8 @@ static int server_add_sources(struct varlink_server *server)
 	return sd_event_source_set_enabled(server->accept_pause, SD_EVENT_OFF);
 }
 
-int varlink_server_new(sd_event *event, const struct varlink_server_config *config, struct varlink_server **ret)
+int varlink_server_new(sd_event *event, const struct varlink_server_config *config,
+		       struct varlink_server **ret)
 {
 	_cleanup_(cleanup_server) struct varlink_server *server = calloc(1, sizeof(*server));
 	int r;
@@ -513,7 +536,7 @@ struct varlink_server *varlink_server_free(struct varlink_server *server)
 	server->accept_pause = sd_event_source_disable_unref(server->accept_pause);
 	while ((conn = LIST_FIRST(&server->conns))) {
 		/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): conn_free() unlinks conn */
-		(void)conn_flush(conn); /* a last reply, if the socket takes it */
+		(void)conn_flush(conn); /* Try to deliver a last reply. */
 		conn_free(conn);
 	}
 	varlink_listener_close(&server->listener);

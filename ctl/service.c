@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The interface every Varlink service has, and the errors for what is not there. */
+/* Implements org.varlink.service, and the errors for unknown interfaces, methods and parameters. */
 #include "ctl/internal.h"
 
 #include <errno.h>
@@ -8,7 +8,7 @@
 
 #define SERVICE_INTERFACE "org.varlink.service"
 
-/* the *.varlink files */
+/* Contents of the *.varlink files, embedded by the build. */
 extern const char agent_varlink[], service_varlink[];
 
 static const char *skip_blank_and_comments(const char *s)
@@ -21,7 +21,8 @@ static const char *skip_blank_and_comments(const char *s)
 	}
 }
 
-int varlink_service_init(struct varlink_service *service, const struct varlink_server_config *config)
+int varlink_service_init(struct varlink_service *service,
+			 const struct varlink_server_config *config)
 {
 	memcpy(service, config, sizeof *config);
 	if (!service->interface_description)
@@ -34,14 +35,14 @@ int varlink_service_init(struct varlink_service *service, const struct varlink_s
 
 static void handle_get_info(struct varlink_call *call, const struct varlink_service *service)
 {
-	varlink_reply(call, json_pack("{s:s, s:s, s:s, s:s, s:[s, s]}", "vendor", "Holdfast", "product",
-				  "Holdfast agent", "version", HOLDFAST_VERSION, "url",
-				  "man:holdfastd(8)", "interfaces", SERVICE_INTERFACE,
-				  service->interface));
+	varlink_reply(call, json_pack("{s:s, s:s, s:s, s:s, s:[s, s]}", "vendor", "Holdfast",
+				      "product", "Holdfast agent", "version", HOLDFAST_VERSION,
+				      "url", "man:holdfastd(8)", "interfaces", SERVICE_INTERFACE,
+				      service->interface));
 }
 
 static void handle_get_description(struct varlink_call *call, const struct varlink_service *service,
-			    const json_t *parameters)
+				   const json_t *parameters)
 {
 	const char *interface = json_string_value(json_object_get(parameters, "interface"));
 	const char *text;
@@ -56,14 +57,14 @@ static void handle_get_description(struct varlink_call *call, const struct varli
 		text = service->interface_description;
 	} else {
 		varlink_reply_error(call, SERVICE_INTERFACE ".InterfaceNotFound",
-				json_pack("{s:s}", "interface", interface));
+				    json_pack("{s:s}", "interface", interface));
 		return;
 	}
 	varlink_reply(call, json_pack("{s:s}", "description", text));
 }
 
-void varlink_dispatch_builtin(struct varlink_call *call, const struct varlink_service *service, const char *method,
-		      json_t *parameters)
+void varlink_dispatch_builtin(struct varlink_call *call, const struct varlink_service *service,
+			      const char *method, json_t *parameters)
 {
 	if (strcmp(method, SERVICE_INTERFACE ".GetInfo") == 0)
 		handle_get_info(call, service);
@@ -73,7 +74,9 @@ void varlink_dispatch_builtin(struct varlink_call *call, const struct varlink_se
 		varlink_reply_unknown_method(call, service, method);
 }
 
-/* What follows "method NAME(" at the beginning of a line; NULL: no such line. */
+/*
+ * Returns the text after "method NAME(" at the start of a line, or NULL if there is no such line.
+ */
 static const char *find_method_signature(const char *description, const char *name)
 {
 	static const char keyword[] = "method";
@@ -97,7 +100,10 @@ static const char *find_method_signature(const char *description, const char *na
 	return NULL;
 }
 
-/* `s` is behind the "(" of a method: its members are "NAME: TYPE", and a type may have others. */
+/*
+ * `s` points just after the "(" of a method. Parameters have the form "NAME: TYPE", and types may
+ * be nested.
+ */
 static bool signature_has_parameter(const char *s, const char *name)
 {
 	int depth = 1;
@@ -115,10 +121,11 @@ static bool signature_has_parameter(const char *s, const char *name)
 	return false;
 }
 
-const char *varlink_find_unknown_parameter(const struct varlink_service *service, const char *method,
-				const json_t *parameters)
+const char *varlink_find_unknown_parameter(const struct varlink_service *service,
+					   const char *method, const json_t *parameters)
 {
-	json_t *all = (json_t *)(uintptr_t)parameters; /* it only reads */
+	/* The iterator does not modify the object. */
+	json_t *all = (json_t *)(uintptr_t)parameters;
 	const char *dot = strrchr(method, '.'), *described = NULL;
 
 	if (json_object_size(parameters) > 0 && dot)
@@ -131,7 +138,7 @@ const char *varlink_find_unknown_parameter(const struct varlink_service *service
 }
 
 void varlink_reply_unknown_method(struct varlink_call *call, const struct varlink_service *service,
-			 const char *method)
+				  const char *method)
 {
 	const char *dot = strrchr(method, '.');
 	size_t n = dot ? (size_t)(dot - method) : 0;
@@ -143,7 +150,7 @@ void varlink_reply_unknown_method(struct varlink_call *call, const struct varlin
 	} else if (dot &&
 		   (n != strlen(SERVICE_INTERFACE) || memcmp(method, SERVICE_INTERFACE, n) != 0)) {
 		varlink_reply_error(call, SERVICE_INTERFACE ".InterfaceNotFound",
-				json_pack("{s:s%}", "interface", method, n));
+				    json_pack("{s:s%}", "interface", method, n));
 		return;
 	}
 	varlink_reply_error(call, error, json_pack("{s:s}", "method", method));

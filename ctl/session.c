@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * One client's side of the Varlink protocol, without a descriptor: requests are cut out of the
- * bytes that were fed, checked, handed to their method one at a time, and replies are queued.
- * A request that is not one ends the session after an error reply.
+ * The Varlink protocol for one client, without I/O. Requests are parsed from the input buffer,
+ * validated and dispatched one at a time, and replies are queued. A malformed request ends the
+ * session after an error reply.
  */
 #include "ctl/internal.h"
 #include "util/parse.h"
@@ -15,7 +15,7 @@
 
 struct varlink_call {
 	struct varlink_session *session;
-	const char *method; /* of the table */
+	const char *method; /* Points into the method table. */
 	bool more, oneway;
 };
 
@@ -27,7 +27,7 @@ struct request {
 
 /* ---- replies ---- */
 
-/* Takes over `message`. */
+/* Takes ownership of `message`. */
 static void send_message(struct varlink_session *session, json_t *message)
 {
 	_cleanup_json_ json_t *owned = message;
@@ -35,8 +35,9 @@ static void send_message(struct varlink_session *session, json_t *message)
 
 	if (owned)
 		text = json_dumps(owned, JSON_COMPACT);
-	/* Without memory for a reply the client could wait for it for ever: drop it. */
-	if (!text || varlink_buffer_append(&session->out, text, strlen(text) + 1, VARLINK_QUEUE_MAX) < 0)
+	/* If the reply cannot be queued, disconnect the client so that it does not wait forever. */
+	if (!text ||
+	    varlink_buffer_append(&session->out, text, strlen(text) + 1, VARLINK_QUEUE_MAX) < 0)
 		session->overrun = true;
 }
 
@@ -77,7 +78,7 @@ void varlink_reply_error(struct varlink_call *call, const char *error, json_t *p
 void varlink_reply_invalid_param(struct varlink_call *call, const char *parameter)
 {
 	varlink_reply_error(call, "org.varlink.service.InvalidParameter",
-			json_pack("{s:s}", "parameter", parameter));
+			    json_pack("{s:s}", "parameter", parameter));
 }
 
 void varlink_finish_delegated_call(struct varlink_call *call, bool complete)
@@ -91,7 +92,7 @@ bool varlink_reply_more(struct varlink_call *call, json_t *parameters)
 {
 	struct varlink_session *session = call->session;
 
-	/* Whether "more" was said is the client's choice, so it must not be trusted to be true. */
+	/* The client decides whether to set "more", so handlers cannot rely on it. */
 	if (!call->more || session->overrun) {
 		json_decref(parameters);
 		return !session->overrun;
@@ -146,7 +147,8 @@ const char *varlink_call_origin(const struct varlink_call *call)
 	return call->session->origin[0] ? call->session->origin : NULL;
 }
 
-char *varlink_call_format_requester(const struct varlink_call *call, char requester[VARLINK_REQUESTER_SIZE])
+char *varlink_call_format_requester(const struct varlink_call *call,
+				    char requester[VARLINK_REQUESTER_SIZE])
 {
 	const char *origin = varlink_call_origin(call), *name = call->session->requester;
 	unsigned int uid = varlink_call_uid(call);
@@ -162,9 +164,10 @@ char *varlink_call_format_requester(const struct varlink_call *call, char reques
 		(void)snprintf(requester, VARLINK_REQUESTER_SIZE, "%s", user);
 	else if (call->session->peer.may_impersonate && !origin)
 		(void)snprintf(requester, VARLINK_REQUESTER_SIZE, "%s", name);
-	else /* anybody could claim that name: the real user stands beside it */
+	else /* Any client could claim this name, so the real user is shown next to it. */
 		(void)snprintf(requester, VARLINK_REQUESTER_SIZE, "%.*s (%s)",
-			       (int)utf8_prefix_length(name, strlen(name), VARLINK_REQUESTER_SIZE - 4 - strlen(user)),
+			       (int)utf8_prefix_length(name, strlen(name),
+						       VARLINK_REQUESTER_SIZE - 4 - strlen(user)),
 			       name, user);
 	return requester;
 }
@@ -181,7 +184,7 @@ void varlink_handle_introduce(struct varlink_call *call, json_t *parameters, voi
 	varlink_reply(call, NULL);
 }
 
-/* ---- lowering ---- */
+/* ---- Lowering access ---- */
 
 void varlink_handle_lower_access(struct varlink_call *call, json_t *parameters, void *)
 {
@@ -192,13 +195,16 @@ void varlink_handle_lower_access(struct varlink_call *call, json_t *parameters, 
 	const json_t *uid = json_object_get(parameters, "uid");
 	json_int_t id = json_is_integer(uid) ? json_integer_value(uid) : -1;
 
-	/* Only root can speak for others, and only once: who came through stays who it is. */
+	/*
+	 * Only root may act for another user, and only once, so a forwarded client cannot change
+	 * its identity.
+	 */
 	if (session->peer.uid != 0 || session->origin[0]) {
 		varlink_reply_error(call, "io.holdfast.Agent.PermissionDenied",
-				json_pack("{s:s}", "needs", "root"));
+				    json_pack("{s:s}", "needs", "root"));
 		return;
 	}
-	/* "none" is for another site: it has methods of its own, which are for nobody else */
+	/* "none" is used for other sites, which have their own dedicated methods. */
 	if (wanted == VARLINK_ACCESS_NONE && (!access || strcmp(access, "none") != 0)) {
 		varlink_reply_invalid_param(call, "access");
 		return;
@@ -220,7 +226,7 @@ void varlink_handle_lower_access(struct varlink_call *call, json_t *parameters, 
 
 /* ---- requests ---- */
 
-/* The last words to a client that does not speak Varlink. */
+/* Sends a final error to a client that violates the Varlink protocol. */
 static void reject_session(struct varlink_session *session, const char *reason)
 {
 	session->close_reason = reason;
@@ -241,7 +247,7 @@ static bool parse_request_flag(const json_t *message, const char *name, bool *re
 	return true;
 }
 
-/* Returns what is wrong with it, or NULL. */
+/* Returns an error message, or NULL if the request is valid. */
 static const char *parse_request(json_t *message, struct request *ret)
 {
 	struct request request = {0};
@@ -264,7 +270,8 @@ static const char *parse_request(json_t *message, struct request *ret)
 	return NULL;
 }
 
-static const struct varlink_method *find_method(const struct varlink_service *service, const char *name)
+static const struct varlink_method *find_method(const struct varlink_service *service,
+						const char *name)
 {
 	for (const struct varlink_method *m = service->methods; m && m->name; m++)
 		if (strcmp(m->name, name) == 0)
@@ -272,16 +279,18 @@ static const struct varlink_method *find_method(const struct varlink_service *se
 	return NULL;
 }
 
-static void reply_permission_denied(struct varlink_call *call, const struct varlink_service *service,
-			  enum varlink_access needs)
+static void reply_permission_denied(struct varlink_call *call,
+				    const struct varlink_service *service,
+				    enum varlink_access needs)
 {
 	varlink_reply_error(call, "io.holdfast.Agent.PermissionDenied",
-			json_pack("{s:s, s:s*}", "needs", varlink_access_to_string(needs), "group",
-				  service->group[needs]));
+			    json_pack("{s:s, s:s*}", "needs", varlink_access_to_string(needs),
+				      "group", service->group[needs]));
 }
 
 /* `parameters` is an object. */
-static void dispatch_call(struct varlink_call *call, const struct request *request, json_t *parameters)
+static void dispatch_call(struct varlink_call *call, const struct request *request,
+			  json_t *parameters)
 {
 	const struct varlink_session *session = call->session;
 	const struct varlink_service *service = session->service;
@@ -292,7 +301,7 @@ static void dispatch_call(struct varlink_call *call, const struct request *reque
 		varlink_reply_invalid_param(call, "upgrade");
 		return;
 	}
-	if (request->more && request->oneway) { /* many replies and none at all */
+	if (request->more && request->oneway) { /* These two flags contradict each other. */
 		varlink_reply_invalid_param(call, "oneway");
 		return;
 	}
@@ -309,7 +318,10 @@ static void dispatch_call(struct varlink_call *call, const struct request *reque
 		reply_permission_denied(call, service, method->access);
 		return;
 	}
-	/* Methods for other sites take unknown parameters: a site may run another version. */
+	/*
+	 * Methods for other sites accept unknown parameters, because a site may run another
+	 * version.
+	 */
 	unknown = method->access == VARLINK_ACCESS_NONE
 			  ? NULL
 			  : varlink_find_unknown_parameter(service, method->name, parameters);
@@ -359,7 +371,8 @@ static void handle_message(struct varlink_session *session, const char *text, si
 
 size_t varlink_session_input_space(const struct varlink_session *session)
 {
-	return session->close_reason ? 0 : VARLINK_MESSAGE_MAX - varlink_buffer_length(&session->in);
+	return session->close_reason ? 0
+				     : VARLINK_MESSAGE_MAX - varlink_buffer_length(&session->in);
 }
 
 int varlink_session_add_input(struct varlink_session *session, const void *data, size_t n)
@@ -392,7 +405,8 @@ void varlink_session_cleanup(struct varlink_session *session)
 		session->on_change = NULL;
 		if (session->service->on_call_aborted)
 			session->service->on_call_aborted(call, session->service->userdata);
-		assert(session->call == call); /* it must be forgotten, not answered */
+		/* The callback must drop the call without replying. */
+		assert(session->call == call);
 		session->call = NULL;
 		free(call);
 	}

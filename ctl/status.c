@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The table of what a status consists of, and objects that are made by it. */
+/* Defines the status field tables and encodes status objects as JSON. */
 #include "include/status.h"
 
 /* ---- the table ---- */
@@ -48,7 +48,8 @@ json_t *status_encode_object(const struct status_field *fields, const void *obje
 	int r = json ? 0 : -1;
 
 	for (const struct status_field *f = fields; f->name; f++)
-		if (f->offset != STATUS_ALSO) /* after a failure, too: the lists must be taken over */
+		/* Continue after a failure, so that all nested JSON values are consumed. */
+		if (f->offset != STATUS_ALSO)
 			r |= json_object_set_new(json, f->name, encode_field_value(f, object));
 	if (r == 0)
 		return json;

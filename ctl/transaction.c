@@ -15,20 +15,24 @@
 #include <string.h>
 #include <sys/random.h>
 
-#define CALL_TIMEOUT_US	   (5 * USEC_PER_SEC)
-#define CHUNK_BYTES	   (VARLINK_MESSAGE_MAX - 4096) /* of a text in one message, as JSON */
+#define CALL_TIMEOUT_US (5 * USEC_PER_SEC)
+/* JSON-encoded size of the text in one message. */
+#define CHUNK_BYTES	   (VARLINK_MESSAGE_MAX - 4096)
 #define PREPARE_TIMEOUT_US 40000000ULL
-#define CONNECT_RETRY_US		   (10 * USEC_PER_SEC) /* for a node that takes part, to take commands */
-#define CONNECT_INTERVAL_MS	   100
-#define GROUP_TIMEOUT_US   (300 * USEC_PER_SEC)
-#define HANGING_US	   (10 * USEC_PER_SEC)
-#define COMMIT_TIMEOUT_US  (60 * USEC_PER_SEC)
-#define INSTALL_TIMEOUT_US (40 * USEC_PER_SEC)
-#define APPLY_WAIT_US	   (60 * USEC_PER_SEC) /* for all to work by it */
-#define POLL_MS		   50
+/* How long to wait for a required node to accept connections. */
+#define CONNECT_RETRY_US    (10 * USEC_PER_SEC)
+#define CONNECT_INTERVAL_MS 100
+#define GROUP_TIMEOUT_US    (300 * USEC_PER_SEC)
+#define HANGING_US	    (10 * USEC_PER_SEC)
+#define COMMIT_TIMEOUT_US   (60 * USEC_PER_SEC)
+#define INSTALL_TIMEOUT_US  (40 * USEC_PER_SEC)
+/* How long to wait for all nodes to use the new configuration. */
+#define APPLY_WAIT_US (60 * USEC_PER_SEC)
+#define POLL_MS	      50
 
 __attribute__((format(printf, 4, 5))) static int set_txn_error(struct transaction *t, int r,
-						      const char *error_id, const char *format, ...)
+							       const char *error_id,
+							       const char *format, ...)
 {
 	va_list args;
 
@@ -60,9 +64,12 @@ static void format_call_error(struct txn_participant *node, const char *method, 
 	(void)snprintf(node->error, sizeof(node->error), "%s", message);
 }
 
-/* 0 with *ret (may be NULL), or -errno and a sentence in party->error. Takes over `parameters`. */
-static int call_participant(struct txn_participant *node, const char *method, json_t *parameters, uint64_t timeout_us,
-		json_t **ret)
+/*
+ * Returns 0 and stores the reply if `ret` is not NULL, or returns -errno with a message in
+ * node->error. Takes ownership of `parameters`.
+ */
+static int call_participant(struct txn_participant *node, const char *method, json_t *parameters,
+			    uint64_t timeout_us, json_t **ret)
 {
 	json_t *reply = NULL;
 	int r;
@@ -109,7 +116,7 @@ static int fetch_config_state(struct txn_participant *node)
 	return 0;
 }
 
-/* An answer that would be the same again. Silence may end, and so may what keeps others busy. */
+/* Returns true if a retry would get the same error. Timeouts and busy conditions are temporary. */
 static bool is_permanent_error(const struct varlink_client *client, int r)
 {
 	const json_t *p = client ? varlink_client_error_parameters(client) : NULL;
@@ -119,10 +126,12 @@ static bool is_permanent_error(const struct varlink_client *client, int r)
 	       !field_equals(p, "answer", "no-quorum");
 }
 
-/* Calls the agent that is asked first, by a connection of its own: the other one may be in use for
- * what is reserved, or have ended with its agent. */
+/*
+ * Calls the first node on a new connection, because the existing one may hold the reservation or
+ * may have closed when the agent restarted.
+ */
 static int call_entry_node(struct transaction *t, const char *method, json_t *parameters,
-		      uint64_t timeout_us, json_t **ret)
+			   uint64_t timeout_us, json_t **ret)
 {
 	struct txn_participant first = {.self = true};
 	int r = connect_participant(t, &first);
@@ -137,9 +146,9 @@ static int call_entry_node(struct transaction *t, const char *method, json_t *pa
 	return r < 0 ? set_txn_error(t, r, NULL, "%s", first.error) : 0;
 }
 
-/* ---- all nodes at the same time ---- */
+/* ---- Parallel calls to all nodes ---- */
 
-/* Touches only what is the party's own. */
+/* Runs in a thread, so it may modify only its own participant. */
 typedef void participant_fn(const struct transaction *t, struct txn_participant *node);
 
 struct participant_task {
@@ -158,12 +167,13 @@ static void *run_participant_task(void *userdata)
 	return NULL;
 }
 
-/* Most of the time goes by with waiting for another node. */
+/* Uses one thread per node, since most of the time is spent waiting for replies. */
 static void for_each_node_parallel(struct transaction *t, participant_fn *fn)
 {
 	struct participant_task tasks[CONFIG_TXN_NODES_MAX];
 
-	(void)mallopt(M_ARENA_MAX, 1); /* they hardly work: more would only be more to fill */
+	/* The threads allocate little, so more arenas would only waste memory. */
+	(void)mallopt(M_ARENA_MAX, 1);
 	for (size_t i = 0; i < t->n; i++) {
 		struct participant_task *e = &tasks[i];
 
@@ -177,7 +187,10 @@ static void for_each_node_parallel(struct transaction *t, participant_fn *fn)
 			(void)pthread_join(tasks[i].thread, NULL);
 }
 
-/* Whether the agent that we ask hears it: then it must be reached, or it would be passed over. */
+/*
+ * A node from which the first node receives heartbeats must be reached; otherwise it would miss the
+ * change.
+ */
 static bool is_node_required(const json_t *server)
 {
 	static const char *const states[] = {"member", "stalled", "heard", "isolated",
@@ -189,8 +202,10 @@ static bool is_node_required(const json_t *server)
 	return field_get_bool(server, "self");
 }
 
-/* The heartbeats of an agent that has just been started are heard a moment before it listens for
- * commands from other nodes. */
+/*
+ * Retries because a newly started agent sends heartbeats shortly before it accepts commands from
+ * other nodes.
+ */
 static void connect_with_retry(const struct transaction *t, struct txn_participant *node)
 {
 	ha_time end = ha_time_add(clock_boottime(), CONNECT_RETRY_US);
@@ -214,14 +229,15 @@ static void connect_all_nodes(struct transaction *t)
 		if (t->n == CONFIG_TXN_NODES_MAX)
 			break;
 		t->n++;
-		(void)snprintf(node->name, sizeof node->name, "%s", field_get_string(server, "name"));
+		(void)snprintf(node->name, sizeof node->name, "%s",
+			       field_get_string(server, "name"));
 		node->self = field_get_bool(server, "self");
 		node->in_cluster = is_node_required(server);
 	}
 	for_each_node_parallel(t, connect_with_retry);
 }
 
-/* ---- checking everywhere ---- */
+/* ---- Prepare phase ---- */
 
 size_t config_txn_chunk_length(const char *text, size_t n)
 {
@@ -247,9 +263,9 @@ static int send_config_text(const struct transaction *t, struct txn_participant 
 	do {
 		size_t part = config_txn_chunk_length(text + at, n - at);
 		int r = call_participant(node, "ConfigPut",
-			     json_pack("{s:s, s:I, s:s%}", "id", t->id, "offset", (json_int_t)at,
-				       "text", text + at, part),
-			     CALL_TIMEOUT_US, NULL);
+					 json_pack("{s:s, s:I, s:s%}", "id", t->id, "offset",
+						   (json_int_t)at, "text", text + at, part),
+					 CALL_TIMEOUT_US, NULL);
 
 		if (r < 0)
 			return r;
@@ -263,7 +279,7 @@ static void reserve_node(const struct transaction *t, struct txn_participant *no
 	if (!node->client || node->reserved)
 		return;
 	node->result = call_participant(node, "ConfigReserve", json_pack("{s:s}", "id", t->id),
-			     CALL_TIMEOUT_US, NULL);
+					CALL_TIMEOUT_US, NULL);
 	node->reserved = node->result >= 0;
 }
 
@@ -273,12 +289,13 @@ static void prepare_node(const struct transaction *t, struct txn_participant *no
 	if (node->reserved)
 		node->result = send_config_text(t, node);
 	if (node->reserved && node->result >= 0)
-		node->result = call_participant(node, "ConfigPrepare",
-				     json_pack("{s:s, s:s*}", "id", t->id, "base", t->base),
-				     PREPARE_TIMEOUT_US, &node->prepared);
+		node->result =
+			call_participant(node, "ConfigPrepare",
+					 json_pack("{s:s, s:s*}", "id", t->id, "base", t->base),
+					 PREPARE_TIMEOUT_US, &node->prepared);
 }
 
-/* Adds what is not in it yet. */
+/* Appends the strings that `into` does not contain yet. */
 static void merge_string_array(json_t *into, const json_t *from, const char *name)
 {
 	json_t *text;
@@ -288,8 +305,9 @@ static void merge_string_array(json_t *into, const json_t *from, const char *nam
 			(void)json_array_append(into, text);
 }
 
-/* What every node says is kept once. */
-static void add_validation_problem(struct transaction *t, const struct txn_participant *node, const json_t *problem)
+/* A problem reported by several nodes is recorded only once. */
+static void add_validation_problem(struct transaction *t, const struct txn_participant *node,
+				   const json_t *problem)
 {
 	const char *text = field_get_string(problem, "text");
 	json_int_t line = field_get_int(problem, "line");
@@ -306,19 +324,23 @@ static void add_validation_problem(struct transaction *t, const struct txn_parti
 		(void)set_txn_error(t, -EINVAL, "NotPrepared", "%s: %s", node->name, text);
 }
 
-/* Takes in what a node has answered. False: it keeps us from going on. */
+/*
+ * Merges a node's ConfigPrepare reply into the transaction. Returns false if the node blocks the
+ * transaction.
+ */
 static bool collect_prepare_result(struct transaction *t, struct txn_participant *node)
 {
 	const char *hash = field_get_string(node->prepared, "hash");
 	const json_t *problem;
 
 	if (!node->client && !node->in_cluster)
-		return true; /* away: it catches up */
+		return true; /* An absent node catches up when it returns. */
 	node->failed = !node->prepared;
 	if (node->failed) {
 		t->permanent_error |= is_permanent_error(node->client, node->result);
 		if (!*t->errmsg)
-			(void)set_txn_error(t, -EINVAL, "NotPrepared", "%s: %s", node->name, node->error);
+			(void)set_txn_error(t, -EINVAL, "NotPrepared", "%s: %s", node->name,
+					    node->error);
 		return false;
 	}
 	field_each (problem, node->prepared, "problems")
@@ -337,15 +359,19 @@ static void find_running_groups(struct transaction *t)
 	json_t *name;
 
 	for (size_t i = 0; (name = json_array_get(t->affected, i)); i++) {
-		const json_t *group = field_find_by_name(t->status, "groups", json_string_value(name));
+		const json_t *group =
+			field_find_by_name(t->status, "groups", json_string_value(name));
 
-		if (!field_equals(group, "status", "Offline") || field_equals(group, "wanted", "online"))
+		if (!field_equals(group, "status", "Offline") ||
+		    field_equals(group, "wanted", "online"))
 			(void)json_array_append(t->running, name);
 	}
 }
 
-/* The first node that is there decides whose turn it is (rule C1): if it refuses, no other one is
- * asked. */
+/*
+ * The first reachable node serializes concurrent transactions: if it rejects the reservation, no
+ * other node is contacted (C1).
+ */
 static int reserve_first_node(struct transaction *t)
 {
 	struct txn_participant *first = t->nodes;
@@ -356,9 +382,9 @@ static int reserve_first_node(struct transaction *t)
 	if (first->result >= 0)
 		return 0;
 	t->permanent_error = is_permanent_error(first->client, first->result);
-	if (first->result == -EREMOTEIO &&
-	    strcmp(varlink_client_error(first->client), VARLINK_INTERFACE "PermissionDenied") == 0) {
-		t->client = TAKE_PTR(first->client); /* the right is the same on all nodes */
+	if (first->result == -EREMOTEIO && strcmp(varlink_client_error(first->client),
+						  VARLINK_INTERFACE "PermissionDenied") == 0) {
+		t->client = TAKE_PTR(first->client); /* Permissions are the same on all nodes. */
 		return set_txn_error(t, -EREMOTEIO, NULL, "%s", first->error);
 	}
 	first->failed = true;
@@ -390,7 +416,7 @@ int config_txn_prepare(struct transaction *t)
 	return ok ? 0 : -EINVAL;
 }
 
-/* ---- what is going to happen ---- */
+/* ---- Checks before the commit ---- */
 
 bool config_txn_is_noop(const struct transaction *t)
 {
@@ -403,12 +429,12 @@ bool config_txn_is_noop(const struct transaction *t)
 	return true;
 }
 
-/* By their own word, asked for now: the cluster service runs on none of them. */
+/* Queries every reachable node, and returns true if none of them runs the cluster service. */
 static bool are_all_nodes_stopped(struct transaction *t)
 {
 	for (size_t i = 0; i < t->n; i++)
-		if (t->nodes[i].client &&
-		    (fetch_config_state(&t->nodes[i]) < 0 || !field_get_bool(t->nodes[i].state, "stopped")))
+		if (t->nodes[i].client && (fetch_config_state(&t->nodes[i]) < 0 ||
+					   !field_get_bool(t->nodes[i].state, "stopped")))
 			return false;
 	return true;
 }
@@ -441,7 +467,10 @@ static bool is_rejected_with(const struct transaction *t, int r, const char *ans
 	       field_equals(varlink_client_error_parameters(t->client), "answer", answer);
 }
 
-/* All told us that they are ready. The coordinator hears it by heartbeats: one may be lost. */
+/*
+ * All nodes have told us that they are ready, but the coordinator learns this from heartbeats,
+ * which can be lost. Retry on "not-ready".
+ */
 static int call_until_ready(struct transaction *t, const char *method, json_t *parameters)
 {
 	ha_time end = ha_time_add(clock_boottime(), 5 * USEC_PER_SEC);
@@ -456,8 +485,10 @@ static int call_until_ready(struct transaction *t, const char *method, json_t *p
 	}
 }
 
-/* A stop that has failed is over, once no other resource of the group is being stopped. One that
- * runs on all nodes stops on the others as well. */
+/*
+ * A failed stop counts as finished once no other resource of the group is stopping. A clone must
+ * also stop on the other nodes.
+ */
 static bool is_group_stopping(const json_t *status, const char *name)
 {
 	const json_t *group = field_find_by_name(status, "groups", name), *resource;
@@ -472,7 +503,10 @@ static bool is_group_stopping(const json_t *status, const char *name)
 	return !field_equals(group, "status", "Offline") && !field_equals(group, "status", "Error");
 }
 
-/* Until it has stopped, or is seen not to: holdfastd says whether it can be applied then. */
+/*
+ * Waits until the group has stopped or failed to stop. holdfastd then decides whether the
+ * configuration can be applied.
+ */
 static int wait_for_group_stop(struct transaction *t, const char *name, uint64_t timeout_us)
 {
 	ha_time end = ha_time_add(clock_boottime(), timeout_us);
@@ -480,8 +514,8 @@ static int wait_for_group_stop(struct transaction *t, const char *name, uint64_t
 	while (!t->interrupted && ha_time_before(clock_boottime(), end)) {
 		_cleanup_json_ json_t *reply = NULL;
 		int r = call_entry_node(t, "GetStatus",
-				   json_pack("{s:[s, s]}", "lists", "groups", "resources"),
-				   CALL_TIMEOUT_US, &reply);
+					json_pack("{s:[s, s]}", "lists", "groups", "resources"),
+					CALL_TIMEOUT_US, &reply);
 
 		if (r < 0 || !is_group_stopping(field_get_object(reply, "status"), name))
 			return r;
@@ -496,17 +530,20 @@ static int stop_affected_groups(struct transaction *t)
 
 	for (size_t i = 0; i < json_array_size(t->running) && r >= 0 && !t->interrupted; i++) {
 		const char *name = json_string_value(json_array_get(t->running, i));
-		bool online = field_equals(field_find_by_name(t->status, "groups", name), "wanted", "online");
+		bool online = field_equals(field_find_by_name(t->status, "groups", name), "wanted",
+					   "online");
 
 		if (online)
 			r = call_until_ready(t, "GroupPause", json_pack("{s:s}", "group", name));
-		if (r >= 0) /* one that was told before may hang */
+		/* A stop that was requested earlier may be hanging, so wait less for it. */
+		if (r >= 0)
 			r = wait_for_group_stop(t, name, online ? GROUP_TIMEOUT_US : HANGING_US);
 	}
 	if (r >= 0 && t->interrupted)
-		return set_txn_error(t, -EINTR, "Interrupted",
-			    "interrupted: the configuration is not changed, and groups that were "
-			    "stopped for it start again");
+		return set_txn_error(
+			t, -EINTR, "Interrupted",
+			"interrupted: the configuration is not changed, and groups that were "
+			"stopped for it start again");
 	return r;
 }
 
@@ -524,12 +561,12 @@ static void poll_config_applied(const struct transaction *t, struct txn_particip
 	if (node->applied || !must_apply_config(t, node))
 		return;
 	r = t->restarted ? -ENOTCONN : fetch_config_state(node);
-	if (r < 0 && connect_participant(t, node) >= 0) /* its next process may be the one that has it */
+	/* The agent may have restarted with the new configuration. */
+	if (r < 0 && connect_participant(t, node) >= 0)
 		r = fetch_config_state(node);
 	node->applied = r >= 0 && field_equals(node->state, "hash", t->hash);
 }
 
-/* Until all that have to work by it. */
 static int wait_until_all_applied(struct transaction *t)
 {
 	ha_time end = ha_time_add(clock_boottime(), APPLY_WAIT_US);
@@ -549,25 +586,26 @@ static int wait_until_all_applied(struct transaction *t)
 		(void)poll(NULL, 0, POLL_MS);
 	} while (ha_time_before(clock_boottime(), end));
 	return set_txn_error(t, -ETIMEDOUT, "NotApplied",
-		    "node %s does not use the new configuration yet: %s%s", missing->name,
-		    missing->error, field_get_string(missing->state, "problem"));
+			     "node %s does not use the new configuration yet: %s%s", missing->name,
+			     missing->error, field_get_string(missing->state, "problem"));
 }
 
-/* The groups that stop for it run again by themselves, however this ends (rule C7). */
+/* Groups that are stopped for the change restart automatically, whatever the outcome (C7). */
 static int commit_online(struct transaction *t)
 {
 	int r = stop_affected_groups(t);
 
 	if (r < 0)
 		return r;
-	r = call_until_ready(t, "ConfigCommit",
-		       json_pack("{s:s, s:b}", "hash", t->hash, "leave_running", t->leave_running));
-	/* What was ordered may still be agreed on. */
+	r = call_until_ready(
+		t, "ConfigCommit",
+		json_pack("{s:s, s:b}", "hash", t->hash, "leave_running", t->leave_running));
+	/* After a timeout, the nodes may still agree on the commit. */
 	t->commit_sent = r >= 0 || r == -ETIMEDOUT || is_rejected_with(t, r, "timeout");
 	return r < 0 ? r : wait_until_all_applied(t);
 }
 
-/* The next number after all that any of them knows. */
+/* Returns a generation higher than any that a node knows. */
 static json_int_t next_config_generation(const struct transaction *t)
 {
 	json_int_t generation = 0;
@@ -583,8 +621,10 @@ static json_int_t next_config_generation(const struct transaction *t)
 	return generation + 1;
 }
 
-/* While the cluster is stopped. The one that is asked comes last: through it goes the way to the
- * others. */
+/*
+ * Installs the configuration while the cluster is stopped. The node that we contacted comes last,
+ * because it proxies our connections to the others.
+ */
 static int commit_offline(struct transaction *t)
 {
 	json_int_t generation = next_config_generation(t);
@@ -599,11 +639,14 @@ static int commit_offline(struct transaction *t)
 				node, "ConfigInstall",
 				json_pack("{s:s, s:I}", "hash", t->hash, "generation", generation),
 				INSTALL_TIMEOUT_US, NULL);
-			/* one that has ended is seen below */
+			/*
+			 * An agent that has exited is checked afterwards by
+			 * wait_until_all_applied().
+			 */
 			node->failed = node->result < 0 && node->result != -ECONNRESET;
 			if (node->failed)
 				r = set_txn_error(t, -EIO, "NotInstalled", "%s: %s", node->name,
-					 node->error);
+						  node->error);
 		}
 	}
 	return r < 0 ? r : wait_until_all_applied(t);
@@ -614,9 +657,9 @@ int config_txn_commit(struct transaction *t)
 	return json_array_size(t->restart) > 0 ? commit_offline(t) : commit_online(t);
 }
 
-/* ---- the end ---- */
+/* ---- Cleanup ---- */
 
-/* Where that fails it is forgotten by itself, after a while. */
+/* If the call fails, the node discards the text by itself after a timeout. */
 static void discard_prepared_config(const struct transaction *, struct txn_participant *node)
 {
 	if (node->prepared)

@@ -9,7 +9,7 @@
 #include <stdio.h>
 
 #define VERSION 1U
-/* Of each block only so much is used: a sector, which a disk writes whole or not at all. */
+/* Only the first sector of each block is used, because a disk writes a sector atomically. */
 #define RECORD_BYTES 512
 #define RECORD_LOAD  (RECORD_BYTES - 4) /* without its checksum */
 
@@ -19,7 +19,7 @@ static void codec_name_field(struct codec *c, char name[NAME_SIZE])
 	codec_validate(c, !name[NAME_SIZE - 1] && (!*name || parse_object_name(name) == 0));
 }
 
-/* Whatever is not yet used of a record: zeros, and the checksum. */
+/* Ends a record with zero padding and the checksum. */
 static void codec_padding_and_checksum(struct codec *c, const uint8_t *start)
 {
 	codec_zeros(c, RECORD_LOAD - (size_t)(c->at - start));
@@ -43,7 +43,7 @@ static void codec_label_fields(struct codec *c, struct qdisk_label *label)
 	codec_name_field(c, label->cluster);
 	codec_name_field(c, label->name);
 	codec_validate(c, version == VERSION && label->bytes == QDISK_BYTES && *label->cluster &&
-			       *label->name);
+				  *label->name);
 	codec_padding_and_checksum(c, start);
 }
 
@@ -88,11 +88,11 @@ int qdisk_parse_id(const char *text, uint64_t *ret)
 	return 0;
 }
 
-/* ---- places ---- */
+/* ---- records ---- */
 
 static const struct {
 	const char *magic;
-	uint64_t at, apart; /* of the first place; from one to the next */
+	uint64_t at, apart; /* offset of the first bank; distance between banks */
 	size_t bytes;
 } kinds[] = {
 	[QDISK_KIND_SLOT] = {"HFqs", 16ULL * QDISK_BLOCK, QDISK_BLOCK, QDISK_BLOCK},
@@ -127,14 +127,15 @@ static void codec_heartbeat_fields(struct codec *c, struct qdisk_heartbeat *hear
 	codec_bit(c, &bits, &heartbeat->empty);
 	codec_bit(c, &bits, &heartbeat->eligible);
 	codec_bits_end(c, &bits);
-	/* limits, so that adding to these numbers cannot overflow */
-	codec_validate(c, heartbeat->incarnation <= EPOCH_MAX && heartbeat->claim <= EPOCH_MAX &&
-			       heartbeat->lock_us <= EVENT_TIME_MAX && heartbeat->epoch <= EPOCH_MAX &&
-			       heartbeat->installed <= EPOCH_MAX && heartbeat->mode < NODE_MODE_COUNT_);
+	/* These limits ensure that additions cannot overflow. */
+	codec_validate(
+		c, heartbeat->incarnation <= EPOCH_MAX && heartbeat->claim <= EPOCH_MAX &&
+			   heartbeat->lock_us <= EVENT_TIME_MAX && heartbeat->epoch <= EPOCH_MAX &&
+			   heartbeat->installed <= EPOCH_MAX && heartbeat->mode < NODE_MODE_COUNT_);
 }
 
 static void codec_record_fields(struct codec *c, uint64_t disk, enum qdisk_record_kind kind,
-			struct qdisk_record *record)
+				struct qdisk_record *record)
 {
 	const uint8_t *start = c->at;
 	uint64_t id = disk;
@@ -147,7 +148,7 @@ static void codec_record_fields(struct codec *c, uint64_t disk, enum qdisk_recor
 	codec_u64(c, &record->timeout_us);
 	codec_name_field(c, record->writer);
 	codec_validate(c, id == disk && record->serial > 0 && record->wall_us <= EVENT_TIME_MAX &&
-			       record->timeout_us <= EVENT_TIME_MAX);
+				  record->timeout_us <= EVENT_TIME_MAX);
 	if (kind == QDISK_KIND_SLOT) {
 		codec_heartbeat_fields(c, &record->heartbeat);
 	} else if (kind == QDISK_KIND_PILL) {
@@ -160,7 +161,8 @@ static void codec_record_fields(struct codec *c, uint64_t disk, enum qdisk_recor
 	codec_padding_and_checksum(c, start);
 }
 
-void qdisk_encode_record(uint64_t disk, enum qdisk_record_kind kind, const struct qdisk_record *record, uint8_t *out)
+void qdisk_encode_record(uint64_t disk, enum qdisk_record_kind kind,
+			 const struct qdisk_record *record, uint8_t *out)
 {
 	struct codec c = codec_writer(out, RECORD_BYTES);
 	struct qdisk_record copy = *record;
@@ -176,8 +178,8 @@ static bool is_all_zero(const uint8_t *in, size_t n)
 	return in[0] == 0 && memcmp(in, in + 1, n - 1) == 0;
 }
 
-enum qdisk_record_status qdisk_decode_record(uint64_t disk, enum qdisk_record_kind kind, const uint8_t *in,
-			    struct qdisk_record *ret)
+enum qdisk_record_status qdisk_decode_record(uint64_t disk, enum qdisk_record_kind kind,
+					     const uint8_t *in, struct qdisk_record *ret)
 {
 	struct codec c = codec_reader(in, RECORD_BYTES);
 	struct qdisk_record record;
@@ -186,8 +188,8 @@ enum qdisk_record_status qdisk_decode_record(uint64_t disk, enum qdisk_record_ki
 		return QDISK_RECORD_EMPTY;
 	memset(&record, 0, sizeof record);
 	codec_record_fields(&c, disk, kind, &record);
-	if (c.failed ||
-	    (kind == QDISK_KIND_STATE && record.checksum != crc32c(0, in + QDISK_BLOCK, STATE_SLOT_BYTES)))
+	if (c.failed || (kind == QDISK_KIND_STATE &&
+			 record.checksum != crc32c(0, in + QDISK_BLOCK, STATE_SLOT_BYTES)))
 		return QDISK_RECORD_DAMAGED;
 	*ret = record;
 	return QDISK_RECORD_VALID;

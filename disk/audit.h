@@ -25,8 +25,10 @@ struct audit {
 	void *userdata;
 };
 
-/* Returns the timeout in seconds with which a quorum disk on this device survives the failure of
- * one path. */
+/*
+ * Runs the audit. Returns the timeout in seconds with which a quorum disk on this device survives
+ * the failure of one path.
+ */
 unsigned int audit_storage_stack(const struct audit *audit);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The disks below a file system, as sysfs knows them, and what else stands on them. */
+/* Uses sysfs to find the disks that back a file system, and the devices stacked on them. */
 #include "disk/below.h"
 
 #include "include/lvm.h"
@@ -20,8 +20,12 @@
 
 typedef int each_fn(const char *name, void *userdata);
 
-/* Calls `each` for the entries of a folder of `name`; the first value that is not 0 ends it. */
-static int for_each_sysfs_entry(const char *name, const char *directory, each_fn *each, void *userdata)
+/*
+ * Calls `each` for the entries in a sysfs subdirectory of device `name`. Stops at the first nonzero
+ * result, and returns it.
+ */
+static int for_each_sysfs_entry(const char *name, const char *directory, each_fn *each,
+				void *userdata)
 {
 	char path[PATH_MAX];
 	const struct dirent *entry;
@@ -46,7 +50,7 @@ static bool has_sysfs_file(const char *name, const char *file)
 	return access(path, F_OK) == 0;
 }
 
-/* ---- down ---- */
+/* ---- walking down the stack ---- */
 
 bool disk_list_contains(const struct disk_list *disks, const char *name)
 {
@@ -98,7 +102,7 @@ struct descent {
 
 static int collect_backing_disks(const char *name, void *userdata);
 
-/* The folder of a partition is in that of its disk. */
+/* The sysfs directory of a partition is inside that of its disk. */
 static int collect_partition_parent(const char *partition, struct descent *above)
 {
 	char link[PATH_MAX], path[PATH_MAX];
@@ -118,12 +122,14 @@ static int collect_backing_disks(const char *name, void *userdata)
 	above->any = true;
 	if (has_sysfs_file(name, "partition"))
 		return collect_partition_parent(name, above);
-	r = disk_is_multipath(name) ? 0 : for_each_sysfs_entry(name, "slaves", collect_backing_disks, &here);
+	r = disk_is_multipath(name)
+		    ? 0
+		    : for_each_sysfs_entry(name, "slaves", collect_backing_disks, &here);
 	return r < 0 || here.any ? r : disk_list_add(above->disks, name);
 }
 
 int disk_list_add_backing(struct disk_list *disks, const char *device,
-		      char errmsg[static DISK_ERRMSG_SIZE])
+			  char errmsg[static DISK_ERRMSG_SIZE])
 {
 	struct descent top = {.disks = disks};
 	char link[64], path[PATH_MAX];
@@ -132,14 +138,14 @@ int disk_list_add_backing(struct disk_list *disks, const char *device,
 
 	if (stat(device, &st) < 0)
 		return set_errmsg(errmsg, DISK_ERRMSG_SIZE, -errno, "%.48s: %.40s", device,
-			       strerror(errno));
+				  strerror(errno));
 	(void)snprintf(link, sizeof link, "/sys/dev/block/%u:%u", major(st.st_rdev),
 		       minor(st.st_rdev));
 	if (!S_ISBLK(st.st_mode) || !realpath(link, path))
 		return set_errmsg(errmsg, DISK_ERRMSG_SIZE, -ENOTBLK, "%.64s is no disk", device);
 	r = collect_backing_disks(strrchr(path, '/') + 1, &top);
-	return r < 0 ? set_errmsg(errmsg, DISK_ERRMSG_SIZE, r, "cannot find the disks of %.32s: %.24s",
-			       device, strerror(-r))
+	return r < 0 ? set_errmsg(errmsg, DISK_ERRMSG_SIZE, r,
+				  "cannot find the disks of %.32s: %.24s", device, strerror(-r))
 		     : 0;
 }
 
@@ -174,26 +180,27 @@ const char *lvm_config_argument(void)
 }
 
 int disk_list_add_vg_with_timeout(struct disk_list *disks, const char *volume, uint64_t limit_us,
-			 char errmsg[static DISK_ERRMSG_SIZE])
+				  char errmsg[static DISK_ERRMSG_SIZE])
 {
 	char group[LVM_GROUP_SIZE], found[4096], *rest = found, *device;
-	const char *argv[] = {"vgs", "--noheadings", "-o",	     "pv_name",
-			      group, "--config",     lvm_config_argument(), NULL};
+	const char *argv[] = {"vgs",	  "--noheadings",	 "-o", "pv_name", group,
+			      "--config", lvm_config_argument(), NULL};
 	const struct proc_program program = {.argv = (char *const *)(uintptr_t)argv,
 					     .timeout_us = limit_us};
-	struct proc_output output = {.inherit_stderr = true, .data = found, .size = sizeof found - 1};
+	struct proc_output output = {
+		.inherit_stderr = true, .data = found, .size = sizeof found - 1};
 	int r;
 
 	lvm_volume_group_name(volume, group);
 	r = proc_run_command(&program, &output);
 	found[output.n] = '\0';
 	if (r != 0)
-		return set_errmsg(errmsg, DISK_ERRMSG_SIZE, -EIO, "cannot find the volume group %.48s",
-			       group);
+		return set_errmsg(errmsg, DISK_ERRMSG_SIZE, -EIO,
+				  "cannot find the volume group %.48s", group);
 	while ((device = strsep(&rest, " \t\n"))) {
 		if (*device && *device != '/') /* "[unknown]" */
 			return set_errmsg(errmsg, DISK_ERRMSG_SIZE, -ENODEV,
-				       "a disk of volume group %.48s is missing", group);
+					  "a disk of volume group %.48s is missing", group);
 		r = *device ? disk_list_add_backing(disks, device, errmsg) : 0;
 		if (r < 0)
 			return r;
@@ -202,12 +209,12 @@ int disk_list_add_vg_with_timeout(struct disk_list *disks, const char *volume, u
 }
 
 int disk_list_add_volume_group(struct disk_list *disks, const char *volume,
-		      char errmsg[static DISK_ERRMSG_SIZE])
+			       char errmsg[static DISK_ERRMSG_SIZE])
 {
 	return disk_list_add_vg_with_timeout(disks, volume, 0, errmsg);
 }
 
-/* ---- up ---- */
+/* ---- walking up the stack ---- */
 
 struct ascent {
 	const char *disk;
@@ -216,18 +223,21 @@ struct ascent {
 
 static int is_device_tree_in_use(const char *name, void *userdata);
 
-/* Folders of partitions stand among others. */
+/* Skips the entries of a disk's directory that are not partitions. */
 static int is_partition_in_use(const char *name, void *userdata)
 {
 	const struct ascent *disk = userdata;
 
-	return strncmp(name, disk->disk, strlen(disk->disk)) == 0 && has_sysfs_file(name, "partition")
+	return strncmp(name, disk->disk, strlen(disk->disk)) == 0 &&
+			       has_sysfs_file(name, "partition")
 		       ? is_device_tree_in_use(name, userdata)
 		       : 0;
 }
 
-/* 1: it is open for somebody alone, as by a mount. What only stands on it, like a logical volume
- * that nobody has open, does not count: it writes nothing. */
+/*
+ * Returns 1 if the device, or one stacked on it, is opened exclusively, as by a mount. A stacked
+ * device that is not open, such as an idle logical volume, writes nothing and does not count.
+ */
 static int is_device_tree_in_use(const char *name, void *userdata)
 {
 	struct ascent *below = userdata, here = {.disk = name};
@@ -246,7 +256,9 @@ static int is_device_tree_in_use(const char *name, void *userdata)
 	return fd < 0 && errno == EBUSY;
 }
 
-/* Asks several times: another process that only asks this has the disk for itself for a moment. */
+/*
+ * Retries, because another process that runs the same test opens the disk exclusively for a moment.
+ */
 bool disk_is_in_use(const char *name)
 {
 	const struct timespec pause = {.tv_nsec = PAUSE_NS};

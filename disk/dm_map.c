@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The device mapper, for a stop that must not wait for a disk (docs/disk-stop.md). */
+/*
+ * Direct access to the device mapper, for a stop that must not wait for a disk (docs/disk-stop.md).
+ */
 #include "disk/below.h"
 #include "disk/queueing.h"
 #include "disk/sysfs.h"
@@ -28,10 +30,10 @@ static int query_dm_target(dev_t device, uint32_t flags, struct reply *reply, co
 	size_t text;
 
 	*reply = (struct reply){.header = {.version = {DM_VERSION_MAJOR},
-					 .data_size = sizeof *reply - 1,
-					 .data_start = sizeof reply->header,
-					 .flags = flags | DM_NOFLUSH_FLAG,
-					 .dev = device}};
+					   .data_size = sizeof *reply - 1,
+					   .data_start = sizeof reply->header,
+					   .flags = flags | DM_NOFLUSH_FLAG,
+					   .dev = device}};
 	if (fd < 0 || ioctl(fd, DM_TABLE_STATUS, reply) < 0)
 		return -errno;
 	text = reply->header.data_start + sizeof(struct dm_target_spec);
@@ -103,7 +105,10 @@ static bool is_unused_internal_volume(const char *name, const char *uuid)
 	       strncmp(sysfs_read_text(name, "dm/uuid", own_uuid), uuid, group) == 0;
 }
 
-/* The mirror of a pvmove and the legs of a RAID volume write on their own, so they go as well. */
+/*
+ * The mirror of a pvmove and the legs of a RAID volume write on their own, so they are removed as
+ * well.
+ */
 static int remove_mapping_tree(const char *device, unsigned int depth)
 {
 	/* udev workers may be waiting for a map without paths */
@@ -117,13 +122,16 @@ static int remove_mapping_tree(const char *device, unsigned int depth)
 		(void)sysfs_read_text(name, "dm/uuid", uuid);
 		below = sysfs_list_directory(name, "slaves");
 	}
-	if (proc_run_command(&(struct proc_program){.argv = (char *const *)(uintptr_t)argv}, NULL) != 0)
+	if (proc_run_command(&(struct proc_program){.argv = (char *const *)(uintptr_t)argv},
+			     NULL) != 0)
 		return -EBUSY;
 	for (int i = 0; depth < DEPTH_MAX && i < below.n; i++) {
 		int r;
 
 		(void)snprintf(path, sizeof path, "/dev/%s", below.entry[i]->d_name);
-		r = is_unused_internal_volume(below.entry[i]->d_name, uuid) ? remove_mapping_tree(path, depth + 1) : 0;
+		r = is_unused_internal_volume(below.entry[i]->d_name, uuid)
+			    ? remove_mapping_tree(path, depth + 1)
+			    : 0;
 		if (r < 0)
 			return r;
 	}

@@ -31,8 +31,8 @@ static int run_command(const char *const argv[])
  * way, the volume group may be on one of them. */
 bool lv_run_lvchange(const char *volume, const char *option)
 {
-	return run_command((const char *[]){"lvchange", option, volume, "--config", lvm_config_argument(),
-				    NULL}) == 0 ||
+	return run_command((const char *[]){"lvchange", option, volume, "--config",
+					    lvm_config_argument(), NULL}) == 0 ||
 	       run_command((const char *[]){"lvchange", option, volume, NULL}) == 0;
 }
 
@@ -60,8 +60,8 @@ int lv_find_disks(const char *volume, struct disk_list *ret, char errmsg[static 
 	if (r != -ENODEV && r != -EIO)
 		return set_errmsg(errmsg, DISK_ERRMSG_SIZE, r, "%s", error);
 	return set_errmsg(errmsg, DISK_ERRMSG_SIZE, r, "%.56s; check %s", error,
-		       access(DEVICES_FILE, F_OK) == 0 ? "LUN mapping and lvmdevices"
-						       : "LUN mapping and multipath -ll");
+			  access(DEVICES_FILE, F_OK) == 0 ? "LUN mapping and lvmdevices"
+							  : "LUN mapping and multipath -ll");
 }
 
 int lv_lock_volume_group(const char *volume, const char *beside)
@@ -96,7 +96,8 @@ static void append_escaped_name(char name[static SYSFS_TEXT_SIZE], const char *p
 }
 
 /* The name of the mapping of volume `name` in the same group as `volume`. */
-static void format_mapping_name(const char *volume, const char *name, char ret[static SYSFS_TEXT_SIZE])
+static void format_mapping_name(const char *volume, const char *name,
+				char ret[static SYSFS_TEXT_SIZE])
 {
 	char group[LVM_GROUP_SIZE];
 
@@ -164,9 +165,9 @@ bool lv_group_has_shared_layer(const char *volume)
 	return pools.n + moves.n > 0;
 }
 
-/* Removes a mapping and all above it; their LVM mappings below are added to `rest`. */
+/* Removes a mapping and all mappings above it. Adds the LVM mappings below them to `rest`. */
 static int remove_mapping_and_holders(const char *name, struct disk_list *rest,
-			  char errmsg[static DISK_ERRMSG_SIZE])
+				      char errmsg[static DISK_ERRMSG_SIZE])
 {
 	_cleanup_list_ struct sysfs_list above = sysfs_list_directory(name, "holders"),
 					 below = sysfs_list_directory(name, "slaves");
@@ -177,7 +178,8 @@ static int remove_mapping_and_holders(const char *name, struct disk_list *rest,
 		return 0; /* already removed, as a holder of another one */
 	if (!sysfs_dm_uuid_has_prefix(name, "LVM-"))
 		return set_errmsg(errmsg, DISK_ERRMSG_SIZE, -EBUSY,
-			       "cannot refresh the logical volume: %.40s is mapped on it", label);
+				  "cannot refresh the logical volume: %.40s is mapped on it",
+				  label);
 	for (int i = 0; i < above.n; i++) {
 		int r = remove_mapping_and_holders(above.entry[i]->d_name, rest, errmsg);
 
@@ -189,9 +191,9 @@ static int remove_mapping_and_holders(const char *name, struct disk_list *rest,
 		if (sysfs_dm_uuid_has_prefix(below.entry[i]->d_name, "LVM-"))
 			(void)disk_list_add(rest, below.entry[i]->d_name);
 	if (run_command((const char *[]){"dmsetup", "remove", "--retry", label, NULL}) != 0)
-		return set_errmsg(errmsg, DISK_ERRMSG_SIZE, -EBUSY,
-			       "cannot remove the old LVM mapping %.32s: is it open in a program?",
-			       label);
+		return set_errmsg(
+			errmsg, DISK_ERRMSG_SIZE, -EBUSY,
+			"cannot remove the old LVM mapping %.32s: is it open in a program?", label);
 	return n + 1;
 }
 
@@ -218,21 +220,22 @@ static int remove_unused_mappings(struct disk_list *rest, char errmsg[static DIS
 
 /* Adds the volume's thin pool if it is active, which it can be while the volume is not. */
 static int add_thin_pool_mapping(const char *volume, struct disk_list *mappings,
-		    char errmsg[static DISK_ERRMSG_SIZE])
+				 char errmsg[static DISK_ERRMSG_SIZE])
 {
-	const char *argv[] = {"lvs",  "--noheadings", "-o",	      "pool_lv",
-			      volume, "--config",     lvm_config_argument(), NULL};
+	const char *argv[] = {"lvs",	  "--noheadings",	 "-o", "pool_lv", volume,
+			      "--config", lvm_config_argument(), NULL};
 	char printed[SYSFS_TEXT_SIZE], data[SYSFS_TEXT_SIZE], mapping[SYSFS_TEXT_SIZE], *pool;
-	struct proc_output output = {.inherit_stderr = true, .data = printed, .size = sizeof printed - 1};
+	struct proc_output output = {
+		.inherit_stderr = true, .data = printed, .size = sizeof printed - 1};
 	const struct proc_program program = {.argv = (char *const *)(uintptr_t)argv};
 	char name[DISK_NAME_SIZE];
 
 	if (proc_run_command(&program, &output) != 0) {
-		argv[5] = NULL; /* as in lv_change() */
+		argv[5] = NULL; /* as in lv_run_lvchange() */
 		output.n = 0;
 		if (proc_run_command(&program, &output) != 0)
 			return set_errmsg(errmsg, DISK_ERRMSG_SIZE, -EIO,
-				       "cannot find the thin pool of %.48s: lvs failed", volume);
+					  "cannot find the thin pool of %.48s: lvs failed", volume);
 	}
 	printed[output.n] = '\0';
 	pool = printed + strspn(printed, " ");
@@ -273,7 +276,7 @@ int lv_remove_shared_layers(const char *volume, char errmsg[static DISK_ERRMSG_S
 
 /* A table cannot be loaded while a physical volume is missing, or smaller here than LVM expects. */
 static int lvchange_with_rescan(const char *volume, const char *option,
-			    char errmsg[static DISK_ERRMSG_SIZE])
+				char errmsg[static DISK_ERRMSG_SIZE])
 {
 	struct disk_list disks;
 	int r;
@@ -286,11 +289,11 @@ static int lvchange_with_rescan(const char *volume, const char *option,
 	if (r < 0 || lv_run_lvchange(volume, option))
 		return r;
 	return set_errmsg(errmsg, DISK_ERRMSG_SIZE, -EIO,
-		       "cannot %s the logical volume: \"lvchange %s\" failed; see the journal",
-		       option[1] == 'a' ? "activate" : "refresh", option);
+			  "cannot %s the logical volume: \"lvchange %s\" failed; see the journal",
+			  option[1] == 'a' ? "activate" : "refresh", option);
 }
 
-/* A volume that was renamed on another node is active here under its former name. */
+/* A volume that was renamed on another node is active here under its previous name. */
 static bool was_mapping_active(const struct sysfs_list *before, const char *volume)
 {
 	char name[DISK_NAME_SIZE];

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* holdfast-disk: all that waits for shared disks. The agent runs it, since a disk may hang for
- * ever: with a deadline for file systems, and for as long as there is a quorum disk. */
+/*
+ * holdfast-disk does all I/O on shared disks for holdfastd, because a disk may hang forever. It
+ * runs with a timeout for each file system operation, and continuously for the quorum disk.
+ */
 #include "disk/audit.h"
 #include "disk/quorum.h"
 #include "disk/mount.h"
@@ -22,9 +24,9 @@
 #include <sys/resource.h>
 #include <sys/syscall.h>
 
-#define EXIT_USAGE   64
-#define UDEV_TRIES   30
-#define UDEV_RETRY_MS 100 /* between them */
+#define EXIT_USAGE    64
+#define UDEV_TRIES    30
+#define UDEV_RETRY_MS 100 /* between attempts */
 
 static const char usage[] =
 	"Usage: holdfast-disk start|stop|find|look|read|test NAME=VALUE...\n"
@@ -60,11 +62,11 @@ static const char usage[] =
 	"       holdfast-disk compare device=DEVICE cluster=NAME id=ID\n"
 	"Whether it is the quorum disk of that cluster (exit status 0), or why not (1).\n";
 
-/* One that may be given as NAME=VALUE. */
+/* An argument of the form NAME=VALUE. */
 struct argument {
 	const char *name; /* with the '=' */
 	const char **text;
-	bool *flag; /* or this: whether it is "true" */
+	bool *flag; /* alternative to `text`: set if the value is "true" */
 };
 
 static bool parse_argument(const char *arg, const struct argument *all)
@@ -122,10 +124,10 @@ static int run_mount_action(const char *action, const struct mount_spec *v)
 static int run_filesystem_command(const char *action, char **args)
 {
 	struct mount_spec v = {.filesystem = "",
-			  .options = "",
-			  .record_path = "",
-			  .quorum = "",
-			  .node = {.cluster = "", .name = "", .nodes = "", .fenced = ""}};
+			       .options = "",
+			       .record_path = "",
+			       .quorum = "",
+			       .node = {.cluster = "", .name = "", .nodes = "", .fenced = ""}};
 	const char *epoch = "0";
 	uint64_t number;
 	const struct argument all[] = {
@@ -159,19 +161,21 @@ static int run_filesystem_command(const char *action, char **args)
 
 /* ioprio_set(2): older systems have no header for it. */
 #define IOPRIO_PROCESS 1
-#define IOPRIO_FIRST   (1 << 13) /* the real-time class, its first level */
+#define IOPRIO_FIRST   (1 << 13) /* the real-time class, highest level */
 
-/* As packaging/holdfast.service has it for holdfastd. */
+/* Uses the same value as packaging/holdfast.service does for holdfastd. */
 static void lower_oom_score(void)
 {
 	_cleanup_close_ int fd = open("/proc/self/oom_score_adj", O_WRONLY | O_CLOEXEC);
 
 	if (fd >= 0 && write(fd, "-900", 4) < 0)
-		(void)lseek(fd, 0, SEEK_SET); /* not allowed, as in a container: it stays */
+		(void)lseek(fd, 0, SEEK_SET); /* not permitted, as in a container; ignore that */
 }
 
-/* The lease of the only node that is left depends on this process, also when the machine is
- * overloaded or out of memory. */
+/*
+ * The lease of the last remaining node depends on this process, even when the machine is overloaded
+ * or out of memory.
+ */
 static void raise_priority_and_lock_memory(void)
 {
 	if (mlockall(MCL_CURRENT | MCL_FUTURE) < 0 || setpriority(PRIO_PROCESS, 0, -20) < 0 ||
@@ -241,7 +245,7 @@ static void collect_finding(enum disk_finding, const char *text, void *warnings)
 	(void)json_array_append_new(warnings, json_string(text));
 }
 
-/* Adds the timeout that covers the failure of one path, and the findings, to an answer. */
+/* Adds the findings, and the timeout that covers the failure of one path, to a result. */
 static json_t *add_quorum_advice(json_t *result, const char *device)
 {
 	const struct audit a = {.device = device,
@@ -256,7 +260,7 @@ static json_t *add_quorum_advice(json_t *result, const char *device)
 	return result;
 }
 
-/* ---- for people ---- */
+/* ---- commands for administrators ---- */
 
 static int print_json_result(const struct qdisk_device *m, int r, json_t *result)
 {
@@ -272,7 +276,7 @@ static int print_json_result(const struct qdisk_device *m, int r, json_t *result
 
 #define CONFIG "/etc/holdfast/holdfast.conf"
 
-/* The cluster of this node's configuration, which need not be complete yet. */
+/* Reads the cluster name from this node's configuration, which need not be complete yet. */
 static void read_cluster_name(char ret[NAME_SIZE])
 {
 	const char *name = "";
@@ -285,7 +289,8 @@ static void read_cluster_name(char ret[NAME_SIZE])
 	config_destroy(&config);
 }
 
-static int init_quorum_disk(struct qdisk_device *m, const char *name, const char *cluster, bool force)
+static int init_quorum_disk(struct qdisk_device *m, const char *name, const char *cluster,
+			    bool force)
 {
 	struct qdisk_label label = {0};
 	char id[QDISK_ID_SIZE];
@@ -298,8 +303,8 @@ static int init_quorum_disk(struct qdisk_device *m, const char *name, const char
 		read_cluster_name(label.cluster);
 	if (parse_object_name(label.name) < 0 || parse_object_name(label.cluster) < 0)
 		r = qdisk_fail(m, -EINVAL,
-				"which cluster will use the disk? " CONFIG
-				" does not name it: --cluster NAME");
+			       "which cluster will use the disk? " CONFIG
+			       " does not name it: --cluster NAME");
 	else
 		r = qdisk_format(m, &label, force);
 	if (r < 0)
@@ -309,7 +314,7 @@ static int init_quorum_disk(struct qdisk_device *m, const char *name, const char
 	return print_json_result(m, r, add_quorum_advice(made, m->device));
 }
 
-/* As udev(7) imports it. Nothing is said of other disks. */
+/* Prints the name in the format that udev(7) imports, and nothing for other disks. */
 static int print_label_for_udev(struct qdisk_device *m)
 {
 	int r = qdisk_open(m, O_RDONLY);
@@ -322,7 +327,10 @@ static int print_label_for_udev(struct qdisk_device *m)
 	return r < 0 ? DISK_FAILED : 0;
 }
 
-/* `disk init` on another node has told only that node's udev: here the link may be missing yet. */
+/*
+ * `disk init` on another node has notified only that node's udev, so the link may still be missing
+ * here.
+ */
 static int open_with_udev_retry(struct qdisk_device *m)
 {
 	int r = qdisk_open(m, O_RDONLY);
@@ -337,7 +345,7 @@ static int open_with_udev_retry(struct qdisk_device *m)
 	return r;
 }
 
-/* For the check of a configuration, before a node needs the disk. */
+/* Used to check a configuration before a node needs the disk. */
 static int verify_quorum_disk_identity(struct qdisk_device *m, const char *cluster, const char *id)
 {
 	struct qdisk_settings q = {.cluster = cluster};

@@ -12,7 +12,7 @@
 #include <sys/ioctl.h>
 #include <sys/sysmacros.h>
 
-/* Reads of a pair with a damaged place: that one may just be being written. */
+/* A pair with a damaged bank is read this many times, because a write to it may be in progress. */
 #define READ_ATTEMPTS 3
 
 static const char *describe_io_error(int r)
@@ -43,8 +43,9 @@ int qdisk_open(struct qdisk_device *disk, int flags)
 	disk->fd = open(disk->device, flags | O_DIRECT | O_DSYNC | O_CLOEXEC);
 	if (disk->fd < 0)
 		return fail_io(disk, "open", -errno);
-	/* else only a write would fail */
-	if ((flags & O_ACCMODE) != O_RDONLY && ioctl(disk->fd, BLKROGET, &read_only) == 0 && read_only)
+	/* Detect a read-only disk now, rather than at the first write. */
+	if ((flags & O_ACCMODE) != O_RDONLY && ioctl(disk->fd, BLKROGET, &read_only) == 0 &&
+	    read_only)
 		return fail_io(disk, "write to", -EROFS);
 	return 0;
 }
@@ -80,26 +81,33 @@ int qdisk_read_label(struct qdisk_device *disk)
 	r = qdisk_decode_label(disk->data, &disk->label);
 	if (r == -ENOENT)
 		return qdisk_fail(disk, r,
-				   "%.40s is no quorum disk. To make it one: holdfast disk init",
-				   disk->device);
+				  "%.40s is no quorum disk. To make it one: holdfast disk init",
+				  disk->device);
 	if (r < 0)
 		return qdisk_fail(disk, r, "the label of %.48s is damaged", disk->device);
 	if (size < 0 || (uint64_t)size < disk->label.bytes)
-		return qdisk_fail(disk, -ENOSPC, "%.48s is smaller than its label says", disk->device);
+		return qdisk_fail(disk, -ENOSPC, "%.48s is smaller than its label says",
+				  disk->device);
 	return 0;
 }
 
-/* ---- pairs of places, which lie side by side ---- */
+/* ---- pairs of adjacent banks ---- */
 
-/* Where a place is in `data`, when pairs were read. All slots fit, or the pair of one state. */
+/*
+ * Returns the address of a bank in `data` after read_bank_pairs(). The buffer holds all slots, or
+ * the pair of one state.
+ */
 static uint8_t *bank_in_buffer(struct qdisk_device *m, enum qdisk_record_kind kind, unsigned int i)
 {
 	return m->data + (qdisk_bank_offset(kind, 0, i) - qdisk_bank_offset(kind, 0, 0));
 }
 
-/* The two places of each of `n` nodes from `node` on. A place with a lost sector reads as
- * damaged. */
-static int read_bank_pairs(struct qdisk_device *m, enum qdisk_record_kind kind, unsigned int node, unsigned int n)
+/*
+ * Reads both banks of `n` nodes, starting at `node`. A bank with an unreadable sector appears as
+ * damaged.
+ */
+static int read_bank_pairs(struct qdisk_device *m, enum qdisk_record_kind kind, unsigned int node,
+			   unsigned int n)
 {
 	size_t one = qdisk_bank_size(kind);
 	uint64_t at = qdisk_bank_offset(kind, node, 0);
@@ -109,7 +117,8 @@ static int read_bank_pairs(struct qdisk_device *m, enum qdisk_record_kind kind, 
 	if (r != -ENODATA)
 		return r;
 	for (unsigned int i = 0; i < 2 * n; i++) {
-		r = qdisk_read(m, qdisk_bank_offset(kind, node, i), bank_in_buffer(m, kind, i), one);
+		r = qdisk_read(m, qdisk_bank_offset(kind, node, i), bank_in_buffer(m, kind, i),
+			       one);
 		if (r == -ENODATA)
 			memset(bank_in_buffer(m, kind, i), 0xff, QDISK_BLOCK);
 		else if (r < 0)
@@ -118,10 +127,12 @@ static int read_bank_pairs(struct qdisk_device *m, enum qdisk_record_kind kind, 
 	return 0;
 }
 
-/* Finds the newest record of a pair in `data`. Returns how many places are damaged: if any is, they
- * have to be read again (rule B2a). */
-static unsigned int select_newest_bank(struct qdisk_device *m, enum qdisk_record_kind kind, unsigned int pair,
-			   struct qdisk_newest *ret)
+/*
+ * Finds the newest record of a pair in `data`. Returns the number of damaged banks; if there are
+ * any, the pair must be read again (B2a).
+ */
+static unsigned int select_newest_bank(struct qdisk_device *m, enum qdisk_record_kind kind,
+				       unsigned int pair, struct qdisk_newest *ret)
 {
 	unsigned int damaged = 0;
 
@@ -129,11 +140,13 @@ static unsigned int select_newest_bank(struct qdisk_device *m, enum qdisk_record
 	for (unsigned int i = 0; i < 2; i++) {
 		const uint8_t *bytes = bank_in_buffer(m, kind, 2 * pair + i);
 		struct qdisk_record record;
-		enum qdisk_record_status found = qdisk_decode_record(m->label.id, kind, bytes, &record);
+		enum qdisk_record_status found =
+			qdisk_decode_record(m->label.id, kind, bytes, &record);
 
 		damaged += found == QDISK_RECORD_DAMAGED;
 		if (found == QDISK_RECORD_VALID && record.serial > ret->record.serial)
-			*ret = (struct qdisk_newest){QDISK_RECORD_VALID, i, bytes, ret->record.serial, record};
+			*ret = (struct qdisk_newest){QDISK_RECORD_VALID, i, bytes,
+						     ret->record.serial, record};
 		else if (found == QDISK_RECORD_VALID)
 			ret->other_serial = record.serial;
 	}
@@ -144,7 +157,8 @@ static unsigned int select_newest_bank(struct qdisk_device *m, enum qdisk_record
 	return damaged;
 }
 
-int qdisk_read_newest_record(struct qdisk_device *disk, enum qdisk_record_kind kind, unsigned int node, struct qdisk_newest *ret)
+int qdisk_read_newest_record(struct qdisk_device *disk, enum qdisk_record_kind kind,
+			     unsigned int node, struct qdisk_newest *ret)
 {
 	unsigned int attempts = 0;
 
@@ -164,7 +178,9 @@ int qdisk_read_slots(struct qdisk_device *disk, unsigned int n, struct qdisk_new
 	unsigned int node;
 
 	for (node = 0; r >= 0 && node < n; node++)
-		again |= select_newest_bank(disk, QDISK_KIND_SLOT, node, &ret[node]) > 0 ? node_bit(node) : 0;
+		again |= select_newest_bank(disk, QDISK_KIND_SLOT, node, &ret[node]) > 0
+				 ? node_bit(node)
+				 : 0;
 	node_mask_for_each (node, again) {
 		r = qdisk_read_newest_record(disk, QDISK_KIND_SLOT, node, &ret[node]);
 		if (r < 0)
@@ -173,7 +189,7 @@ int qdisk_read_slots(struct qdisk_device *disk, unsigned int n, struct qdisk_new
 	return r;
 }
 
-/* ---- udev(7) makes and removes /dev/holdfast/NAME (udev/61-holdfast-disk.rules) ---- */
+/* ---- udev(7) creates and removes /dev/holdfast/NAME (udev/61-holdfast-disk.rules) ---- */
 
 static void write_change_uevent(const char *path)
 {

@@ -30,24 +30,29 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
-/* ---- a block device: whether anybody uses it, and whether it answers ---- */
+/* ---- block devices: whether they are in use, and whether they respond ---- */
 
 #define BLOCK	      4096
 #define FREE_TRIES    5
 #define FREE_PAUSE_US 50000
 
-/* -EBUSY: it is mounted, or a container or another program has opened it for itself alone. */
+/*
+ * Returns -EBUSY if the device is mounted, or opened exclusively by a container or another program.
+ */
 static int try_exclusive_open_and_flush(const char *device)
 {
 	_cleanup_close_ int fd = open(device, O_RDONLY | O_EXCL | O_CLOEXEC);
 
 	if (fd < 0)
 		return -errno;
-	/* what this node remembers of it may be older than what another one wrote */
+	/* This node's cache may be older than what another node has written. */
 	return ioctl(fd, BLKFLSBUF, 0) < 0 ? -errno : 0;
 }
 
-/* As device_in_use(): who only looks whether it is in use has it for a moment. */
+/*
+ * Like try_exclusive_open_and_flush(), but retries, because another process that runs the same test
+ * holds the device for a moment.
+ */
 static int wait_until_device_free(const char *device)
 {
 	int r = try_exclusive_open_and_flush(device);
@@ -59,7 +64,7 @@ static int wait_until_device_free(const char *device)
 	return r;
 }
 
-/* A block, past the page cache. -errno */
+/* Reads a block, bypassing the page cache. Returns 0 or -errno. */
 static int read_first_block(const char *device)
 {
 	static uint8_t block[BLOCK] __attribute__((aligned(BLOCK)));
@@ -69,9 +74,9 @@ static int read_first_block(const char *device)
 	return n == BLOCK ? 0 : n < 0 ? -errno : -EIO;
 }
 
-/* ---- mount points: made, and reached also when another mount hides what is mounted there ---- */
+/* ---- mount points, including those that another mount hides ---- */
 
-/* With the folders above it. -errno */
+/* Creates the directory and its parents. Returns 0 or -errno. */
 static int create_mount_point(const char *path)
 {
 	char part[PATH_MAX];
@@ -86,7 +91,7 @@ static int create_mount_point(const char *path)
 	return 0;
 }
 
-/* Mount `id`, which is mounted there, is below another one. */
+/* Whether mount `id` at `path` is covered by another mount. */
 static bool is_mount_point_hidden(const char *path, int id)
 {
 	struct statx st;
@@ -106,10 +111,11 @@ static bool point_is_shut_down(const char *path)
 }
 
 /*
- * A path to a hidden mount point, for as long as the returned descriptor is open. `around`: the
- * mount point of the mount within which it lies. -errno. No path leads to a folder below a mount.
- * But a copy of the mount that the folder is on, without what is mounted within, shows it and tells
- * its handle; and a handle is opened without a path.
+ * Builds a path to a hidden mount point, which is valid while the returned descriptor is open.
+ * `around` is the mount point of its parent mount. Returns -errno on failure.
+ *
+ * No path leads to a directory that is covered by a mount. But a non-recursive clone of the parent
+ * mount exposes the directory and yields its file handle, which can be opened without a path.
  */
 static int open_hidden_mount_point(const char *around, const char *path, char ret[static PATH_MAX])
 {
@@ -136,19 +142,19 @@ static int open_hidden_mount_point(const char *around, const char *path, char re
 	return fd;
 }
 
-/* ---- a file in the run directory, which tells of a mount what its device no longer may ---- */
+/* ---- the mount record in the run directory, which outlasts the links to the device ---- */
 
 #define RECORD_MAX 8192
-#define BOOT_ID	 "/proc/sys/kernel/random/boot_id"
+#define BOOT_ID	   "/proc/sys/kernel/random/boot_id"
 
-/* What this node has mounted, until it reboots. */
+/* Describes what this node has mounted. Valid until the next reboot. */
 struct mount_record {
-	char *text; /* allocated; NULL: there is none */
+	char *text; /* allocated; NULL: there is no record */
 	const char *device;
-	struct scsi_pr_node node; /* as in struct mount, without `off` */
+	struct scsi_pr_node node; /* as in struct mount_spec, without `fenced` */
 };
 
-/* Allocated, "" if this kernel does not tell. */
+/* Returns an allocated string, which is empty if the kernel provides no boot ID. */
 static char *read_boot_id(void)
 {
 	char *text = NULL;
@@ -185,11 +191,11 @@ static void mount_record_read(const char *path, struct mount_record *ret)
 	ret->node.nodes = strsep(&rest, "\n");
 	if (ret->node.nodes && boot && strcmp(written, boot) == 0)
 		return;
-	mount_record_free(ret); /* a reboot has ended what it tells of */
+	mount_record_free(ret); /* it is from before a reboot */
 	*ret = (struct mount_record){0};
 }
 
-/* -errno */
+/* Returns 0 or -errno. */
 static int mount_record_write(const char *path, const char *device, const struct scsi_pr_node *node)
 {
 	_cleanup_free_ char *boot = read_boot_id(), *text = NULL;
@@ -201,21 +207,21 @@ static int mount_record_write(const char *path, const char *device, const struct
 			    node->nodes)
 		 : -1;
 	if (n < 0) {
-		text = NULL; /* not defined after a failure */
+		text = NULL; /* undefined after a failure */
 		return -ENOMEM;
 	}
 	return file_write_atomic(path, text, (size_t)n, NULL);
 }
 
-/* What a call works with. */
+/* The state of one operation. */
 struct mount_op {
 	const struct mount_spec *spec;
 	struct libmnt_cache *cache;
-	struct libmnt_table *mounts; /* as of the last look */
-	char *device;		     /* that `wanted->device` stands for; NULL: there is none */
+	struct libmnt_table *mounts; /* as last read */
+	char *device;		     /* `spec->device`, resolved; NULL: it does not exist */
 	struct mount_record record;
-	bool mounted_by_us;    /* we have mounted it, and not freed it since */
-	bool urgent;   /* whoever uses it is killed at once */
+	bool mounted_by_us; /* we have mounted it, and not released it since */
+	bool urgent;	    /* kill its users at once */
 	bool no_path; /* stop: a map has no path, so LVM and SCSI commands would fail or hang */
 	struct disk_list disks;
 	char *errmsg;
@@ -239,7 +245,7 @@ static bool reload_mount_table(struct mount_op *w)
 	       mnt_table_parse_file(w->mounts, "/proc/self/mountinfo") == 0;
 }
 
-/* The note is written before the mount: else a stop might not know of that mount. */
+/* The record is written before mounting, so that a stop always knows about the mount. */
 static bool save_mount_record(struct mount_op *w)
 {
 	int r = mount_record_write(w->spec->record_path, w->device, &w->spec->node);
@@ -249,9 +255,11 @@ static bool save_mount_record(struct mount_op *w)
 	return r >= 0;
 }
 
-/* While it is mounted a link to the disk, or what a tag stands for, may lead elsewhere or nowhere:
- * udev takes links away when a path to the disk fails. Then only the note tells what is written to,
- * if somebody still has that device. */
+/*
+ * While the device is mounted, its link or tag may resolve to another device or to none, because
+ * udev removes links when a path fails. The record therefore takes precedence as long as its device
+ * is in use.
+ */
 static bool is_recorded_device_in_use(const struct mount_op *w)
 {
 	const char *device = w->record.device;
@@ -282,7 +290,7 @@ static bool is_mount_of_our_device(const struct mount_op *w, struct libmnt_fs *f
 	return fs && w->device && mnt_fs_match_source(fs, w->device, w->cache);
 }
 
-/* The newest mount of our device, wherever; NULL: there is none. */
+/* Returns the newest mount of our device at any mount point, or NULL. */
 static struct libmnt_fs *find_mount_of_our_device(const struct mount_op *w)
 {
 	return w->device ? mnt_table_find_source(w->mounts, w->device, MNT_ITER_BACKWARD) : NULL;
@@ -293,12 +301,13 @@ static struct libmnt_fs *find_mount_at_target(const struct mount_op *w)
 	return mnt_table_find_target(w->mounts, w->spec->mount_point, MNT_ITER_BACKWARD);
 }
 
-/* Whoever uses its mount point meets another file system. */
+/* Whether another file system covers our mount point. */
 static bool is_our_mount_hidden(const struct mount_op *w)
 {
 	struct libmnt_fs *existing = find_mount_at_target(w);
 
-	return is_mount_of_our_device(w, existing) && is_mount_point_hidden(w->spec->mount_point, mnt_fs_get_id(existing));
+	return is_mount_of_our_device(w, existing) &&
+	       is_mount_point_hidden(w->spec->mount_point, mnt_fs_get_id(existing));
 }
 
 static bool has_mount_option(const char *options, const char *name)
@@ -309,17 +318,20 @@ static bool has_mount_option(const char *options, const char *name)
 	return options && mnt_optstr_get_option(options, name, &value, &n) == 0;
 }
 
-/* ---- the disks below (docs/disk.md, Reservations) ---- */
+/* ---- the backing disks (docs/disk.md, Reservations) ---- */
 
-/* The disks below the device; with `lvm` those of its volume group, which need not be active. */
+/*
+ * Finds the disks below the device or, with `lvm`, those of its volume group, which need not be
+ * active.
+ */
 static bool find_backing_disks(struct mount_op *w)
 {
 	const char *device = w->spec->device;
 
 	w->disks.n = 0;
-	/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): done() frees w->device */
+	/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): mount_op_free() frees w->device */
 	return (w->spec->lvm ? disk_list_add_volume_group(&w->disks, device, w->errmsg)
-			       : disk_list_add_backing(&w->disks, w->device, w->errmsg)) >= 0;
+			     : disk_list_add_backing(&w->disks, w->device, w->errmsg)) >= 0;
 }
 
 /* The quorum disk must not be on a disk that is reserved for one node (rule E10). */
@@ -330,11 +342,12 @@ static bool shares_quorum_disk(struct mount_op *w)
 	const char *same;
 
 	if (!*w->spec->quorum || disk_list_add_backing(&quorum, w->spec->quorum, errmsg) < 0)
-		return false; /* it is not here, so it is no part of this one */
+		return false; /* it is not attached here, so it cannot be one of these disks */
 	same = disk_list_find_common(&w->disks, &quorum);
 	if (same)
-		set_errmsg(w, "the quorum disk is on the same disk (%s), and all nodes write to that",
-		    same);
+		set_errmsg(w,
+			   "the quorum disk is on the same disk (%s), and all nodes write to that",
+			   same);
 	return same;
 }
 
@@ -343,19 +356,21 @@ static bool reserve_backing_disks(struct mount_op *w)
 {
 	if (!*w->spec->node.cluster)
 		return true;
-	if (w->device) /* what could not be written is not to be written later */
+	if (w->device) /* flush now: failed writes must not succeed later */
 		(void)try_exclusive_open_and_flush(w->device);
 	if (w->device && btrfs_is_multi_device(w->device)) {
-		set_errmsg(w, "btrfs has several devices, and reservation needs to know all. Use LVM");
+		set_errmsg(w,
+			   "btrfs has several devices, and reservation needs to know all. Use LVM");
 		return false;
 	}
 	return (w->spec->lvm ? lv_find_disks(w->spec->device, &w->disks, w->errmsg) >= 0
-			       : find_backing_disks(w)) &&
+			     : find_backing_disks(w)) &&
 	       !shares_quorum_disk(w) &&
 	       scsi_pr_acquire(&w->disks, &w->spec->node, w->errmsg) == SCSI_PR_OK;
 }
 
-static struct reserved_set make_reserved_set(const struct mount_op *w, const struct scsi_pr_node *node)
+static struct reserved_set make_reserved_set(const struct mount_op *w,
+					     const struct scsi_pr_node *node)
 {
 	return (struct reserved_set){.record_path = w->spec->record_path,
 				     .device = w->device,
@@ -363,15 +378,17 @@ static struct reserved_set make_reserved_set(const struct mount_op *w, const str
 				     .node = node};
 }
 
-/* Whether the disks of what is mounted are still reserved for this node (rule E6). With `update`
- * the reservations follow changes of the volume group (rule E34). */
+/*
+ * Checks that the disks of the mount are still reserved for this node (E6). With `update`, the
+ * reservations follow changes of the volume group (E34).
+ */
 static enum scsi_pr_result check_reservations(struct mount_op *w, bool update)
 {
 	const struct reserved_set set = make_reserved_set(w, &w->record.node);
 
 	if (!w->record.node.cluster || !*w->record.node.cluster)
 		return SCSI_PR_OK;
-	/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): done() frees w->device */
+	/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): mount_op_free() frees w->device */
 	return reserved_set_check(&set, update, w->errmsg);
 }
 
@@ -380,7 +397,10 @@ static enum scsi_pr_result check_reservations_readonly(struct mount_op *w)
 	return check_reservations(w, false);
 }
 
-/* Rule E8: without a reservation the disk would accept what a former owner still has queued. */
+/*
+ * The reservation is kept while a previous owner may have writes queued, which the disk would
+ * otherwise accept (E8).
+ */
 static void release_backing_disks(struct mount_op *w)
 {
 	const char *unconfirmed = w->spec->unconfirmed;
@@ -388,9 +408,12 @@ static void release_backing_disks(struct mount_op *w)
 	if (!*w->spec->node.cluster || (!w->spec->lvm && !w->device))
 		return;
 	if (unconfirmed && *unconfirmed)
-		set_errmsg(w, "its reservation is kept, because %.32s may still write to it", unconfirmed);
+		set_errmsg(w, "its reservation is kept, because %.32s may still write to it",
+			   unconfirmed);
 	else if (w->no_path)
-		set_errmsg(w, "its reservation is left to the next owner: a multipath map has no path");
+		set_errmsg(
+			w,
+			"its reservation is left to the next owner: a multipath map has no path");
 	else if (find_backing_disks(w))
 		(void)scsi_pr_release(&w->disks, &w->spec->node, w->errmsg);
 }
@@ -418,7 +441,7 @@ static bool resolve_device_again(struct mount_op *w)
 {
 	free(w->device);
 	w->device = NULL;
-	mnt_unref_cache(w->cache); /* it remembers where links led */
+	mnt_unref_cache(w->cache); /* it caches the targets of links */
 	if (!load_mounts_and_device(w))
 		return false;
 	if (w->device && access(w->device, F_OK) == 0)
@@ -427,8 +450,10 @@ static bool resolve_device_again(struct mount_op *w)
 	return false;
 }
 
-/* Rule E31. Old mappings are removed before the disks are taken, because a thin pool or a RAID
- * volume may write its stale metadata when it is removed. Activation may write, too. */
+/*
+ * Old mappings are removed before the disks are reserved, because a thin pool or a RAID volume may
+ * write its stale metadata when it is removed. Activation may write too (E31).
+ */
 static bool prepare_logical_volume(struct mount_op *w)
 {
 	const char *volume = w->spec->device;
@@ -441,12 +466,16 @@ static bool prepare_logical_volume(struct mount_op *w)
 	if (dropped > 0)
 		(void)fprintf(stderr, DISK_REASON "the logical volume was already active and has "
 						  "been reloaded; turn off autoactivation\n");
-	return dropped >= 0 && reserve_backing_disks(w) && refresh_sizes_and_partitions(&w->disks, w->errmsg) >= 0 &&
+	return dropped >= 0 && reserve_backing_disks(w) &&
+	       refresh_sizes_and_partitions(&w->disks, w->errmsg) >= 0 &&
 	       lv_activate(volume, w->errmsg) >= 0 && resolve_device_again(w);
 }
 
-/* Rule E31. The device may be a logical volume although Holdfast does not activate it. Only its
- * current table tells which disks to take, and their former owner can change it until then. */
+/*
+ * The device may be a logical volume although Holdfast does not activate it. Only its current table
+ * shows which disks to reserve, and their previous owner can change it until they are reserved
+ * (E31).
+ */
 static bool prepare_device(struct mount_op *w)
 {
 	int volumes;
@@ -460,7 +489,10 @@ static bool prepare_device(struct mount_op *w)
 	       (lv_reload_backing_volumes(w->device, w->errmsg) >= 0 && resolve_device_again(w));
 }
 
-/* Rules E30 and E33, for the disks that the file system will really use. */
+/*
+ * Refreshes the disks that the file system will really use, and checks that they accept writes
+ * (E30, E33).
+ */
 static bool verify_backing_disks(struct mount_op *w)
 {
 	const struct reserved_set set = make_reserved_set(w, &w->spec->node);
@@ -473,7 +505,7 @@ static bool verify_backing_disks(struct mount_op *w)
 	for (size_t i = 0; reserved && i < below.n; i++)
 		if (!disk_list_contains(&w->disks, below.name[i])) {
 			set_errmsg(w, "the volume moved to %.32s during the start; start it again",
-			    sysfs_display_name(below.name[i], label));
+				   sysfs_display_name(below.name[i], label));
 			return false;
 		}
 	if (reserved && reserved_set_save(&set, &w->disks, w->errmsg) < 0)
@@ -498,11 +530,12 @@ static bool detect_filesystem_type(struct mount_op *w, char **ret)
 	}
 	*ret = mnt_get_fstype(w->device, &ambiguous, NULL);
 	if (!*ret)
-		set_errmsg(w, "%.48s has %s file system", w->device, ambiguous ? "more than one" : "no");
+		set_errmsg(w, "%.48s has %s file system", w->device,
+			   ambiguous ? "more than one" : "no");
 	return *ret != NULL;
 }
 
-/* fsck(8): 1 is "mended", 2 is for the file system of the running machine. */
+/* Of the exit codes of fsck(8), 1 means "repaired", and 2 concerns only the root file system. */
 static bool run_fsck_if_needed(struct mount_op *w, const char *filesystem)
 {
 	char program[32];
@@ -530,7 +563,10 @@ static enum mount_result mount_filesystem(struct mount_op *w, const char *filesy
 	    mnt_context_set_target(context, v->mount_point) == 0 &&
 	    mnt_context_set_fstype(context, filesystem) == 0 &&
 	    mnt_context_set_options(context, *v->options ? v->options : NULL) == 0 &&
-	    /* else libmount mounts a write-protected disk read-only, and the service would begin */
+	    /*
+	     * Otherwise libmount would mount a write-protected disk read-only, and the service
+	     * would start.
+	     */
 	    mnt_context_enable_rwonly_mount(context, !has_mount_option(v->options, "ro")) == 0) {
 		r = mnt_context_mount(context);
 		r = mnt_context_get_excode(context, r, text, sizeof text);
@@ -541,7 +577,7 @@ static enum mount_result mount_filesystem(struct mount_op *w, const char *filesy
 	return r == 0 ? MOUNT_DONE : MOUNT_FAILED;
 }
 
-/* btrfs with several devices: the kernel calls it by one of them. */
+/* The kernel may list a btrfs with several devices under any one of them. */
 static bool record_kernel_source_name(struct mount_op *w)
 {
 	struct libmnt_fs *existing = reload_mount_table(w) ? find_mount_at_target(w) : NULL;
@@ -561,9 +597,9 @@ static enum mount_result fsck_and_mount(struct mount_op *w)
 
 	if (r < 0) {
 		set_errmsg(w,
-		    r == -EBUSY ? "%.40s is in use by another program or container"
-				: "%.40s cannot be opened",
-		    w->device);
+			   r == -EBUSY ? "%.40s is in use by another program or container"
+				       : "%.40s cannot be opened",
+			   w->device);
 		return MOUNT_FAILED;
 	}
 	if (!detect_filesystem_type(w, &filesystem))
@@ -573,7 +609,8 @@ static enum mount_result fsck_and_mount(struct mount_op *w)
 		(void)fprintf(stderr,
 			      "%s may be mounted elsewhere: mounting takes up to a minute\n",
 			      w->device);
-	if (!run_fsck_if_needed(w, filesystem) || !save_mount_record(w) || mount_filesystem(w, filesystem) != MOUNT_DONE)
+	if (!run_fsck_if_needed(w, filesystem) || !save_mount_record(w) ||
+	    mount_filesystem(w, filesystem) != MOUNT_DONE)
 		return MOUNT_FAILED;
 	return record_kernel_source_name(w) ? MOUNT_DONE : MOUNT_FAILED;
 }
@@ -588,8 +625,8 @@ static enum mount_result prepare_storage_and_mount(struct mount_op *w)
 	if (!(v->lvm ? prepare_logical_volume(w) : prepare_device(w)))
 		return MOUNT_FAILED;
 	if (lock >= 0 && !lv_group_has_shared_layer(v->device))
-		(void)flock(lock, LOCK_UN); /* fsck may take long */
-	/* a partition that was updated may have another device number */
+		(void)flock(lock, LOCK_UN); /* fsck may take a long time */
+	/* A partition that was updated may have another device number. */
 	if (!verify_backing_disks(w) || !resolve_device_again(w))
 		return MOUNT_FAILED;
 	existing = find_mount_at_target(w);
@@ -620,19 +657,24 @@ static bool has_failed(const struct mount_spec *spec)
 	char ignored[MOUNT_ERRMSG_SIZE];
 	_cleanup_(mount_op_free) struct mount_op w = {.spec = spec, .errmsg = ignored};
 
-	return load_mounts_and_device(&w) && w.mounted_by_us && is_mount_of_our_device(&w, find_mount_at_target(&w)) &&
+	return load_mounts_and_device(&w) && w.mounted_by_us &&
+	       is_mount_of_our_device(&w, find_mount_at_target(&w)) &&
 	       (has_gone_read_only(spec, find_mount_at_target(&w)) ||
 		point_is_shut_down(spec->mount_point));
 }
 
-/* A mount that is of no use: an earlier stop has left it, and others have had the disk since (E6)
- * or its I/O was failed (E14); or another mount hides it (G31). */
+/*
+ * Whether an existing mount is unusable. An earlier stop may have left it, and since then another
+ * node has had the disk (E6) or its I/O was failed (E14). Or another mount hides it (G31).
+ */
 static bool is_stale_mount(const struct mount_spec *spec, char errmsg[static MOUNT_ERRMSG_SIZE])
 {
 	_cleanup_(mount_op_free) struct mount_op w = {.spec = spec, .errmsg = errmsg};
 
 	return has_failed(spec) ||
-	       (load_mounts_and_device(&w) && ((w.mounted_by_us && check_reservations_readonly(&w) == SCSI_PR_TAKEN) || is_our_mount_hidden(&w)));
+	       (load_mounts_and_device(&w) &&
+		((w.mounted_by_us && check_reservations_readonly(&w) == SCSI_PR_TAKEN) ||
+		 is_our_mount_hidden(&w)));
 }
 
 enum mount_result mount_start(const struct mount_spec *spec, char errmsg[static MOUNT_ERRMSG_SIZE])
@@ -640,13 +682,14 @@ enum mount_result mount_start(const struct mount_spec *spec, char errmsg[static 
 	_cleanup_(mount_op_free) struct mount_op w = {.spec = spec, .errmsg = errmsg};
 	enum mount_result result;
 
-	if (is_stale_mount(spec, errmsg) && mount_stop(spec, errmsg) != MOUNT_DONE && has_failed(spec))
+	if (is_stale_mount(spec, errmsg) && mount_stop(spec, errmsg) != MOUNT_DONE &&
+	    has_failed(spec))
 		return MOUNT_FAILED;
 	errmsg[0] = '\0';
 	/* If this fails, so does writing the note, which reports it. */
 	(void)!queueing_create_journal(spec->record_path);
 	result = prepare_storage_and_mount(&w);
-	/* another start or stop on the same disk may have met this one */
+	/* Another start or stop on the same disk may have run concurrently. */
 	if (result == MOUNT_DONE && w.disks.n &&
 	    scsi_pr_check_held(&w.disks, &spec->node, errmsg) != SCSI_PR_OK)
 		return MOUNT_FAILED;
@@ -659,11 +702,13 @@ static void report_killed_users(struct mount_op *w, const struct proc_users *use
 {
 	if (users->names[0])
 		set_errmsg(w, "ended %.56s%s, which still used it", users->names,
-		    users->n > 2 ? " and others" : "");
+			   users->n > 2 ? " and others" : "");
 }
 
-/* Another file system than ours that is mounted elsewhere, too: /dev or /proc of a chroot, or a
- * folder from another disk. Who uses that has nothing to do with ours. */
+/*
+ * Whether `fs` is another file system that is also mounted elsewhere, such as /dev or /proc in a
+ * chroot, or a directory from another disk. Its users are unrelated to our file system.
+ */
 static bool is_foreign_bind_mount(const struct mount_op *w, struct libmnt_fs *fs)
 {
 	struct libmnt_iter *i = mnt_new_iter(MNT_ITER_FORWARD);
@@ -676,9 +721,9 @@ static bool is_foreign_bind_mount(const struct mount_op *w, struct libmnt_fs *fs
 	return found && !is_mount_of_our_device(w, fs);
 }
 
-/* Rule G31: a path to this mount, also if another mount hides it. */
-static const char *find_path_to_mount(const struct mount_op *w, struct libmnt_fs *fs, char buf[static PATH_MAX],
-			     int *ret_fd)
+/* Returns a path to this mount, even if another mount hides it (G31). */
+static const char *find_path_to_mount(const struct mount_op *w, struct libmnt_fs *fs,
+				      char buf[static PATH_MAX], int *ret_fd)
 {
 	struct libmnt_iter *i = mnt_new_iter(MNT_ITER_FORWARD);
 	const char *target = mnt_fs_get_target(fs);
@@ -692,8 +737,10 @@ static const char *find_path_to_mount(const struct mount_op *w, struct libmnt_fs
 	return *ret_fd < 0 ? target : buf;
 }
 
-/* Whoever uses it is ended: there is a time limit for all of this, and a file system that stays
- * mounted is worse. True: it is not mounted there any more. */
+/*
+ * Terminates the users of the mount, because the stop has a timeout and a file system that stays
+ * mounted is worse. Returns true once it is no longer mounted there.
+ */
 static bool unmount_killing_users(struct mount_op *w, struct libmnt_fs *fs)
 {
 	char path[PATH_MAX];
@@ -705,21 +752,23 @@ static bool unmount_killing_users(struct mount_op *w, struct libmnt_fs *fs)
 
 	while (umount2(target, how) < 0) {
 		if (errno == EINVAL || errno == ENOENT)
-			break; /* somebody else has done it */
+			break; /* another process has unmounted it */
 		if (errno == EBUSY && statx(AT_FDCWD, target, AT_STATX_DONT_SYNC | AT_NO_AUTOMOUNT,
 					    STATX_TYPE, &st) == 0) {
-			/* it has just gone: this is the folder below, which all may use */
+			/* just unmounted: this is the directory below, whose users must survive */
 			if (st.stx_attributes_mask & ~st.stx_attributes & STATX_ATTR_MOUNT_ROOT)
 				break;
 			users.device = makedev(st.stx_dev_major, st.stx_dev_minor);
-		} else if (errno == EIO && is_mount_of_our_device(w, fs)) { /* see point_is_shut_down() */
+		} else if (errno == EIO && is_mount_of_our_device(w, fs)) {
+			/* see point_is_shut_down() */
 			users.device = mnt_fs_get_devno(fs);
 		} else {
 			set_errmsg(w, "cannot unmount %.40s: %.32s", target, strerror(errno));
 			return false;
 		}
 		if (!proc_evict_device_users(&users)) {
-			set_errmsg(w, "%.40s is used by the kernel (NFS, a loop device, swap)", target);
+			set_errmsg(w, "%.40s is used by the kernel (NFS, a loop device, swap)",
+				   target);
 			return false;
 		}
 	}
@@ -727,9 +776,10 @@ static bool unmount_killing_users(struct mount_op *w, struct libmnt_fs *fs)
 	return true;
 }
 
-/* Containers may still have the device mounted, each in a namespace of its own; after a lazy
- * unmount, processes may still have files open. If we have not mounted it, it is theirs, and nobody
- * is ended for it. */
+/*
+ * Containers may still have the device mounted in their own namespaces, and processes may have
+ * files open after a lazy unmount. They are terminated only if Holdfast has mounted the device.
+ */
 static bool kill_remaining_device_users(struct mount_op *w)
 {
 	struct proc_users users = {.urgent = w->urgent, .kind = PROC_USERS_OF_MOUNTS};
@@ -745,7 +795,7 @@ static bool kill_remaining_device_users(struct mount_op *w)
 		has_files = has_files && proc_evict_device_users(&lazy);
 		if (!has_mounts && !has_files) {
 			set_errmsg(w, "%.40s is still in use by %s", w->device,
-			    w->mounted_by_us ? "the kernel" : "others");
+				   w->mounted_by_us ? "the kernel" : "others");
 			return false;
 		}
 	}
@@ -754,7 +804,7 @@ static bool kill_remaining_device_users(struct mount_op *w)
 	return true;
 }
 
-/* What is mounted within it, or over it, first. */
+/* Mounts within or on top of `top` must be removed first. */
 static struct libmnt_fs *find_next_mount_to_remove(const struct mount_op *w, struct libmnt_fs *top)
 {
 	struct libmnt_iter *i = mnt_new_iter(MNT_ITER_BACKWARD);
@@ -774,21 +824,24 @@ static struct libmnt_fs *find_next_mount_to_remove(const struct mount_op *w, str
 	return found;
 }
 
-/* What others have mounted elsewhere is left to them, be it the root of this node that a wrong name
- * leads to. But it is not free either. */
+/*
+ * A mount that others have made elsewhere is left alone: with a wrong device name, it could be this
+ * node's root file system. The stop then fails, because the device is not free.
+ */
 static bool unmount_all_of_device(struct mount_op *w)
 {
 	struct libmnt_fs *top, *fs;
 	int last = -1;
 
 	while ((top = find_mount_of_our_device(w))) {
-		if (!w->mounted_by_us && !mnt_fs_match_target(top, w->spec->mount_point, w->cache)) {
+		if (!w->mounted_by_us &&
+		    !mnt_fs_match_target(top, w->spec->mount_point, w->cache)) {
 			set_errmsg(w, "it is mounted on %.40s, but not by Holdfast",
-			    mnt_fs_get_target(top));
+				   mnt_fs_get_target(top));
 			return false;
 		}
 		fs = find_next_mount_to_remove(w, top);
-		if (mnt_fs_get_id(fs) == last) { /* its path leads elsewhere */
+		if (mnt_fs_get_id(fs) == last) { /* its path leads to another mount */
 			set_errmsg(w, "another mount hides %.64s", mnt_fs_get_target(fs));
 			return false;
 		}
@@ -807,10 +860,14 @@ static bool remove_shared_lvm_layers(struct mount_op *w)
 	if (!lv_group_has_shared_layer(w->spec->device))
 		return true;
 	lock = lv_lock_volume_group(w->spec->device, w->spec->record_path);
-	return (w->no_path ? lv_remove_shared_layers : lv_remove_mappings)(w->spec->device, w->errmsg) >= 0;
+	return (w->no_path ? lv_remove_shared_layers : lv_remove_mappings)(w->spec->device,
+									   w->errmsg) >= 0;
 }
 
-/* LVM does not find a volume that has lost its disk, and other nodes wait for this one. */
+/*
+ * LVM cannot find a volume that has lost its disk, and other nodes are waiting, so fall back to the
+ * device mapper.
+ */
 static bool deactivate_logical_volume(struct mount_op *w)
 {
 	if (!w->spec->lvm)
@@ -863,32 +920,39 @@ static enum mount_result unmount_and_release(struct mount_op *w)
 
 	if (!load_mounts_and_device(w))
 		return MOUNT_FAILED;
-	/* if the disk was taken, its users read from memory, and what they write goes nowhere */
-	w->urgent = w->spec->urgent ||
-		    (w->mounted_by_us && !is_blocked_by_pathless_map(w) && check_reservations_readonly(w) == SCSI_PR_TAKEN);
+	/*
+	 * If the disk was taken, its users read stale data from memory and their writes are lost,
+	 * so kill them at once.
+	 */
+	w->urgent = w->spec->urgent || (w->mounted_by_us && !is_blocked_by_pathless_map(w) &&
+					check_reservations_readonly(w) == SCSI_PR_TAKEN);
 	if (!unmount_all_of_device(w) || !kill_remaining_device_users(w))
 		return MOUNT_FAILED;
 	w->no_path = is_blocked_by_pathless_map(w);
 	if ((w->no_path && !fail_queued_io(w)) || !deactivate_logical_volume(w))
 		return MOUNT_FAILED;
-	(void)unlink(w->spec->record_path); /* -ENOENT: it was not mounted */
+	(void)unlink(w->spec->record_path); /* ENOENT if it was not mounted */
 	release_backing_disks(w);
 	/* The daemon may exit right after this stop. If it stays, it retries after a failure. */
 	(void)queueing_restore(w->spec->record_path, true, ignored);
 	return MOUNT_DONE;
 }
 
-enum mount_result mount_fail_queued_io(const struct mount_spec *spec, char errmsg[static MOUNT_ERRMSG_SIZE])
+enum mount_result mount_fail_queued_io(const struct mount_spec *spec,
+				       char errmsg[static MOUNT_ERRMSG_SIZE])
 {
 	_cleanup_(mount_op_free) struct mount_op w = {.spec = spec, .errmsg = errmsg};
 
 	errmsg[0] = '\0';
-	mount_record_read(spec->record_path, &w.record); /* not begin(), which opens and flushes the device */
+	/* not load_mounts_and_device(), which opens and flushes the device */
+	mount_record_read(spec->record_path, &w.record);
 	if (w.record.device)
-		(void)!queueing_create_journal(spec->record_path); /* an older version may have mounted it */
+		/* an older version may have mounted it */
+		(void)!queueing_create_journal(spec->record_path);
 	w.device = w.record.device ? strdup(w.record.device) : mnt_resolve_spec(spec->device, NULL);
 	w.disks = disks_in_use(&w);
-	return queueing_disable(spec->record_path, &w.disks, errmsg) < 0 ? MOUNT_FAILED : MOUNT_DONE;
+	return queueing_disable(spec->record_path, &w.disks, errmsg) < 0 ? MOUNT_FAILED
+									 : MOUNT_DONE;
 }
 
 enum mount_result mount_stop(const struct mount_spec *spec, char errmsg[static MOUNT_ERRMSG_SIZE])
@@ -899,7 +963,7 @@ enum mount_result mount_stop(const struct mount_spec *spec, char errmsg[static M
 	return unmount_and_release(&w);
 }
 
-/* ---- look ---- */
+/* ---- probes and health checks ---- */
 
 enum mount_result mount_probe(const struct mount_spec *spec, char errmsg[static MOUNT_ERRMSG_SIZE])
 {
@@ -912,13 +976,17 @@ enum mount_result mount_probe(const struct mount_spec *spec, char errmsg[static 
 	fs = find_mount_of_our_device(&w);
 	if (!fs)
 		return MOUNT_GONE;
-	if (!spec->non_hosting && (w.mounted_by_us || is_mount_of_our_device(&w, find_mount_at_target(&w))))
+	if (!spec->non_hosting &&
+	    (w.mounted_by_us || is_mount_of_our_device(&w, find_mount_at_target(&w))))
 		return MOUNT_DONE;
 	set_errmsg(&w, "umount %.80s", mnt_fs_get_target(fs));
 	return MOUNT_IN_USE;
 }
 
-/* ext4 and others go read-only when the disk errs. Since Linux 6.15 they go on to call it "rw". */
+/*
+ * ext4 and others become read-only after a disk error. Since Linux 6.15 they still show the option
+ * "rw".
+ */
 static bool has_gone_read_only(const struct mount_spec *spec, struct libmnt_fs *fs)
 {
 	const char *options = mnt_fs_get_fs_options(fs);
@@ -927,7 +995,7 @@ static bool has_gone_read_only(const struct mount_spec *spec, struct libmnt_fs *
 	       (has_mount_option(options, "ro") && !has_mount_option(spec->options, "ro"));
 }
 
-/* The device answers, and not from memory. */
+/* Reads from the device itself, not from the cache. */
 static bool check_device_readable(struct mount_op *w)
 {
 	int r = read_first_block(w->device);
@@ -937,7 +1005,8 @@ static bool check_device_readable(struct mount_op *w)
 	return r >= 0;
 }
 
-enum mount_result mount_check_health(const struct mount_spec *spec, bool read, char errmsg[static MOUNT_ERRMSG_SIZE])
+enum mount_result mount_check_health(const struct mount_spec *spec, bool read,
+				     char errmsg[static MOUNT_ERRMSG_SIZE])
 {
 	_cleanup_(mount_op_free) struct mount_op w = {.spec = spec, .errmsg = errmsg};
 	enum scsi_pr_result ours;
@@ -947,7 +1016,7 @@ enum mount_result mount_check_health(const struct mount_spec *spec, bool read, c
 	if (!load_mounts_and_device(&w))
 		return MOUNT_FAILED;
 	fs = find_mount_at_target(&w);
-	if (fs && (!w.device || access(w.device, F_OK) < 0)) { /* only its link may have gone */
+	if (fs && (!w.device || access(w.device, F_OK) < 0)) { /* perhaps only its link has gone */
 		free(w.device);
 		w.device = strdup(mnt_fs_get_source(fs));
 	}
@@ -973,7 +1042,8 @@ enum mount_result mount_check_health(const struct mount_spec *spec, bool read, c
 	return read && !check_device_readable(&w) ? MOUNT_GONE : MOUNT_DONE;
 }
 
-enum mount_result mount_test_reservation(const struct mount_spec *spec, char errmsg[static MOUNT_ERRMSG_SIZE])
+enum mount_result mount_test_reservation(const struct mount_spec *spec,
+					 char errmsg[static MOUNT_ERRMSG_SIZE])
 {
 	_cleanup_(mount_op_free) struct mount_op w = {.spec = spec, .errmsg = errmsg};
 
@@ -985,11 +1055,11 @@ enum mount_result mount_test_reservation(const struct mount_spec *spec, char err
 	return scsi_pr_test_support(&w.disks, errmsg) == SCSI_PR_OK ? MOUNT_DONE : MOUNT_FAILED;
 }
 
-/* ---- until other disks are mounted on this node than before ---- */
+/* ---- waiting for a change of mounts ---- */
 
 #define MOUNTS "/proc/self/mountinfo"
 
-/* A hash of the lines that name a device as their source. -errno */
+/* Hashes the lines whose source is a device. Returns 0 or -errno. */
 static int hash_block_device_mounts(FILE *f, uint64_t *ret)
 {
 	_cleanup_free_ char *line = NULL;
@@ -1022,7 +1092,7 @@ int mount_wait_for_change(const char *old_hash)
 		if (r < 0 || strcmp(now, old_hash) != 0)
 			break;
 		if (poll(&change, 1, -1) < 0 &&
-		    errno != EINTR) /* also what came since it was read */
+		    errno != EINTR) /* also reports changes since the read */
 			r = -errno;
 	}
 	if (f)

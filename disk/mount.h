@@ -3,8 +3,9 @@
 #define HF_DISK_MOUNT_H
 
 /*
- * A file system that is on one node at a time: mounted, looked at, and unmounted with all that uses
- * it. Each call may wait as long as the disk does: whoever runs this program gives it a time limit.
+ * Mounts, checks and unmounts a file system that one node at a time may use. An unmount also
+ * terminates its users. Each call may block as long as the disk does, so the caller of this program
+ * must set a timeout.
  */
 
 #include "include/disk.h"
@@ -18,24 +19,29 @@
 struct mount_spec {
 	const char *device; /* a path, or UUID=, LABEL=, PARTUUID=, PARTLABEL= */
 	const char *mount_point;
-	const char *filesystem; /* "": what is found on it */
-	const char *options;	/* of mount(8) */
-	const char *record_path;	/* a file that names the device, until it is free again */
-	/* No cluster: nobody else is kept from writing to its disks (rule E1). `off` counts in any
-	 * case. */
+	const char *filesystem;	 /* "": detect the type */
+	const char *options;	 /* as for mount(8) */
+	const char *record_path; /* file that names the device until it is released */
+	/*
+	 * If the cluster name is empty, the disks are not reserved (E1). `fenced` is used in either
+	 * case.
+	 */
 	struct scsi_pr_node node;
-	const char *quorum; /* the quorum disk, which all nodes must be able to write to */
-	/* stop: nodes, with commas, that may still have writes for its disks; NULL or "": none */
+	const char *quorum; /* the quorum disk, which must stay writable for all nodes */
+	/*
+	 * For a stop: the nodes, separated by commas, that may still have writes queued for the
+	 * disks. NULL or "" if there are none.
+	 */
 	const char *unconfirmed;
-	bool lvm;    /* it is a logical volume, which is active only where it is used */
-	bool check;  /* the file system, before it is mounted */
-	bool urgent; /* stop: what uses it is killed at once */
-	bool non_hosting;  /* its group never runs on this node: whoever mounts it is somebody else */
+	bool lvm;	  /* a logical volume that is active only where it is used */
+	bool check;	  /* run fsck before mounting */
+	bool urgent;	  /* stop: kill its users at once */
+	bool non_hosting; /* the group never runs here, so any mount is not ours */
 };
 
 #define MOUNT_ERRMSG_SIZE DISK_ERRMSG_SIZE
 
-/* What became of it. */
+/* The result of an operation, which is also the exit status. */
 enum mount_result {
 	MOUNT_DONE,
 	MOUNT_FAILED = DISK_FAILED,
@@ -43,38 +49,58 @@ enum mount_result {
 	MOUNT_IN_USE = DISK_IN_USE
 };
 
-/* `why`: for people, without an end; also what there is to say of a success, or "". */
+/*
+ * `errmsg` receives a message for the administrator, without final punctuation. After a success it
+ * holds a remark, or "".
+ */
 enum mount_result mount_start(const struct mount_spec *spec, char errmsg[static MOUNT_ERRMSG_SIZE]);
 enum mount_result mount_stop(const struct mount_spec *spec, char errmsg[static MOUNT_ERRMSG_SIZE]);
-/* Rule E14: fails the I/O that is queued for its disks for lack of a path. `why` names a map whose
- * queueing was turned off by this call, or is "". Never waits for a disk. */
-enum mount_result mount_fail_queued_io(const struct mount_spec *spec, char errmsg[static MOUNT_ERRMSG_SIZE]);
-/* Whether its disks can be kept for one node. GONE: they are not here. */
-enum mount_result mount_test_reservation(const struct mount_spec *spec, char errmsg[static MOUNT_ERRMSG_SIZE]);
-/* Whether this node has it mounted. IN_USE: others have, and not on its mount point; `why` is the
- * command that ends that. */
+/*
+ * Fails the I/O that is queued for the disks for lack of a path (E14). `errmsg` names a map whose
+ * queueing this call turned off, or is "". Never waits for a disk.
+ */
+enum mount_result mount_fail_queued_io(const struct mount_spec *spec,
+				       char errmsg[static MOUNT_ERRMSG_SIZE]);
+/* Tests whether the disks can be reserved. Returns MOUNT_GONE if they are not attached here. */
+enum mount_result mount_test_reservation(const struct mount_spec *spec,
+					 char errmsg[static MOUNT_ERRMSG_SIZE]);
+/*
+ * Probes whether this node has the file system mounted. Returns MOUNT_IN_USE if it was mounted
+ * outside Holdfast, on another mount point; `errmsg` is then the command that unmounts it.
+ */
 enum mount_result mount_probe(const struct mount_spec *spec, char errmsg[static MOUNT_ERRMSG_SIZE]);
-/* `read`: reads a block of the device as well, past the page cache. */
+/*
+ * Checks the health of the mount. With `read`, also reads a block from the device, bypassing the
+ * page cache.
+ */
 enum mount_result mount_check_health(const struct mount_spec *spec, bool read,
-			     char errmsg[static MOUNT_ERRMSG_SIZE]);
+				     char errmsg[static MOUNT_ERRMSG_SIZE]);
 
-/* Waits until the disks that are mounted on this node are others than `former` tells, and prints
- * what tells them now. -errno */
+/*
+ * Waits until the hash of the mounted block devices differs from `old_hash`, and prints the new
+ * hash. Returns 0 or -errno.
+ */
 _must_check_ int mount_wait_for_change(const char *old_hash);
 
 /* ---- superblock.c ---- */
 
-/* The mount replays the journal, so ext needs a check only after errors. True if it is not ext. */
+/*
+ * The mount replays the journal, so ext needs fsck only after errors. Returns true for other file
+ * systems.
+ */
 bool ext_needs_fsck(const char *device);
-/* ext4's protection against two mounts makes a node wait that takes a file system over from one
- * that died with it. That is not needed if the last who wrote is one of `off`; NULL: if nobody else
- * can write. 0: it was told so, or does not protect itself; -errno: the mount may take its time. */
+/*
+ * The multi-mount protection of ext4 delays the takeover from a node that died with the file system
+ * mounted. This skips the delay if the last writer is in the list `fenced`, or if `fenced` is NULL,
+ * which means that no other node can write. Returns 0 if the protection was cleared or is not in
+ * use, or -errno if the mount may be slow.
+ */
 int ext_clear_mmp_if_safe(const char *device, const char *fenced);
 
-/* The file system on this device has other devices, too. */
+/* Whether the device belongs to a btrfs file system with several devices. */
 bool btrfs_is_multi_device(const char *device);
 
-/* Runs a program of the system. As proc_run(). */
+/* Runs a system program. Returns the result of proc_run_command(). */
 static inline int run_system_program(char *const argv[])
 {
 	return proc_run_command(&(struct proc_program){.argv = argv}, NULL);

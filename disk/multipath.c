@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Reservations through all paths of a disk (docs/disk.md, rule E9): by mpathpersist, which also
- * tells multipathd, so that a path has the key before it comes back into use. What both of them
- * miss is made up for here.
+ * Sends reservation commands over all paths of a disk (docs/disk.md, E9). It uses mpathpersist,
+ * which also informs multipathd, so that a returning path is registered before it is used. This
+ * file handles the cases that both of them miss.
  */
 #include "disk/below.h"
 #include "disk/scsi.h"
@@ -19,11 +19,13 @@
 #define KEYS	   "/etc/multipath/prkeys"
 #define BAD_CONFIG 1 /* exit status of mpathpersist: multipath.conf has another key, or none */
 
-/* multipathd adds keys without flushing them. After a power cut there may be zeros in their place,
- * behind which it finds none, and so it refuses every key from then on. */
+/*
+ * multipathd appends keys without syncing the file. After a power cut it may contain zeros, past
+ * which multipathd cannot read, so that it rejects every key from then on.
+ */
 int multipath_repair_prkeys_file(const char *path)
 {
-	struct flock lock = {.l_type = F_WRLCK}; /* as multipathd has it */
+	struct flock lock = {.l_type = F_WRLCK}; /* the same lock that multipathd takes */
 	_cleanup_close_ int fd = open(path, O_RDWR | O_CLOEXEC);
 	char block[4096], *zero;
 	int mended = 0;
@@ -43,7 +45,7 @@ int multipath_repair_prkeys_file(const char *path)
 	return fsync(fd) < 0 ? -errno : mended;
 }
 
-/* What it says first is the cause, sometimes behind a time and " | ". */
+/* The first line of the output has the cause, sometimes after a timestamp and " | ". */
 static const char *extract_error_cause(char *printed)
 {
 	const char *bar;
@@ -54,11 +56,11 @@ static const char *extract_error_cause(char *printed)
 }
 
 static int run_mpathpersist(const struct scsi_disk *disk, const struct scsi_pr_command *cmd,
-		char errmsg[static DISK_ERRMSG_SIZE])
+			    char errmsg[static DISK_ERRMSG_SIZE])
 {
 	static const char *const options[] = {[SCSI_RESERVE] = "--reserve",
-					    [SCSI_PREEMPT] = "--preempt-abort",
-					    [SCSI_REGISTER] = "--register-ignore"};
+					      [SCSI_PREEMPT] = "--preempt-abort",
+					      [SCSI_REGISTER] = "--register-ignore"};
 	char key[40], other[40], printed[1024];
 	const char *argv[] = {MULTIPATH_PROGRAM,
 			      "--out",
@@ -73,22 +75,25 @@ static int run_mpathpersist(const struct scsi_disk *disk, const struct scsi_pr_c
 
 	(void)snprintf(key, sizeof key, "--param-rk=%" PRIx64, cmd->key);
 	(void)snprintf(other, sizeof other, "--param-sark=%" PRIx64, cmd->action_key);
-	status = proc_run_command(&(struct proc_program){.argv = (char *const *)(uintptr_t)argv}, &output);
+	status = proc_run_command(&(struct proc_program){.argv = (char *const *)(uintptr_t)argv},
+				  &output);
 	printed[output.n] = '\0';
 	if (status == 0)
 		return 0;
 	if (status == -ENOENT)
 		return set_errmsg(errmsg, DISK_ERRMSG_SIZE, status,
-			       "%s: " MULTIPATH_PROGRAM " is not installed", disk->path);
+				  "%s: " MULTIPATH_PROGRAM " is not installed", disk->path);
 	if (status == BAD_CONFIG)
 		return set_errmsg(errmsg, DISK_ERRMSG_SIZE, -EINVAL,
-			       "%s: multipath.conf needs \"reservation_key file\"", disk->path);
-	return set_errmsg(errmsg, DISK_ERRMSG_SIZE, -EIO, "%s: " MULTIPATH_PROGRAM ": %.42s", disk->path,
-		       extract_error_cause(printed));
+				  "%s: multipath.conf needs \"reservation_key file\"", disk->path);
+	return set_errmsg(errmsg, DISK_ERRMSG_SIZE, -EIO, "%s: " MULTIPATH_PROGRAM ": %.42s",
+			  disk->path, extract_error_cause(printed));
 }
 
-/* Whether a path came while the key was registered: nobody has given it one. One that does not work
- * is missing, too. */
+/*
+ * Whether fewer paths are registered than exist. A path may have appeared during the registration;
+ * a failed path also counts as missing.
+ */
 static bool has_unregistered_path(const struct scsi_disk *disk, uint64_t key)
 {
 	char errmsg[DISK_ERRMSG_SIZE];
@@ -103,7 +108,7 @@ static bool has_unregistered_path(const struct scsi_disk *disk, uint64_t key)
 }
 
 static int register_on_all_paths(const struct scsi_disk *disk, const struct scsi_pr_command *cmd,
-		 char errmsg[static DISK_ERRMSG_SIZE])
+				 char errmsg[static DISK_ERRMSG_SIZE])
 {
 	int r;
 
@@ -111,14 +116,16 @@ static int register_on_all_paths(const struct scsi_disk *disk, const struct scsi
 		(void)fprintf(stderr,
 			      DISK_REASON KEYS " was damaged by a power cut and is repaired\n");
 	r = run_mpathpersist(disk, cmd, errmsg);
-	return r == 0 && cmd->action_key && has_unregistered_path(disk, cmd->action_key) ? run_mpathpersist(disk, cmd, errmsg)
-									 : r;
+	return r == 0 && cmd->action_key && has_unregistered_path(disk, cmd->action_key)
+		       ? run_mpathpersist(disk, cmd, errmsg)
+		       : r;
 }
 
 int multipath_send_pr_command(const struct scsi_disk *disk, const struct scsi_pr_command *cmd,
-		    char errmsg[static DISK_ERRMSG_SIZE])
+			      char errmsg[static DISK_ERRMSG_SIZE])
 {
-	struct scsi_pr_command reregister = {.action = SCSI_REGISTER, .action_key = cmd->key, .aptpl = true};
+	struct scsi_pr_command reregister = {
+		.action = SCSI_REGISTER, .action_key = cmd->key, .aptpl = true};
 	char ignored[DISK_ERRMSG_SIZE];
 	int r;
 
@@ -127,7 +134,10 @@ int multipath_send_pr_command(const struct scsi_disk *disk, const struct scsi_pr
 	r = run_mpathpersist(disk, cmd, errmsg);
 	if (r == 0)
 		return 0;
-	/* it may have chosen a path that has just come back without a key: not the next time */
+	/*
+	 * mpathpersist may have chosen a path that has just returned without a key. Register again,
+	 * so that the next attempt works.
+	 */
 	if (register_on_all_paths(disk, &reregister, ignored) < 0) {
 		reregister.aptpl = false;
 		(void)register_on_all_paths(disk, &reregister, ignored);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Which paths to a disk work (rule E20). The kernel's view is not enough: on an idle standby a dead
- * path looks active until multipathd checks it, and for ever if multipathd is stopped. So each path
- * is probed, by a thread that may wait for as long as the path does.
+ * Determines which paths to a disk work (E20). The kernel's view is not enough: on an idle standby
+ * a dead path looks active until multipathd checks it, and forever if multipathd is stopped. Each
+ * path is therefore probed by a thread, which may block for as long as the path does.
  */
 #include "disk/below.h"
 #include "disk/paths.h"
@@ -21,7 +21,7 @@
 #include <sys/ioctl.h>
 
 #define PROMPT_US (5 * USEC_PER_SEC) /* HANDOVER_US in core/storage.c relies on this */
-/* A busy disk can take many seconds, so silence alone fails a path only after this time. */
+/* A busy disk can take many seconds, so a missing reply fails a path only after this time. */
 #define SILENT_US (45 * USEC_PER_SEC)
 /* A command that times out makes the kernel reset the device, so this must not be short. */
 #define COMMAND_TIMEOUT_MS 60000
@@ -48,7 +48,7 @@ bool path_reply_is_good(unsigned int status, const uint8_t *sense, size_t n)
 	struct sg_scsi_sense_hdr header;
 
 	if (status !=
-	    SAM_STAT_CHECK_CONDITION) /* also a busy disk, and another node's reservation */
+	    SAM_STAT_CHECK_CONDITION) /* this includes a busy disk and a reservation conflict */
 		return true;
 	if (!sg_scsi_normalize_sense(sense, (int)n, &header))
 		return false;

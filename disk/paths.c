@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The main loop of `holdfast-disk paths`. It reads only sysfs and the device mapper, so it goes on
+ * The main loop of `holdfast-disk paths`. It reads only sysfs and the device mapper, so it keeps
  * reporting while disks hang. Threads probe the paths (path_probe.c), and child processes run the
- * tools that can wait for a disk (takeover.c).
+ * tools that can block on a disk (takeover.c).
  */
 #include "disk/paths.h"
 #include "disk/below.h"
@@ -26,16 +26,17 @@
 #define INSPECT_US	 (30 * USEC_PER_SEC)
 #define INSPECT_SOON_US	 (5 * USEC_PER_SEC) /* while something is wrong */
 #define INSPECT_LIMIT_US (120 * USEC_PER_SEC)
-#define RESTART_US	 (3 * USEC_PER_SEC) /* multipathd may be absent for so long */
-#define LABEL_SIZE	 40
+/* multipathd may be absent for this long, as during a restart */
+#define RESTART_US (3 * USEC_PER_SEC)
+#define LABEL_SIZE 40
 
 struct target {
 	uint64_t number;
 	const char *device;
 	bool lvm, reservation;
 	struct disk_list below; /* the disks below the device, when it last existed */
-	bool watched;		    /* one of them had paths */
-	ha_time answered;	    /* when all of them last had a working path */
+	bool watched;		/* one of them had paths */
+	ha_time answered;	/* when all of them last had a working path */
 
 	struct takeover_needs takeover; /* of the last inspection */
 	struct takeover_needs *result;	/* shared with the child process */
@@ -44,9 +45,10 @@ struct target {
 	bool has_problem;
 };
 
-/* What the disks of one set have in common. */
+/* The combined path state of a set of disks. */
 struct summary {
-	unsigned int n, lost, silent; /* disks that have paths; with none working; none prompt */
+	/* disks with paths; without a working one; without a prompt one */
+	unsigned int n, lost, silent;
 	bool multipath;
 	bool answering;		/* every lost disk has a path that answers */
 	ha_time answered;	/* of the first lost disk */
@@ -64,13 +66,14 @@ struct report {
 /* ---- disks ---- */
 
 static void report_disk_once(struct report *report, const char *disk, const char *label,
-		      const struct path_count *count)
+			     const struct path_count *count)
 {
 	unsigned int total = count->total ?: 1; /* a map can outlive all of its paths */
 	char wwid[SYSFS_TEXT_SIZE];
 	uint32_t id;
 
-	if (!*sysfs_read_text(disk, "dm/uuid", wwid) && !*sysfs_read_text(disk, "device/wwid", wwid))
+	if (!*sysfs_read_text(disk, "dm/uuid", wwid) &&
+	    !*sysfs_read_text(disk, "device/wwid", wwid))
 		(void)snprintf(wwid, sizeof wwid, "%s", disk);
 	id = crc32c(0, wwid, strlen(wwid));
 	for (size_t i = 0; i < report->n_listed; i++)
@@ -82,7 +85,8 @@ static void report_disk_once(struct report *report, const char *disk, const char
 	(void)fprintf(report->out, "disk %" PRIu32 " %u %u %s\n", id, count->working, total, label);
 }
 
-static void summarize_disk_paths(struct report *report, const struct disk_list *disks, struct summary *ret)
+static void summarize_disk_paths(struct report *report, const struct disk_list *disks,
+				 struct summary *ret)
 {
 	*ret = (struct summary){.answering = true};
 	for (size_t i = 0; i < disks->n; i++) {
@@ -91,7 +95,8 @@ static void summarize_disk_paths(struct report *report, const struct disk_list *
 
 		if (!paths_probe_and_count(disks->name[i], report->now, &count))
 			continue;
-		(void)snprintf(label, sizeof label, "%.39s", sysfs_display_name(disks->name[i], text));
+		(void)snprintf(label, sizeof label, "%.39s",
+			       sysfs_display_name(disks->name[i], text));
 		report_disk_once(report, disks->name[i], label, &count);
 		if (!ret->lost && (!count.working || (!count.prompt && !ret->silent))) {
 			memcpy(ret->label, label, sizeof label);
@@ -122,7 +127,9 @@ static void finish_inspection(struct target *t)
 	t->takeover = *t->result;
 }
 
-/* An inspection that hangs is not killed: its LVM command could not end, and they would pile up. */
+/*
+ * A hung inspection is not killed: its LVM command could not exit, and such commands would pile up.
+ */
 static bool start_inspection(struct target *t, ha_time now, int fd)
 {
 	uint64_t interval_us = t->has_problem ? INSPECT_SOON_US : INSPECT_US;
@@ -187,7 +194,7 @@ static void report_lost_disk(struct report *report, const struct target *t, cons
 
 /* Returns whether there is a problem. */
 static bool report_takeover_problem(struct report *report, const struct target *t, bool exists,
-			   bool multipath)
+				    bool multipath)
 {
 	const char *kind = t->reservation ? "blocked" : "warning", *text = "";
 
@@ -234,7 +241,8 @@ static bool report_target(struct report *report, struct target *t)
 		(void)fprintf(report->out, "silent %" PRIu64 " no path to disk %s answers\n",
 			      t->number, below.silent ? below.label : group.label);
 	t->has_problem =
-		report_takeover_problem(report, t, exists, below.multipath || group.multipath) || group.lost;
+		report_takeover_problem(report, t, exists, below.multipath || group.multipath) ||
+		group.lost;
 	return !below.lost;
 }
 
@@ -258,7 +266,7 @@ struct path_watch {
 	size_t n;
 	size_t next;		 /* the first target to consider for an inspection */
 	uint32_t disk_names;	 /* hash_disk_names() */
-	ha_time multipathd_seen; /* running */
+	ha_time multipathd_seen; /* when it was last seen running */
 	int fd;
 };
 
@@ -299,7 +307,7 @@ static int run_report_loop(struct path_watch *w)
 
 		if (!report.out)
 			return DISK_FAILED;
-		(void)fputc('\n', report.out); /* an empty message would read as the end */
+		(void)fputc('\n', report.out); /* an empty message would look like EOF */
 		check_all_targets(w, &report);
 		(void)fclose(report.out);
 		if (send(w->fd, text, strnlen(text, sizeof text), MSG_DONTWAIT | MSG_NOSIGNAL) <

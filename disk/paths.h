@@ -2,8 +2,10 @@
 #ifndef HF_DISK_PATHS_H
 #define HF_DISK_PATHS_H
 
-/* `holdfast-disk paths`: the regular check of the paths to shared disks, and of what else a
- * takeover needs (docs/storage-paths.md, rules E20 and E24). include/disk.h has the protocol. */
+/*
+ * `holdfast-disk paths` periodically checks the paths to shared disks, and the other prerequisites
+ * of a takeover (docs/storage-paths.md, E20 and E24). include/disk.h describes the protocol.
+ */
 
 #include "include/reserve.h"
 #include "util/time.h"
@@ -18,7 +20,7 @@ struct path_count {
 	unsigned int total;   /* paths that the kernel knows */
 	unsigned int working; /* those that can carry I/O */
 	bool prompt;	      /* a working path has answered a recent probe */
-	bool answering;	      /* any path has, even one that the map does not use */
+	bool answering;	      /* any path has answered, even one that the map does not use */
 	ha_time answered;     /* when the disk last answered */
 };
 
@@ -28,7 +30,7 @@ struct path_count {
  * virtio disk, and for one that does not exist.
  */
 bool paths_probe_and_count(const char *disk, ha_time now, struct path_count *ret);
-/* Forgets the paths that paths_count() has not seen at `now`. */
+/* Forgets the paths that paths_probe_and_count() has not seen at `now`. */
 void paths_prune_unseen(ha_time now);
 /* Whether the reply to TEST UNIT READY shows that the path leads to a usable disk. */
 bool path_reply_is_good(unsigned int status, const uint8_t *sense, size_t n);
@@ -36,13 +38,14 @@ bool path_reply_is_good(unsigned int status, const uint8_t *sense, size_t n);
 /* ---- takeover.c ---- */
 
 struct takeover_needs {
-	struct disk_list group;	    /* the disks of the volume group; none without LVM */
+	struct disk_list group;		    /* the disks of the volume group; none without LVM */
 	char lvm_problem[DISK_ERRMSG_SIZE]; /* why `group` is incomplete; or "" */
 	char problem[DISK_ERRMSG_SIZE];	    /* why the disks cannot be reserved; or "" */
 };
 
 /* Runs LVM and multipath-tools, so it can wait as long as a disk does. Changes nothing. */
-void takeover_check_prerequisites(const char *device, bool lvm, bool reservation, struct takeover_needs *ret);
+void takeover_check_prerequisites(const char *device, bool lvm, bool reservation,
+				  struct takeover_needs *ret);
 /* Does not connect to multipathd, because systemd would then start it. */
 bool multipathd_is_running(void);
 

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* A quorum disk is made, and unmade (docs/disk.md, rules B14 and B15). Everything is looked at
- * before anything is written: what was on the disk is lost. */
+/*
+ * Formats and wipes a quorum disk (docs/disk.md, B14 and B15). All checks are done before the first
+ * write, because the previous contents are lost.
+ */
 #include "disk/quorum.h"
 
 #include "disk/stack.h"
@@ -22,15 +24,16 @@
 #define CHUNK	   (1U << 20)
 #define SECTOR	   512
 #define POLL_NS	   200000000L
-#define TIMEOUT_US (5 * USEC_PER_SEC)  /* of a disk whose writer has not said it */
-#define WATCH_US   (60 * USEC_PER_SEC) /* for a writer, unless it may write less often */
-#define ANNOUNCE_WAIT_S	   10
+#define TIMEOUT_US (5 * USEC_PER_SEC) /* assumed if the writer has not recorded its timeout */
+/* limit on watching for a writer, unless it may write less often */
+#define WATCH_US	(60 * USEC_PER_SEC)
+#define ANNOUNCE_WAIT_S 10
 
 static uint8_t chunk[CHUNK] __attribute__((aligned(QDISK_BLOCK)));
 
-/* ---- who uses it ---- */
+/* ---- is the device in use? ---- */
 
-/* The device of LVM, RAID or multipath that this one is a part of. */
+/* Finds the LVM, RAID or multipath device that this one is a part of. */
 static bool find_holder_device(dev_t device, char ret[static NAME_MAX + 1])
 {
 	char path[64];
@@ -60,21 +63,19 @@ static int report_device_user(struct qdisk_device *m, dev_t device)
 	if (fs)
 		(void)qdisk_fail(m, 0, "%s is mounted on %s", m->device, mnt_fs_get_target(fs));
 	else if (stack_add_device(&stack, m->device) >= 0 && *stack.lun[0].claimed_by)
-		(void)qdisk_fail(m, 0,
-				  "%s is only one path of a multipath map. Use /dev/mapper/%s",
-				  m->device, stack.lun[0].claimed_by);
+		(void)qdisk_fail(m, 0, "%s is only one path of a multipath map. Use /dev/mapper/%s",
+				 m->device, stack.lun[0].claimed_by);
 	else if (find_holder_device(device, holder))
 		(void)qdisk_fail(m, 0, "%s is a part of /dev/%s", m->device, holder);
 	else
 		(void)qdisk_fail(m, 0,
-				  "%s is in use by another program, such as holdfastd, or one of "
-				  "its partitions is",
-				  m->device);
+				 "%s is in use by another program, such as holdfastd, or one of "
+				 "its partitions is",
+				 m->device);
 	mnt_unref_table(mounts);
 	return -EBUSY;
 }
 
-/* Opens the device for us alone. */
 static int open_device_exclusively(struct qdisk_device *m, struct stat *ret)
 {
 	int r;
@@ -88,7 +89,10 @@ static int open_device_exclusively(struct qdisk_device *m, struct stat *ret)
 	return r == -EBUSY ? report_device_user(m, ret->st_rdev) : r;
 }
 
-/* How long to watch the slots for a writer: a node that runs writes five times in each timeout. */
+/*
+ * Returns how long to watch the slots for a writer. A running node writes five times in each
+ * timeout.
+ */
 static uint64_t writer_watch_time_us(const struct qdisk_newest slots[NODES_MAX])
 {
 	uint64_t longest = 0;
@@ -136,7 +140,7 @@ static int reject_if_node_writes(struct qdisk_device *m)
 	return 0;
 }
 
-/* ---- what is on it ---- */
+/* ---- does the device contain data? ---- */
 
 static const char *get_blkid_value(blkid_probe probe, const char *name)
 {
@@ -145,22 +149,23 @@ static const char *get_blkid_value(blkid_probe probe, const char *name)
 	return blkid_probe_lookup_value(probe, name, &value, NULL) == 0 ? value : NULL;
 }
 
-/* One thing that libblkid knows. */
+/* Evaluates one signature that libblkid has found. */
 static int reject_found_signature(struct qdisk_device *m, blkid_probe probe, bool force)
 {
-	const char *table = get_blkid_value(probe, "PTTYPE"), *type = get_blkid_value(probe, "TYPE");
-	const char *at = get_blkid_value(probe, "SBMAGIC_OFFSET"), *label = get_blkid_value(probe, "LABEL");
+	const char *table = get_blkid_value(probe, "PTTYPE"),
+		   *type = get_blkid_value(probe, "TYPE");
+	const char *at = get_blkid_value(probe, "SBMAGIC_OFFSET"),
+		   *label = get_blkid_value(probe, "LABEL");
 
 	if (table)
-		return qdisk_fail(
-			m, -EEXIST,
-			"%s has a partition table (%s). Use a partition of it, or remove "
-			"the table: wipefs -a %s",
-			m->device, table, m->device);
+		return qdisk_fail(m, -EEXIST,
+				  "%s has a partition table (%s). Use a partition of it, or remove "
+				  "the table: wipefs -a %s",
+				  m->device, table, m->device);
 	if (!force)
 		return qdisk_fail(m, -EEXIST, "%s contains data: %s%s%s. To overwrite it: --force",
-				   m->device, type ? type : "of a known kind", label ? " " : "",
-				   label ? label : "");
+				  m->device, type ? type : "of a known kind", label ? " " : "",
+				  label ? label : "");
 	if (at && strtoull(at, NULL, 10) >= QDISK_BYTES)
 		return qdisk_fail(
 			m, -EEXIST,
@@ -186,7 +191,10 @@ static int reject_known_signatures(struct qdisk_device *m, bool force)
 				  : r;
 }
 
-/* Raw volumes of databases and others have no signature. What a quorum disk was before may stay. */
+/*
+ * Raw database volumes and the like have no signature. Records of an earlier quorum disk are
+ * tolerated.
+ */
 static int reject_unknown_data(struct qdisk_device *m)
 {
 	static const uint8_t zeros[SECTOR];
@@ -200,8 +208,8 @@ static int reject_unknown_data(struct qdisk_device *m)
 			if (memcmp(chunk + i, "HF", 2) != 0 &&
 			    memcmp(chunk + i, zeros, SECTOR) != 0)
 				return qdisk_fail(m, -EEXIST,
-						   "%s is not empty. To overwrite it: --force",
-						   m->device);
+						  "%s is not empty. To overwrite it: --force",
+						  m->device);
 	}
 	return 0;
 }
@@ -211,16 +219,15 @@ static int reject_if_not_empty(struct qdisk_device *m, bool force)
 	int r = qdisk_read_label(m);
 
 	if (r >= 0 && !force)
-		return qdisk_fail(
-			m, -EEXIST,
-			"%s is already a quorum disk: %s of cluster %s. To make it anew: "
-			"--force",
-			m->device, m->label.name, m->label.cluster);
+		return qdisk_fail(m, -EEXIST,
+				  "%s is already a quorum disk: %s of cluster %s. To make it anew: "
+				  "--force",
+				  m->device, m->label.name, m->label.cluster);
 	if (r == -EBADMSG && !force)
 		return qdisk_fail(m, -EEXIST,
-				   "%s has the label of a quorum disk, damaged or of another "
-				   "version. To make it anew: --force",
-				   m->device);
+				  "%s has the label of a quorum disk, damaged or of another "
+				  "version. To make it anew: --force",
+				  m->device);
 	if (r >= 0)
 		r = reject_if_node_writes(m);
 	else if (r == -ENOENT || r == -EBADMSG)
@@ -232,7 +239,7 @@ static int reject_if_not_empty(struct qdisk_device *m, bool force)
 
 /* ---- changes ---- */
 
-/* The label comes last: without it nothing of this is used. */
+/* The label is written last, because the disk is not used without it. */
 static int zero_area_and_write_label(struct qdisk_device *m, struct qdisk_label *label)
 {
 	int r = 0;
@@ -258,8 +265,8 @@ int qdisk_format(struct qdisk_device *disk, struct qdisk_label *label, bool forc
 
 	if (r >= 0 && size < QDISK_BYTES)
 		r = qdisk_fail(disk, -ENOSPC,
-				"%s is too small: a quorum disk needs %u MiB, it has %lld",
-				disk->device, QDISK_BYTES >> 20, (long long)size >> 20);
+			       "%s is too small: a quorum disk needs %u MiB, it has %lld",
+			       disk->device, QDISK_BYTES >> 20, (long long)size >> 20);
 	if (r >= 0)
 		r = reject_if_not_empty(disk, force);
 	if (r >= 0)

@@ -78,8 +78,8 @@ static bool run_tool_quietly(const char *const argv[])
 	struct proc_output output = {.data = ignored, .size = sizeof ignored};
 
 	return proc_run_command(&(struct proc_program){.argv = (char *const *)(uintptr_t)argv,
-					       .timeout_us = TOOL_LIMIT_US},
-			&output) == 0;
+						       .timeout_us = TOOL_LIMIT_US},
+				&output) == 0;
 }
 
 static bool send_multipathd_command(const char *command, const struct dm_map *map)
@@ -89,10 +89,11 @@ static bool send_multipathd_command(const char *command, const struct dm_map *ma
 
 static bool send_dm_message(const char *message, const struct dm_map *map)
 {
-	return run_tool_quietly((const char *[]){"dmsetup", "message", map->alias, "0", message, NULL});
+	return run_tool_quietly(
+		(const char *[]){"dmsetup", "message", map->alias, "0", message, NULL});
 }
 
-/* ---- off and on ---- */
+/* ---- disabling and restoring ---- */
 
 /*
  * The kernel is told first, because multipathd may be stopped, or busy with the failed paths. But
@@ -115,8 +116,8 @@ int queueing_disable(const char *record_path, const struct disk_list *disks,
 	if (r == -ENOENT)
 		return 0;
 	if (r < 0)
-		return set_errmsg(text, DISK_ERRMSG_SIZE, r, "cannot read %.48s: %.32s", journal.path,
-			       strerror(-r));
+		return set_errmsg(text, DISK_ERRMSG_SIZE, r, "cannot read %.48s: %.32s",
+				  journal.path, strerror(-r));
 	for (size_t i = 0; i < disks->n; i++) {
 		const char *name = disks->name[i];
 		bool known = journal_contains_map(&journal, name);
@@ -124,10 +125,11 @@ int queueing_disable(const char *record_path, const struct disk_list *disks,
 
 		if (dm_map_read(name, &map) < 0 || map.working_paths > 0 || !map.queueing)
 			continue;
-		/* The journal comes first: this process may be killed at any moment. */
-		if ((!known && dprintf(journal.fd, "%s\n", name) < 0) || !disable_map_queueing(&map)) {
+		/* Write the journal first, because this process may be killed at any moment. */
+		if ((!known && dprintf(journal.fd, "%s\n", name) < 0) ||
+		    !disable_map_queueing(&map)) {
 			failure = set_errmsg(text, DISK_ERRMSG_SIZE, -EIO,
-					  "cannot turn off queueing on map %.48s", map.alias);
+					     "cannot turn off queueing on map %.48s", map.alias);
 		} else if (!known) {
 			(void)snprintf(last, sizeof last, "map %.80s", map.alias);
 			added++;
@@ -149,7 +151,7 @@ static int restore_map_queueing(const char *name, char text[static DISK_ERRMSG_S
 		return 0;
 	if (r < 0)
 		return set_errmsg(text, DISK_ERRMSG_SIZE, r, "cannot read map %s: %.40s", name,
-			       strerror(-r));
+				  strerror(-r));
 	if (send_multipathd_command("restorequeueing", &map)) {
 		(void)snprintf(text, DISK_ERRMSG_SIZE, "map %.80s", map.alias);
 		return 1;
@@ -157,7 +159,7 @@ static int restore_map_queueing(const char *name, char text[static DISK_ERRMSG_S
 	if (!map.queueing) /* it did queue, or it would not be in the journal */
 		(void)send_dm_message("queue_if_no_path", &map);
 	return set_errmsg(text, DISK_ERRMSG_SIZE, -EIO,
-		       "multipathd does not restore queueing on map %.48s", map.alias);
+			  "multipathd does not restore queueing on map %.48s", map.alias);
 }
 
 int queueing_restore(const char *record_path, bool end, char text[static DISK_ERRMSG_SIZE])
@@ -181,7 +183,7 @@ int queueing_restore(const char *record_path, bool end, char text[static DISK_ER
 	if (r >= 0 && (end ? unlink(journal.path) : ftruncate(journal.fd, 0)) < 0)
 		r = -errno;
 	return r < 0 ? set_errmsg(text, DISK_ERRMSG_SIZE, r, "cannot update %.44s: %.32s",
-			       journal.path, strerror(-r))
+				  journal.path, strerror(-r))
 		     : restored;
 }
 

@@ -3,13 +3,13 @@
 #define HF_DISK_QUEUEING_H
 
 /*
- * Makes the I/O fail that dm-multipath queues on a map without a working path, and restores the
- * administrator's setting afterwards (docs/disk-stop.md, rules E14 and E15).
+ * Fails the I/O that dm-multipath queues on a map without a working path, and restores the
+ * administrator's setting afterwards (docs/disk-stop.md, E14 and E15).
  *
  * A journal in the run directory lists the maps whose queueing is off, one kernel name per line.
- * Its path is that of the resource's note plus DISK_QUEUEING_SUFFIX. It exists from the beginning
- * of a start to the end of a complete stop, and a lock on it serializes these functions across
- * processes. With an empty `note` they do nothing.
+ * Its path is that of the resource's mount record plus DISK_QUEUEING_SUFFIX. It exists from the
+ * beginning of a start to the end of a complete stop, and a lock on it serializes these functions
+ * across processes. With an empty `record_path` they do nothing.
  */
 
 #include "include/reserve.h"
@@ -44,8 +44,10 @@ struct dm_map {
 	bool queueing; /* queue_if_no_path is in force */
 };
 
-/* Reads the map with the kernel name `name`. Returns -ENXIO if that is no multipath map (any
- * more), or another -errno. */
+/*
+ * Reads the map with the kernel name `name`. Returns -ENXIO if that is not, or no longer, a
+ * multipath map, or another -errno.
+ */
 _must_check_ int dm_map_read(const char *name, struct dm_map *ret);
 /* Lists the kernel names of this node's multipath maps; stops at the first nonzero result of
  * `each`, and returns it. */

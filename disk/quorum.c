@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Rounds on the quorum disk (docs/disk.md, rules B1 to B3). Any call may hang for ever; then so
- * does this process, and its lock keeps the next one from writing. The agent takes no answer for a
- * failure.
+ * I/O cycles on the quorum disk (docs/disk.md, B1 to B3). Any call may hang forever. This process
+ * then hangs too, and its lock keeps a successor from writing. holdfastd treats a missing reply as
+ * a failure.
  */
 #include "disk/quorum.h"
 
@@ -16,30 +16,30 @@
 #include <sys/socket.h>
 #include <time.h>
 
-/* Tries for the lock and the disk, which a former process that is about to end may still have. */
+/* Attempts to get the lock and the disk, which an exiting predecessor may still hold. */
 #define TRIES  10
 #define TRY_NS 50000000L
 
-/* Where and as what the next record is written. */
+/* The bank and serial number of the next write. */
 struct next_write {
 	uint64_t serial; /* 0: not known yet */
 	unsigned int bank;
-	uint64_t written; /* the last one that is on the disk for sure; 0: none in this life */
+	uint64_t written; /* the last serial known to be on the disk; 0: none by this process */
 };
 
 struct qdisk_worker {
 	struct qdisk_device disk;
-	uint8_t out[QDISK_BANK_MAX] __attribute__((aligned(QDISK_BLOCK))); /* to be written */
+	uint8_t out[QDISK_BANK_MAX] __attribute__((aligned(QDISK_BLOCK))); /* write buffer */
 	const struct qdisk_settings *quorum;
-	uint64_t timeout_us; /* of the disk, by the newest task */
-	int lock;	     /* -1: not ours */
+	uint64_t timeout_us; /* the disk timeout from the latest task */
+	int lock;	     /* descriptor of the lock file; -1: not held */
 	bool udev_triggered;
 	struct next_write slot, state;
 };
 
 /* ---- before anything is written ---- */
 
-/* Waits before the next try. False: there were enough. */
+/* Returns false if the attempts are used up. */
 static bool pause_before_retry(int *tries)
 {
 	const struct timespec pause = {.tv_nsec = TRY_NS};
@@ -54,17 +54,17 @@ static int acquire_writer_lock(struct qdisk_worker *w)
 
 	if (fd < 0)
 		return qdisk_fail(&w->disk, -errno, "cannot open %.48s: %s", w->quorum->lock,
-				   strerror(errno));
+				  strerror(errno));
 	while (flock(fd, LOCK_EX | LOCK_NB) < 0)
 		if (errno != EWOULDBLOCK || !pause_before_retry(&tries))
 			return qdisk_fail(&w->disk, -EBUSY,
-					   "an earlier access to %.40s still hangs",
-					   w->quorum->device);
+					  "an earlier access to %.40s still hangs",
+					  w->quorum->device);
 	w->lock = TAKE_FD(fd);
 	return 0;
 }
 
-/* O_EXCL: whoever wants to mount or format it here is refused. */
+/* O_EXCL prevents mounting or formatting the disk on this node. */
 static int open_disk_exclusively(struct qdisk_worker *w)
 {
 	int r, tries = 0;
@@ -73,16 +73,18 @@ static int open_disk_exclusively(struct qdisk_worker *w)
 		r = qdisk_open(&w->disk, O_RDWR | O_EXCL);
 	while (r == -EBUSY && pause_before_retry(&tries));
 	w->slot.serial = w->state.serial = 0;
-	/* `disk init` on another node has told only that node's udev */
+	/* `disk init` on another node has notified only that node's udev. */
 	if (r == -ENOENT && !w->udev_triggered &&
 	    strncmp(w->disk.device, UDEV_LINKS, strlen(UDEV_LINKS)) == 0) {
 		w->udev_triggered = true;
 		udev_trigger_all_devices();
 	}
-	/* what a failed write has left in its cache comes before the other place is written */
+	/*
+	 * Flush what a failed write has left in the disk's cache, before the other bank is written.
+	 */
 	if (r >= 0 && fdatasync(w->disk.fd) < 0)
 		return qdisk_fail(&w->disk, -errno, "cannot write to %.48s: %s", w->disk.device,
-				   strerror(errno));
+				  strerror(errno));
 	return r;
 }
 
@@ -92,22 +94,23 @@ int qdisk_verify_identity(struct qdisk_device *disk, const struct qdisk_settings
 
 	if (strcmp(disk->label.cluster, q->cluster) != 0)
 		return qdisk_fail(disk, -EPERM, "%.40s belongs to cluster %s", disk->device,
-				   disk->label.cluster);
+				  disk->label.cluster);
 	if (disk->label.id != q->id)
 		return qdisk_fail(disk, -EPERM, "%.40s is another quorum disk: its id is %s",
-				   disk->device, qdisk_format_id(id, disk->label.id));
+				  disk->device, qdisk_format_id(id, disk->label.id));
 	return 0;
 }
 
-/* Each time: somebody may have put something else there. */
+/* Done in every cycle, because the disk may have been overwritten or replaced. */
 static int verify_label(struct qdisk_worker *w)
 {
 	int r = qdisk_read_label(&w->disk);
 
-	if (r == -ENOENT) /* it was a quorum disk: no advice to run `disk init` on what is there */
+	/* it was a quorum disk, so do not advise `disk init` on its new contents */
+	if (r == -ENOENT)
 		return qdisk_fail(&w->disk, r,
-				   "%.40s is another disk, or its label was overwritten",
-				   w->disk.device);
+				  "%.40s is another disk, or its label was overwritten",
+				  w->disk.device);
 	return r < 0 ? r : qdisk_verify_identity(&w->disk, w->quorum);
 }
 
@@ -122,9 +125,12 @@ static int prepare_cycle(struct qdisk_worker *w)
 
 /* ---- writes ---- */
 
-/* The place of the last finished write is left alone. One that did not finish may have had the next
- * number. */
-static int find_next_bank(struct qdisk_worker *w, enum qdisk_record_kind kind, unsigned int node, struct next_write *next)
+/*
+ * Never overwrites the bank of the last completed write. Skips one serial number, which an
+ * incomplete write may have used.
+ */
+static int find_next_bank(struct qdisk_worker *w, enum qdisk_record_kind kind, unsigned int node,
+			  struct next_write *next)
 {
 	struct qdisk_newest last;
 	int r = qdisk_read_newest_record(&w->disk, kind, node, &last);
@@ -137,8 +143,8 @@ static int find_next_bank(struct qdisk_worker *w, enum qdisk_record_kind kind, u
 	return 0;
 }
 
-static int write_record(struct qdisk_worker *w, enum qdisk_record_kind kind, unsigned int node, struct next_write *next,
-	       struct qdisk_record *record)
+static int write_record(struct qdisk_worker *w, enum qdisk_record_kind kind, unsigned int node,
+			struct next_write *next, struct qdisk_record *record)
 {
 	int r = next->serial ? 0 : find_next_bank(w, kind, node, next);
 
@@ -150,7 +156,7 @@ static int write_record(struct qdisk_worker *w, enum qdisk_record_kind kind, uns
 	(void)snprintf(record->writer, sizeof record->writer, "%s", w->quorum->name);
 	qdisk_encode_record(w->quorum->id, kind, record, w->out);
 	r = qdisk_write(&w->disk, qdisk_bank_offset(kind, node, next->bank), w->out,
-			 qdisk_bank_size(kind));
+			qdisk_bank_size(kind));
 	if (r < 0)
 		return r;
 	next->written = next->serial++;
@@ -160,8 +166,9 @@ static int write_record(struct qdisk_worker *w, enum qdisk_record_kind kind, uns
 
 static int write_task_records(struct qdisk_worker *w, const struct qdisk_task *task)
 {
-	struct qdisk_record state = {0}, pill = {.pill = task->pill}, slot = {.heartbeat = task->heartbeat};
-	struct next_write shared_next = {0}; /* whoever else writes there */
+	struct qdisk_record state = {0}, pill = {.pill = task->pill},
+			    slot = {.heartbeat = task->heartbeat};
+	struct next_write shared_next = {0}; /* not cached, because other nodes also write there */
 	uint8_t self = w->quorum->node;
 	int r = task->state ? write_record(w, QDISK_KIND_STATE, self, &w->state, &state) : 0;
 
@@ -174,24 +181,30 @@ static int write_task_records(struct qdisk_worker *w, const struct qdisk_task *t
 
 /* ---- reads ---- */
 
-/* Rule B2a: somebody may have written there what nobody can read any more. */
+/* A damaged record may hide a write that can no longer be read, so the cycle fails (B2a). */
 static int fail_damaged_record(struct qdisk_worker *w, const char *what, unsigned int node)
 {
 	return qdisk_fail(&w->disk, -EBADMSG, "%s of node %u on %.40s is damaged", what, node + 1,
-			   w->disk.device);
+			  w->disk.device);
 }
 
-/* Rule B3b. The two places are written in turn, with serials that are 1 or 2 apart. */
+/*
+ * Whether the disk has lost writes to our slot. The two banks are written alternately, with serials
+ * that are 1 or 2 apart (B3b).
+ */
 static bool has_lost_writes(const struct qdisk_worker *w, const struct qdisk_newest *slot)
 {
 	uint64_t serial = slot->record.serial;
 
 	return slot->status != QDISK_RECORD_DAMAGED &&
-	       (serial < w->slot.written || (slot->other_serial < serial && serial - slot->other_serial > 2));
+	       (serial < w->slot.written ||
+		(slot->other_serial < serial && serial - slot->other_serial > 2));
 }
 
-/* A node can do without its own slot if that is damaged: it only has to assume that a hold of its
- * last life still lasts (rule B9). */
+/*
+ * A node can tolerate damage to its own slot. It only has to assume that a disk lock of its
+ * previous incarnation is still valid (B9).
+ */
 static int read_heartbeats(struct qdisk_worker *w, struct qdisk_heartbeat heartbeats[NODES_MAX])
 {
 	const struct qdisk_settings *q = w->quorum;
@@ -207,11 +220,11 @@ static int read_heartbeats(struct qdisk_worker *w, struct qdisk_heartbeat heartb
 	}
 	if (r >= 0 && has_lost_writes(w, &slots[q->node]))
 		r = qdisk_fail(&w->disk, -ESTALE, "%.48s has lost what was written to it",
-				w->disk.device);
+			       w->disk.device);
 	return r;
 }
 
-/* An order that is damaged counts as none: it is no proof either way (rule B13). */
+/* A damaged poison pill counts as none, because it proves nothing either way (B13). */
 static int read_poison_pill(struct qdisk_worker *w, struct qdisk_poison_pill *ret)
 {
 	struct qdisk_newest last;
@@ -222,9 +235,9 @@ static int read_poison_pill(struct qdisk_worker *w, struct qdisk_poison_pill *re
 	return r;
 }
 
-/* ---- the agent ---- */
+/* ---- messages with holdfastd ---- */
 
-/* The end of the socket is seen when the next task is awaited. */
+/* Errors are ignored: a closed socket is noticed when the next task is read. */
 static void send_reply(int socket, const struct qdisk_reply *reply, const uint8_t *state)
 {
 	struct iovec part[2] = {{(void *)(uintptr_t)reply, sizeof *reply},
@@ -237,10 +250,12 @@ static void send_reply(int socket, const struct qdisk_reply *reply, const uint8_
 static int send_peer_states(struct qdisk_worker *w, int socket, uint32_t cycle)
 {
 	for (uint8_t node = 0; node < w->quorum->n_nodes; node++) {
-		struct qdisk_reply reply = {.cycle = cycle, .kind = QDISK_REPLY_RECORDS, .node = node};
+		struct qdisk_reply reply = {
+			.cycle = cycle, .kind = QDISK_REPLY_RECORDS, .node = node};
 		struct qdisk_newest last;
-		int r = node == w->quorum->node ? 0
-						: qdisk_read_newest_record(&w->disk, QDISK_KIND_STATE, node, &last);
+		int r = node == w->quorum->node
+				? 0
+				: qdisk_read_newest_record(&w->disk, QDISK_KIND_STATE, node, &last);
 
 		if (r < 0)
 			return r;
@@ -276,7 +291,7 @@ static void run_io_cycle(struct qdisk_worker *w, int socket, const struct qdisk_
 	send_reply(socket, &reply, NULL);
 }
 
-/* The state of a task is put where it will be written from. 0: there is none any more. */
+/* The state of a task is received directly into the write buffer. Returns 0 at EOF. */
 static ssize_t receive_task(struct qdisk_worker *w, int socket, struct qdisk_task *ret)
 {
 	struct iovec part[2] = {{ret, sizeof *ret}, {w->out + QDISK_BLOCK, STATE_SLOT_BYTES}};

@@ -22,7 +22,7 @@ static int run_command(const char *const argv[])
 	return run_system_program((char *const *)(uintptr_t)argv);
 }
 
-/* A timeout is no failure: the caller checks the result that it needs. */
+/* A timeout is not a failure: the caller checks the result that it needs. */
 static void wait_for_udev(void)
 {
 	(void)run_command((const char *[]){"udevadm", "settle", "--timeout=10", NULL});
@@ -64,20 +64,21 @@ static int refresh_disk_size(const char *disk, char errmsg[static DISK_ERRMSG_SI
 	actual = scsi_read_capacity(disk);
 	if (actual == 0 || find_size_mismatch(&paths, actual))
 		rescan_scsi_paths(&paths);
-	if (actual == 0) /* the kernel knows more ways to ask a disk */
+	if (actual == 0) /* the kernel has other ways to query the size */
 		actual = sysfs_read_number(paths.name[0], "size");
 	stale = find_size_mismatch(&paths, actual);
 	if (stale)
-		return set_errmsg(errmsg, DISK_ERRMSG_SIZE, -ESTALE,
-			       "%.24s has changed its size, and rescanning its path %.12s failed",
-			       label, stale);
+		return set_errmsg(
+			errmsg, DISK_ERRMSG_SIZE, -ESTALE,
+			"%.24s has changed its size, and rescanning its path %.12s failed", label,
+			stale);
 	if (sysfs_read_number(disk, "size") != actual)
 		(void)run_command((const char *[]){"multipathd", "resize", "map", label, NULL});
 	if (sysfs_read_number(disk, "size") != actual)
 		return set_errmsg(errmsg, DISK_ERRMSG_SIZE, -ESTALE,
-			       "the LUN's size has changed, and \"multipathd resize map %.28s\" "
-			       "failed",
-			       label);
+				  "the LUN's size has changed, and \"multipathd resize map %.28s\" "
+				  "failed",
+				  label);
 	if (actual != cached)
 		(void)fprintf(stderr, DISK_REASON "rescanned %.32s: its size is now %llu MiB\n",
 			      label, (unsigned long long)(actual / SECTORS_PER_MIB));
@@ -120,7 +121,7 @@ static int refresh_mapped_partitions(const char *disk, char errmsg[static DISK_E
 	drop_page_cache(device);
 	if (run_command(argv) != 0)
 		return set_errmsg(errmsg, DISK_ERRMSG_SIZE, -ESTALE,
-			       "cannot reread the partition table of %.32s: kpartx failed", map);
+				  "cannot reread the partition table of %.32s: kpartx failed", map);
 	return 0;
 }
 
@@ -167,7 +168,8 @@ static int refresh_kernel_partitions(const char *disk, char errmsg[static DISK_E
 		if (blkid_partition_is_extended(partition) || kernel_has_partition(disk, partition))
 			continue;
 		(void)snprintf(number, sizeof number, "%d", blkid_partition_get_partno(partition));
-		(void)run_command((const char *[]){"partx", "--update", "--nr", number, device, NULL});
+		(void)run_command(
+			(const char *[]){"partx", "--update", "--nr", number, device, NULL});
 		wait_for_udev();
 		if (kernel_has_partition(disk, partition))
 			(void)fprintf(stderr, DISK_REASON "reread the partition table of %s\n",
@@ -182,7 +184,8 @@ static int refresh_kernel_partitions(const char *disk, char errmsg[static DISK_E
 	return r;
 }
 
-int refresh_sizes_and_partitions(const struct disk_list *disks, char errmsg[static DISK_ERRMSG_SIZE])
+int refresh_sizes_and_partitions(const struct disk_list *disks,
+				 char errmsg[static DISK_ERRMSG_SIZE])
 {
 	int r = 0;
 

@@ -16,7 +16,7 @@
 #define LINE_SIZE    (DISK_NAME_SIZE + SYSFS_TEXT_SIZE + 2)
 #define STAMP_SIZE   64
 #define RECORD_SIZE  (STAMP_SIZE + DISK_LIST_MAX * LINE_SIZE)
-#define CHECK_TRIES   3
+#define CHECK_TRIES  3
 
 /* The file has the stamp on its first line, then one line for each disk. */
 struct record {
@@ -72,7 +72,7 @@ static bool load_disk_record(const struct reserved_set *set, struct record *ret)
 }
 
 static int save_disk_record(const struct reserved_set *set, const struct record *record,
-		 char errmsg[static DISK_ERRMSG_SIZE])
+			    char errmsg[static DISK_ERRMSG_SIZE])
 {
 	char path[PATH_MAX], text[RECORD_SIZE + 1], line[LINE_SIZE];
 	char *end = stpcpy(stpcpy(text, record->stamp), "\n");
@@ -85,7 +85,7 @@ static int save_disk_record(const struct reserved_set *set, const struct record 
 	(void)snprintf(path, sizeof path, "%s:disks", set->record_path);
 	r = file_write_atomic(path, text, (size_t)(end - text), NULL);
 	return r < 0 ? set_errmsg(errmsg, DISK_ERRMSG_SIZE, r, "cannot write %.44s: %.32s", path,
-			       strerror(-r))
+				  strerror(-r))
 		     : 0;
 }
 
@@ -119,9 +119,10 @@ static struct disk_list make_single_disk_list(const char *name)
 /* Reserves a new disk with the key of a recorded one. That this node still holds the recorded disk
  * shows that no other node has had the volume group since the start. */
 static enum scsi_pr_result reserve_new_disk(const struct reserved_set *set, struct record *record,
-				 const char *name, char errmsg[static DISK_ERRMSG_SIZE])
+					    const char *name, char errmsg[static DISK_ERRMSG_SIZE])
 {
-	enum scsi_pr_result result = scsi_pr_extend_to_disk(&record->disks, name, set->node, errmsg);
+	enum scsi_pr_result result =
+		scsi_pr_extend_to_disk(&record->disks, name, set->node, errmsg);
 	char label[SYSFS_TEXT_SIZE];
 
 	if (result != SCSI_PR_OK)
@@ -135,7 +136,7 @@ static enum scsi_pr_result reserve_new_disk(const struct reserved_set *set, stru
 /* The file system does not depend on these disks yet, or any longer, so a failure here is logged
  * and does not fail the health check. */
 static void sync_with_volume_group(const struct reserved_set *set, struct record *record,
-			 const struct disk_list *below)
+				   const struct disk_list *below)
 {
 	char stamp[STAMP_SIZE], errmsg[DISK_ERRMSG_SIZE], label[SYSFS_TEXT_SIZE];
 	struct disk_list group = {0}, kept = {0};
@@ -151,7 +152,8 @@ static void sync_with_volume_group(const struct reserved_set *set, struct record
 		if (!disk_list_contains(&record->disks, group.name[i]) &&
 		    reserve_new_disk(set, record, group.name[i], errmsg) != SCSI_PR_OK)
 			(void)fprintf(stderr, "cannot reserve %s, a new disk of %s: %s\n",
-				      sysfs_display_name(group.name[i], label), set->volume, errmsg);
+				      sysfs_display_name(group.name[i], label), set->volume,
+				      errmsg);
 	for (size_t i = 0; i < record->disks.n; i++) {
 		const char *name = record->disks.name[i];
 		const struct disk_list one = make_single_disk_list(name);
@@ -163,8 +165,8 @@ static void sync_with_volume_group(const struct reserved_set *set, struct record
 				      "released %s, which has left the volume group of %s\n",
 				      sysfs_display_name(name, label), set->volume);
 		else
-			(void)fprintf(stderr, "cannot release %s: %s\n", sysfs_display_name(name, label),
-				      errmsg);
+			(void)fprintf(stderr, "cannot release %s: %s\n",
+				      sysfs_display_name(name, label), errmsg);
 	}
 	record->disks = kept;
 	memcpy(record->stamp, stamp, sizeof stamp);
@@ -172,8 +174,9 @@ static void sync_with_volume_group(const struct reserved_set *set, struct record
 		(void)fprintf(stderr, "%s\n", errmsg);
 }
 
-static enum scsi_pr_result check_recorded_disks(const struct reserved_set *set, const struct disk_list *below,
-				bool update, char errmsg[static DISK_ERRMSG_SIZE])
+static enum scsi_pr_result check_recorded_disks(const struct reserved_set *set,
+						const struct disk_list *below, bool update,
+						char errmsg[static DISK_ERRMSG_SIZE])
 {
 	struct disk_list known = {0};
 	enum scsi_pr_result result;
@@ -209,7 +212,7 @@ static bool disk_lists_equal(const struct disk_list *a, const struct disk_list *
 }
 
 enum scsi_pr_result reserved_set_check(const struct reserved_set *set, bool update,
-				      char errmsg[static DISK_ERRMSG_SIZE])
+				       char errmsg[static DISK_ERRMSG_SIZE])
 {
 	enum scsi_pr_result result = SCSI_PR_FAILED;
 	struct disk_list previous = {0};

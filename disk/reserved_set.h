@@ -11,21 +11,23 @@
 #include "include/reserve.h"
 
 struct reserved_set {
-	const char *record_path;   /* the resource's file in the run directory; the record is next to it */
-	const char *device; /* that is mounted */
-	const char *volume; /* its LVM path if the whole volume group is reserved, else NULL */
+	const char *record_path; /* the resource's mount record; the list of disks is next to it */
+	const char *device;	 /* the mounted device */
+	const char *volume;	 /* its LVM path if the whole volume group is reserved, else NULL */
 	const struct scsi_pr_node *node;
 };
 
-/* Records the disks that a start has reserved. Returns 0, or -errno with `why`. */
-_must_check_ int reserved_set_save(const struct reserved_set *set,
-				   const struct disk_list *disks,
+/* Records the disks that a start has reserved. Returns 0, or -errno and `errmsg`. */
+_must_check_ int reserved_set_save(const struct reserved_set *set, const struct disk_list *disks,
 				   char errmsg[static DISK_ERRMSG_SIZE]);
 /* Adds the recorded disks of the resource with this note, if there is a record. Reads no disk. */
 void reserved_set_add_to(const char *note, struct disk_list *disks);
-/* As reserve_look() for the disks below the device, but a disk that has joined is no loss. With
- * `update`, reserves the disks that have joined and releases those that have left. */
+/*
+ * Like scsi_pr_check_held() for the disks below the device, but a disk that has joined does not
+ * count as lost. With `update`, reserves the disks that have joined and releases those that have
+ * left.
+ */
 _must_check_ enum scsi_pr_result reserved_set_check(const struct reserved_set *set, bool update,
-						   char errmsg[static DISK_ERRMSG_SIZE]);
+						    char errmsg[static DISK_ERRMSG_SIZE]);
 
 #endif

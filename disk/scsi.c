@@ -22,26 +22,27 @@
 #define COMMAND_READ	 0x5e /* PERSISTENT RESERVE IN */
 #define READ_KEYS	 0
 #define READ_RESERVATION 1
-#define HEADER_SIZE		 8 /* of an answer: a generation, and how many bytes follow */
-#define REPLY_SIZE	 (HEADER_SIZE + 8 * SCSI_KEYS_MAX)
-#define RESERVATION_SIZE 16
-#define PARAMETERS_SIZE	 24
-#define FLAG_APTPL	 1 /* APTPL */
-#define PREEMPT_WITHOUT_ABORT	 4
-#define TIMEOUT_S	 60 /* of one command */
-#define TRIES		 250
-#define PAUSE_NS	 20000000L /* so 5 s in all */
-#define NO_REPLY	 (-1)
-#define LOST_MAX	 3 /* commands without an answer, through several paths */
+/* of a reply: the generation, and the number of bytes that follow */
+#define HEADER_SIZE	      8
+#define REPLY_SIZE	      (HEADER_SIZE + 8 * SCSI_KEYS_MAX)
+#define RESERVATION_SIZE      16
+#define PARAMETERS_SIZE	      24
+#define FLAG_APTPL	      1
+#define PREEMPT_WITHOUT_ABORT 4
+#define TIMEOUT_S	      60 /* of one command */
+#define TRIES		      250
+#define PAUSE_NS	      20000000L /* 5 s in total */
+#define NO_REPLY	      (-1)
+#define LOST_MAX	      3 /* unanswered commands tolerated on a multipath device */
 
 int scsi_open(const char *name, struct scsi_disk *ret, char errmsg[static DISK_ERRMSG_SIZE])
 {
 	*ret = (struct scsi_disk){.multipath = disk_is_multipath(name)};
 	(void)snprintf(ret->path, sizeof ret->path, "/dev/%s", name);
-	/* read-only: after a close for writing udev would look at the whole disk again */
+	/* Open read-only: closing a writable descriptor would make udev rescan the whole disk. */
 	ret->fd = open(ret->path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
 	return ret->fd < 0 ? set_errmsg(errmsg, DISK_ERRMSG_SIZE, -errno, "cannot open %s: %.40s",
-				     ret->path, strerror(errno))
+					ret->path, strerror(errno))
 			   : 0;
 }
 
@@ -51,7 +52,9 @@ void scsi_close(const struct scsi_disk *disk)
 		(void)close(disk->fd);
 }
 
-/* The disk does not know the command, or takes none, as virtual disks do. */
+/*
+ * The disk does not know the command, or accepts no SCSI commands at all, like many virtual disks.
+ */
 static bool is_unsupported_status(int status)
 {
 	return status == SG_LIB_CAT_INVALID_OP || status == SG_LIB_CAT_ILLEGAL_REQ ||
@@ -59,14 +62,15 @@ static bool is_unsupported_status(int status)
 	       status == SG_LIB_OS_BASE_ERR + EOPNOTSUPP;
 }
 
-/* The answer of a command, as words. */
-static int format_scsi_error(const struct scsi_disk *disk, int status, char errmsg[static DISK_ERRMSG_SIZE])
+/* Describes the status of a command in `errmsg`, and returns -errno. */
+static int format_scsi_error(const struct scsi_disk *disk, int status,
+			     char errmsg[static DISK_ERRMSG_SIZE])
 {
 	char text[56] = "no answer";
 
 	if (is_unsupported_status(status))
 		return set_errmsg(errmsg, DISK_ERRMSG_SIZE, -EOPNOTSUPP,
-			       "%s has no SCSI-3 persistent reservations", disk->path);
+				  "%s has no SCSI-3 persistent reservations", disk->path);
 	if (status > 0)
 		(void)sg_get_category_sense_str(status, sizeof text, text, 0);
 	return set_errmsg(errmsg, DISK_ERRMSG_SIZE, -EIO, "%s: %s", disk->path, text);
@@ -74,7 +78,7 @@ static int format_scsi_error(const struct scsi_disk *disk, int status, char errm
 
 /* ---- reading ---- */
 
-/* A failure that may pass: something has happened to the disk, or it is busy. */
+/* A failure that may clear: a unit attention, or a busy disk. */
 static bool is_transient_status(int status)
 {
 	return status == SG_LIB_CAT_UNIT_ATTENTION || status == SG_LIB_CAT_NOT_READY ||
@@ -82,7 +86,9 @@ static bool is_transient_status(int status)
 	       status == SG_LIB_CAT_ABORTED_COMMAND || status == SG_LIB_CAT_TASK_ABORTED;
 }
 
-/* The category of `sense`, or the answer of a device that takes no such commands. */
+/*
+ * Returns 0, the sense category, the error of a device that accepts no such commands, or NO_REPLY.
+ */
 static int classify_command_result(const struct sg_pt_base *command, int n, int category)
 {
 	int error = sg_convert_errno(get_scsi_pt_os_err(command));
@@ -92,8 +98,10 @@ static int classify_command_result(const struct sg_pt_base *command, int n, int 
 	return category ? category : error ? error : NO_REPLY;
 }
 
-/* sg_ll_persistent_reserve_in() is good for this only from sg3_utils 1.47 on: before, it calls it a
- * success when the disk was not reached, and has read nothing (findings/). */
+/*
+ * sg_ll_persistent_reserve_in() is usable only from sg3_utils 1.47 on. Earlier versions report
+ * success when the disk was not reached and nothing was read (findings/).
+ */
 static int send_pr_in(int fd, int service_action, uint8_t *ret)
 {
 	uint8_t block[10] = {COMMAND_READ, (uint8_t)service_action}, sense[64] = {0};
@@ -113,8 +121,9 @@ static int send_pr_in(int fd, int service_action, uint8_t *ret)
 	return status;
 }
 
-/* Returns how many bytes follow the head. */
-static int send_pr_in_with_retries(const struct scsi_disk *disk, int service_action, uint8_t *ret, char errmsg[DISK_ERRMSG_SIZE])
+/* Returns the number of bytes after the header, or -errno. */
+static int send_pr_in_with_retries(const struct scsi_disk *disk, int service_action, uint8_t *ret,
+				   char errmsg[DISK_ERRMSG_SIZE])
 {
 	const struct timespec pause = {.tv_nsec = PAUSE_NS};
 	uint32_t n;
@@ -130,14 +139,18 @@ static int send_pr_in_with_retries(const struct scsi_disk *disk, int service_act
 	if (status != 0)
 		return format_scsi_error(disk, status, errmsg);
 	n = sg_get_unaligned_be32(ret + 4);
-	return n <= REPLY_SIZE - HEADER_SIZE ? (int)n
-				       : set_errmsg(errmsg, DISK_ERRMSG_SIZE, -EIO,
-						 "%s: has too many registrations", disk->path);
+	return n <= REPLY_SIZE - HEADER_SIZE
+		       ? (int)n
+		       : set_errmsg(errmsg, DISK_ERRMSG_SIZE, -EIO,
+				    "%s: has too many registrations", disk->path);
 }
 
-/* The reservation last: if the disk has forgotten everything since, it has none. */
+/*
+ * The reservation is read last: if the disk loses its state in between, the result shows no
+ * reservation.
+ */
 int scsi_read_pr_state(const struct scsi_disk *disk, bool keys, struct scsi_pr_state *ret,
-	     char errmsg[static DISK_ERRMSG_SIZE])
+		       char errmsg[static DISK_ERRMSG_SIZE])
 {
 	uint8_t reply[REPLY_SIZE];
 	int n = keys ? send_pr_in_with_retries(disk, READ_KEYS, reply, errmsg) : 0;
@@ -154,7 +167,7 @@ int scsi_read_pr_state(const struct scsi_disk *disk, bool keys, struct scsi_pr_s
 	return n < 0 ? n : 0;
 }
 
-/* ---- orders ---- */
+/* ---- commands ---- */
 
 static int send_pr_out(const struct scsi_disk *disk, const struct scsi_pr_command *cmd, int action)
 {
@@ -168,7 +181,7 @@ static int send_pr_out(const struct scsi_disk *disk, const struct scsi_pr_comman
 }
 
 int scsi_send_pr_command(const struct scsi_disk *disk, const struct scsi_pr_command *cmd,
-	       char errmsg[static DISK_ERRMSG_SIZE])
+			 char errmsg[static DISK_ERRMSG_SIZE])
 {
 	int status;
 
@@ -178,23 +191,26 @@ int scsi_send_pr_command(const struct scsi_disk *disk, const struct scsi_pr_comm
 	return status == 0 ? 0 : format_scsi_error(disk, status, errmsg);
 }
 
-/* Preempts a key that nobody has, which is only a conflict. A disk fails the test only if it knows
- * PREEMPT but not PREEMPT AND ABORT; what else it complains of is none of our business here. */
-int scsi_test_preempt_abort(const struct scsi_disk *disk, uint64_t key, char errmsg[static DISK_ERRMSG_SIZE])
+/*
+ * Preempts a key that is not registered, which only causes a conflict. A disk fails the test only
+ * if it supports PREEMPT but not PREEMPT AND ABORT; other errors are ignored here.
+ */
+int scsi_test_preempt_abort(const struct scsi_disk *disk, uint64_t key,
+			    char errmsg[static DISK_ERRMSG_SIZE])
 {
 	const struct scsi_pr_command cmd = {.key = key, .action_key = ~key};
 	char path[PATH_MAX];
 
 	if (disk->multipath && !proc_find_in_path(MULTIPATH_PROGRAM, path))
 		return set_errmsg(errmsg, DISK_ERRMSG_SIZE, -ENOENT,
-			       "%s is a multipath device, and " MULTIPATH_PROGRAM
-			       " is not installed",
-			       disk->path);
+				  "%s is a multipath device, and " MULTIPATH_PROGRAM
+				  " is not installed",
+				  disk->path);
 	if (!is_unsupported_status(send_pr_out(disk, &cmd, SCSI_PREEMPT)) ||
 	    is_unsupported_status(send_pr_out(disk, &cmd, PREEMPT_WITHOUT_ABORT)))
 		return 0;
 	return set_errmsg(errmsg, DISK_ERRMSG_SIZE, -EOPNOTSUPP,
-		       "%s has no PREEMPT AND ABORT, which a failover needs", disk->path);
+			  "%s has no PREEMPT AND ABORT, which a failover needs", disk->path);
 }
 
 /* ---- checks before a mount ---- */
@@ -207,9 +223,9 @@ int scsi_test_preempt_abort(const struct scsi_disk *disk, uint64_t key, char err
 #define SECTOR		 512
 
 /* Sends a command that transfers no data to the disk. Returns 0, a category of sg_lib.h, or
- * NO_ANSWER. */
+ * NO_REPLY. */
 static int send_sg_io_command(const char *name, uint8_t *command, uint8_t length, uint8_t *ret,
-		   unsigned int size)
+			      unsigned int size)
 {
 	_cleanup_(scsi_close) struct scsi_disk disk;
 	int status = SG_LIB_CAT_UNIT_ATTENTION;
@@ -245,7 +261,8 @@ uint64_t scsi_read_capacity(const char *name)
 	uint8_t read_capacity_16[16] = {0x9e, 0x10, [13] = CAPACITY_SIZE};
 	uint8_t reply[CAPACITY_SIZE] = {0};
 
-	if (send_sg_io_command(name, read_capacity_16, sizeof read_capacity_16, reply, sizeof reply) != 0)
+	if (send_sg_io_command(name, read_capacity_16, sizeof read_capacity_16, reply,
+			       sizeof reply) != 0)
 		return 0;
 	return (sg_get_unaligned_be64(reply) + 1) * (sg_get_unaligned_be32(reply + 8) / SECTOR);
 }
@@ -266,14 +283,15 @@ int scsi_check_writable(const char *name, char errmsg[static DISK_ERRMSG_SIZE])
 	sysfs_list_running_paths(name, &paths);
 	for (size_t i = 0; i < paths.n; i++) {
 		uint8_t empty_write_10[10] = {0x2a};
-		int status = send_sg_io_command(paths.name[i], empty_write_10, sizeof empty_write_10, NULL, 0);
+		int status = send_sg_io_command(paths.name[i], empty_write_10,
+						sizeof empty_write_10, NULL, 0);
 		bool conflict = status == SG_LIB_CAT_RES_CONFLICT;
 
 		if (conflict || status == SG_LIB_CAT_DATA_PROTECT)
 			return set_errmsg(errmsg, DISK_ERRMSG_SIZE, conflict ? -EBADE : -EROFS,
-				       "%.32s refuses writes on path %.12s: %s",
-				       sysfs_display_name(name, label), paths.name[i],
-				       conflict ? "reservation conflict" : "write-protected");
+					  "%.32s refuses writes on path %.12s: %s",
+					  sysfs_display_name(name, label), paths.name[i],
+					  conflict ? "reservation conflict" : "write-protected");
 	}
 	return 0;
 }

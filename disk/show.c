@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What stands on a quorum disk, for `holdfast disk status` and `disk dump`. What cannot be read is
- * shown as such: nothing here decides anything. */
+/*
+ * Shows the contents of a quorum disk, for `holdfast disk status` and `disk dump`. Unreadable parts
+ * are shown as such; nothing here makes a decision.
+ */
 #include "disk/quorum.h"
 
 #include "util/clock.h"
@@ -10,7 +12,7 @@
 #include <string.h>
 
 struct names {
-	char by_node[NODES_MAX][NAME_SIZE]; /* as they call themselves */
+	char by_node[NODES_MAX][NAME_SIZE]; /* as recorded by the nodes themselves */
 };
 
 static void collect_node_names(struct names *names, const struct qdisk_newest slots[NODES_MAX])
@@ -40,9 +42,9 @@ static json_t *heartbeat_to_json(const struct qdisk_heartbeat *b, const struct n
 	node_mask_for_each (node, b->reachable)
 		(void)json_array_append_new(reachable, json_string(names->by_node[node]));
 	return json_pack("{s:s, s:o, s:b, s:b, s:I, s:I, s:I, s:I, s:I, s:I, s:I}", "mode",
-			 modes[b->mode], "reaches", reachable, "runs_nothing", b->empty, "fit", b->eligible,
-			 "vote_us", (json_int_t)b->lock_us, "claim", (json_int_t)b->claim,
-			 "renewal", (json_int_t)b->renewal, "incarnation",
+			 modes[b->mode], "reaches", reachable, "runs_nothing", b->empty, "fit",
+			 b->eligible, "vote_us", (json_int_t)b->lock_us, "claim",
+			 (json_int_t)b->claim, "renewal", (json_int_t)b->renewal, "incarnation",
 			 (json_int_t)b->incarnation, "number", (json_int_t)b->number, "epoch",
 			 (json_int_t)b->epoch, "installed", (json_int_t)b->installed);
 }
@@ -69,8 +71,8 @@ static json_t *state_to_json(const uint8_t bytes[STATE_SLOT_BYTES])
 			 (json_int_t)state.incarnation);
 }
 
-static json_t *record_to_json(enum qdisk_record_kind kind, const struct qdisk_record *record, const uint8_t *bank,
-		       const struct names *names)
+static json_t *record_to_json(enum qdisk_record_kind kind, const struct qdisk_record *record,
+			      const uint8_t *bank, const struct names *names)
 {
 	json_t *o = json_pack("{s:s, s:s, s:I, s:I, s:I}", "condition", "whole", "written_by",
 			      record->writer, "written_wall_us", (json_int_t)record->wall_us,
@@ -90,11 +92,11 @@ static json_t *record_to_json(enum qdisk_record_kind kind, const struct qdisk_re
 	return o;
 }
 
-/* ---- all of them ---- */
+/* ---- all records ---- */
 
-/* NULL: nothing was ever written there. */
+/* Returns NULL if the bank was never written. */
 static json_t *bank_to_json(struct qdisk_device *m, enum qdisk_record_kind kind, uint64_t at,
-			     const struct names *names)
+			    const struct names *names)
 {
 	struct qdisk_record record;
 
@@ -113,8 +115,9 @@ static json_t *bank_to_json(struct qdisk_device *m, enum qdisk_record_kind kind,
 
 static json_t *all_banks_to_json(struct qdisk_device *m, const struct names *names)
 {
-	static const char *const what[] = {
-		[QDISK_KIND_SLOT] = "slot", [QDISK_KIND_PILL] = "order", [QDISK_KIND_STATE] = "state"};
+	static const char *const what[] = {[QDISK_KIND_SLOT] = "slot",
+					   [QDISK_KIND_PILL] = "order",
+					   [QDISK_KIND_STATE] = "state"};
 	json_t *banks = json_array();
 
 	for (unsigned int i = 0; i < NODES_MAX * QDISK_KIND_COUNT_ * 2; i++) {
@@ -132,9 +135,9 @@ static json_t *all_banks_to_json(struct qdisk_device *m, const struct names *nam
 	return banks;
 }
 
-/* One by one: a sector that is lost hides no other node. */
-static json_t *node_slots_to_json(const struct qdisk_newest slots[NODES_MAX], const int result[NODES_MAX],
-			     const struct names *names)
+/* The slots were read one by one, so that a lost sector hides no other node. */
+static json_t *node_slots_to_json(const struct qdisk_newest slots[NODES_MAX],
+				  const int result[NODES_MAX], const struct names *names)
 {
 	json_t *nodes = json_array();
 
@@ -175,7 +178,8 @@ static int read_disk_as_json(struct qdisk_device *m, bool all, json_t **ret)
 			 m->label.cluster, "id", qdisk_format_id(id, m->label.id), "bytes",
 			 (json_int_t)m->label.bytes, "now_wall_us", (json_int_t)clock_wall_us(),
 			 all ? "places" : "nodes",
-			 all ? all_banks_to_json(m, &names) : node_slots_to_json(slots, result, &names));
+			 all ? all_banks_to_json(m, &names)
+			     : node_slots_to_json(slots, result, &names));
 	return *ret ? 0 : -ENOMEM;
 }
 

@@ -34,7 +34,8 @@ static unsigned int add_seconds_saturating(unsigned int a, unsigned int b)
 }
 
 /* Finds the ancestor of a SCSI device whose name begins with `prefix`, such as "/session". */
-static bool find_sysfs_ancestor(const char *device, const char *prefix, char ret[static STACK_NAME_SIZE])
+static bool find_sysfs_ancestor(const char *device, const char *prefix,
+				char ret[static STACK_NAME_SIZE])
 {
 	const char *at = strstr(device, prefix);
 
@@ -57,9 +58,12 @@ static unsigned int iscsi_failure_detect_s(const char *session, unsigned int com
 	if (idle && ping)
 		return add_seconds_saturating(idle, ping);
 	/* The error handler then tries an abort and two resets before it drops the session. */
-	command_s = add_seconds_saturating(command_s, read_sysfs_seconds("iscsi_session", session, "abort_tmo"));
-	command_s = add_seconds_saturating(command_s, read_sysfs_seconds("iscsi_session", session, "lu_reset_tmo"));
-	return add_seconds_saturating(command_s, read_sysfs_seconds("iscsi_session", session, "tgt_reset_tmo"));
+	command_s = add_seconds_saturating(
+		command_s, read_sysfs_seconds("iscsi_session", session, "abort_tmo"));
+	command_s = add_seconds_saturating(
+		command_s, read_sysfs_seconds("iscsi_session", session, "lu_reset_tmo"));
+	return add_seconds_saturating(
+		command_s, read_sysfs_seconds("iscsi_session", session, "tgt_reset_tmo"));
 }
 
 static struct stack_stall read_path_stall(const char *name)
@@ -76,10 +80,12 @@ static struct stack_stall read_path_stall(const char *name)
 		stall.transport = STACK_ISCSI;
 		stall.detect_s = iscsi_failure_detect_s(ancestor, command_s);
 		stall.seconds = add_seconds_saturating(
-			stall.detect_s, read_sysfs_seconds("iscsi_session", ancestor, "recovery_tmo"));
+			stall.detect_s,
+			read_sysfs_seconds("iscsi_session", ancestor, "recovery_tmo"));
 	} else if (device && find_sysfs_ancestor(device, "/rport-", ancestor)) {
 		/* The fabric reports a lost link at once; the port then blocks I/O. */
-		unsigned int fast = read_sysfs_seconds("fc_remote_ports", ancestor, "fast_io_fail_tmo");
+		unsigned int fast =
+			read_sysfs_seconds("fc_remote_ports", ancestor, "fast_io_fail_tmo");
 		unsigned int loss = read_sysfs_seconds("fc_remote_ports", ancestor, "dev_loss_tmo");
 
 		stall.transport = STACK_FIBRE_CHANNEL;
@@ -116,7 +122,8 @@ static unsigned int count_disks_with_same_wwid(const struct stack_lun *lun)
 	char wwid[SYSFS_TEXT_SIZE], other[SYSFS_TEXT_SIZE];
 	unsigned int n = 1;
 
-	if (lun->stall.transport == STACK_OTHER || !*sysfs_read_text(lun->name, "device/wwid", wwid))
+	if (lun->stall.transport == STACK_OTHER ||
+	    !*sysfs_read_text(lun->name, "device/wwid", wwid))
 		return n;
 	for (int i = 0; i < all.n; i++)
 		n += strcmp(all.entry[i]->d_name, lun->name) != 0 &&

@@ -22,8 +22,8 @@ enum stack_transport { STACK_OTHER, STACK_ISCSI, STACK_FIBRE_CHANNEL };
 
 /* How long I/O waits on a path that has failed before the kernel returns it to multipath. */
 struct stack_stall {
-	unsigned int seconds;  /* 0: unknown, because the path is no SCSI device */
-	unsigned int detect_s; /* the part of it until the failure is noticed */
+	unsigned int seconds;  /* 0: unknown, because the path is not a SCSI device */
+	unsigned int detect_s; /* the part of that time until the failure is detected */
 	enum stack_transport transport;
 	char path[STACK_NAME_SIZE];
 };
@@ -31,7 +31,7 @@ struct stack_stall {
 /* A multipath map, or a disk that is used without one. */
 struct stack_lun {
 	char name[STACK_NAME_SIZE];
-	char map[SYSFS_TEXT_SIZE];  /* its name in /dev/mapper; "": it is no map */
+	char map[SYSFS_TEXT_SIZE];  /* its name in /dev/mapper; "": not a map */
 	char wwid[SYSFS_TEXT_SIZE]; /* of a map */
 	/* Without a map: the name of the map that has claimed this disk as a path, or "". */
 	char claimed_by[SYSFS_TEXT_SIZE];

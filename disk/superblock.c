@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * What superblocks say. With `mmp` ext4 writes a block every few seconds while it is mounted, with
- * the name of the host; a host that mounts it, and finds the block in use, waits to see whether it
- * changes. Places and values: Documentation/filesystems/ext4 of Linux, "super block" and "MMP".
+ * Reads the superblocks of ext and btrfs.
+ *
+ * With the feature `mmp`, a mounted ext4 writes a block with the host name every few seconds.
+ * Another host that finds the block in use waits to see whether it changes. The offsets and values
+ * are from Documentation/filesystems/ext4 in Linux, "super block" and "MMP".
  */
 #include "disk/mount.h"
 
@@ -35,8 +37,10 @@ static uint32_t read_le32(const uint8_t *at)
 	return le32toh(v);
 }
 
-/* The part of the device from `at` on, past the page cache: another node wrote it. It must not go
- * beyond the next multiple of BLOCK. */
+/*
+ * Reads `n` bytes at offset `at`, bypassing the page cache, because another node has written them.
+ * The range must not cross a multiple of BLOCK.
+ */
 static int read_direct_range(int fd, uint64_t at, uint8_t *ret, size_t n)
 {
 	static uint8_t block[BLOCK] __attribute__((aligned(BLOCK)));
@@ -55,7 +59,7 @@ struct super {
 	uint8_t bytes[SUPER_SIZE];
 };
 
-/* 1: it is ext2, 3 or 4; 0: it is another file system. */
+/* Returns 1 for ext2, ext3 or ext4, 0 for another file system, or -errno. */
 static int open_ext_superblock(const char *device, struct super *ret)
 {
 	int r;
@@ -85,12 +89,12 @@ bool ext_needs_fsck(const char *device)
 }
 
 struct mmp_owner {
-	char name[MMP_NAME_SIZE + 1]; /* "": nobody has it mounted, or it does not protect itself */
-	uint8_t sequence[MMP_NAME_AT];    /* another one with each write */
-	unsigned int interval_s;      /* from one to the next, at most */
+	char name[MMP_NAME_SIZE + 1];  /* "": not mounted, or MMP is off */
+	uint8_t sequence[MMP_NAME_AT]; /* changes with each write */
+	unsigned int interval_s;       /* maximum time between writes */
 };
 
-/* The host that wrote last. */
+/* Reads which host wrote the MMP block last. */
 static int read_mmp_owner(const char *device, struct mmp_owner *ret)
 {
 	_cleanup_(close_ext_superblock) struct super super;
@@ -132,8 +136,10 @@ static bool is_in_comma_list(const char *name, const char *list)
 	return false;
 }
 
-/* The owner was off, but may have been switched on again: somebody can have it mounted there while
- * the agent is silent. */
+/*
+ * The owner was fenced, but may have been powered on again. The file system can be mounted there
+ * even though its holdfastd is unreachable.
+ */
 static bool is_mmp_owner_alive(const char *device, const struct mmp_owner *owner)
 {
 	struct mmp_owner now;
@@ -161,7 +167,7 @@ int ext_clear_mmp_if_safe(const char *device, const char *fenced)
 	return run_system_program(argv) == 0 ? 0 : -EIO;
 }
 
-/* ---- btrfs: Documentation/filesystems/btrfs of Linux leads to its layout ---- */
+/* ---- btrfs; see Documentation/filesystems/btrfs in Linux for the layout ---- */
 
 #define BTRFS_AT   65536
 #define MAGIC_AT   64

@@ -35,7 +35,8 @@ const char *sysfs_class_text(const char *class, const char *name, const char *at
 	return buf;
 }
 
-const char *sysfs_read_text(const char *name, const char *attribute, char buf[static SYSFS_TEXT_SIZE])
+const char *sysfs_read_text(const char *name, const char *attribute,
+			    char buf[static SYSFS_TEXT_SIZE])
 {
 	return sysfs_class_text("block", name, attribute, buf);
 }

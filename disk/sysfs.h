@@ -19,18 +19,21 @@ extern const char *sysfs_root;
 /* Returns `buf` with the path of a file or directory of a device of any class, such as "block". */
 const char *sysfs_path(const char *class, const char *name, const char *file,
 		       char buf[static PATH_MAX]);
-/* As sysfs_text(), for a device of another class, such as "iscsi_session". */
+/* As sysfs_read_text(), for a device of another class, such as "iscsi_session". */
 const char *sysfs_class_text(const char *class, const char *name, const char *attribute,
 			     char buf[static SYSFS_TEXT_SIZE]);
 /* Returns `buf` with the first line of an attribute such as "dm/uuid"; "" if it cannot be read. */
-const char *sysfs_read_text(const char *name, const char *attribute, char buf[static SYSFS_TEXT_SIZE]);
+const char *sysfs_read_text(const char *name, const char *attribute,
+			    char buf[static SYSFS_TEXT_SIZE]);
 /* A decimal attribute; 0 if it cannot be read. Sizes and offsets are in units of 512 bytes. */
 uint64_t sysfs_read_number(const char *name, const char *attribute);
 /* Whether the device is a mapping whose UUID begins with `prefix`, such as "LVM-". */
 bool sysfs_dm_uuid_has_prefix(const char *name, const char *prefix);
 /* Returns `buf` with the name that an administrator knows: that of the mapping, or else `name`. */
 const char *sysfs_display_name(const char *name, char buf[static SYSFS_TEXT_SIZE]);
-/* The name of the device that a path leads to. False if the path is not a block device. */
+/*
+ * Finds the kernel name of the device at `path`. Returns false if the path is not a block device.
+ */
 bool sysfs_kernel_name(const char *path, char ret[static DISK_NAME_SIZE]);
 /* Writes to a file, given by its full path. Returns 0 or -errno. */
 int sysfs_write(const char *path, const char *text);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What a start needs besides a path (docs/storage-paths.md, rule E24). */
+/* Checks the prerequisites of a start other than a working path (docs/storage-paths.md, E24). */
 #include "disk/below.h"
 #include "disk/multipath_conf.h"
 #include "disk/paths.h"
@@ -16,7 +16,10 @@
 #define CONFIG_SIZE    (1024 * 1024)
 #define TOOL_LIMIT_US  (20 * USEC_PER_SEC)
 
-/* multipathd holds a lock on the file, so one that a crash has left behind does not deceive. */
+/*
+ * Tests multipathd's lock on the PID file, so that a file left by a crash is not mistaken for a
+ * running daemon.
+ */
 bool multipathd_is_running(void)
 {
 	_cleanup_close_ int fd = open(MULTIPATHD_PID, O_RDONLY | O_CLOEXEC);
@@ -27,7 +30,7 @@ bool multipathd_is_running(void)
 	return fcntl(fd, F_GETLK, &lock) < 0 || lock.l_type != F_UNLCK;
 }
 
-/* Allocated; NULL if the command fails. */
+/* Returns the allocated output, or NULL if the command fails. */
 static char *capture_command_output(const char *const argv[])
 {
 	_cleanup_free_ char *text = malloc(CONFIG_SIZE);
@@ -81,7 +84,8 @@ static const char *find_reservation_problem(const struct disk_list *disks)
 	return "";
 }
 
-void takeover_check_prerequisites(const char *device, bool lvm, bool reservation, struct takeover_needs *ret)
+void takeover_check_prerequisites(const char *device, bool lvm, bool reservation,
+				  struct takeover_needs *ret)
 {
 	struct disk_list below = {0};
 	char errmsg[DISK_ERRMSG_SIZE] = "";

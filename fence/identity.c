@@ -19,7 +19,7 @@
  * little-endian order (SMBIOS), and each of these reversed (IPMI specifies the first reversed).
  */
 static void reorder_uuid_bytes(const uint8_t uuid[FENCE_UUID_SIZE], unsigned int order,
-		    uint8_t ret[FENCE_UUID_SIZE])
+			       uint8_t ret[FENCE_UUID_SIZE])
 {
 	static const uint8_t smbios[8] = {3, 2, 1, 0, 5, 4, 7, 6};
 
@@ -30,7 +30,8 @@ static void reorder_uuid_bytes(const uint8_t uuid[FENCE_UUID_SIZE], unsigned int
 	}
 }
 
-static bool is_same_uuid_any_order(const uint8_t a[FENCE_UUID_SIZE], const uint8_t b[FENCE_UUID_SIZE])
+static bool is_same_uuid_any_order(const uint8_t a[FENCE_UUID_SIZE],
+				   const uint8_t b[FENCE_UUID_SIZE])
 {
 	uint8_t other[FENCE_UUID_SIZE];
 
@@ -52,7 +53,7 @@ static bool has_uuid(const struct fence_identity *identity)
 	return memcmp(identity->uuid, none, sizeof none) != 0;
 }
 
-/* 32 hexadecimal digits; dashes, braces and blanks are ignored. */
+/* Expects 32 hexadecimal digits. Dashes, braces and blanks are ignored. */
 static bool parse_uuid(const char *text, uint8_t ret[FENCE_UUID_SIZE])
 {
 	size_t n = 0;
@@ -136,7 +137,8 @@ struct fence_identity fence_identity_read_dmi(const char *directory)
 
 	for (size_t i = 0; i < sizeof files / sizeof *files; i++) {
 		(void)snprintf(path, sizeof path, "%s/%s", directory, files[i]);
-		(void)file_read_line(path, text[i], sizeof text[i]); /* a missing file means unknown */
+		/* a missing file means unknown */
+		(void)file_read_line(path, text[i], sizeof text[i]);
 	}
 	return fence_identity_parse(text[0], text[1], text[2]);
 }
@@ -146,7 +148,8 @@ bool fence_identity_is_known(const struct fence_identity *identity)
 	return has_uuid(identity) || identity->serials[0] || identity->serials[1];
 }
 
-static node_mask find_nodes_with_uuid(const struct fence_identity *nodes, const struct fence_identity *of)
+static node_mask find_nodes_with_uuid(const struct fence_identity *nodes,
+				      const struct fence_identity *of)
 {
 	node_mask mask = 0;
 
@@ -170,7 +173,8 @@ static node_mask find_nodes_with_serial(const struct fence_identity *nodes, uint
  * `same`: the nodes that have the identifier of the device. `unique`: the target has an identifier
  * of that kind which no other node has. Containers and cloned virtual machines share theirs.
  */
-static enum fence_match evaluate_identifier_match(node_mask same, bool unique, uint8_t target, uint8_t *ret_node)
+static enum fence_match evaluate_identifier_match(node_mask same, bool unique, uint8_t target,
+						  uint8_t *ret_node)
 {
 	if (node_mask_has(same, target))
 		return same == node_bit(target) ? FENCE_MATCH_YES : FENCE_MATCH_UNKNOWN;
@@ -191,11 +195,13 @@ enum fence_match fence_identity_match(const struct fence_identity *device,
 	/* The UUID decides if it can: the blades of one chassis may share a serial number. */
 	if (has_uuid(device))
 		match = evaluate_identifier_match(find_nodes_with_uuid(nodes, device),
-				 find_nodes_with_uuid(nodes, &nodes[target]) == node_bit(target), target,
-				 ret_node);
+						  find_nodes_with_uuid(nodes, &nodes[target]) ==
+							  node_bit(target),
+						  target, ret_node);
 	if (match == FENCE_MATCH_UNKNOWN && device->serials[0])
-		match = evaluate_identifier_match(find_nodes_with_serial(nodes, device->serials[0]),
-				 find_nodes_with_serial(nodes, nodes[target].serials[0]) == node_bit(target),
-				 target, ret_node);
+		match = evaluate_identifier_match(
+			find_nodes_with_serial(nodes, device->serials[0]),
+			find_nodes_with_serial(nodes, nodes[target].serials[0]) == node_bit(target),
+			target, ret_node);
 	return match;
 }

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* `holdfast config check` and `holdfast fence test`: whether the fence agents of this machine take
- * what they are given. */
+/*
+ * For `holdfast config check` and `holdfast fence test`: checks that the fence agents on this
+ * machine accept their parameters.
+ */
 #include "fence/tool.h"
 
 #include <errno.h>
@@ -8,7 +10,7 @@
 
 struct inspection {
 	const struct fence_device_config *device;
-	bool unusable; /* it can never fence a node */
+	bool unusable; /* the device can never fence a node, which is an error */
 	struct config_report *report;
 };
 
@@ -20,7 +22,7 @@ static void report_problem(const char *problem, void *userdata)
 			  i->device->name, problem);
 }
 
-/* As fence_metadata_check() wants it. */
+/* Returns the argument `plugs` of fence_metadata_check_device(). */
 static unsigned int classify_plug_usage(const struct config *config, uint8_t device)
 {
 	unsigned int with = 0, without = 0;
@@ -47,12 +49,15 @@ static int read_agent_metadata(struct inspection *i, struct fence_metadata *meta
 	char path[PATH_MAX], errmsg[FENCE_METADATA_ERRMSG_SIZE];
 	int r = fence_unit_find_agent(agent, path, errmsg, sizeof errmsg);
 
-	/* one that is not here was named already */
+	/* A missing agent has already been reported. */
 	if (r == -ENOENT || (r >= 0 && access(path, X_OK) < 0))
 		return -ENOENT;
 	if (r >= 0) {
 		r = fence_metadata_read(path, meta, errmsg);
-		/* its `off` would never count (fence/tool.c) */
+		/*
+		 * Without metadata, the "off" of a third-party agent would never count
+		 * (fence/tool.c).
+		 */
 		i->unusable = r < 0 && fence_unit_classify_agent(agent) == FENCE_UNIT_THIRD_PARTY;
 	}
 	if (r < 0)
@@ -73,8 +78,8 @@ void fence_check_device_parameters(const struct config *config, struct config_re
 		for (uint8_t k = i; r >= 0 && k < config->fencing.n_devices; k++) {
 			if (strcmp(devices[k].agent, devices[i].agent) != 0)
 				continue;
-			const char *refusal =
-				fence_metadata_unusable_reason(meta, &devices[k], classify_plug_usage(config, k) > 0);
+			const char *refusal = fence_metadata_unusable_reason(
+				meta, &devices[k], classify_plug_usage(config, k) > 0);
 
 			done[k] = true;
 			inspection.device = &devices[k];
@@ -82,8 +87,9 @@ void fence_check_device_parameters(const struct config *config, struct config_re
 			if (refusal)
 				report_problem(refusal, &inspection);
 			else
-				fence_metadata_check_device(meta, inspection.device, classify_plug_usage(config, k),
-						     report_problem, &inspection);
+				fence_metadata_check_device(meta, inspection.device,
+							    classify_plug_usage(config, k),
+							    report_problem, &inspection);
 		}
 	}
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Metadata of fence agents: asked of them, and read into fixed tables. */
+/* Queries fence agents for their metadata, and parses them into fixed-size tables. */
 #include "fence/metadata.h"
 
 #include "fence/unit.h"
@@ -10,14 +10,14 @@
 #include <stdio.h>
 #include <string.h>
 
-#define READ_US (15 * USEC_PER_SEC) /* Python on a loaded machine */
+#define READ_US (15 * USEC_PER_SEC) /* enough for a Python agent on a loaded machine */
 
 /* ---- the XML ---- */
 
 struct reader {
 	struct xml xml;
 	struct fence_metadata *meta;
-	struct fence_meta_param *param; /* within an element of this one */
+	struct fence_meta_param *param; /* the parameter element being parsed */
 };
 
 static const char *const action_names[FENCE_META_ACTION_COUNT_] = {
@@ -27,12 +27,12 @@ static const char *const action_names[FENCE_META_ACTION_COUNT_] = {
 	[FENCE_META_IDENTIFY] = "identify",
 };
 
-/* False: it was refused. */
+/* If the name is too long, rejects the document and returns false. */
 static bool copy_name_checked(struct reader *reader, char to[FENCE_METADATA_NAME], const char *from)
 {
 	if (strlen(from) >= FENCE_METADATA_NAME) {
 		xml_abort_parse(&reader->xml, "the name %.40s... is longer than %d bytes", from,
-			   FENCE_METADATA_NAME - 1);
+				FENCE_METADATA_NAME - 1);
 		return false;
 	}
 	(void)snprintf(to, FENCE_METADATA_NAME, "%s", from);
@@ -52,7 +52,7 @@ static void parse_parameter_element(struct reader *reader, const char **attribut
 	}
 	if (meta->n_params == FENCE_META_PARAMS_MAX) {
 		xml_abort_parse(&reader->xml, "there are more than %d parameters",
-			   FENCE_META_PARAMS_MAX);
+				FENCE_META_PARAMS_MAX);
 		return;
 	}
 	param = &meta->params[meta->n_params];
@@ -91,7 +91,8 @@ static void parse_option_element(struct reader *reader, const char **attributes)
 	if (!value)
 		return;
 	if (meta->n_options == FENCE_META_OPTIONS_MAX)
-		xml_abort_parse(&reader->xml, "there are more than %d choices", FENCE_META_OPTIONS_MAX);
+		xml_abort_parse(&reader->xml, "there are more than %d choices",
+				FENCE_META_OPTIONS_MAX);
 	else if (copy_name_checked(reader, meta->options[meta->n_options], value)) {
 		meta->n_options++;
 		reader->param->n_options++;
@@ -144,8 +145,8 @@ int fence_metadata_parse(const char *text, size_t n, struct fence_metadata *ret,
 	if (!meta)
 		return -ENOMEM;
 	if (n > FENCE_METADATA_MAX) {
-		(void)snprintf(errmsg, FENCE_METADATA_ERRMSG_SIZE, "the metadata is longer than %u bytes",
-			       FENCE_METADATA_MAX);
+		(void)snprintf(errmsg, FENCE_METADATA_ERRMSG_SIZE,
+			       "the metadata is longer than %u bytes", FENCE_METADATA_MAX);
 		return -EBADMSG;
 	}
 	r = xml_parse(&reader.xml, "resource-agent", text, n);
@@ -154,11 +155,11 @@ int fence_metadata_parse(const char *text, size_t n, struct fence_metadata *ret,
 	return r;
 }
 
-/* ---- questions ---- */
+/* ---- queries ---- */
 
 /* Agents for a single machine list `plug` too, but only as an alias of `ip`, with port_as_ip. */
 static bool agent_ignores_plug(const struct fence_metadata *meta,
-			 const struct fence_device_config *device)
+			       const struct fence_device_config *device)
 {
 	/* These two do select a machine by the plug, although their metadata say otherwise. */
 	if (config_fence_agent_is(device, "fence_vmware") ||
@@ -170,7 +171,7 @@ static bool agent_ignores_plug(const struct fence_metadata *meta,
 }
 
 const char *fence_metadata_unusable_reason(const struct fence_metadata *meta,
-				   const struct fence_device_config *device, bool plug)
+					   const struct fence_device_config *device, bool plug)
 {
 	plug = plug || config_get_fence_parameter(device, "plug") ||
 	       config_get_fence_parameter(device, "port");
@@ -194,7 +195,7 @@ bool fence_metadata_has_action(const struct fence_metadata *meta, enum fence_met
 }
 
 const struct fence_meta_param *fence_metadata_find_param(const struct fence_metadata *meta,
-						   const char *name)
+							 const char *name)
 {
 	for (uint16_t i = 0; i < meta->n_params; i++)
 		if (strcmp(meta->params[i].name, name) == 0)
@@ -213,14 +214,17 @@ bool fence_metadata_has_option(const struct fence_metadata *meta,
 
 /* ---- running agents ---- */
 
-/* Asked by argument, and on standard input too: an agent that reads only that would do its default
- * action, which mostly is to reboot. */
+/*
+ * The action is passed both as an argument and on standard input. An agent that reads only its
+ * input would otherwise run its default action, which is usually a reboot.
+ */
 void fence_metadata_read_start(struct fence_metadata_reader *reader, const char *path,
-			  uint64_t limit_us)
+			       uint64_t limit_us)
 {
 	static const char request[] = "action=metadata\n";
-	_cleanup_close_ int input = file_create_memfd("fence-metadata", request, sizeof request - 1);
-	/* Else Python's warnings of old agents would be in every journal, and on the terminal. */
+	_cleanup_close_ int input =
+		file_create_memfd("fence-metadata", request, sizeof request - 1);
+	/* Keep Python's warnings about old agents out of the journal and the terminal. */
 	char *const env[] = {fence_environment[0], fence_environment[1], fence_environment[2],
 			     (char[]){"PYTHONWARNINGS=ignore"}, NULL};
 	const struct proc_program program = {.argv = (char *[]){(char *)(uintptr_t)path,
@@ -231,18 +235,18 @@ void fence_metadata_read_start(struct fence_metadata_reader *reader, const char 
 					     .timeout_us = limit_us,
 					     .dies_with_parent = true};
 
-	/* a warning of an interpreter is no part of the XML */
+	/* Warnings of an interpreter must not end up in the XML. */
 	reader->output = (struct proc_output){.inherit_stderr = true,
-					       .data = malloc(FENCE_METADATA_MAX),
-					       .size = FENCE_METADATA_MAX,
-					       .max_total = FENCE_OUTPUT_MAX};
+					      .data = malloc(FENCE_METADATA_MAX),
+					      .size = FENCE_METADATA_MAX,
+					      .max_total = FENCE_OUTPUT_MAX};
 	reader->process = (struct proc_watch){.result.text = "no memory"};
 	if (reader->output.data && input >= 0)
 		proc_watch_start(&reader->process, &program, &reader->output);
 }
 
 int fence_metadata_read_finish(struct fence_metadata_reader *reader, struct fence_metadata *ret,
-		       char errmsg[FENCE_METADATA_ERRMSG_SIZE])
+			       char errmsg[FENCE_METADATA_ERRMSG_SIZE])
 {
 	_cleanup_free_ char *data = reader->output.data;
 	char cause[FENCE_METADATA_ERRMSG_SIZE - 48] = "";
@@ -252,14 +256,16 @@ int fence_metadata_read_finish(struct fence_metadata_reader *reader, struct fenc
 	if (proc_succeeded(&reader->process.result))
 		r = fence_metadata_parse(data, reader->output.n, ret, errmsg);
 	(void)snprintf(cause, sizeof cause, "%.*s", (int)sizeof cause - 1,
-		       proc_succeeded(&reader->process.result) ? errmsg : reader->process.result.text);
+		       proc_succeeded(&reader->process.result) ? errmsg
+							       : reader->process.result.text);
 	if (r < 0)
 		(void)snprintf(errmsg, FENCE_METADATA_ERRMSG_SIZE,
 			       "cannot read the metadata of the fence agent: %s", cause);
 	return r;
 }
 
-int fence_metadata_read(const char *path, struct fence_metadata *ret, char errmsg[FENCE_METADATA_ERRMSG_SIZE])
+int fence_metadata_read(const char *path, struct fence_metadata *ret,
+			char errmsg[FENCE_METADATA_ERRMSG_SIZE])
 {
 	struct fence_metadata_reader reader;
 

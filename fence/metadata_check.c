@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Whether a device's parameters are what its agent takes. */
+/* Checks the parameters of a fence device against the metadata of its agent. */
 #include "fence/metadata.h"
 
 #include "fence/unit.h"
@@ -18,7 +18,8 @@ struct param_check {
 	void *userdata;
 };
 
-__attribute__((format(printf, 2, 3))) static void report_param_problem(struct param_check *check, const char *format, ...)
+__attribute__((format(printf, 2, 3))) static void report_param_problem(struct param_check *check,
+								       const char *format, ...)
 {
 	char text[FENCE_METADATA_ERRMSG_SIZE];
 	va_list ap;
@@ -29,7 +30,7 @@ __attribute__((format(printf, 2, 3))) static void report_param_problem(struct pa
 	check->report(text, check->userdata);
 }
 
-/* Splits "name=value"; the length of the name. */
+/* Returns the length of the name in "name=value". */
 static size_t pair_name_length(const char *pair)
 {
 	return strcspn(pair, "=");
@@ -54,7 +55,7 @@ static bool is_boolean_value(const char *s)
 }
 
 static void check_parameter_value(struct param_check *check, const struct fence_meta_param *param,
-			const char *value)
+				  const char *value)
 {
 	const char *s = value;
 	uint64_t number;
@@ -63,17 +64,19 @@ static void check_parameter_value(struct param_check *check, const struct fence_
 	case FENCE_META_INTEGER:
 		s += *s == '-';
 		if (parse_u64(s, 0, INT64_MAX, &number) < 0)
-			report_param_problem(check, "%s must be a number, not \"%.60s\"", param->name, value);
+			report_param_problem(check, "%s must be a number, not \"%.60s\"",
+					     param->name, value);
 		break;
 	case FENCE_META_SECOND:
 		s += *s == '-';
 		if (!is_seconds_value(s))
-			report_param_problem(check, "%s must be a number of seconds, not \"%.60s\"", param->name,
-			    value);
+			report_param_problem(check, "%s must be a number of seconds, not \"%.60s\"",
+					     param->name, value);
 		break;
 	case FENCE_META_BOOLEAN:
 		if (*value && !is_boolean_value(value))
-			report_param_problem(check, "%s must be 1 or 0, not \"%.60s\"", param->name, value);
+			report_param_problem(check, "%s must be 1 or 0, not \"%.60s\"", param->name,
+					     value);
 		break;
 	case FENCE_META_SELECT:
 		if (param->n_options > 0 && !fence_metadata_has_option(check->meta, param, value))
@@ -114,13 +117,15 @@ static bool is_parameter_set(const struct param_check *check, const char *name)
 {
 	if (*name == '\0')
 		return false;
-	if (list_has_parameter(check->device->parameters, name) || list_has_parameter(check->device->secrets, name))
+	if (list_has_parameter(check->device->parameters, name) ||
+	    list_has_parameter(check->device->secrets, name))
 		return true;
 	return check->plugs == 2 && strcmp(name, "plug") == 0;
 }
 
-/* Given under its name, its former name, or as NAME_file or NAME_script. */
-static bool is_set_under_any_name(const struct param_check *check, const struct fence_meta_param *param)
+/* Whether it is set under its name, its obsolete name, or as NAME_file or NAME_script. */
+static bool is_set_under_any_name(const struct param_check *check,
+				  const struct fence_meta_param *param)
 {
 	static const char *const suffixes[] = {"_file", "_script"};
 	char other[FENCE_METADATA_NAME + 8];
@@ -149,33 +154,37 @@ static void check_required_parameters(struct param_check *check)
 		    is_supplied_by_holdfast(param->name) || is_set_under_any_name(check, param))
 			continue;
 		if (strcmp(param->name, "plug") == 0)
-			report_param_problem(check,
-			    "the fence agent needs a plug. Write \"%s:PLUG\" in devices of the "
-			    "node",
-			    check->device->name);
+			report_param_problem(
+				check,
+				"the fence agent needs a plug. Write \"%s:PLUG\" in devices of the "
+				"node",
+				check->device->name);
 		else
-			report_param_problem(check, "the fence agent needs the parameter %s", param->name);
+			report_param_problem(check, "the fence agent needs the parameter %s",
+					     param->name);
 	}
 }
 
 void fence_metadata_check_device(const struct fence_metadata *meta,
-			  const struct fence_device_config *device, unsigned int plugs,
-			  fence_metadata_report_fn report_fn, void *userdata)
+				 const struct fence_device_config *device, unsigned int plugs,
+				 fence_metadata_report_fn report_fn, void *userdata)
 {
 	struct param_check check = {.meta = meta,
-			      .device = device,
-			      .plugs = plugs,
-			      .report = report_fn,
-			      .userdata = userdata};
+				    .device = device,
+				    .plugs = plugs,
+				    .report = report_fn,
+				    .userdata = userdata};
 
 	check_configured_parameters(&check, device->parameters, false);
 	check_configured_parameters(&check, device->secrets, true);
 	check_required_parameters(&check);
 	if (!fence_metadata_has_action(meta, FENCE_META_OFF))
-		report_param_problem(&check, "the fence agent has no action \"off\" and cannot fence a node");
+		report_param_problem(
+			&check, "the fence agent has no action \"off\" and cannot fence a node");
 	if (!fence_metadata_has_action(meta, FENCE_META_STATUS) &&
 	    fence_unit_classify_agent(device->agent) != FENCE_UNIT_SCRIPT)
-		report_param_problem(&check,
-		    "the fence agent has no action \"status\", so a node would never be confirmed "
-		    "off");
+		report_param_problem(
+			&check,
+			"the fence agent has no action \"status\", so a node would never be confirmed "
+			"off");
 }

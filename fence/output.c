@@ -9,7 +9,7 @@
 
 static const char blank[] = "***";
 
-/* Without white space at its end, such as the CR of a file from elsewhere: agents drop it. */
+/* Ignores trailing white space, such as the CR of a foreign file, because agents strip it. */
 static size_t trimmed_secret_length(const char *secret)
 {
 	size_t n = strlen(secret);
@@ -19,7 +19,7 @@ static size_t trimmed_secret_length(const char *secret)
 	return n;
 }
 
-/* Length of the longest secret that begins here; 0: none. */
+/* Returns the length of the longest secret that begins here, or 0. */
 static size_t match_secret_at(const struct fence_secrets *secrets, const char *s, size_t n)
 {
 	size_t longest = 0;
@@ -33,7 +33,7 @@ static size_t match_secret_at(const struct fence_secrets *secrets, const char *s
 	return longest;
 }
 
-/* Where the last line begins that has more than white space; *ret_n: its length. */
+/* Returns the start of that line, and its length in *ret_n. */
 static const char *find_last_nonblank_line(const char *data, size_t n, size_t *ret_n)
 {
 	size_t begin;
@@ -49,8 +49,8 @@ static const char *find_last_nonblank_line(const char *data, size_t n, size_t *r
 	return data + begin;
 }
 
-void fence_redact_last_line(const char *data, size_t n, const struct fence_secrets *secrets, char *text,
-		      size_t size)
+void fence_redact_last_line(const char *data, size_t n, const struct fence_secrets *secrets,
+			    char *text, size_t size)
 {
 	size_t used = 0, step;
 
@@ -71,7 +71,7 @@ void fence_redact_last_line(const char *data, size_t n, const struct fence_secre
 }
 
 void fence_output_last_line(const struct proc_output *output, const struct fence_secrets *secrets,
-		       char *text, size_t size)
+			    char *text, size_t size)
 {
 	const char *data = output->data, *end = data + output->n;
 
@@ -84,7 +84,7 @@ void fence_output_last_line(const struct proc_output *output, const struct fence
 }
 
 void fence_output_get_value(const struct proc_output *output, const struct fence_secrets *secrets,
-			const char *key, char *text, size_t size)
+			    const char *key, char *text, size_t size)
 {
 	size_t length = strlen(key);
 
@@ -94,7 +94,8 @@ void fence_output_get_value(const struct proc_output *output, const struct fence
 
 		n = end ? (size_t)(end - line) : output->n - at;
 		if (n > length && memcmp(line, key, length) == 0 && line[length] == '=') {
-			fence_redact_last_line(line + length + 1, n - length - 1, secrets, text, size);
+			fence_redact_last_line(line + length + 1, n - length - 1, secrets, text,
+					       size);
 			return;
 		}
 	}

@@ -2,7 +2,7 @@
 #ifndef HF_FENCE_OUTPUT_H
 #define HF_FENCE_OUTPUT_H
 
-/* What a fence agent prints, and what of it may be shown. Pure. */
+/* Interprets the output of a fence agent, and removes secrets from it. Pure. */
 
 #include "include/proc.h"
 
@@ -15,19 +15,21 @@ struct fence_secrets {
 };
 
 /*
- * The last line that is not empty, as printable text with each secret blanked out; "" if there is
- * none. Whatever was cut off in front, perhaps within a secret, is not shown.
+ * Copies the last non-empty line as printable text, with every secret masked; "" if there is none.
+ * A line whose beginning was lost is not shown, because it may begin within a secret.
  */
 void fence_output_last_line(const struct proc_output *output, const struct fence_secrets *secrets,
-		       char *text, size_t size);
-/* The same for any text: of several lines the last one. */
-void fence_redact_last_line(const char *data, size_t n, const struct fence_secrets *secrets, char *text,
-		      size_t size);
-/* The value of the first line "key=value", cleaned like the above; "" if there is none. */
+			    char *text, size_t size);
+/* The same for any text. */
+void fence_redact_last_line(const char *data, size_t n, const struct fence_secrets *secrets,
+			    char *text, size_t size);
+/* Copies the value of the first line "key=value", cleaned in the same way; "" if there is none. */
 void fence_output_get_value(const struct proc_output *output, const struct fence_secrets *secrets,
-			const char *key, char *text, size_t size);
-/* The output has the word "off", or is empty. A `status` that ends with 2 for another reason (a
- * shell or an interpreter that found a mistake does so) always prints something. */
+			    const char *key, char *text, size_t size);
+/*
+ * Whether the output is empty or contains the word "off". A `status` action that exits with 2 for
+ * another reason, such as a syntax error in a script, always prints something.
+ */
 bool fence_output_allows_off(const struct proc_output *output);
 
 #endif

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What is done to a level, and what counts (rule X7a). Every doubt is "failed". */
+/*
+ * Executes a fence operation on one level of devices, and decides whether it succeeded. Any doubt
+ * counts as a failure (X7a).
+ */
 #include "fence/tool.h"
 
 #include "include/config_key.h"
@@ -18,7 +21,7 @@
 #include <sysexits.h>
 
 #define ARENA_SIZE (256U * 1024)
-#define PAUSE_MS   500 /* between rounds of readings */
+#define PAUSE_MS   500 /* between polls of the power state */
 
 struct level_run {
 	const struct fence_task *task;
@@ -30,14 +33,14 @@ struct level_run {
 	uint64_t status_us[FENCE_LEVEL_DEVICES_MAX]; /* duration of the last check's "status" */
 };
 
-/* ---- words ---- */
+/* ---- result texts ---- */
 
 static unsigned int all_units_mask(const struct fence_runner *runner)
 {
 	return (1U << runner->n) - 1;
 }
 
-/* Adds "device:plug: text" to the text of the result. */
+/* Appends "device:plug: text" to the text of the result. */
 static void append_result_text(struct level_run *level, size_t i, const char *text)
 {
 	const struct fence_unit *unit = &level->runner->unit[i];
@@ -49,7 +52,7 @@ static void append_result_text(struct level_run *level, size_t i, const char *te
 		       text);
 }
 
-/* False, with the texts of those of the last step that are not ok. */
+/* Appends the errors of the units that failed in the last step, and returns false. */
 static bool fail_with_unit_errors(struct level_run *level, unsigned int mask, const char *step)
 {
 	struct fence_runner *runner = level->runner;
@@ -77,10 +80,11 @@ static bool run_action_on_units(struct level_run *level, const char *action, uns
 {
 	const struct fence_agent_call some = {.name = action, .extra = "", .mask = mask};
 
-	return fence_runner_run_action(level->runner, &some) || fail_with_unit_errors(level, mask, action);
+	return fence_runner_run_action(level->runner, &some) ||
+	       fail_with_unit_errors(level, mask, action);
 }
 
-/* The units that cut off storage. */
+/* The units that cut off storage rather than power. */
 static unsigned int storage_units_mask(const struct fence_runner *runner)
 {
 	unsigned int mask = 0;
@@ -103,13 +107,15 @@ static unsigned int readable_units_mask(const struct fence_runner *runner)
 
 static bool read_all_power_states(struct level_run *level)
 {
-	const struct fence_agent_call status = {
-		.name = "status", .extra = "", .mask = readable_units_mask(level->runner), .reads = true};
+	const struct fence_agent_call status = {.name = "status",
+						.extra = "",
+						.mask = readable_units_mask(level->runner),
+						.reads = true};
 
 	return fence_runner_run_action(level->runner, &status);
 }
 
-/* What the last readings said: off only if all that can be read say so. */
+/* The level is off only if the last readings of all readable units say so. */
 static enum fence_power_reading combine_power_states(const struct fence_runner *runner)
 {
 	unsigned int mask = readable_units_mask(runner);
@@ -126,11 +132,11 @@ static enum fence_power_reading combine_power_states(const struct fence_runner *
 	return all;
 }
 
-/* Readings of all, in rounds: one in which all say off, all of it after the last order. */
+/* Succeeds once all units report off in the same poll, which must follow the last command. */
 static bool poll_until_all_off(struct level_run *level, ha_time until)
 {
 	struct fence_runner *runner = level->runner;
-	/* by their newest answers: the last question may come too late */
+	/* Keep each unit's last valid reading, because the final poll may time out. */
 	bool on[FENCE_LEVEL_DEVICES_MAX] = {false};
 
 	for (;;) {
@@ -154,7 +160,6 @@ static bool poll_until_all_off(struct level_run *level, ha_time until)
 	return fail_with_unit_errors(level, readable_units_mask(runner), "status");
 }
 
-/* The first unit with the agent of this one. */
 static size_t first_unit_with_same_agent(const struct fence_runner *runner, size_t i)
 {
 	size_t k = 0;
@@ -164,7 +169,10 @@ static size_t first_unit_with_same_agent(const struct fence_runner *runner, size
 	return k;
 }
 
-/* Our agents switch power, so "off" does not wait for their metadata. A check reads them too. */
+/*
+ * Our own agents are known to switch power, so "off" does not wait for their metadata. The periodic
+ * check does read them.
+ */
 static bool needs_metadata(const struct level_run *level, size_t i)
 {
 	enum fence_unit_kind kind = level->runner->unit[i].kind;
@@ -174,17 +182,21 @@ static bool needs_metadata(const struct level_run *level, size_t i)
 		(kind == FENCE_UNIT_OWN && level->task->op == FENCE_OP_CHECK));
 }
 
-/* Notes what the metadata of unit i, which were read last, offer; returns why they refuse it. */
+/*
+ * Records the capabilities of unit i from the metadata that were read last. Returns why the unit is
+ * unusable, or NULL.
+ */
 static const char *apply_unit_metadata(struct level_run *level, size_t i)
 {
 	const struct fence_unit *unit = &level->runner->unit[i];
 
-	if (unit->device->check_identity && fence_metadata_has_action(level->meta, FENCE_META_IDENTIFY))
+	if (unit->device->check_identity &&
+	    fence_metadata_has_action(level->meta, FENCE_META_IDENTIFY))
 		level->identifies |= 1U << i;
 	return fence_metadata_unusable_reason(level->meta, unit->device, unit->plug);
 }
 
-/* Whether an agent switches power is in its metadata, which are read while it works. */
+/* The metadata show whether an agent switches power. They are read while the agent is working. */
 static void start_metadata_reads(struct level_run *level)
 {
 	struct fence_runner *runner = level->runner;
@@ -192,17 +204,23 @@ static void start_metadata_reads(struct level_run *level)
 	for (size_t i = 0; i < runner->n; i++)
 		if (needs_metadata(level, i))
 			fence_metadata_read_start(&level->reader[i], runner->unit[i].path,
-					     ha_time_since(runner->until, clock_boottime()) + 1);
+						  ha_time_since(runner->until, clock_boottime()) +
+							  1);
 }
 
-/* False, with the texts of those devices with the agent of unit i that it refuses. */
+/*
+ * Checks all units that use the agent of unit i. Returns false, and appends the reasons, if any is
+ * unusable.
+ */
 static bool check_units_against_metadata(struct level_run *level, size_t i)
 {
 	struct fence_runner *runner = level->runner;
 	bool ok = true;
 
 	for (size_t k = i; k < runner->n; k++) {
-		const char *reason = first_unit_with_same_agent(runner, k) == i ? apply_unit_metadata(level, k) : NULL;
+		const char *reason = first_unit_with_same_agent(runner, k) == i
+					     ? apply_unit_metadata(level, k)
+					     : NULL;
 
 		if (reason)
 			ok = fail_with_text(level, k, reason);
@@ -210,8 +228,10 @@ static bool check_units_against_metadata(struct level_run *level, size_t i)
 	return ok;
 }
 
-/* Whether all foreign agents cut what their devices are configured to cut; in any doubt not.
- * `good`: the work has succeeded; if not, the result is false anyway. */
+/*
+ * Whether all third-party agents cut off what their devices are configured to cut off; false in
+ * case of doubt. Also false unless the action has `succeeded`.
+ */
 static bool verify_agents_by_metadata(struct level_run *level, bool succeeded)
 {
 	struct fence_runner *runner = level->runner;
@@ -236,18 +256,23 @@ static bool send_off_and_confirm(struct level_run *level)
 {
 	const struct fence_task *task = level->task;
 	struct fence_runner *runner = level->runner;
-	ha_time until = ha_time_add(clock_boottime(),
-				    config_fence_level_timeout_us(task->config, task->target, task->level));
+	ha_time until =
+		ha_time_add(clock_boottime(),
+			    config_fence_level_timeout_us(task->config, task->target, task->level));
 
 	if (!run_action_on_units(level, "off", all_units_mask(runner)))
 		return false;
-	/* Our agents have read "off" twice themselves; of several devices one may be on again. */
+	/*
+	 * Our own agents have already read "off" twice. With several devices, one may be on again,
+	 * so those are polled.
+	 */
 	if (runner->n == 1 && runner->unit[0].kind != FENCE_UNIT_THIRD_PARTY) {
 		level->end.power = FENCE_READ_OFF;
 		return true;
 	}
 	if (!readable_units_mask(runner)) {
-		level->end.power = FENCE_READ_OFF; /* their word is all there is */
+		/* scripts cannot be read back, so their exit status decides */
+		level->end.power = FENCE_READ_OFF;
 		return true;
 	}
 	return poll_until_all_off(level, ha_time_min(until, runner->until));
@@ -263,13 +288,15 @@ static bool power_off_level(struct level_run *level)
 	return true;
 }
 
-/* Rule X14: a node gets its storage back by itself, and never its power. */
+/* A node restores its own storage access, but never its own power (X14). */
 static bool power_on_level(struct level_run *level)
 {
 	const struct fence_task *task = level->task;
-	unsigned int storage = storage_units_mask(level->runner), all = all_units_mask(level->runner);
+	unsigned int storage = storage_units_mask(level->runner),
+		     all = all_units_mask(level->runner);
 
-	if (!run_action_on_units(level, "on", task->self == task->target ? storage : all & ~storage))
+	if (!run_action_on_units(level, "on",
+				 task->self == task->target ? storage : all & ~storage))
 		return false;
 	level->end.power = FENCE_READ_ON;
 	return true;
@@ -285,7 +312,10 @@ static bool query_level_status(struct level_run *level)
 	return ok || fail_with_unit_errors(level, readable_units_mask(level->runner), "status");
 }
 
-/* Our own agents' `monitor` is their `status`, but the Redfish one also looks for ForceOff. */
+/*
+ * For our own agents `monitor` is the same as `status` and is skipped, except that the Redfish
+ * agent also checks for ForceOff.
+ */
 static bool monitor_level_devices(struct level_run *level)
 {
 	struct fence_runner *runner = level->runner;
@@ -300,7 +330,8 @@ static bool monitor_level_devices(struct level_run *level)
 	if (readable_units_mask(runner) && !query_level_status(level))
 		return false;
 	for (size_t i = 0; i < runner->n; i++)
-		level->status_us[i] = readable_units_mask(runner) & 1U << i ? runner->result[i].took_us : 0;
+		level->status_us[i] =
+			readable_units_mask(runner) & 1U << i ? runner->result[i].took_us : 0;
 	return true;
 }
 
@@ -309,7 +340,8 @@ static bool identify_level_devices(struct level_run *level)
 	const struct fence_agent_call action = {
 		.name = "identify", .extra = "", .mask = level->identifies, .identifies = true};
 
-	return fence_runner_run_action(level->runner, &action) || fail_with_unit_errors(level, action.mask, action.name);
+	return fence_runner_run_action(level->runner, &action) ||
+	       fail_with_unit_errors(level, action.mask, action.name);
 }
 
 /*
@@ -344,18 +376,19 @@ static bool check_timeouts_sufficient(struct level_run *level)
 	return ok;
 }
 
-/* Finds a device whose "off" would not count, in good time. */
+/* Detects in advance a device whose "off" would not count. */
 static bool run_periodic_check(struct level_run *level)
 {
 	start_metadata_reads(level);
-	if (!verify_agents_by_metadata(level, monitor_level_devices(level)) || !identify_level_devices(level))
+	if (!verify_agents_by_metadata(level, monitor_level_devices(level)) ||
+	    !identify_level_devices(level))
 		return false;
 	/* The failed step marks the device, but the readings of a slow device are still true. */
 	(void)check_timeouts_sufficient(level);
 	return true;
 }
 
-/* ---- what an agent offers ---- */
+/* ---- actions that depend on the metadata ---- */
 
 static bool read_unit_metadata(struct level_run *level, size_t i)
 {
@@ -364,9 +397,10 @@ static bool read_unit_metadata(struct level_run *level, size_t i)
 	ha_time begin = clock_boottime();
 	int ret = fence_metadata_read(level->runner->unit[i].path, level->meta, errmsg);
 
-	*r = (struct fence_result){.ok = ret >= 0, .took_us = ha_time_since(clock_boottime(), begin)};
-	fence_redact_last_line(errmsg, ret < 0 ? strlen(errmsg) : 0, &level->runner->secrets, r->text,
-			 sizeof r->text);
+	*r = (struct fence_result){.ok = ret >= 0,
+				   .took_us = ha_time_since(clock_boottime(), begin)};
+	fence_redact_last_line(errmsg, ret < 0 ? strlen(errmsg) : 0, &level->runner->secrets,
+			       r->text, sizeof r->text);
 	if (ret >= 0)
 		return true;
 	fence_runner_print_step(level->runner, i, "metadata");
@@ -383,7 +417,7 @@ static void record_parameter_problem(const char *problem, void *userdata)
 	struct problem_context *context = userdata;
 	struct fence_result *r = &context->level->runner->result[context->unit];
 
-	if (r->ok) /* the first one */
+	if (r->ok) /* keep the first problem */
 		(void)snprintf(r->text, sizeof r->text, "%s", problem);
 	r->ok = false;
 	append_result_text(context->level, context->unit, problem);
@@ -405,17 +439,22 @@ static bool test_level_devices(struct level_run *level)
 		reason = apply_unit_metadata(level, i);
 		if (reason)
 			record_parameter_problem(reason, &context);
-		level->task->check(level->meta, runner->unit[i].device, runner->unit[i].plug ? 2 : 0,
-				   record_parameter_problem, &context);
+		level->task->check(level->meta, runner->unit[i].device,
+				   runner->unit[i].plug ? 2 : 0, record_parameter_problem,
+				   &context);
 		ok = ok && runner->result[i].ok;
 		fence_runner_print_step(runner, i, "metadata");
 	}
-	return ok && monitor_level_devices(level) && identify_level_devices(level) && check_timeouts_sufficient(level);
+	return ok && monitor_level_devices(level) && identify_level_devices(level) &&
+	       check_timeouts_sufficient(level);
 }
 
-/* reset and cycle of one device, as far as its agent has them: by its action, or by a reboot that
- * the device does by itself. False: it has neither. */
-static bool choose_single_agent_action(struct level_run *level, enum fence_meta_action wanted, struct fence_agent_call *ret)
+/*
+ * Finds a way to do the operation with one call of a single device's agent: an action of that name,
+ * or a reboot with method=cycle. Returns false if the agent has neither.
+ */
+static bool choose_single_agent_action(struct level_run *level, enum fence_meta_action wanted,
+				       struct fence_agent_call *ret)
 {
 	const struct fence_meta_param *method = fence_metadata_find_param(level->meta, "method");
 
@@ -424,7 +463,10 @@ static bool choose_single_agent_action(struct level_run *level, enum fence_meta_
 	ret->name = fence_op_to_string(level->task->op);
 	if (fence_metadata_has_action(level->meta, wanted))
 		return true;
-	/* Agents report a refused cycle as a success, so another node is cycled with readings. */
+	/*
+	 * Agents report a rejected cycle as a success, so another node is cycled by off and on,
+	 * with readings.
+	 */
 	if (wanted == FENCE_META_CYCLE && level->task->self != level->task->target)
 		return false;
 	if (wanted == FENCE_META_DIAG || !method ||
@@ -436,7 +478,7 @@ static bool choose_single_agent_action(struct level_run *level, enum fence_meta_
 	return true;
 }
 
-/* Off, and then on: all of them are off before anything is switched on. */
+/* All devices are off before any is switched on. */
 static bool power_off_then_on(struct level_run *level)
 {
 	if (level->task->self == level->task->target)
@@ -461,7 +503,8 @@ static bool reset_cycle_or_diag(struct level_run *level, enum fence_meta_action 
 		if (!fence_runner_run_action(level->runner, &action))
 			return fail_with_unit_errors(level, 1, action.name);
 		if (action.extra[0])
-			append_result_text(level, 0, "the agent reports success, which was not confirmed");
+			append_result_text(level, 0,
+					   "the agent reports success, which was not confirmed");
 		return true;
 	}
 	if (wanted == FENCE_META_DIAG)
@@ -494,7 +537,7 @@ static bool dispatch_operation(struct level_run *level)
 	}
 }
 
-/* ---- the whole ---- */
+/* ---- the whole task ---- */
 
 static bool prepare_level_units(struct level_run *level, bool inband)
 {
@@ -502,8 +545,8 @@ static bool prepare_level_units(struct level_run *level, bool inband)
 	const struct fence_level_config *from =
 		&task->config->nodes[task->target].fence[task->level];
 	const struct fence_unit_target target = {.nodename = task->config->nodes[task->target].name,
-					    .self = task->config->nodes[task->self].name,
-					    .inband = inband};
+						 .self = task->config->nodes[task->self].name,
+						 .inband = inband};
 	struct fence_runner *runner = level->runner;
 	bool ok = true;
 
@@ -511,7 +554,7 @@ static bool prepare_level_units(struct level_run *level, bool inband)
 	runner->secrets.n = 0;
 	runner->n = config_list_fence_outlets(task->config, from, runner->outlet);
 	if (runner->n == 0)
-		return false; /* the check of the configuration has refused it */
+		return false; /* not expected: the configuration check rejects this */
 	for (size_t i = 0; i < runner->n; i++) {
 		char errmsg[SECRET_ERRMSG_SIZE] = "";
 		int r;
@@ -520,26 +563,28 @@ static bool prepare_level_units(struct level_run *level, bool inband)
 			.device = runner->outlet[i].device,
 			.plug = runner->outlet[i].plug[0] ? runner->outlet[i].plug : NULL,
 		};
-		r = fence_unit_prepare(&runner->unit[i], &target, &runner->arena, &runner->secrets, errmsg);
+		r = fence_unit_prepare(&runner->unit[i], &target, &runner->arena, &runner->secrets,
+				       errmsg);
 		if (r >= 0)
 			continue;
 		ok = false;
 		runner->result[i] = (struct fence_result){0};
-		fence_redact_last_line(errmsg, strlen(errmsg), &runner->secrets, runner->result[i].text,
-				 sizeof runner->result[i].text);
+		fence_redact_last_line(errmsg, strlen(errmsg), &runner->secrets,
+				       runner->result[i].text, sizeof runner->result[i].text);
 		fence_runner_print_step(runner, i, "prepare");
 		append_result_text(level, i, runner->result[i].text);
 	}
 	return ok;
 }
 
-/* This server's own BMC is there without a network, too. */
+/* A node can reach its own BMC without a network. */
 static bool can_use_inband_bmc(struct level_run *level)
 {
 	const struct fence_task *task = level->task;
 
 	return task->self == task->target && level->runner->n == 1 &&
-	       fence_unit_supports_inband(&level->runner->unit[0]) && access("/dev/ipmi0", F_OK) == 0;
+	       fence_unit_supports_inband(&level->runner->unit[0]) &&
+	       access("/dev/ipmi0", F_OK) == 0;
 }
 
 static bool run_level_with_fallback(struct level_run *level)
@@ -553,9 +598,9 @@ static bool run_level_with_fallback(struct level_run *level)
 			return true;
 		if (level->runner->aborted || !prepare_level_units(level, false))
 			return false;
-		level->runner->until =
-			ha_time_add(clock_boottime(), fence_op_timeout_us(task->config, task->target,
-								      task->level, task->op));
+		level->runner->until = ha_time_add(
+			clock_boottime(),
+			fence_op_timeout_us(task->config, task->target, task->level, task->op));
 	}
 	return dispatch_operation(level);
 }
@@ -593,10 +638,10 @@ static int run_task_and_print_result(const struct fence_task *task, struct fence
 	if (!ok && task->op == FENCE_OP_OFF && level.end.power == FENCE_READ_OFF)
 		level.end.power = FENCE_READ_UNKNOWN;
 	fence_runner_print_final(runner,
-		       !ok			      ? "failed"
-		       : task->op == FENCE_OP_OFF ? "confirmed"
-						      : "done",
-		       &level.end);
+				 !ok			    ? "failed"
+				 : task->op == FENCE_OP_OFF ? "confirmed"
+							    : "done",
+				 &level.end);
 	if (runner->signals >= 0)
 		(void)close(runner->signals);
 	return ok ? EXIT_SUCCESS : EXIT_FAILURE;
@@ -609,7 +654,9 @@ int fence_level_run_task(const struct fence_task *task)
 
 	secret_harden_process();
 	(void)prctl(PR_SET_CHILD_SUBREAPER, 1);
-	/* What agents print may have secrets in it: the whole of it is where those are. */
+	/*
+	 * The output of agents may contain secrets, so the whole runner lives in protected memory.
+	 */
 	r = secret_arena_open(&arena, sizeof(struct fence_runner));
 	if (r >= 0)
 		r = secret_arena_open(&secrets, ARENA_SIZE);
@@ -628,7 +675,7 @@ int fence_level_run_task(const struct fence_task *task)
 
 /* ---- command line ---- */
 
-/* As agent/fence/job.c writes it. */
+/* Positions of the arguments that agent/fence/job.c passes. */
 enum { CONFIG = 2, SELF = 4, TARGET, LEVEL, OPERATION, ARGUMENTS };
 
 static int log_if_not_found(const char *what, const char *name, int index)
@@ -673,7 +720,7 @@ int fence_level_run_argv(int argc, char **argv, fence_metadata_check_fn *check_f
 	    strcmp(argv[3], "--node") != 0)
 		return EX_USAGE;
 	r = config_text_load(argv[CONFIG], &text, &(mode_t){0}, report);
-	if (r >= 0) /* the text in force, so it has been checked */
+	if (r >= 0) /* this is the active configuration, which has been checked */
 		r = config_load_validated_text(text, &config, report);
 	if (r < 0) {
 		log_err("%s: %s", argv[CONFIG], config_report_first_error(report, errmsg));

@@ -30,7 +30,7 @@ enum fence_unit_kind fence_unit_classify_agent(const char *agent)
 	if (strcmp(name, "fence_holdfast_script") == 0)
 		return FENCE_UNIT_SCRIPT;
 	if (strcmp(name, "fence_holdfast_scsi") ==
-	    0) /* it switches no power, as its metadata say */
+	    0) /* it does not switch power, as its metadata say */
 		return FENCE_UNIT_THIRD_PARTY;
 	return is_holdfast_agent(agent) ? FENCE_UNIT_OWN : FENCE_UNIT_THIRD_PARTY;
 }
@@ -59,14 +59,14 @@ int fence_unit_find_agent(const char *agent, char ret_path[PATH_MAX], char *errm
 		(void)snprintf(errmsg, size, "%s", text);
 		return r;
 	}
-	(void)snprintf(errmsg, size, "there is no fence agent %.60s in %s or %s", agent, directories[0],
-		       directories[1]);
+	(void)snprintf(errmsg, size, "there is no fence agent %.60s in %s or %s", agent,
+		       directories[0], directories[1]);
 	return r;
 }
 
 /* ---- parameters ---- */
 
-/* Lines for the agent, in the arena. */
+/* Builds the agent's input in the arena. */
 struct input_builder {
 	struct secret_arena *arena;
 	size_t begin;
@@ -98,20 +98,24 @@ static bool pair_has_name(const char *pair, const char *name)
 	return strncmp(pair, name, n) == 0 && pair[n] == '=';
 }
 
-/* Parameters that are not passed on: action, a plug given otherwise, inband the BMC's address. */
-static bool is_parameter_omitted(const struct fence_unit *unit, const struct fence_unit_target *target,
-		     const char *pair)
+/*
+ * These are not passed on: the action, a plug that the level overrides, and the BMC's address for
+ * in-band access.
+ */
+static bool is_parameter_omitted(const struct fence_unit *unit,
+				 const struct fence_unit_target *target, const char *pair)
 {
 	if (unit->plug && (pair_has_name(pair, "plug") || pair_has_name(pair, "port")))
 		return true;
 	if (pair_has_name(pair, "action") || pair_has_name(pair, "option"))
 		return true;
 	return target->inband && (pair_has_name(pair, "ip") || pair_has_name(pair, "ipaddr") ||
-				pair_has_name(pair, "ipport") || pair_has_name(pair, "inband"));
+				  pair_has_name(pair, "ipport") || pair_has_name(pair, "inband"));
 }
 
-static void append_agent_parameters(const struct fence_unit *unit, const struct fence_unit_target *target,
-			   struct input_builder *lines)
+static void append_agent_parameters(const struct fence_unit *unit,
+				    const struct fence_unit_target *target,
+				    struct input_builder *lines)
 {
 	/* To fence_pve, `nodename` is the Proxmox host and not the target. */
 	if (!config_fence_agent_is(unit->device, "fence_pve")) {
@@ -137,9 +141,9 @@ static void append_agent_parameters(const struct fence_unit *unit, const struct 
 
 #define fail_invalid(why, ...) set_errmsg(why, SECRET_ERRMSG_SIZE, -EINVAL, __VA_ARGS__)
 
-/* The first line of the file, straight into the arena. */
+/* Reads the first line of the file directly into the arena. */
 static int read_secret_file(const char *path, struct secret_arena *arena, const char **ret,
-		       char errmsg[SECRET_ERRMSG_SIZE])
+			    char errmsg[SECRET_ERRMSG_SIZE])
 {
 	char *value = arena->data + arena->used;
 	int r;
@@ -154,9 +158,13 @@ static int read_secret_file(const char *path, struct secret_arena *arena, const 
 	return 0;
 }
 
-/* "name=file": its value is kept, and its line added later, for the arena has both in a row. */
+/*
+ * Reads the value of each "name=file". The input lines are added later, because they must be
+ * contiguous in the arena.
+ */
 static int load_secrets(const struct fence_unit *unit, struct secret_arena *arena,
-			struct fence_secrets *secrets, const char **values, char errmsg[SECRET_ERRMSG_SIZE])
+			struct fence_secrets *secrets, const char **values,
+			char errmsg[SECRET_ERRMSG_SIZE])
 {
 	char *const *pairs = unit->device->secrets;
 	int r;

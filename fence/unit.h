@@ -2,8 +2,10 @@
 #ifndef HF_FENCE_UNIT_H
 #define HF_FENCE_UNIT_H
 
-/* One device of a level, made ready for its fence agent: program, parameters, secrets. It reads
- * files, so it is for processes that may wait. */
+/*
+ * A unit is one device or plug of a level, prepared for its fence agent with program, parameters
+ * and secrets. Preparing it reads files, so only processes that may block do so.
+ */
 
 #include "include/config.h"
 #include "fence/output.h"
@@ -12,11 +14,11 @@
 enum fence_unit_kind {
 	FENCE_UNIT_THIRD_PARTY,
 	FENCE_UNIT_OWN,	   /* fence_holdfast_*: its `off` is confirmed by two readings */
-	FENCE_UNIT_SCRIPT, /* fence_holdfast_script: its word is all there is */
+	FENCE_UNIT_SCRIPT, /* fence_holdfast_script: only its exit status is available */
 };
 
-#define FENCE_INPUT_MAX	  (32U * 1024)	     /* fits into a pipe, so that writing it never waits */
-#define FENCE_OUTPUT_MAX (4U * 1024 * 1024) /* more than any fence agent has to say */
+#define FENCE_INPUT_MAX	 (32U * 1024)	    /* fits into a pipe, so that writing it never blocks */
+#define FENCE_OUTPUT_MAX (4U * 1024 * 1024) /* more than any fence agent prints */
 extern char *const fence_environment[4];
 
 struct fence_unit {
@@ -24,17 +26,20 @@ struct fence_unit {
 	const char *plug; /* NULL: none */
 	enum fence_unit_kind kind;
 	char path[PATH_MAX];
-	const char *body; /* what the agent reads behind the action, in the arena */
+	const char *body; /* the agent's input after the action line; in the arena */
 };
 
 enum fence_unit_kind fence_unit_classify_agent(const char *agent);
-/* The program of an agent: a name, or an absolute path. -errno with a sentence. */
+/*
+ * Resolves the name or absolute path of an agent. Returns 0, or -errno with a message in `errmsg`.
+ */
 _must_check_ int fence_unit_find_agent(const char *agent, char ret_path[PATH_MAX], char *errmsg,
 				       size_t size);
 /*
- * Fills `path`, `kind` and `body` of a unit whose device and plug are given, and adds its secrets.
- * `nodename`: of the server it is about; `self`: of this one. `inband`: both are the same, by its
- * own BMC (the unit's address is left out). -errno with a sentence.
+ * The context for fence_unit_prepare(), which fills in `path`, `kind` and `body` of a unit whose
+ * device and plug are set, and adds its secrets. It returns 0, or -errno with a
+ * message.\n\n`nodename` is the target node, and `self` is this node. With `inband`, the node uses
+ * its own BMC, and the address of the unit is left out.
  */
 struct fence_unit_target {
 	const char *nodename, *self;
@@ -43,7 +48,7 @@ struct fence_unit_target {
 _must_check_ int fence_unit_prepare(struct fence_unit *unit, const struct fence_unit_target *target,
 				    struct secret_arena *arena, struct fence_secrets *secrets,
 				    char errmsg[SECRET_ERRMSG_SIZE]);
-/* The unit is our IPMI agent, which can reach this server's own BMC without a network. */
+/* Whether the unit uses our IPMI agent, which can reach the local BMC without a network. */
 bool fence_unit_supports_inband(const struct fence_unit *unit);
 
 #endif

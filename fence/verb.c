@@ -8,8 +8,8 @@
 #define METADATA_US (15 * USEC_PER_SEC)
 
 static const char *const op_names[FENCE_OP_COUNT_] = {
-	[FENCE_OP_OFF] = "off",     [FENCE_OP_ON] = "on",	    [FENCE_OP_RESET] = "reset",
-	[FENCE_OP_CYCLE] = "cycle", [FENCE_OP_TEST] = "test",   [FENCE_OP_STATUS] = "status",
+	[FENCE_OP_OFF] = "off",	    [FENCE_OP_ON] = "on",	[FENCE_OP_RESET] = "reset",
+	[FENCE_OP_CYCLE] = "cycle", [FENCE_OP_TEST] = "test",	[FENCE_OP_STATUS] = "status",
 	[FENCE_OP_DIAG] = "diag",   [FENCE_OP_CHECK] = "check",
 };
 
@@ -60,9 +60,9 @@ uint64_t fence_op_timeout_us(const struct config *config, uint8_t target, uint8_
 	}
 }
 
-/* ---- lines ---- */
+/* ---- result lines ---- */
 
-/* A string member, which must fit; absent or null is empty. */
+/* Fails if the string does not fit. An absent or null member yields "". */
 static bool read_string_member(const json_t *line, const char *key, char *to, size_t size)
 {
 	const json_t *value = json_object_get(line, key);
@@ -95,7 +95,6 @@ static int power_from_string(const char *name)
 	return -EINVAL;
 }
 
-/* The members that a step may omit. */
 static bool parse_optional_step_members(const json_t *line, struct fence_step *step)
 {
 	json_int_t outlet = json_integer_value(json_object_get(line, "outlet"));

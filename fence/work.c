@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Runs fence agents side by side; several plugs of one device one after the other, for many power
- * strips take one session at a time. */
+/*
+ * Runs fence agents in parallel. Several plugs of one device run in sequence, because many PDUs
+ * accept only one session at a time.
+ */
 #include "fence/tool.h"
 
 #include "util/clock.h"
@@ -14,11 +16,11 @@
 #include <string.h>
 #include <sys/uio.h>
 
-#define EXIT_OFF 2 /* of the action status */
+#define EXIT_OFF 2 /* exit code of the action "status" */
 
-/* ---- what is said ---- */
+/* ---- result lines ---- */
 
-/* The text may have been cut within a character, or never have been UTF-8. */
+/* The text may be truncated within a character, or may not be UTF-8 at all. */
 static json_t *to_clean_json_string(const char *text, size_t size)
 {
 	char copy[FENCE_TEXT];
@@ -34,7 +36,7 @@ static void print_json_line(struct fence_runner *runner, json_t *line)
 	json_decref(line);
 	if (!text)
 		return;
-	text[n] = '\n'; /* in the place of the NUL */
+	text[n] = '\n'; /* replaces the NUL */
 	if (file_write_all(runner->out, text, n + 1) < 0)
 		runner->aborted = true;
 	free(text);
@@ -46,22 +48,25 @@ void fence_runner_print_step(struct fence_runner *runner, size_t i, const char *
 	const char *plug = runner->unit[i].plug;
 
 	print_json_line(runner,
-		   json_pack("{s:s, s:o, s:i, s:s, s:b, s:I, s:o, s:s, s:o, s:o}", "device",
-			     runner->unit[i].device->name, "plug",
-			     plug ? to_clean_json_string(plug, NAME_SIZE) : json_null(), "outlet", (int)i,
-			     "step", step, "ok", r->ok, "took_us", (json_int_t)r->took_us, "text",
-			     to_clean_json_string(r->text, sizeof r->text), "state",
-			     fence_power_state_to_string(r->power), "uuid",
-			     to_clean_json_string(r->uuid, sizeof r->uuid), "serial",
-			     to_clean_json_string(r->serial, sizeof r->serial)));
+			json_pack("{s:s, s:o, s:i, s:s, s:b, s:I, s:o, s:s, s:o, s:o}", "device",
+				  runner->unit[i].device->name, "plug",
+				  plug ? to_clean_json_string(plug, NAME_SIZE) : json_null(),
+				  "outlet", (int)i, "step", step, "ok", r->ok, "took_us",
+				  (json_int_t)r->took_us, "text",
+				  to_clean_json_string(r->text, sizeof r->text), "state",
+				  fence_power_state_to_string(r->power), "uuid",
+				  to_clean_json_string(r->uuid, sizeof r->uuid), "serial",
+				  to_clean_json_string(r->serial, sizeof r->serial)));
 }
 
-void fence_runner_print_final(struct fence_runner *runner, const char *result, const struct fence_end *end)
+void fence_runner_print_final(struct fence_runner *runner, const char *result,
+			      const struct fence_end *end)
 {
-	print_json_line(runner, json_pack("{s:s, s:s, s:I, s:o}", "result", result, "state",
-				   fence_power_state_to_string((enum fence_power_reading)end->power),
-				   "took_us", (json_int_t)end->took_us, "text",
-				   to_clean_json_string(end->text, sizeof end->text)));
+	print_json_line(runner,
+			json_pack("{s:s, s:s, s:I, s:o}", "result", result, "state",
+				  fence_power_state_to_string((enum fence_power_reading)end->power),
+				  "took_us", (json_int_t)end->took_us, "text",
+				  to_clean_json_string(end->text, sizeof end->text)));
 }
 
 /* ---- one agent ---- */
@@ -73,16 +78,19 @@ static void parse_identity_output(struct fence_runner *runner, size_t i)
 	char name[FENCE_IDENTIFIER_SIZE], text[FENCE_TEXT];
 
 	fence_output_get_value(&runner->output[i], &runner->secrets, "name", name, sizeof name);
-	fence_output_get_value(&runner->output[i], &runner->secrets, "uuid", r->uuid, sizeof r->uuid);
-	fence_output_get_value(&runner->output[i], &runner->secrets, "serial", r->serial, sizeof r->serial);
+	fence_output_get_value(&runner->output[i], &runner->secrets, "uuid", r->uuid,
+			       sizeof r->uuid);
+	fence_output_get_value(&runner->output[i], &runner->secrets, "serial", r->serial,
+			       sizeof r->serial);
 	(void)snprintf(text, sizeof text, "%.64s%s%s%.64s%sUUID %.64s", name, *name ? ", " : "",
 		       *r->serial ? "serial number " : "", r->serial, *r->serial ? ", " : "",
 		       *r->uuid ? r->uuid : "unknown");
 	memcpy(r->text, text, sizeof text);
 }
 
-/* Exit codes of the interface: 0 is success; of a reading 0 is on and 2 off. */
-static void evaluate_agent_exit(struct fence_runner *runner, size_t i, const struct fence_agent_call *action)
+/* In the fence agent interface, 0 is success. For a reading, 0 means on and 2 means off. */
+static void evaluate_agent_exit(struct fence_runner *runner, size_t i,
+				const struct fence_agent_call *action)
 {
 	const bool reads = action->reads;
 	const struct proc_result end = runner->process[i].result;
@@ -106,7 +114,7 @@ static void evaluate_agent_exit(struct fence_runner *runner, size_t i, const str
 	if (r->ok && action->identifies)
 		return;
 	if (r->ok && !strstr(printed, "Success") && !strstr(printed, "Status"))
-		return; /* warnings of an interpreter, and the like */
+		return; /* ignore interpreter warnings and the like */
 	if (exited && printed[0])
 		(void)snprintf(r->text, sizeof r->text, "%s", printed);
 	else if (!r->ok)
@@ -114,12 +122,16 @@ static void evaluate_agent_exit(struct fence_runner *runner, size_t i, const str
 			       printed[0] ? ": " : "", printed);
 }
 
-/* The agent's standard input; close *ret_fd once the agent is started. All of it fits into a pipe,
- * which is never swapped out as a file in memory may be. */
-static int create_agent_input_pipe(const struct fence_agent_call *action, const char *body, int *ret_fd)
+/*
+ * The caller closes *ret_fd once the agent is started. The input fits into a pipe, which unlike a
+ * memfd is never swapped out.
+ */
+static int create_agent_input_pipe(const struct fence_agent_call *action, const char *body,
+				   int *ret_fd)
 {
 	char header[128];
-	int n = snprintf(header, sizeof header, "action=%s\n%s", action->name, action->extra), fds[2];
+	int n = snprintf(header, sizeof header, "action=%s\n%s", action->name, action->extra),
+	    fds[2];
 	const struct iovec parts[] = {{header, (size_t)n}, {(void *)(uintptr_t)body, strlen(body)}};
 	ssize_t size = (ssize_t)(parts[0].iov_len + parts[1].iov_len);
 
@@ -131,7 +143,8 @@ static int create_agent_input_pipe(const struct fence_agent_call *action, const 
 	return n;
 }
 
-static void start_agent(struct fence_runner *runner, const struct fence_agent_call *action, size_t i)
+static void start_agent(struct fence_runner *runner, const struct fence_agent_call *action,
+			size_t i)
 {
 	const struct fence_unit *unit = &runner->unit[i];
 	uint64_t left_us = ha_time_since(runner->until, clock_boottime());
@@ -144,8 +157,9 @@ static void start_agent(struct fence_runner *runner, const struct fence_agent_ca
 	};
 	_cleanup_close_ int input = -1;
 
-	runner->output[i] = (struct proc_output){
-		.data = runner->output_buffer[i], .size = sizeof runner->output_buffer[i], .max_total = FENCE_OUTPUT_MAX};
+	runner->output[i] = (struct proc_output){.data = runner->output_buffer[i],
+						 .size = sizeof runner->output_buffer[i],
+						 .max_total = FENCE_OUTPUT_MAX};
 	runner->process[i] = (struct proc_watch){.result.text = "cannot create a pipe"};
 	if (create_agent_input_pipe(action, unit->body, &input) < 0)
 		return;
@@ -153,7 +167,7 @@ static void start_agent(struct fence_runner *runner, const struct fence_agent_ca
 	proc_watch_start(&runner->process[i], &program, &runner->output[i]);
 }
 
-/* ---- all of them ---- */
+/* ---- all agents ---- */
 
 static bool device_is_busy(const struct fence_runner *runner, size_t i)
 {
@@ -163,7 +177,7 @@ static bool device_is_busy(const struct fence_runner *runner, size_t i)
 	return false;
 }
 
-/* False: nothing is left to run, and nothing runs. */
+/* Returns false if no agent is running or waiting. */
 static bool start_waiting_agents(struct fence_runner *runner, const struct fence_agent_call *action)
 {
 	bool running = false;
@@ -187,7 +201,7 @@ static void wait_for_agent_events(struct fence_runner *runner)
 {
 	struct pollfd fds[2 + 2 * FENCE_LEVEL_DEVICES_MAX] = {
 		{.fd = runner->signals, .events = POLLIN},
-		{.fd = runner->out}, /* POLLERR: nobody reads it any more */
+		{.fd = runner->out}, /* POLLERR: the reader has gone */
 	};
 	ha_time at = HA_TIME_NEVER;
 	nfds_t n = 2;
@@ -207,7 +221,8 @@ static void wait_for_agent_events(struct fence_runner *runner)
 		runner->aborted = true;
 }
 
-static void collect_finished_agents(struct fence_runner *runner, const struct fence_agent_call *action)
+static void collect_finished_agents(struct fence_runner *runner,
+				    const struct fence_agent_call *action)
 {
 	for (size_t i = 0; i < runner->n; i++) {
 		struct proc_watch *p = &runner->process[i];

@@ -3,22 +3,23 @@
 #define HF_HB_INTERNAL_H
 
 /*
- * What the files of the wire codec share: section numbers and sizes (docs/wire.md), and the parts
- * of a vector's body. Each is one function for both ways (util/codec.h); its checks are of what is
- * read, since what a vector holds is its maker's business.
+ * Definitions shared by the files of the wire codec: section types, sizes (docs/wire.md) and range
+ * checks. One function both encodes and decodes each part (util/codec.h). Checks apply only when
+ * decoding; the sender is responsible for the values that it encodes.
  */
 
 #include "include/hb.h"
 #include "include/rows.h"
 
-#define WIRE_MAGIC	  0x48466862U /* "HFhb" */
-#define WIRE_MAJOR	  5
-#define WIRE_MAJOR_NO_SITES 4 /* the oldest major spoken; sent while nothing is said of sites */
-#define WIRE_MINOR	  3
-#define WIRE_MINOR_CONTINUATION	  2 /* since then a part may be lean */
-#define WIRE_HEADER_BYTES 25
-#define WIRE_ORIGIN_BYTES 19 /* start of each body: from, incarnation, sequence, part */
-#define WIRE_MAC_BYTES	  16
+#define WIRE_MAGIC 0x48466862U /* "HFhb" */
+#define WIRE_MAJOR 5
+/* The oldest supported major version. It is sent as long as no site field is in use. */
+#define WIRE_MAJOR_NO_SITES	4
+#define WIRE_MINOR		3
+#define WIRE_MINOR_CONTINUATION 2 /* The first minor version that supports continuation parts. */
+#define WIRE_HEADER_BYTES	25
+#define WIRE_ORIGIN_BYTES	19 /* start of each body: from, incarnation, sequence, part */
+#define WIRE_MAC_BYTES		16
 
 /* NOLINTNEXTLINE(misc-redundant-expression): the two definitions must be equivalent */
 _Static_assert(HB_BODY_MAX == HB_DATAGRAM_MAX - WIRE_HEADER_BYTES - WIRE_MAC_BYTES,
@@ -29,30 +30,31 @@ enum wire_section {
 	SECTION_PEERS,
 	SECTION_REQUEST,
 	SECTION_REPLIES,
-	SECTION_GROUPS, /* rows from here on */
+	SECTION_GROUPS, /* This and the following sections contain records. */
 	SECTION_RESOURCES,
 	SECTION_NODES,
 	SECTION_MONITORS,
 	SECTION_FENCES,
 	SECTION_VOLUMES,
-	SECTION_END_,		     /* of the rows */
-	SECTION_MACS = SECTION_END_, /* in every part, behind its rows */
+	SECTION_END_,		     /* End of the record sections. */
+	SECTION_MACS = SECTION_END_, /* Present in every part, after the records. */
 };
 
 _Static_assert(SECTION_END_ - SECTION_GROUPS == HB_RECORD_SECTIONS, "include/hb.h knows how many");
 
-/* For what must fit into one datagram. */
-#define SECTION_BYTES	  3 /* type, length */
-#define REQUEST_ID_BYTES  13
-#define RECORD_HEADER_BYTES	  (12 + REQUEST_ID_BYTES) /* version, request */
-#define HB_HEADER_BYTES	  (148 + RECORD_HEADER_BYTES + 23)
-#define HB_HEADER_OLD_BYTES	  (HB_HEADER_BYTES - 6) /* WIRE_BEFORE_SITES */
-#define PEERS_FIXED_BYTES 9		   /* count, heard, grant */
-#define PEER_BYTES	  25
-#define REQUEST_BYTES	  (REQUEST_ID_BYTES + 16)
-#define WIRE_REPLY_BYTES	  (REQUEST_ID_BYTES + 1)
-#define RECORDS_FIXED_BYTES  2					      /* index of the first row */
-#define GROUP_RECORD_MAX	  (RECORD_HEADER_BYTES + 7 + RESOURCES_MAX / 8 + 11) /* the largest of all rows */
+/* Encoded sizes, for computing how much fits into one datagram. */
+#define SECTION_BYTES	    3 /* type, length */
+#define REQUEST_ID_BYTES    13
+#define RECORD_HEADER_BYTES (12 + REQUEST_ID_BYTES) /* version, request */
+#define HB_HEADER_BYTES	    (148 + RECORD_HEADER_BYTES + 23)
+#define HB_HEADER_OLD_BYTES (HB_HEADER_BYTES - 6) /* WIRE_MAJOR_NO_SITES */
+#define PEERS_FIXED_BYTES   9			  /* count, heard, grant */
+#define PEER_BYTES	    25
+#define REQUEST_BYTES	    (REQUEST_ID_BYTES + 16)
+#define WIRE_REPLY_BYTES    (REQUEST_ID_BYTES + 1)
+#define RECORDS_FIXED_BYTES 2 /* Index of the first record. */
+/* The largest record of any type. */
+#define GROUP_RECORD_MAX (RECORD_HEADER_BYTES + 7 + RESOURCES_MAX / 8 + 11)
 
 /* Incarnations, sequences, epochs, instants and durations on the wire are all below EPOCH_MAX,
  * so that the sum of two never overflows. */
@@ -77,21 +79,23 @@ static inline bool wire_is_valid_node_mask(node_mask mask, const struct hb_limit
 	return limits->n_nodes >= NODES_MAX || mask >> limits->n_nodes == 0;
 }
 
-/* The node may be NODE_NONE where the number says that there is no request. */
-static inline bool wire_is_valid_request_id(const struct request_id *id, const struct hb_limits *limits)
+/* The node may be NODE_NONE only if the number is 0, which means no request. */
+static inline bool wire_is_valid_request_id(const struct request_id *id,
+					    const struct hb_limits *limits)
 {
 	return wire_is_valid_number(id->incarnation) &&
 	       (id->node < limits->n_nodes || (id->number == 0 && id->node == NODE_NONE));
 }
 
-/* The first fields of each row of intents. */
-static inline bool wire_is_valid_record_header(const struct record_version *version, const struct request_id *request,
-				  const struct hb_limits *limits)
+/* Checks the fields with which every desired-state record starts. */
+static inline bool wire_is_valid_record_header(const struct record_version *version,
+					       const struct request_id *request,
+					       const struct hb_limits *limits)
 {
 	return wire_is_valid_number(version->epoch) && wire_is_valid_request_id(request, limits);
 }
 
-/* Writes the type; returns the place of the length, for wire_section_end(). */
+/* Writes the section type and returns the position of the length field, for wire_section_end(). */
 static inline uint8_t *wire_section_begin(struct codec *c, enum wire_section type)
 {
 	codec_put_u8(c, (uint8_t)type);
@@ -111,14 +115,19 @@ static inline void wire_section_end(const struct codec *c, uint8_t *length)
 /* ---- hb/wire.c ---- */
 
 /* Decodes a datagram whose header and HMAC have been checked; sets all of *ret but `key`. */
-enum hb_drop_reason wire_decode_authenticated(const uint8_t *data, size_t n, const struct hb_limits *limits,
-			   struct heartbeat_records *records, struct hb_decoded *ret);
+enum hb_drop_reason wire_decode_authenticated(const uint8_t *data, size_t n,
+					      const struct hb_limits *limits,
+					      struct heartbeat_records *records,
+					      struct hb_decoded *ret);
 
 /* ---- hb/wire_body.c ---- */
 
-/* Whether a body, which was decoded, leaves out the entries of head.peer: they are as in part 0. */
+/*
+ * Returns true if a successfully decoded body is a continuation, which omits the per-peer entries
+ * of part 0.
+ */
 bool wire_is_continuation(const uint8_t *body, size_t n);
-/* Whether the head says something that the oldest version that is spoken cannot say. */
+/* Returns true if the header uses fields that the oldest supported version lacks. */
 bool wire_needs_site_format(const struct heartbeat_header *header);
 
 #endif

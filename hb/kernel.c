@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The kernel path (docs/kernel.md): its programs are loaded, and it begins and ends. */
+/* Loads the programs of the BPF datapath (docs/kernel.md), and sets it up and tears it down. */
 #include "hb/kernel.h"
 
 #include "hb/bpf/alarm_layout.h"
@@ -18,21 +18,22 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-/* ---- the agent's end of hb/bpf/alarm.h (rule K21) ---- */
+/* ---- the agent's side of the wake-up timer in hb/bpf/alarm.h (rule K21) ---- */
 
 static int discard_wakeup_record(void *, void *, size_t)
 {
 	return 0;
 }
 
-/* Opens the alarms and the bell, of an object that was loaded with timers. */
+/* Requires an object that was loaded with timers enabled. */
 static int open_wakeup_ring(struct hb_bpf *kernel)
 {
 	kernel->timers_fd = bpf_object__find_map_fd_by_name(kernel->object, "hf_alarms");
 	kernel->wakeup_fd = bpf_object__find_map_fd_by_name(kernel->object, "hf_bell");
 	if (kernel->timers_fd < 0 || kernel->wakeup_fd < 0)
 		return -ENOENT;
-	kernel->wakeup_ring = ring_buffer__new(kernel->wakeup_fd, discard_wakeup_record, NULL, NULL);
+	kernel->wakeup_ring =
+		ring_buffer__new(kernel->wakeup_fd, discard_wakeup_record, NULL, NULL);
 	return kernel->wakeup_ring ? 0 : -errno;
 }
 
@@ -43,19 +44,21 @@ int hb_bpf_wakeup_fd(const struct hb_bpf *kernel)
 
 void hb_bpf_ack_wakeup(struct hb_bpf *kernel)
 {
-	(void)ring_buffer__consume(kernel->wakeup_ring); /* fails only if ignore() does */
+	/* fails only if discard_wakeup_record() does */
+	(void)ring_buffer__consume(kernel->wakeup_ring);
 }
 
 ha_time hb_bpf_timer_armed_at(const struct hb_bpf *kernel, uint8_t node)
 {
 	struct kernel_wakeup_timer alarm;
 
-	if (!kernel->wakeup_ring || bpf_map_lookup_elem(kernel->timers_fd, &(__u32){node}, &alarm) < 0)
+	if (!kernel->wakeup_ring ||
+	    bpf_map_lookup_elem(kernel->timers_fd, &(__u32){node}, &alarm) < 0)
 		return HA_TIME_ZERO;
 	return (ha_time){alarm.set_at};
 }
 
-/* ---- the programs that the agent carries (hb/bpf/object.h) ---- */
+/* ---- the programs embedded in the agent (hb/bpf/object.h) ---- */
 
 static const char *const PROGRAM_NAMES[PROGRAM_COUNT_] = {
 	[PROGRAM_INGRESS] = "hf_ingress",
@@ -75,7 +78,7 @@ static void record_program_info(struct hb_bpf *kernel, enum kernel_program p, ui
 	(void)snprintf(program->name, sizeof program->name, "%s", PROGRAM_NAMES[p]);
 	program->load_us = load_us;
 	if (bpf_obj_get_info_by_fd(kernel->program_fd[p], &info, &size) < 0)
-		return; /* for the display only; attach finds out by itself */
+		return; /* The information is only for display; attaching does not depend on it. */
 	program->id = info.id;
 	program->instructions = info.xlated_prog_len / 8;
 	program->jited_bytes = info.jited_prog_len;
@@ -91,8 +94,10 @@ static int reuse_map_fd(struct bpf_object *object, const char *name, int fd)
 	return fd < 0 ? 0 : bpf_map__reuse_fd(map, fd);
 }
 
-/* Load the program for units alone, or all others: to check the former takes the kernel a sixth of
- * the time of all, which each start of an agent would wait for. */
+/*
+ * Selects either the unit program or all the others. Verifying the unit program takes a sixth of
+ * the total time, which every start of the agent would otherwise spend.
+ */
 static void select_programs_to_load(struct bpf_object *object, bool unit)
 {
 	struct bpf_program *program = NULL;
@@ -123,7 +128,8 @@ static int load_unit_program(struct hb_bpf *kernel, char error[HB_ERROR_SIZE])
 		r = kernel->unit_fd < 0 ? -errno : 0;
 	}
 	bpf_object__close(object);
-	return r < 0 ? loader_format_error(error, r, "the kernel refused our BPF program for units") : 0;
+	return r < 0 ? loader_format_error(error, r, "the kernel refused our BPF program for units")
+		     : 0;
 }
 
 static int find_maps_and_programs(struct hb_bpf *kernel, uint64_t load_us)
@@ -152,7 +158,7 @@ static int enable_bpf_timers(struct bpf_object *object)
 }
 
 static int load_bpf_object(struct hb_bpf *kernel, int state_fd, int addresses_fd, bool timers,
-		char error[HB_ERROR_SIZE])
+			   char error[HB_ERROR_SIZE])
 {
 	ha_time start = clock_boottime();
 	int r;
@@ -165,7 +171,7 @@ static int load_bpf_object(struct hb_bpf *kernel, int state_fd, int addresses_fd
 		r = reuse_map_fd(kernel->object, KERNEL_ADDRESS_NAME, addresses_fd);
 	if (r < 0)
 		return loader_format_error(error, r,
-				    "cannot take over the BPF maps of the former holdfastd");
+					   "cannot take over the BPF maps of the former holdfastd");
 	select_programs_to_load(kernel->object, false);
 	r = timers ? enable_bpf_timers(kernel->object) : 0;
 	if (r >= 0)
@@ -179,14 +185,15 @@ static int load_bpf_object(struct hb_bpf *kernel, int state_fd, int addresses_fd
 }
 
 /*
- * Opens and loads the programs, on the maps of these descriptors (-1: on new ones). The one place
- * that decides whether this node can sleep: without timers no probe is ever noted as paced, and the
- * core stays awake (rule K21).
+ * Loads the programs using the given maps, or new ones for -1. This alone decides whether the node
+ * can use heartbeat offload: without timers no probe ever arms one, and the core stays awake (rule
+ * K21).
  */
 static int load_with_timer_fallback(struct hb_bpf *kernel, int state_fd, int addresses_fd,
-		       char error[HB_ERROR_SIZE])
+				    char error[HB_ERROR_SIZE])
 {
-	if (!getenv(KERNEL_NO_TIMERS) && load_bpf_object(kernel, state_fd, addresses_fd, true, error) >= 0)
+	if (!getenv(KERNEL_NO_TIMERS) &&
+	    load_bpf_object(kernel, state_fd, addresses_fd, true, error) >= 0)
 		return 0;
 	bpf_object__close(kernel->object);
 	loader_reset_libbpf_log();
@@ -194,7 +201,7 @@ static int load_with_timer_fallback(struct hb_bpf *kernel, int state_fd, int add
 }
 
 int hb_bpf_get_program_info(const struct hb_bpf *kernel, unsigned int index,
-		      struct hb_bpf_program_info *ret)
+			    struct hb_bpf_program_info *ret)
 {
 	if (index >= PROGRAM_COUNT_)
 		return -ENOENT;
@@ -204,7 +211,8 @@ int hb_bpf_get_program_info(const struct hb_bpf *kernel, unsigned int index,
 
 /* ---- units whose packets pass only while this node has a lease (rule K18) ---- */
 
-#define ATTACHED_MAX 64 /* programs at one cgroup and above it; the kernel's limit for one */
+/* Programs attached to a cgroup and its ancestors; this is the kernel's limit per cgroup. */
+#define ATTACHED_MAX 64
 
 int hb_bpf_pin_unit_filter(struct hb_bpf *kernel, const char *path, char error[HB_ERROR_SIZE])
 {
@@ -215,7 +223,7 @@ int hb_bpf_pin_unit_filter(struct hb_bpf *kernel, const char *path, char error[H
 		if (r < 0)
 			return r;
 	}
-	/* a unit that starts in between has none, which is seen when it has started */
+	/* A unit that starts in between gets no filter, which is detected after its start. */
 	if (unlink(path) < 0 && errno != ENOENT)
 		return loader_format_error(error, -errno, "cannot replace its BPF program");
 	if (bpf_obj_pin(kernel->unit_fd, path) < 0)
@@ -223,12 +231,15 @@ int hb_bpf_pin_unit_filter(struct hb_bpf *kernel, const char *path, char error[H
 	return 0;
 }
 
-/* A unit that outlives an agent has the program of that one, on the maps that are still in use. */
+/*
+ * Compares state maps, because a unit that outlived an agent has that agent's program, on the maps
+ * that we still use.
+ */
 static int has_unit_filter_at(int cgroup_fd, enum bpf_attach_type direction, __u32 state)
 {
 	__u32 ids[ATTACHED_MAX], n = ATTACHED_MAX;
 
-	/* also what is in force from above: a part of the unit may have a cgroup of its own */
+	/* Include programs inherited from ancestors: part of the unit may have its own cgroup. */
 	if (bpf_prog_query(cgroup_fd, direction, BPF_F_QUERY_EFFECTIVE, NULL, ids, &n) < 0)
 		return -errno;
 	for (__u32 i = 0; i < n; i++)
@@ -254,9 +265,9 @@ void hb_bpf_release_units(struct hb_bpf *kernel)
 	LEASE_WRITE(kernel->state->released, 1);
 }
 
-/* ---- life ---- */
+/* ---- setup and teardown ---- */
 
-/* Programs in flight have ended when this returns. */
+/* Returns after all BPF programs that were running have finished. */
 static void wait_for_running_programs(void)
 {
 	(void)syscall(SYS_membarrier, MEMBARRIER_CMD_GLOBAL, 0, 0);
@@ -272,8 +283,9 @@ int hb_bpf_detach_all(char error[HB_ERROR_SIZE])
 	return r;
 }
 
-/* Replaces what uses other maps than ours; what cannot be replaced has to go (K10). */
-static int replace_or_detach_program(const struct iface_hook *hook, void *arg, char error[HB_ERROR_SIZE])
+/* Replaces a program that uses other maps than ours, or detaches it if that fails (K10). */
+static int replace_or_detach_program(const struct iface_hook *hook, void *arg,
+				     char error[HB_ERROR_SIZE])
 {
 	int id = loader_get_hook_program_id(hook);
 
@@ -293,7 +305,7 @@ static int replace_stale_programs(struct hb_bpf *kernel, char error[HB_ERROR_SIZ
 }
 
 static int adopt_maps_and_load(struct hb_bpf *kernel, const struct hb_bpf_config *config,
-		       char error[HB_ERROR_SIZE])
+			       char error[HB_ERROR_SIZE])
 {
 	struct inherited_maps inherited;
 	int r = loader_adopt_maps(config->resume_incarnation, &inherited, error);
@@ -301,10 +313,11 @@ static int adopt_maps_and_load(struct hb_bpf *kernel, const struct hb_bpf_config
 	if (r >= 0 && config->resume_incarnation && !inherited.kept)
 		r = -ESTALE;
 	if (r >= 0)
-		r = load_with_timer_fallback(kernel, inherited.state_fd, inherited.addresses_fd, error);
+		r = load_with_timer_fallback(kernel, inherited.state_fd, inherited.addresses_fd,
+					     error);
 	if (r >= 0)
 		r = loader_mmap_state(kernel, error);
-	if (r >= 0 && inherited.kept) /* the map says who we are already, and is in use */
+	if (r >= 0 && inherited.kept) /* The map is already configured and in use. */
 		loader_resume_state(kernel, config);
 	else if (r >= 0)
 		loader_configure_state(kernel, config);
@@ -314,8 +327,7 @@ static int adopt_maps_and_load(struct hb_bpf *kernel, const struct hb_bpf_config
 	return r;
 }
 
-int hb_bpf_new(const struct hb_bpf_config *config, struct hb_bpf **ret,
-		  char error[HB_ERROR_SIZE])
+int hb_bpf_new(const struct hb_bpf_config *config, struct hb_bpf **ret, char error[HB_ERROR_SIZE])
 {
 	struct hb_bpf *kernel;
 	char ignored[HB_ERROR_SIZE];
@@ -325,7 +337,7 @@ int hb_bpf_new(const struct hb_bpf_config *config, struct hb_bpf **ret,
 	if (config->n_nodes < 1 || config->n_nodes > NODES_MAX || config->self >= config->n_nodes ||
 	    (config->n_links < 1 && config->n_nodes > 1) || config->n_links > LINKS_MAX)
 		return set_errmsg(error, HB_ERROR_SIZE, -EINVAL,
-			       "a number of nodes or links is out of range");
+				  "a number of nodes or links is out of range");
 	kernel = calloc(1, sizeof *kernel);
 	if (!kernel)
 		return loader_format_error(error, -ENOMEM, "kernel path");
@@ -339,8 +351,12 @@ int hb_bpf_new(const struct hb_bpf_config *config, struct hb_bpf **ret,
 	}
 	hb_bpf_free(kernel);
 	if (config->resume_incarnation)
-		return r; /* the programs hide the addresses until the next try */
-	/* Without an agent that renews a lease the programs would only stop what they protect. */
+		/* The attached programs keep filtering the addresses until the next attempt. */
+		return r;
+	/*
+	 * Without an agent to renew the lease, the programs would only block the protected
+	 * addresses.
+	 */
 	if (hb_bpf_detach_all(ignored) < 0)
 		loader_reset_libbpf_log();
 	return r;
@@ -355,7 +371,7 @@ struct hb_bpf *hb_bpf_free(struct hb_bpf *kernel)
 	cleanup_closep(&kernel->notify_fd);
 	cleanup_closep(&kernel->unit_fd);
 	free(kernel->interfaces.at);
-	ring_buffer__free(kernel->wakeup_ring); /* both take NULL */
+	ring_buffer__free(kernel->wakeup_ring); /* Both calls accept NULL. */
 	bpf_object__close(kernel->object);
 	free(kernel);
 	return NULL;

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Which interfaces carry the programs. To ask one of them costs some system calls, and there may be
- * hundreds: only those that are new or were touched are asked each time, and the others in turn.
+ * Keeps the programs attached to all interfaces. Checking one interface costs several system calls,
+ * and there may be hundreds. Each scan therefore checks only new and changed interfaces, plus a few
+ * others in rotation.
  */
 #include "hb/kernel.h"
 #include "util/clock.h"
@@ -11,10 +12,13 @@
 #include <stdio.h>
 #include <string.h>
 
-#define ROTATION_BATCH 4 /* interfaces that were there before, at each look */
-/* Another program may want the first place, too: nobody wins that, so it is given up. */
-#define MOVES_MAX 5
-#define MOVES_WINDOW_US  (10 * 60 * USEC_PER_SEC)
+#define ROTATION_BATCH 4 /* Unchanged interfaces that each scan checks. */
+/*
+ * Another program may also insist on running first. That contest cannot be won, so we give up after
+ * a few moves.
+ */
+#define MOVES_MAX	5
+#define MOVES_WINDOW_US (10 * 60 * USEC_PER_SEC)
 
 struct attach_context {
 	struct hb_bpf *kernel;
@@ -23,21 +27,24 @@ struct attach_context {
 };
 
 int loader_attach_program(struct hb_bpf *kernel, const struct iface_hook *hook, bool may_move_first,
-		       char error[HB_ERROR_SIZE])
+			  char error[HB_ERROR_SIZE])
 {
 	enum kernel_program l2 = hook->egress ? PROGRAM_EGRESS : PROGRAM_INGRESS;
 	enum kernel_program l3 = hook->egress ? PROGRAM_EGRESS_L3 : PROGRAM_INGRESS_L3;
-	enum kernel_program p = hook->link_layer ? l2 : l3, placeholder = hook->link_layer ? l3 : l2;
+	enum kernel_program p = hook->link_layer ? l2 : l3,
+			    placeholder = hook->link_layer ? l3 : l2;
 
-	return loader_attach_hook(hook,
-				  &(struct hook_programs){.id = kernel->program[p].id,
-							    .fd = kernel->program_fd[p],
-							    .placeholder_fd = kernel->program_fd[placeholder],
-							    .may_move_first = may_move_first},
-				  error);
+	return loader_attach_hook(
+		hook,
+		&(struct hook_programs){.id = kernel->program[p].id,
+					.fd = kernel->program_fd[p],
+					.placeholder_fd = kernel->program_fd[placeholder],
+					.may_move_first = may_move_first},
+		error);
 }
 
-static int attach_hook_and_count(const struct iface_hook *hook, void *arg, char error[HB_ERROR_SIZE])
+static int attach_hook_and_count(const struct iface_hook *hook, void *arg,
+				 char error[HB_ERROR_SIZE])
 {
 	struct attach_context *context = arg;
 	int r = loader_attach_program(context->kernel, hook, context->may_move_first, error);
@@ -57,16 +64,18 @@ static void record_move_to_front(struct kernel_interface *i, ha_time now)
 	i->moved_first = true;
 }
 
-/* Returns whether programs were put there. */
+/* Returns true if a program had to be attached. */
 static bool sync_interface_programs(struct hb_bpf *kernel, const struct kernel_link *link,
-		  struct kernel_interface *i)
+				    struct kernel_interface *i)
 {
 	ha_time now = clock_boottime();
 	struct attach_context s = {.kernel = kernel,
-			  .may_move_first = i->n_moves < MOVES_MAX ||
-				       ha_time_since(now, i->moves_since) >= MOVES_WINDOW_US};
+				   .may_move_first =
+					   i->n_moves < MOVES_MAX ||
+					   ha_time_since(now, i->moves_since) >= MOVES_WINDOW_US};
 	char error[HB_ERROR_SIZE] = "";
-	int r = loader_for_both_hooks(link, link->is_port ? loader_detach_hook : attach_hook_and_count, &s, error);
+	int r = loader_for_both_hooks(
+		link, link->is_port ? loader_detach_hook : attach_hook_and_count, &s, error);
 
 	if (s.moved_first)
 		record_move_to_front(i, now);
@@ -76,11 +85,15 @@ static bool sync_interface_programs(struct hb_bpf *kernel, const struct kernel_l
 	return s.attached > 0;
 }
 
-/* ---- walks ---- */
+/* ---- scanning ---- */
 
-/* What the last walk noted of `link`; `place`: where to look first. NULL: it is new. */
-static const struct kernel_interface *find_known_interface(const struct kernel_interfaces *was, unsigned int position,
-					   const struct kernel_link *link)
+/*
+ * Returns the entry for `link` from the last scan, or NULL if it is new. The search starts at
+ * `position`.
+ */
+static const struct kernel_interface *find_known_interface(const struct kernel_interfaces *was,
+							   unsigned int position,
+							   const struct kernel_link *link)
 {
 	for (unsigned int k = 0; k < was->n; k++) {
 		const struct kernel_interface *i = &was->at[(position + k) % was->n];
@@ -113,7 +126,7 @@ void hb_bpf_defer_container_ports(struct hb_bpf *kernel, const struct hb_bpf_def
 /* A container runtime may still move a new veth away, or add an ingress qdisc to it, which our
  * clsact qdisc would prevent (K13a). */
 static bool is_new_container_port(const struct hb_bpf *kernel, const struct kernel_link *link,
-			 const struct kernel_interface *i)
+				  const struct kernel_interface *i)
 {
 	for (unsigned int k = 0; k < kernel->deferral.n_except; k++)
 		if (kernel->deferral.except[k] == link->index)
@@ -122,7 +135,7 @@ static bool is_new_container_port(const struct hb_bpf *kernel, const struct kern
 	       ha_time_since(clock_boottime(), i->seen_at) < kernel->deferral.us;
 }
 
-/* Returns how many had to be served anew; -errno: nothing was looked at. */
+/* Returns the number of interfaces that needed attaching, or -errno if they could not be listed. */
 static int scan_interfaces(struct hb_bpf *kernel, bool all, char error[HB_ERROR_SIZE])
 {
 	struct kernel_interfaces now = {};
@@ -135,7 +148,8 @@ static int scan_interfaces(struct hb_bpf *kernel, bool all, char error[HB_ERROR_
 		return loader_format_error(error, r, "cannot list the interfaces");
 	for (unsigned int k = 0; k < links.n; k++) {
 		const struct kernel_link *link = &links.link[k];
-		const struct kernel_interface *was = find_known_interface(&kernel->interfaces, k, link);
+		const struct kernel_interface *was =
+			find_known_interface(&kernel->interfaces, k, link);
 		struct kernel_interface *i = &now.at[now.n++];
 		bool is_new = !was || was->deferred;
 
@@ -143,8 +157,8 @@ static int scan_interfaces(struct hb_bpf *kernel, bool all, char error[HB_ERROR_
 		i->index = link->index;
 		memcpy(i->name, link->name, sizeof i->name);
 		i->deferred = !all && is_new && is_new_container_port(kernel, link, i);
-		if (!i->deferred &&
-		    (all || is_new || i->is_port != link->is_port || is_check_due(kernel, k, link->index)))
+		if (!i->deferred && (all || is_new || i->is_port != link->is_port ||
+				     is_check_due(kernel, k, link->index)))
 			attached += sync_interface_programs(kernel, link, i);
 		i->is_port = link->is_port;
 	}
@@ -199,7 +213,7 @@ void hb_bpf_get_attach_fds(const struct hb_bpf *kernel, int ret[HB_BPF_ATTACH_FD
 	ret[PROGRAM_COUNT_] = kernel->notify_fd;
 }
 
-/* ---- what the walks found ---- */
+/* ---- results of the last scan ---- */
 
 static bool has_programs_attached(const struct kernel_interface *i)
 {
@@ -226,7 +240,7 @@ unsigned int hb_bpf_count_attached(const struct hb_bpf *kernel)
 }
 
 int hb_bpf_get_attach_problem(const struct hb_bpf *kernel, unsigned int nth,
-		      struct hb_bpf_problem *ret)
+			      struct hb_bpf_problem *ret)
 {
 	for (unsigned int k = 0; k < kernel->interfaces.n; k++) {
 		const struct kernel_interface *i = &kernel->interfaces.at[k];

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Why the kernel path is refused: in words that lead to the cause. */
+/* Error messages that explain why the BPF programs could not be loaded or attached. */
 #include "hb/kernel.h"
 #include "util/file.h"
 #include "util/why.h"
@@ -11,16 +11,16 @@
 #include <sys/syscall.h>
 #include <sys/utsname.h>
 
-#define CAUSE_SIZE 160
-#define LIBBPF_MESSAGE_SIZE  160
+#define CAUSE_SIZE	    160
+#define LIBBPF_MESSAGE_SIZE 160
 
 #define OLDEST_MAJOR 5
 #define OLDEST_MINOR 14
 
-/* libbpf prints through a function without an argument, so what it said is kept here. */
+/* libbpf's print callback has no user argument, so its last message is stored here. */
 static _Thread_local char libbpf_message[LIBBPF_MESSAGE_SIZE];
 
-/* Lines that frame what counts. */
+/* Recognizes the lines that merely surround the actual error. */
 static bool is_boilerplate_line(const char *line)
 {
 	static const char *const frames[] = {
@@ -36,7 +36,6 @@ static bool is_boilerplate_line(const char *line)
 	return false;
 }
 
-/* Keeps the last line that says something. */
 static void keep_last_useful_line(char *text)
 {
 	char *rest = text, *line;
@@ -76,11 +75,11 @@ static bool has_capability(unsigned int capability)
 	struct __user_cap_data_struct data[_LINUX_CAPABILITY_U32S_3] = {};
 
 	if (syscall(SYS_capget, &header, data) < 0)
-		return true; /* not known to be missing */
+		return true; /* Assume that we have it. */
 	return data[capability / 32].effective >> capability % 32 & 1;
 }
 
-/* What of the agent's capabilities is missing; NULL: nothing. */
+/* Describes the first missing capability, or returns NULL. */
 static const char *find_missing_capability(void)
 {
 	if (!has_capability(CAP_NET_ADMIN))
@@ -132,10 +131,11 @@ int loader_format_error(char error[HB_ERROR_SIZE], int r, const char *step)
 	const char *missing = r == -EPERM || r == -EACCES ? find_missing_capability() : NULL;
 	char cause[CAUSE_SIZE] = "";
 
-	if (missing) { /* that says it all */
+	if (missing) { /* No further explanation is needed. */
 		return set_errmsg(error, HB_ERROR_SIZE, -EPERM, "%s: %s", step, missing);
 	}
-	if (r == -EACCES) /* of a program: the verifier's, not a matter of permission */
+	/* For a program, EACCES comes from the verifier and is not about permissions. */
+	if (r == -EACCES)
 		r = -EINVAL;
 	switch (-r) {
 	case EPERM:

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The hooks of interfaces, one each way: at tcx where the kernel has it, else at tc. */
+/*
+ * Attaches programs to the ingress and egress hooks of an interface, using tcx if the kernel has it
+ * and tc otherwise.
+ */
 #include "hb/kernel.h"
 
 #include "util/why.h"
@@ -13,7 +16,7 @@
 #include <string.h>
 #include <sys/syscall.h>
 
-/* ---- tc: filters in clsact. Those of others are left alone ---- */
+/* ---- tc: filters in the clsact qdisc; foreign filters are left alone ---- */
 
 /* libbpf reads `sz` bytes. */
 static struct bpf_tc_hook make_tc_hook(const struct iface_hook *hook)
@@ -29,16 +32,19 @@ static struct bpf_tc_opts make_tc_filter_opts(__u32 handle)
 		.sz = sizeof(struct bpf_tc_opts), .handle = handle, .priority = KERNEL_TC_PRIORITY};
 }
 
-/* ---- what is there ---- */
+/* ---- querying ---- */
 
 struct search {
 	const struct iface_hook *hook; /* NULL: any filter counts */
 	struct hook_state *state;
-	bool taken[KERNEL_TC_HANDLES]; /* by others */
-	bool found;		       /* any filter at all */
+	bool taken[KERNEL_TC_HANDLES]; /* The handle is used by a foreign filter. */
+	bool found;		       /* The hook has at least one filter. */
 };
 
-/* One of ours by handle, priority and name. */
+/*
+ * Called for filters of our priority. Returns true if the handle and name also identify the filter
+ * as ours.
+ */
 static bool record_our_filter(struct search *search, __u32 handle, __u32 id, const char *name)
 {
 	struct hook_state *state = search->state;
@@ -71,7 +77,7 @@ static void parse_filter_options(const struct rtattr *options, __u32 *ret_id, co
 	}
 }
 
-/* Filters come in the order in which they run. */
+/* Filters are dumped in the order in which they run. */
 static int record_dumped_filter(const struct nlmsghdr *m, void *arg)
 {
 	const struct tcmsg *t = NLMSG_DATA(m);
@@ -80,7 +86,8 @@ static int record_dumped_filter(const struct nlmsghdr *m, void *arg)
 	const char *kind = "", *name = "";
 	__u32 id = 0, chain = 0;
 
-	if (m->nlmsg_type != RTM_NEWTFILTER || t->tcm_handle == 0) /* the head of a list */
+	/* Handle 0 is the head of a filter list, not a filter. */
+	if (m->nlmsg_type != RTM_NEWTFILTER || t->tcm_handle == 0)
 		return 0;
 	search->found = true;
 	for (const struct rtattr *a = TCA_RTA(t); RTA_OK(a, left); a = RTA_NEXT(a, left)) {
@@ -127,7 +134,7 @@ static int query_tc_hook(const struct iface_hook *hook, struct hook_state *ret)
 
 	if (r < 0 || ret->id)
 		return r;
-	ret->n_ahead = 0; /* nothing runs before a filter that is not there */
+	ret->n_ahead = 0; /* The count is meaningless if our filter is not attached. */
 	while (ret->handle < KERNEL_TC_HANDLES && search.taken[ret->handle])
 		ret->handle++;
 	if (ret->handle == KERNEL_TC_HANDLES)
@@ -139,8 +146,9 @@ static int query_tc_hook(const struct iface_hook *hook, struct hook_state *ret)
 /* ---- changes ---- */
 
 /*
- * An `ingress` qdisc of others is in the place of clsact and has one list of filters, whichever way
- * is asked for: what is put there for the way out would see what comes in.
+ * A foreign `ingress` qdisc takes the place of clsact and has a single filter list for both
+ * directions. An egress filter added there would see incoming packets. Returns -ENOTUNIQ in that
+ * case.
  */
 static int check_separate_egress_hook(const struct iface_hook *hook)
 {
@@ -159,7 +167,7 @@ static int check_separate_egress_hook(const struct iface_hook *hook)
 	return state_in.id && state_in.id == state_out.id ? -ENOTUNIQ : 0;
 }
 
-/* -ENOTUNIQ: there is no hook of its own for what goes out. */
+/* Returns -ENOTUNIQ if the interface has no separate egress hook. */
 static int attach_tc_filter(const struct iface_hook *hook, const struct hook_state *state,
 			    int program_fd)
 {
@@ -175,7 +183,8 @@ static int attach_tc_filter(const struct iface_hook *hook, const struct hook_sta
 	r = check_separate_egress_hook(hook);
 	if (r < 0)
 		return r;
-	loader_reset_libbpf_log(); /* that there is a clsact is no failure */
+	/* Discard libbpf's warning that the clsact qdisc already exists. */
+	loader_reset_libbpf_log();
 	filter.prog_fd = program_fd;
 	filter.flags = state->id ? BPF_TC_F_REPLACE : 0;
 	return bpf_tc_attach(&at, &filter);
@@ -190,9 +199,12 @@ static int remove_tc_filter(const struct iface_hook *hook, __u32 handle)
 	return r == -ENOENT || r == -ENODEV ? 0 : r;
 }
 
-/* A new filter comes before all of its priority: it takes the other handle, the old one goes. */
+/*
+ * A new filter runs before all others of its priority. Attach one under our other handle, then
+ * remove the old one.
+ */
 static int move_tc_filter_first(const struct iface_hook *hook, const struct hook_state *state,
-			   int program_fd)
+				int program_fd)
 {
 	struct hook_state next = {.handle = 2 * KERNEL_TC_HANDLE + 1 - state->handle};
 	int r = attach_tc_filter(hook, &next, program_fd);
@@ -220,18 +232,18 @@ static int detach_tc_filter_and_qdisc(const struct iface_hook *hook, __u32 handl
 /* ---- tcx ---- */
 
 /*
- * Programs at tcx (Linux 6.6), which runs before all filters of tc and needs no qdisc. Attached
- * without a link, so that they outlive us as filters do. By plain system calls: the libbpf and the
- * kernel headers of Debian 12 do not know it.
+ * tcx (Linux 6.6) runs before all tc filters and needs no qdisc. Programs are attached without a
+ * BPF link, so that they outlive the agent as filters do. We use raw system calls, because libbpf
+ * and the kernel headers of Debian 12 predate tcx.
  */
 
 #define TCX_INGRESS 46 /* enum bpf_attach_type */
 #define TCX_EGRESS  47
 #define TCX_REPLACE (1U << 2) /* BPF_F_... */
-#define TCX_BEFORE  (1U << 3) /* with no program named: before all others */
+#define TCX_BEFORE  (1U << 3) /* Without a reference program: before all others. */
 #define TCX_MAX	    64	      /* programs at a hook */
 
-/* These two as in union bpf_attr of Linux 6.6. */
+/* These two structs mirror union bpf_attr of Linux 6.6. */
 struct tcx_attach {
 	__u32 ifindex;
 	__u32 program_fd;
@@ -263,7 +275,10 @@ static int call_bpf_syscall(int command, void *attr, size_t size)
 	return syscall(SYS_bpf, command, attr, size) < 0 ? -errno : 0;
 }
 
-/* 1: the program is ours; 0: it is not, or has just gone; -errno: we may not look at it. */
+/*
+ * Returns 1 if the program is ours, 0 if it is not or has just been unloaded, or -errno if we may
+ * not inspect it.
+ */
 static int is_our_program(__u32 id)
 {
 	struct bpf_prog_info info = {};
@@ -284,12 +299,14 @@ int loader_query_tcx_hook(const struct iface_hook *hook, __u32 known, struct hoo
 				  .type = tcx_attach_type(hook),
 				  .ids = (uintptr_t)ids,
 				  .n = TCX_MAX};
-	int r = getenv(KERNEL_NO_TCX) ? -EINVAL : call_bpf_syscall(BPF_PROG_QUERY, &query, sizeof query);
+	int r = getenv(KERNEL_NO_TCX) ? -EINVAL
+				      : call_bpf_syscall(BPF_PROG_QUERY, &query, sizeof query);
 
 	*ret = (struct hook_state){.tcx = true};
 	if (r == -ENODEV || r == -ENOENT)
 		return 0;
-	if (r == -EPERM) /* as in a container: then none of ours can be there */
+	/* This happens in containers, where we cannot have attached anything at tcx either. */
+	if (r == -EPERM)
 		return -EINVAL;
 	for (__u32 i = 0; r >= 0 && i < query.n && i < TCX_MAX; i++) {
 		r = known && ids[i] == known ? 1 : is_our_program(ids[i]);
@@ -320,25 +337,25 @@ static int attach_tcx_program(const struct iface_hook *hook, int program_fd, __u
 static int detach_tcx_program(const struct iface_hook *hook, __u32 id)
 {
 	_cleanup_close_ int fd = bpf_prog_get_fd_by_id(id);
-	struct tcx_attach attr = {
-		.ifindex = (__u32)hook->index, .program_fd = (__u32)fd, .type = tcx_attach_type(hook)};
+	struct tcx_attach attr = {.ifindex = (__u32)hook->index,
+				  .program_fd = (__u32)fd,
+				  .type = tcx_attach_type(hook)};
 	int r = fd < 0 ? -errno : call_bpf_syscall(BPF_PROG_DETACH, &attr, sizeof attr);
 
 	return r == -ENOENT || r == -ENODEV ? 0 : r;
 }
 
-int loader_attach_tcx(const struct iface_hook *hook, const struct hook_state *state,
-		      int program_fd)
+int loader_attach_tcx(const struct iface_hook *hook, const struct hook_state *state, int program_fd)
 {
 	return attach_tcx_program(hook, program_fd, state->id);
 }
 
 /*
- * Moves our program before all others; at no time is none of ours there. A program is at a hook
- * only once: its twin for other devices keeps its place meanwhile.
+ * Moves our program ahead of all others without leaving the hook unfiltered. A program can be
+ * attached to a hook only once, so our program for the other device type serves as a placeholder.
  */
 static int move_tcx_program_first(const struct iface_hook *hook, const struct hook_state *state,
-			    int program_fd, int placeholder_fd)
+				  int program_fd, int placeholder_fd)
 {
 	struct hook_state placeholder;
 	int r = attach_tcx_program(hook, placeholder_fd, 0);
@@ -353,7 +370,7 @@ static int move_tcx_program_first(const struct iface_hook *hook, const struct ho
 	return r < 0 || !placeholder.spare ? r : detach_tcx_program(hook, placeholder.spare);
 }
 
-/* ---- either of them ---- */
+/* ---- common to tc and tcx ---- */
 
 static bool interface_exists(const struct iface_hook *hook)
 {
@@ -365,17 +382,17 @@ static bool interface_exists(const struct iface_hook *hook)
 static struct iface_hook make_hook_for_link(const struct kernel_link *link, bool egress)
 {
 	struct iface_hook hook = {.index = link->index,
-				   .link_layer = link->link_layer,
-				   .veth = link->veth,
-				   .container_port = link->container_port,
-				   .egress = egress};
+				  .link_layer = link->link_layer,
+				  .veth = link->veth,
+				  .container_port = link->container_port,
+				  .egress = egress};
 
 	memcpy(hook.name, link->name, sizeof hook.name);
 	return hook;
 }
 
 int loader_for_both_hooks(const struct kernel_link *link, kernel_hook_f *f, void *arg,
-		      char error[HB_ERROR_SIZE])
+			  char error[HB_ERROR_SIZE])
 {
 	for (int i = 0; i < 2; i++) {
 		struct iface_hook hook = make_hook_for_link(link, i > 0);
@@ -408,7 +425,7 @@ int loader_for_each_hook(kernel_hook_f *f, void *arg, char error[HB_ERROR_SIZE])
 	return failure < 0 ? failure : n;
 }
 
-/* `known`: one of ours, which need not be looked at; 0: none. */
+/* `known` is the ID of a program known to be ours, or 0. */
 static int query_hook_state(const struct iface_hook *hook, __u32 known, struct hook_state *ret)
 {
 	int r = loader_query_tcx_hook(hook, known, ret);
@@ -419,7 +436,8 @@ static int query_hook_state(const struct iface_hook *hook, __u32 known, struct h
 /* On a kernel with tcx, a veth may have our filter at tc instead (K13a). */
 static bool has_tc_filter(const struct iface_hook *hook, struct hook_state *ret)
 {
-	return query_tc_hook(hook, ret) >= 0 && ret->id && check_separate_egress_hook(hook) != -ENOTUNIQ;
+	return query_tc_hook(hook, ret) >= 0 && ret->id &&
+	       check_separate_egress_hook(hook) != -ENOTUNIQ;
 }
 
 int loader_get_hook_program_id(const struct iface_hook *hook)
@@ -432,7 +450,8 @@ int loader_get_hook_program_id(const struct iface_hook *hook)
 	return r < 0 ? r : (int)state.id;
 }
 
-static int format_hook_error(const struct iface_hook *hook, int r, const char *step, char error[HB_ERROR_SIZE])
+static int format_hook_error(const struct iface_hook *hook, int r, const char *step,
+			     char error[HB_ERROR_SIZE])
 {
 	const char *direction = hook->egress ? "out" : "in";
 	const char *others = r == -EBUSY ? "another program keeps putting its packet filter first"
@@ -443,11 +462,13 @@ static int format_hook_error(const struct iface_hook *hook, int r, const char *s
 
 	if (others)
 		return set_errmsg(error, HB_ERROR_SIZE, r, "%s: %s", hook->name, others);
-	(void)snprintf(message, sizeof message, "%s: %s on the way %s", hook->name, step, direction);
+	(void)snprintf(message, sizeof message, "%s: %s on the way %s", hook->name, step,
+		       direction);
 	return loader_format_error(error, r, message);
 }
 
-static int detach_hook_program(const struct iface_hook *hook, const struct hook_state *state, bool spare)
+static int detach_hook_program(const struct iface_hook *hook, const struct hook_state *state,
+			       bool spare)
 {
 	if (state->tcx)
 		return detach_tcx_program(hook, spare ? state->spare : state->id);
@@ -455,13 +476,14 @@ static int detach_hook_program(const struct iface_hook *hook, const struct hook_
 }
 
 static int attach_or_move_first(const struct iface_hook *hook, const struct hook_state *state,
-	       const struct hook_programs *programs)
+				const struct hook_programs *programs)
 {
 	if (!state->n_ahead)
 		return state->tcx ? loader_attach_tcx(hook, state, programs->fd)
-				 : attach_tc_filter(hook, state, programs->fd);
-	return state->tcx ? move_tcx_program_first(hook, state, programs->fd, programs->placeholder_fd)
-			 : move_tc_filter_first(hook, state, programs->fd);
+				  : attach_tc_filter(hook, state, programs->fd);
+	return state->tcx
+		       ? move_tcx_program_first(hook, state, programs->fd, programs->placeholder_fd)
+		       : move_tc_filter_first(hook, state, programs->fd);
 }
 
 static int detach_our_programs(const struct iface_hook *hook, const struct hook_state *state)
@@ -473,11 +495,11 @@ static int detach_our_programs(const struct iface_hook *hook, const struct hook_
 
 /* Returns KERNEL_HOOK_..., or -errno. */
 static int ensure_attached_first(const struct iface_hook *hook, const struct hook_state *state,
-		     const struct hook_programs *programs)
+				 const struct hook_programs *programs)
 {
 	int r = 0;
 
-	if (state->spare) /* of an agent that was killed while it changed places */
+	if (state->spare) /* It was left by an agent that was killed during a move. */
 		r = detach_hook_program(hook, state, true);
 	if (r >= 0 && state->id == programs->id && state->id && !state->n_ahead)
 		return KERNEL_HOOK_KEPT;
@@ -496,7 +518,7 @@ static int ensure_attached_first(const struct iface_hook *hook, const struct hoo
  * other program runs earlier at tcx and tc has room (K13a).
  */
 static int attach_on_tcx_kernel(const struct iface_hook *hook, const struct hook_state *tcx,
-			   const struct hook_programs *programs)
+				const struct hook_programs *programs)
 {
 	struct hook_state tc = {0};
 	int r = -EOPNOTSUPP, removed = 0;
@@ -518,13 +540,15 @@ int loader_attach_hook(const struct iface_hook *hook, const struct hook_programs
 	struct hook_state state;
 	int r = query_hook_state(hook, programs->id, &state);
 
-	loader_reset_libbpf_log(); /* what the query said is no failure */
+	loader_reset_libbpf_log(); /* Discard libbpf's messages from the query. */
 	if (r < 0)
-		return format_hook_error(hook, r,
-			    r == -EEXIST ? "another program has the place of our packet filter"
-					 : "cannot read the packet filters",
-			    error);
-	r = state.tcx ? attach_on_tcx_kernel(hook, &state, programs) : ensure_attached_first(hook, &state, programs);
+		return format_hook_error(
+			hook, r,
+			r == -EEXIST ? "another program has the place of our packet filter"
+				     : "cannot read the packet filters",
+			error);
+	r = state.tcx ? attach_on_tcx_kernel(hook, &state, programs)
+		      : ensure_attached_first(hook, &state, programs);
 	return r < 0 ? format_hook_error(hook, r, "cannot attach our program", error) : r;
 }
 
@@ -534,7 +558,7 @@ int loader_detach_hook(const struct iface_hook *hook, void *, char error[HB_ERRO
 	int r = query_hook_state(hook, 0, &state);
 
 	loader_reset_libbpf_log();
-	if (r == -EEXIST) /* both handles are of others */
+	if (r == -EEXIST) /* Both handles belong to foreign filters. */
 		return 0;
 	if (r >= 0)
 		r = detach_our_programs(hook, &state);

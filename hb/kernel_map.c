@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What the agent writes into the maps and reads from them: plain memory but for the addresses. */
+/*
+ * The agent's access to the BPF maps. The state map is shared memory; only the address map needs
+ * system calls.
+ */
 #include "hb/kernel.h"
 #include "util/clock.h"
 
@@ -9,11 +12,11 @@
 #include <string.h>
 #include <sys/mman.h>
 
-/* ---- who we are ---- */
+/* ---- cluster configuration ---- */
 
 static const struct sockaddr_storage NO_ADDRESS;
 
-/* All zeros: no address. */
+/* Writes all zeros if there is no address. */
 static void sockaddr_to_map_address(const struct sockaddr_storage *from, __u8 ret[16])
 {
 	const struct sockaddr_in *v4 = (const struct sockaddr_in *)from;
@@ -31,7 +34,7 @@ static void sockaddr_to_map_address(const struct sockaddr_storage *from, __u8 re
 static void write_peer_config(struct kernel_state *s, const struct hb_bpf_config *c, uint8_t n)
 {
 	struct kernel_peer *peer = &s->peer[n];
-	/* who was removed has no address */
+	/* A removed node has no address. */
 	bool configured = n < c->n_nodes && n != c->self && c->address[n][0].ss_family;
 
 	peer->configured = configured;
@@ -39,7 +42,8 @@ static void write_peer_config(struct kernel_state *s, const struct hb_bpf_config
 	for (uint8_t k = 0; k < LINKS_MAX; k++) {
 		bool is_there = configured && k < c->n_links;
 
-		sockaddr_to_map_address(is_there ? &c->address[n][k] : &NO_ADDRESS, peer->address[k]);
+		sockaddr_to_map_address(is_there ? &c->address[n][k] : &NO_ADDRESS,
+					peer->address[k]);
 	}
 }
 
@@ -52,7 +56,10 @@ static uint32_t sum_votes(const struct hb_bpf_config *config)
 	return votes;
 }
 
-/* The programs in the kernel may run: they must never see a majority that is none. */
+/*
+ * The BPF programs may be running. The total is raised first and lowered last, so that they never
+ * see a false majority.
+ */
 static void write_cluster_config(struct kernel_state *s, const struct hb_bpf_config *config)
 {
 	uint32_t total = sum_votes(config);
@@ -69,8 +76,9 @@ static void write_cluster_config(struct kernel_state *s, const struct hb_bpf_con
 	for (uint8_t n = 0; n < NODES_MAX; n++)
 		write_peer_config(s, config, n);
 	for (uint8_t k = 0; k < LINKS_MAX; k++)
-		sockaddr_to_map_address(k < config->n_links ? &config->address[config->self][k] : &NO_ADDRESS,
-			    s->address[k]);
+		sockaddr_to_map_address(k < config->n_links ? &config->address[config->self][k]
+							    : &NO_ADDRESS,
+					s->address[k]);
 	LEASE_BARRIER();
 	LEASE_WRITE(s->votes_total, total);
 }
@@ -80,7 +88,7 @@ void loader_configure_state(struct hb_bpf *kernel, const struct hb_bpf_config *c
 	struct kernel_state *s = kernel->state;
 
 	if (s->cluster_id != config->cluster_id || s->self != config->self) {
-		/* what was counted and seen there was of others */
+		/* The counters and replay state belong to another cluster or node. */
 		memset(s->peer, 0, sizeof s->peer);
 		memset(s->count, 0, sizeof s->count);
 	}
@@ -93,7 +101,8 @@ void loader_resume_state(struct hb_bpf *kernel, const struct hb_bpf_config *conf
 {
 	kernel->lease_number = config->resume_number;
 	kernel->has_lease_number = true;
-	write_cluster_config(kernel->state, config); /* there may be other nodes, votes or links (rule J7) */
+	/* Nodes, votes or links may have changed (rule J7). */
+	write_cluster_config(kernel->state, config);
 	hb_bpf_set_keys(kernel, config->keys);
 }
 
@@ -119,7 +128,7 @@ void hb_bpf_set_keys(struct hb_bpf *kernel, const struct hb_keys *keys)
 	struct hb_probe_keys derived;
 
 	hb_probe_keys_derive(keys, &derived);
-	/* The second slot first: a key that becomes the second is never missing. */
+	/* Write the second slot first, so that a key moving there is never missing. */
 	for (uint8_t i = HB_KEYS_MAX; i-- > 0;)
 		write_key_slot(&kernel->state->key[i], &derived, i);
 	explicit_bzero(&derived, sizeof derived);
@@ -144,7 +153,7 @@ void hb_bpf_record_heartbeat(struct hb_bpf *kernel, uint64_t sequence, ha_time n
 /* ---- leases ---- */
 
 void hb_bpf_set_lease(struct hb_bpf *kernel, uint64_t number, ha_time until, uint64_t epoch,
-		     uint64_t installed)
+		      uint64_t installed)
 {
 	struct kernel_state *s = kernel->state;
 	__u64 generation = lease_unpack_generation(LEASE_READ(s->lease));
@@ -158,7 +167,7 @@ void hb_bpf_set_lease(struct hb_bpf *kernel, uint64_t number, ha_time until, uin
 }
 
 void hb_bpf_delegate_grants(struct hb_bpf *kernel, const struct delegation *delegation,
-			ha_time ret_granted_at[NODES_MAX])
+			    ha_time ret_granted_at[NODES_MAX])
 {
 	__u64 incarnation[NODES_MAX], excluded[NODES_MAX], granted_at[NODES_MAX];
 
@@ -166,14 +175,16 @@ void hb_bpf_delegate_grants(struct hb_bpf *kernel, const struct delegation *dele
 		incarnation[n] = delegation->incarnation[n];
 		excluded[n] = delegation->excluded[n];
 	}
-	lease_set_delegations(kernel->state, incarnation, excluded, delegation->lease_us, granted_at);
+	lease_set_delegations(kernel->state, incarnation, excluded, delegation->lease_us,
+			      granted_at);
 	for (unsigned int n = 0; n < NODES_MAX; n++)
 		ret_granted_at[n] = (ha_time){granted_at[n]};
 }
 
 bool hb_bpf_is_lease_refused(const struct hb_bpf *kernel)
 {
-	return lease_is_refused(kernel->state, lease_unpack_generation(LEASE_READ(kernel->state->lease)));
+	return lease_is_refused(kernel->state,
+				lease_unpack_generation(LEASE_READ(kernel->state->lease)));
 }
 
 void hb_bpf_read_lease(const struct hb_bpf *kernel, ha_time now, struct hb_bpf_lease *ret)
@@ -181,7 +192,8 @@ void hb_bpf_read_lease(const struct hb_bpf *kernel, ha_time now, struct hb_bpf_l
 	const struct kernel_state *s = kernel->state;
 	__u64 generation = lease_unpack_generation(LEASE_READ(s->lease));
 
-	*ret = (struct hb_bpf_lease){.number = kernel->lease_number, .valid = lease_is_valid_at(s, now.us)};
+	*ret = (struct hb_bpf_lease){.number = kernel->lease_number,
+				     .valid = lease_is_valid_at(s, now.us)};
 	for (unsigned int n = 0; n < NODES_MAX; n++)
 		ret->until[n] = (ha_time){lease_get_grant_expiry(s, n)};
 	if (!lease_is_refused(s, generation))
@@ -189,7 +201,10 @@ void hb_bpf_read_lease(const struct hb_bpf *kernel, ha_time now, struct hb_bpf_l
 	LEASE_BARRIER(); /* the BPF program wrote the next two fields before the refusal */
 	ret->refused_epoch = LEASE_READ(s->refused_epoch);
 	ret->refused_by = (uint8_t)LEASE_READ(s->refused_by);
-	/* Where stores of another CPU come in any order: no refusal is by an older epoch. */
+	/*
+	 * Stores of another CPU may become visible out of order. A refusal always comes from a
+	 * newer epoch than the installed one.
+	 */
 	if (ret->refused_epoch <= LEASE_READ(s->installed))
 		ret->refused_epoch = LEASE_READ(s->installed) + 1;
 }
@@ -204,7 +219,7 @@ static __u32 address_hint_class(const uint8_t key[16])
 	return kernel_hint_class(tail);
 }
 
-/* The hints of what is protected; exact, since only the agent changes the map. */
+/* Recomputes the hint bitmap. It is exact, because only the agent changes the address map. */
 static void write_hint_bitmap(struct hb_bpf *kernel)
 {
 	__u64 hint[KERNEL_HINT_WORDS] = {};
@@ -249,7 +264,7 @@ static bool make_address_key(int family, const void *ip, uint8_t ret[16])
 }
 
 static int set_address_rule(struct hb_bpf *kernel, int family, const void *ip,
-		    enum kernel_address_rule rule)
+			    enum kernel_address_rule rule)
 {
 	const __u32 value = rule;
 	struct kernel_address *a;
@@ -259,7 +274,7 @@ static int set_address_rule(struct hb_bpf *kernel, int family, const void *ip,
 	if (!make_address_key(family, ip, key))
 		return -EAFNOSUPPORT;
 	a = find_protected_address(kernel, key);
-	/* Those that are held are protected again and again, as their places may change. */
+	/* Held addresses are protected repeatedly, because their interface may change. */
 	if (a && (a->ours || a->muted) && a->muted == (rule == KERNEL_ADDRESS_MUTED))
 		return 0;
 	if (!a) {
@@ -268,7 +283,8 @@ static int set_address_rule(struct hb_bpf *kernel, int family, const void *ip,
 		a = &kernel->address[kernel->n_addresses++];
 		*a = (struct kernel_address){};
 		memcpy(a->key, key, sizeof key);
-		write_hint_bitmap(kernel); /* before the address: what has no hint is not looked up */
+		/* Set the hint first: an address without one is never looked up. */
+		write_hint_bitmap(kernel);
 	}
 	a->ours = true;
 	r = bpf_map_update_elem(kernel->addresses_fd, key, &value, BPF_ANY);
@@ -297,7 +313,8 @@ static void delete_address_entry(struct hb_bpf *kernel, struct kernel_address *a
 {
 	int r = bpf_map_delete_elem(kernel->addresses_fd, a->key);
 
-	if (r >= 0 || r == -ENOENT) /* else it stays protected, and hinted */
+	/* On any other error the address stays protected and keeps its hint. */
+	if (r >= 0 || r == -ENOENT)
 		remove_cached_address(kernel, a);
 }
 
@@ -329,15 +346,16 @@ void hb_bpf_unmute_address(struct hb_bpf *kernel, int family, const void *ip)
 void hb_bpf_retire_address(struct hb_bpf *kernel, int family, const void *ip)
 {
 	uint8_t key[16];
-	struct kernel_address *a = make_address_key(family, ip, key) ? find_protected_address(kernel, key) : NULL;
+	struct kernel_address *a =
+		make_address_key(family, ip, key) ? find_protected_address(kernel, key) : NULL;
 
 	if (a && !a->muted)
 		a->ours = false;
 }
 
 unsigned int hb_bpf_prune_addresses_except(struct hb_bpf *kernel,
-				    bool (*keep)(int family, const void *ip, void *userdata),
-				    void *userdata)
+					   bool (*keep)(int family, const void *ip, void *userdata),
+					   void *userdata)
 {
 	static const uint8_t mapped[12] = {[10] = 0xff, 0xff};
 	unsigned int kept = 0;
@@ -385,7 +403,8 @@ int loader_mmap_state(struct hb_bpf *kernel, char error[HB_ERROR_SIZE])
 		mmap(NULL, sizeof *s, PROT_READ | PROT_WRITE, MAP_SHARED, kernel->state_fd, 0);
 
 	if (s == MAP_FAILED)
-		return loader_format_error(error, -errno, "cannot map the memory of our BPF programs");
+		return loader_format_error(error, -errno,
+					   "cannot map the memory of our BPF programs");
 	kernel->state = s;
 	s->bytes = sizeof *s;
 	s->abi = KERNEL_ABI;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Route netlink as the kernel path needs it: dumps, and word of what others change. */
+/* Routing netlink for the BPF loader: listing interfaces, and notifications of changes to them. */
 #include "hb/kernel.h"
 #include "util/address.h"
 
@@ -10,13 +10,13 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#define REPLY_BYTES 32768
-#define NOTIFICATIONS_MAX    64 /* messages read at once; the rest waits */
-#define DUMP_TRIES  3  /* of a dump that was interrupted by changes */
+#define REPLY_BYTES	  32768
+#define NOTIFICATIONS_MAX 64 /* messages read at once; the rest waits */
+#define DUMP_TRIES	  3  /* Attempts for a dump that is interrupted by changes. */
 
 /* ---- dumps ---- */
 
-/* One datagram. 1: more follows; 0: that was all; -errno. */
+/* Processes one datagram. Returns 1 if more follow, 0 at the end, or -errno. */
 static int process_dump_datagram(const char *reply, size_t n, kernel_message_f *f, void *arg)
 {
 	const struct nlmsghdr *m = (const struct nlmsghdr *)(const void *)reply;
@@ -56,7 +56,10 @@ int loader_netlink_dump(const struct nlmsghdr *request, kernel_message_f *f, voi
 
 /* ---- interfaces ---- */
 
-/* A port; or an ifb, whose packets go back to the interface that they were taken from. */
+/*
+ * An ifb is treated like a port, because its packets return to the interface that they were
+ * redirected from.
+ */
 static bool is_port_or_ifb(const struct rtattr *info)
 {
 	unsigned int left = (unsigned int)RTA_PAYLOAD(info);
@@ -178,7 +181,7 @@ int loader_list_links(struct kernel_links *ret)
 	return r;
 }
 
-/* ---- news ---- */
+/* ---- notifications ---- */
 
 int loader_open_notifications(void)
 {
@@ -208,17 +211,19 @@ static void process_link_notifications(struct hb_bpf *kernel, const char *buffer
 
 	for (; NLMSG_OK(m, n); m = NLMSG_NEXT(m, n)) {
 		if (m->nlmsg_type == RTM_NEWLINK || m->nlmsg_type == RTM_DELLINK)
-			hb_bpf_mark_iface_changed(kernel,
-					((const struct ifinfomsg *)NLMSG_DATA(m))->ifi_index);
+			hb_bpf_mark_iface_changed(
+				kernel, ((const struct ifinfomsg *)NLMSG_DATA(m))->ifi_index);
 		else if (m->nlmsg_len >= NLMSG_LENGTH(sizeof(struct tcmsg)))
-			hb_bpf_mark_iface_changed(kernel, ((const struct tcmsg *)NLMSG_DATA(m))->tcm_ifindex);
+			hb_bpf_mark_iface_changed(
+				kernel, ((const struct tcmsg *)NLMSG_DATA(m))->tcm_ifindex);
 	}
 }
 
 bool hb_bpf_read_iface_changes(struct hb_bpf *kernel)
 {
 	for (int i = 0; i < NOTIFICATIONS_MAX; i++) {
-		ssize_t n = recv(kernel->notify_fd, kernel->notify_buffer, sizeof kernel->notify_buffer, 0);
+		ssize_t n = recv(kernel->notify_fd, kernel->notify_buffer,
+				 sizeof kernel->notify_buffer, 0);
 
 		if (n >= 0)
 			process_link_notifications(kernel, kernel->notify_buffer, (size_t)n);

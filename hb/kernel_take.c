@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Taking over from a former agent (rule K10). Nothing is pinned: the programs that it left attached
- * are found by our handle at tc, and their maps by them.
+ * Adopts the BPF maps of a previous agent (rule K10). Nothing is pinned: we find the programs that
+ * are still attached to the interfaces, and the maps through those programs.
  */
 #include "hb/kernel.h"
 #include "util/clock.h"
@@ -17,12 +17,12 @@
 struct maps {
 	int state_fd, addresses_fd;
 	__u32 state_id;
-	bool usable; /* the state has a form that we can write */
+	bool usable; /* The state map has a layout that we can write. */
 };
 
 struct search {
 	struct inherited_maps *inherited;
-	__u32 adopted_id; /* of the state map to go on with; 0: none yet */
+	__u32 adopted_id; /* ID of the state map that we reuse; 0 if there is none yet. */
 	uint64_t keep;
 };
 
@@ -93,14 +93,14 @@ __u32 loader_get_state_map_id(__u32 program)
 	return r < 0 || !maps.usable ? 0 : maps.state_id;
 }
 
-/* Rule K16: only in the first of several sets of maps, since the others are not gone on with. */
+/* Only the first set of maps can keep its lease, because the others are discarded (rule K16). */
 static bool can_keep_lease(const struct search *search, const struct kernel_state *s)
 {
 	return search->keep && search->adopted_id == 0 && s->incarnation == search->keep &&
 	       lease_is_valid_at(s, clock_boottime().us);
 }
 
-/* The memory of a former agent's map; NULL: it is of another form. */
+/* Returns NULL if the map has a different layout or cannot be mapped. */
 static struct kernel_state *mmap_inherited_state(int fd)
 {
 	struct kernel_state *s = mmap(NULL, sizeof *s, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
@@ -113,7 +113,7 @@ static struct kernel_state *mmap_inherited_state(int fd)
 	return NULL;
 }
 
-/* False: it is of another form. */
+/* Returns false if the map has a different layout. */
 static bool reset_or_keep_state(const struct search *search, int fd)
 {
 	struct kernel_state *s = mmap_inherited_state(fd);
@@ -128,13 +128,12 @@ static bool reset_or_keep_state(const struct search *search, int fd)
 	return true;
 }
 
-/* Copies protected addresses from a map of former agents. */
 static void copy_protected_addresses(int from_fd, int to_fd)
 {
 	uint8_t key[16], *last = NULL;
 	const __u32 one = 1;
 
-	/* Bounded: elements that others remove meanwhile send the walk back to its start. */
+	/* The loop is bounded, because a concurrent deletion restarts the iteration. */
 	for (unsigned int i = 0; i < 2 * KERNEL_ADDRESSES_MAX; i++) {
 		if (bpf_map_get_next_key(from_fd, last, key) < 0)
 			return;
@@ -146,11 +145,12 @@ static void copy_protected_addresses(int from_fd, int to_fd)
 static void adopt_or_merge_maps(struct search *search, struct maps *maps)
 {
 	struct inherited_maps *inherited = search->inherited;
-	bool reset = maps->usable && maps->addresses_fd >= 0 && reset_or_keep_state(search, maps->state_fd);
+	bool reset = maps->usable && maps->addresses_fd >= 0 &&
+		     reset_or_keep_state(search, maps->state_fd);
 
 	if (reset && search->adopted_id == 0) {
 		search->adopted_id = maps->state_id;
-		/* addresses of other forms that were found before */
+		/* Merge addresses found earlier next to state maps of another layout. */
 		if (inherited->addresses_fd >= 0)
 			copy_protected_addresses(inherited->addresses_fd, maps->addresses_fd);
 		cleanup_closep(&inherited->addresses_fd);
@@ -178,7 +178,9 @@ static int adopt_maps_at_hook(const struct iface_hook *hook, void *arg, char err
 		adopt_or_merge_maps(search, &maps);
 	if (id > 0)
 		close_maps(&maps);
-	return r < 0 ? loader_format_error(error, r, "cannot look at the maps of a former holdfastd") : 0;
+	return r < 0 ? loader_format_error(error, r,
+					   "cannot look at the maps of a former holdfastd")
+		     : 0;
 }
 
 int loader_adopt_maps(uint64_t keep, struct inherited_maps *ret, char error[HB_ERROR_SIZE])
@@ -191,7 +193,7 @@ int loader_adopt_maps(uint64_t keep, struct inherited_maps *ret, char error[HB_E
 	return r < 0 ? r : 0;
 }
 
-/* Rule K16: whoever asks hears that nothing here is kept any more. */
+/* Probes are then answered with the information that this node has no lease (rule K16). */
 static void end_lease_in_map(int fd)
 {
 	struct kernel_state *s = mmap_inherited_state(fd);
@@ -204,7 +206,7 @@ static void end_lease_in_map(int fd)
 }
 
 static int clear_maps_at_hook(const struct iface_hook *hook, void *addresses_too,
-		       char error[HB_ERROR_SIZE])
+			      char error[HB_ERROR_SIZE])
 {
 	int id = loader_get_hook_program_id(hook), r;
 	unsigned int max_deletes = *(const bool *)addresses_too ? KERNEL_ADDRESSES_MAX : 0;
@@ -216,7 +218,7 @@ static int clear_maps_at_hook(const struct iface_hook *hook, void *addresses_too
 	r = id < 0 ? id : open_program_maps((__u32)id, &maps);
 	if (r >= 0 && maps.usable)
 		end_lease_in_map(maps.state_fd);
-	/* The hints of the addresses may stay: they only cost a look. */
+	/* The hint bits may stay set; they only cost a lookup. */
 	for (unsigned int i = 0; r >= 0 && i < max_deletes && maps.addresses_fd >= 0; i++) {
 		if (bpf_map_get_next_key(maps.addresses_fd, NULL, key) < 0)
 			break;
@@ -225,7 +227,8 @@ static int clear_maps_at_hook(const struct iface_hook *hook, void *addresses_too
 	}
 	if (id > 0)
 		close_maps(&maps);
-	return r < 0 ? loader_format_error(error, r, "cannot change the maps of a former holdfastd") : 0;
+	return r < 0 ? loader_format_error(error, r, "cannot change the maps of a former holdfastd")
+		     : 0;
 }
 
 static int clear_attached_maps(bool addresses_too, char error[HB_ERROR_SIZE])

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The key file. No error text ever shows a part of its contents. */
+/* Loads the cluster key file. Error messages never include any of its contents. */
 #include "include/hb.h"
 #include "util/digest.h"
 #include "util/file.h"
@@ -15,7 +15,7 @@
 #define KEY_FILE_MAX 4096
 #define KEY_DIGITS   (2 * HB_KEY_BYTES)
 
-/* What a function needs to say where it failed. */
+/* Context for error messages. */
 struct parse_position {
 	unsigned int line;
 	char *error;
@@ -27,7 +27,8 @@ static int format_line_error(const struct parse_position *position, const char *
 	return -EINVAL;
 }
 
-static int format_file_error(char error[HB_ERROR_SIZE], const char *path, const char *problem, int r)
+static int format_file_error(char error[HB_ERROR_SIZE], const char *path, const char *problem,
+			     int r)
 {
 	return set_errmsg(error, HB_ERROR_SIZE, r, "%s: %s: %s", path, problem, strerror(-r));
 }
@@ -41,7 +42,8 @@ static uint32_t compute_key_id(const uint8_t key[HB_KEY_BYTES])
 	       digest[3];
 }
 
-static int validate_and_add_key(struct hb_keys *keys, const uint8_t key[HB_KEY_BYTES], const struct parse_position *position)
+static int validate_and_add_key(struct hb_keys *keys, const uint8_t key[HB_KEY_BYTES],
+				const struct parse_position *position)
 {
 	static const uint8_t zeros[HB_KEY_BYTES];
 	uint32_t id;
@@ -49,7 +51,8 @@ static int validate_and_add_key(struct hb_keys *keys, const uint8_t key[HB_KEY_B
 	if (keys->n >= HB_KEYS_MAX)
 		return format_line_error(position, "a third key; at most two are accepted");
 	if (memcmp(key, zeros, sizeof zeros) == 0)
-		return format_line_error(position, "the key is all zeros; make one with 'holdfast keygen'");
+		return format_line_error(position,
+					 "the key is all zeros; make one with 'holdfast keygen'");
 	id = compute_key_id(key);
 	if (keys->n > 0 && keys->id[0] == id)
 		return format_line_error(position, "the same key twice");
@@ -59,7 +62,8 @@ static int validate_and_add_key(struct hb_keys *keys, const uint8_t key[HB_KEY_B
 	return 0;
 }
 
-static int parse_key_line(const char *s, size_t n, struct hb_keys *keys, const struct parse_position *position)
+static int parse_key_line(const char *s, size_t n, struct hb_keys *keys,
+			  const struct parse_position *position)
 {
 	struct base16_decode_ctx hex;
 	uint8_t key[BASE16_DECODE_LENGTH(KEY_DIGITS)];
@@ -82,7 +86,8 @@ static int parse_key_line(const char *s, size_t n, struct hb_keys *keys, const s
 	return r;
 }
 
-static int parse_key_lines(const char *text, size_t n, struct hb_keys *keys, char error[HB_ERROR_SIZE])
+static int parse_key_lines(const char *text, size_t n, struct hb_keys *keys,
+			   char error[HB_ERROR_SIZE])
 {
 	struct parse_position position = {.error = error};
 
@@ -132,14 +137,15 @@ static int check_key_file_perms(int fd, const char *path, char error[HB_ERROR_SI
 	if (!S_ISREG(st.st_mode))
 		return set_errmsg(error, HB_ERROR_SIZE, -EINVAL, "%s: not a regular file", path);
 	if (st.st_uid != geteuid())
-		return set_errmsg(error, HB_ERROR_SIZE, -EPERM,
-			       "%s: the key file belongs to user %u, not to user %u who reads it",
-			       path, st.st_uid, geteuid());
+		return set_errmsg(
+			error, HB_ERROR_SIZE, -EPERM,
+			"%s: the key file belongs to user %u, not to user %u who reads it", path,
+			st.st_uid, geteuid());
 	if (st.st_mode & 077)
 		return set_errmsg(error, HB_ERROR_SIZE, -EPERM,
-			       "%s: mode %04o lets other users read the key. Run chmod 600, and "
-			       "make a new key if they may have read it",
-			       path, st.st_mode & 07777);
+				  "%s: mode %04o lets other users read the key. Run chmod 600, and "
+				  "make a new key if they may have read it",
+				  path, st.st_mode & 07777);
 	return 0;
 }
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* New keys, and the file that key.c reads. */
+/* Generates cluster keys and writes the key file that hb/key.c reads. */
 #include "include/hb.h"
 #include "util/file.h"
 
@@ -16,7 +16,7 @@ static const char HEADER[] =
 	"# heartbeat comes from a member; whoever has it can forge them. With two keys both\n"
 	"# are accepted, and the first one is used once every node has it.\n";
 
-/* A new file gets its name when it is whole, and only if there is none yet. */
+/* The file gets its name only when it is complete, and only if that name does not exist yet. */
 static int create_file_exclusive(const char *path, const char *text, size_t n)
 {
 	char temp_path[PATH_MAX];
@@ -27,7 +27,8 @@ static int create_file_exclusive(const char *path, const char *text, size_t n)
 	r = file_write_atomic(temp_path, text, n, NULL);
 	if (r >= 0 && link(temp_path, path) < 0)
 		r = -errno;
-	(void)unlink(temp_path); /* left over at worst; mode 0600 like the key itself */
+	/* If this fails, the leftover has mode 0600 like the key file itself. */
+	(void)unlink(temp_path);
 	return r < 0 ? r : file_sync_parent_dir(path);
 }
 
@@ -60,7 +61,8 @@ int hb_keys_generate(const char *path, bool rotate, char error[HB_ERROR_SIZE])
 		memcpy(keys.key[1], old.key[0], HB_KEY_BYTES);
 		hb_keys_wipe(&old);
 	}
-	r = getentropy(keys.key[0], HB_KEY_BYTES) < 0 ? -errno : write_key_file(path, &keys, rotate);
+	r = getentropy(keys.key[0], HB_KEY_BYTES) < 0 ? -errno
+						      : write_key_file(path, &keys, rotate);
 	hb_keys_wipe(&keys);
 	if (r == -EEXIST)
 		(void)snprintf(error, HB_ERROR_SIZE,

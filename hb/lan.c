@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The LAN path: its addresses and sockets, its life, sending, and statistics. */
+/* The UDP transport for heartbeats: addresses, sockets, setup, sending and statistics. */
 #include "hb/lan.h"
 
 #include "util/address.h"
@@ -17,15 +17,20 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-/* ---- checks of the addresses, and the sockets that are bound to them ---- */
+/* ---- address validation and sockets ---- */
 
-/* What waits in a socket is stale after one timeout, so a large buffer is of no use after a
- * stall; this one takes the largest vector (about 100 datagrams) of several peers at once. */
+/*
+ * Queued datagrams are stale after one timeout, so a larger buffer would not help after a stall.
+ * This size holds the largest heartbeat (about 100 datagrams) from several peers at once.
+ */
 #define BUFFER_BYTES (1024 * 1024)
 #define DSCP_CS6     0xc0 /* network control */
 #define PRIORITY     6	  /* TC_PRIO_INTERACTIVE: the highest that needs no privilege */
 
-/* With the port; returns the length, 0 for AF_UNSPEC and unknown families. */
+/*
+ * Copies the address and sets its port. Returns its length, or 0 for AF_UNSPEC and unknown
+ * families.
+ */
 static socklen_t set_udp_address(union udp_address *a, const struct sockaddr_storage *from,
 				 uint16_t port)
 {
@@ -54,7 +59,7 @@ static bool is_loopback_address(const union udp_address *a)
 	return IN6_IS_ADDR_LOOPBACK(&a->v6.sin6_addr);
 }
 
-/* Not one host's address: to bind to it would mean to listen everywhere. */
+/* Such an address does not identify one host; binding to it could listen on all interfaces. */
 static bool is_not_host_address(const union udp_address *a)
 {
 	const struct in6_addr *v6 = &a->v6.sin6_addr;
@@ -66,7 +71,7 @@ static bool is_not_host_address(const union udp_address *a)
 }
 
 static int check_link_address(const struct hb_udp_config *config, uint8_t node, uint8_t link,
-			 char error[HB_ERROR_SIZE])
+			      char error[HB_ERROR_SIZE])
 {
 	char text[INET6_ADDRSTRLEN], own_text[INET6_ADDRSTRLEN];
 	union udp_address a, own;
@@ -75,24 +80,29 @@ static int check_link_address(const struct hb_udp_config *config, uint8_t node, 
 		return 0;
 	if (set_udp_address(&a, &config->address[node][link], 0) == 0)
 		return set_errmsg(error, HB_ERROR_SIZE, -EINVAL,
-			       "link %u of node %u: neither IPv4 nor IPv6", link, node);
+				  "link %u of node %u: neither IPv4 nor IPv6", link, node);
 	if (is_not_host_address(&a))
 		return set_errmsg(error, HB_ERROR_SIZE, -EINVAL,
-			       "link %u of node %u: %s is not the address of one host", link, node,
-			       address_format(&a, text));
+				  "link %u of node %u: %s is not the address of one host", link,
+				  node, address_format(&a, text));
 	if (set_udp_address(&own, &config->address[config->self][link], 0) == 0)
 		return 0;
-	if (a.any.sa_family != own.any.sa_family || is_loopback_address(&a) != is_loopback_address(&own))
+	if (a.any.sa_family != own.any.sa_family ||
+	    is_loopback_address(&a) != is_loopback_address(&own))
 		return set_errmsg(error, HB_ERROR_SIZE, -EINVAL,
-			       "link %u: our address %s and that of node %u, %s, cannot reach "
-			       "each other",
-			       link, address_format(&own, own_text), node, address_format(&a, text));
+				  "link %u: our address %s and that of node %u, %s, cannot reach "
+				  "each other",
+				  link, address_format(&own, own_text), node,
+				  address_format(&a, text));
 	return 0;
 }
 
-/* Two nodes with one address could not be told apart; one node with it twice cannot bind it. */
+/*
+ * Two nodes with the same address could not be distinguished, and one node cannot bind an address
+ * twice.
+ */
 static int check_address_unique(const struct hb_udp_config *config, uint8_t node, uint8_t link,
-			char error[HB_ERROR_SIZE])
+				char error[HB_ERROR_SIZE])
 {
 	union udp_address a, b;
 
@@ -108,15 +118,15 @@ static int check_address_unique(const struct hb_udp_config *config, uint8_t node
 			    !address_equal(&a, &b))
 				continue;
 			return set_errmsg(error, HB_ERROR_SIZE, -EINVAL,
-				       "%s is the address of node %u, link %u, and of node %u, "
-				       "link %u",
-				       address_format(&a, text), n, k, node, link);
+					  "%s is the address of node %u, link %u, and of node %u, "
+					  "link %u",
+					  address_format(&a, text), n, k, node, link);
 		}
 	}
 	return 0;
 }
 
-/* Refuses what would make a socket hear or speak to others than the configured nodes. */
+/* Rejects a configuration that would let a socket talk to hosts other than the configured nodes. */
 static int check_udp_config(const struct hb_udp_config *config, char error[HB_ERROR_SIZE])
 {
 	if (config->limits.n_nodes < 1 || config->limits.n_nodes > NODES_MAX ||
@@ -126,8 +136,8 @@ static int check_udp_config(const struct hb_udp_config *config, char error[HB_ER
 	    config->timeout_us == 0 || config->port == 0 || config->keys.n < 1 ||
 	    config->keys.n > HB_KEYS_MAX)
 		return set_errmsg(error, HB_ERROR_SIZE, -EINVAL,
-			       "heartbeat: a number of nodes, links, groups, resources or keys, "
-			       "the port or the timeout is out of range");
+				  "heartbeat: a number of nodes, links, groups, resources or keys, "
+				  "the port or the timeout is out of range");
 	for (uint8_t node = 0; node < config->limits.n_nodes; node++) {
 		for (uint8_t link = 0; link < config->n_links; link++) {
 			int r = check_link_address(config, node, link, error);
@@ -146,21 +156,23 @@ struct option {
 	int level, name, value;
 };
 
-/* All of these only help; a system that does not let us is no reason to do without heartbeats.
- * The order counts: a DSCP sets a priority of its own. */
+/*
+ * All these options are best effort; heartbeats work without them. The order matters, because
+ * setting the DSCP also sets the priority.
+ */
 static const struct option SOCKET_OPTIONS[] = {
 	{AF_INET, IPPROTO_IP, IP_TOS, DSCP_CS6},
 	{AF_INET6, IPPROTO_IPV6, IPV6_TCLASS, DSCP_CS6},
 	{AF_UNSPEC, SOL_SOCKET, SO_PRIORITY, PRIORITY},
-	/* forged "fragmentation needed" messages must not touch us */
+	/* Ignore "fragmentation needed" messages, which could be forged. */
 	{AF_INET, IPPROTO_IP, IP_MTU_DISCOVER, IP_PMTUDISC_OMIT},
 	{AF_INET6, IPPROTO_IPV6, IPV6_MTU_DISCOVER, IPV6_PMTUDISC_OMIT},
 	{AF_UNSPEC, SOL_SOCKET, SO_RCVBUF, BUFFER_BYTES},
 	{AF_UNSPEC, SOL_SOCKET, SO_SNDBUF, BUFFER_BYTES},
-	/* beyond the system's limit, where CAP_NET_ADMIN lets us */
+	/* Exceed the system limit if we have CAP_NET_ADMIN. */
 	{AF_UNSPEC, SOL_SOCKET, SO_RCVBUFFORCE, BUFFER_BYTES},
 	{AF_UNSPEC, SOL_SOCKET, SO_SNDBUFFORCE, BUFFER_BYTES},
-	/* tells how long a datagram waited while we were not scheduled */
+	/* Shows how long a datagram waited while we were not scheduled. */
 	{AF_UNSPEC, SOL_SOCKET, SO_TIMESTAMPNS, 1},
 };
 
@@ -187,13 +199,16 @@ static int open_bound_socket(const struct udp_link *link)
 	set_socket_options(fd, family);
 	if (family == AF_INET6 && setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &on, sizeof on) < 0)
 		return -errno;
-	/* no SO_REUSEADDR: a second agent on this node is to notice it here */
+	/* SO_REUSEADDR is not set, so that a second agent on this node fails to bind. */
 	if (bind(fd, &link->address.any, link->address_bytes) < 0)
 		return -errno;
 	return TAKE_FD(fd);
 }
 
-/* -errno with a sentence if the caller must give up; else 0, and link->fd or link->error is set. */
+/*
+ * Returns -errno with a message on a fatal error. Otherwise returns 0, with either the link's `fd`
+ * or its `error` set.
+ */
 static int try_open_link(struct hb_udp *udp, uint8_t link, char error[HB_ERROR_SIZE])
 {
 	struct udp_link *l = &udp->link[link];
@@ -211,24 +226,25 @@ static int try_open_link(struct hb_udp *udp, uint8_t link, char error[HB_ERROR_S
 	case ENOMEM:
 	case ENOBUFS:
 		return set_errmsg(error, HB_ERROR_SIZE,
-			       r == -ENFILE   ? -EMFILE
-			       : r == -EMFILE ? r
-					      : -ENOMEM,
-			       "cannot open a socket on %s (link %u): %s", text, link,
-			       strerror(-r));
+				  r == -ENFILE	 ? -EMFILE
+				  : r == -EMFILE ? r
+						 : -ENOMEM,
+				  "cannot open a socket on %s (link %u): %s", text, link,
+				  strerror(-r));
 	default:
-		return 0; /* not there yet, or held by others: hb_lan_retry() looks again */
+		return 0; /* The address is missing or in use; hb_udp_reopen_links() tries again. */
 	}
 }
 
 /* ---- closed ports ---- */
 
 /*
- * Hosts that run and take no heartbeats: their kernels say by ICMP that nobody listens on the port,
- * or that a firewall forbids it. Read now and then, since it is for words only.
+ * A running host that does not accept heartbeats reports by ICMP that the port is closed or that a
+ * firewall rejects them. These messages serve only for diagnostics, so they are read only
+ * occasionally.
  */
 
-#define MESSAGES_MAX 64 /* in one look */
+#define MESSAGES_MAX 64 /* Per call. */
 
 /* ---- messages ---- */
 
@@ -257,9 +273,9 @@ static bool is_icmp_prohibited(bool v6, uint8_t code)
 	return code == ICMP_NET_ANO || code == ICMP_HOST_ANO || code == ICMP_PKT_FILTERED;
 }
 
-/* Routers say such things too: only the host itself knows that it runs. */
+/* Routers send such errors too, but only an error from the host itself shows that it is running. */
 bool udp_parse_icmp_rejection(const uint8_t *data, size_t n, const union udp_address *from,
-		      struct udp_port_rejection *ret)
+			      struct udp_port_rejection *ret)
 {
 	struct codec c = codec_reader(data, n);
 	bool v6 = from->any.sa_family == AF_INET6;
@@ -268,11 +284,11 @@ bool udp_parse_icmp_rejection(const uint8_t *data, size_t n, const union udp_add
 	struct ip_header_fields ip;
 
 	if (!v6)
-		parse_ip_header(&c, v6, &ip); /* a raw socket of IPv4 hands over the IP header */
+		parse_ip_header(&c, v6, &ip); /* A raw IPv4 socket includes the IP header. */
 	type = codec_get_u8(&c);
 	code = codec_get_u8(&c);
 	(void)codec_advance(&c, 6);
-	parse_ip_header(&c, v6, &ip); /* of what we sent */
+	parse_ip_header(&c, v6, &ip); /* The quoted header of our own datagram. */
 	(void)codec_advance(&c, 2);
 	ret->port = codec_get_u16(&c);
 	ret->firewall = is_icmp_prohibited(v6, code);
@@ -304,13 +320,13 @@ static int open_icmp_socket(bool v6)
 }
 
 static void record_icmp_rejection(struct hb_udp *udp, const union udp_address *host,
-			const struct udp_port_rejection *closed, ha_time now)
+				  const struct udp_port_rejection *closed, ha_time now)
 {
 	for (uint8_t n = 0; n < udp->limits.n_nodes; n++)
 		for (uint8_t k = 0; k < udp->n_links; k++) {
 			struct udp_path *path = &udp->peer[n].path[k];
 
-			/* the port is at the same place for both families */
+			/* The port has the same offset in both address families. */
 			if (path->address_bytes == 0 || !address_equal(&path->address, host) ||
 			    ntohs(path->address.v4.sin_port) != closed->port)
 				continue;
@@ -319,7 +335,6 @@ static void record_icmp_rejection(struct hb_udp *udp, const union udp_address *h
 		}
 }
 
-/* Takes in what kernels of peers say by ICMP. */
 static void read_icmp_rejections(struct hb_udp *udp, ha_time now)
 {
 	for (int v6 = 0; v6 < 2; v6++) {
@@ -343,11 +358,12 @@ static void read_icmp_rejections(struct hb_udp *udp, ha_time now)
 	}
 }
 
-/* A peer that was silent for so many timeouts has no say in which key we sign with. */
+/* A peer that has not been seen for this many timeouts is ignored when choosing the signing key. */
 #define KEY_INFO_TIMEOUTS 4
-#define KEY_INFO_OFFLOAD_US  USEC_PER_SEC /* so much longer if the peer has offered a lull */
+/* Additional time if the peer has offered heartbeat offload. */
+#define KEY_INFO_OFFLOAD_US USEC_PER_SEC
 
-/* Datagrams that can wait to be handed out, beside one `last` and one `unverified` a peer. */
+/* Slots for datagrams that await delivery, plus one `last` and one `unverified` slot per peer. */
 static size_t rx_slot_count(const struct hb_limits *limits)
 {
 	return 64 + (size_t)limits->n_nodes * (4 + 2);
@@ -421,7 +437,10 @@ int hb_udp_new(const struct hb_udp_config *config, struct hb_udp **ret, char err
 	udp->late_us = config->timeout_us / 100 * config->late_percent;
 	udp->keys = config->keys;
 	hb_probe_keys_derive(&udp->keys, &udp->probe_keys);
-	/* a former process of the same incarnation has used lower ones (docs/kernel.md, K16) */
+	/*
+	 * Start above the numbers that a previous process of the same incarnation used
+	 * (docs/kernel.md, K16).
+	 */
 	udp->event_sequence = clock_boottime().us;
 	for (uint8_t k = 0; k < LINKS_MAX; k++)
 		udp->link[k].fd = -1;
@@ -469,7 +488,7 @@ int hb_udp_reopen_links(struct hb_udp *udp)
 	for (uint8_t k = 0; k < udp->n_links; k++) {
 		if (udp->link[k].fd >= 0 || udp->link[k].address_bytes == 0)
 			continue;
-		/* if it stays closed, the statistics say why */
+		/* If it stays closed, the link statistics show the reason. */
 		if (try_open_link(udp, k, error) >= 0 && udp->link[k].fd >= 0)
 			opened++;
 	}
@@ -483,7 +502,7 @@ void hb_udp_set_object_limits(struct hb_udp *udp, const struct hb_limits *limits
 	udp->limits.n_monitors = limits->n_monitors;
 	udp->limits.n_volumes = limits->n_volumes;
 	udp->limits.objects_hash = limits->objects_hash;
-	udp->tx = (struct hb_tx_state){}; /* it knows rows by the former indexes */
+	udp->tx = (struct hb_tx_state){}; /* Its state refers to records by their old indexes. */
 }
 
 void hb_udp_set_timing(struct hb_udp *udp, uint64_t timeout_us, uint32_t late_percent)
@@ -497,12 +516,13 @@ void hb_udp_set_keys(struct hb_udp *udp, const struct hb_keys *keys)
 	udp->keys = *keys;
 	hb_probe_keys_derive(keys, &udp->probe_keys);
 	for (uint8_t n = 0; n < udp->limits.n_nodes; n++)
-		udp->peer[n].knows_newest_key = false; /* until it says so */
+		/* Until its next heartbeat shows otherwise. */
+		udp->peer[n].knows_newest_key = false;
 }
 
 /*
- * Rotation without a gap: a file with two keys reaches the nodes one after the other. Until every
- * peer that is heard has shown that it accepts the first key, we sign with the second.
+ * During a key rotation, the file with two keys reaches the nodes one at a time. We sign with the
+ * second (old) key until every reachable peer has shown that it accepts the first.
  */
 void udp_choose_signing_key(struct hb_udp *udp, ha_time now)
 {
@@ -511,8 +531,8 @@ void udp_choose_signing_key(struct hb_udp *udp, ha_time now)
 		return;
 	for (uint8_t n = 0; n < udp->limits.n_nodes; n++) {
 		const struct udp_peer *peer = &udp->peer[n];
-		uint64_t us =
-			KEY_INFO_TIMEOUTS * udp->timeout_us + (peer->offload ? KEY_INFO_OFFLOAD_US : 0);
+		uint64_t us = KEY_INFO_TIMEOUTS * udp->timeout_us +
+			      (peer->offload ? KEY_INFO_OFFLOAD_US : 0);
 
 		if (peer->key_seen_at.us > 0 && !peer->knows_newest_key &&
 		    ha_time_since(now, peer->key_seen_at) < us)
@@ -520,7 +540,7 @@ void udp_choose_signing_key(struct hb_udp *udp, ha_time now)
 	}
 }
 
-/* What one system call sends, and where each datagram is counted. */
+/* The datagrams of one sendmmsg() call, and the path on which each is counted. */
 struct outgoing {
 	struct mmsghdr messages[2 * NODES_MAX];
 	struct udp_path *path[2 * NODES_MAX];
@@ -538,7 +558,7 @@ static void add_to_send_batch(struct outgoing *all, struct udp_path *path, struc
 	all->path[all->n++] = path;
 }
 
-/* Sends all; those from `probes` on are probes. */
+/* Messages from index `probes` on are counted as probes. */
 static void send_batch(int fd, struct outgoing *all, unsigned int probes)
 {
 	unsigned int at = 0;
@@ -554,13 +574,16 @@ static void send_batch(int fd, struct outgoing *all, unsigned int probes)
 				      : &all->path[at]->stats.probes) += 1;
 		if (r > 0)
 			continue;
-		/* the first of the rest failed; a full buffer is full for all of them */
+		/*
+		 * The first remaining message failed. If the buffer is full, all others would fail
+		 * too.
+		 */
 		full = full || errno == EAGAIN;
 		all->path[at++]->stats.send_errors++;
 	}
 }
 
-/* Sends lan->out to the nodes of `to` by one link, and the probes that wait. */
+/* Sends udp->out to the nodes in `to` on one link, together with the queued probes. */
 static void send_on_link(struct hb_udp *udp, uint8_t link, size_t n, node_mask to)
 {
 	struct iovec out = {.iov_base = udp->out, .iov_len = n}, probe[NODES_MAX];
@@ -588,7 +611,7 @@ static void send_on_all_links(struct hb_udp *udp, size_t n, node_mask to)
 	}
 }
 
-/* A part that is lean means nothing to an older version. */
+/* Older versions cannot decode continuation parts. */
 static bool peers_accept_continuation(const struct hb_udp *udp)
 {
 	for (uint8_t n = 0; n < udp->limits.n_nodes; n++)
@@ -602,8 +625,8 @@ void hb_udp_flush_probes(struct hb_udp *udp)
 	send_on_all_links(udp, 0, 0);
 }
 
-void hb_udp_send_heartbeat(struct hb_udp *udp, const struct heartbeat *v, node_mask full, bool periodic,
-		 ha_time now)
+void hb_udp_send_heartbeat(struct hb_udp *udp, const struct heartbeat *v, node_mask full,
+			   bool periodic, ha_time now)
 {
 	node_mask all = (node_mask)(((uint64_t)1 << udp->limits.n_nodes) - 1);
 	struct hb_cursor *cursor;
@@ -612,9 +635,9 @@ void hb_udp_send_heartbeat(struct hb_udp *udp, const struct heartbeat *v, node_m
 	udp->incarnation = v->header.incarnation;
 	udp->safety_hash = v->header.safety_hash;
 	udp_choose_signing_key(udp, now);
-	hb_tx_plan_heartbeat(
-		&udp->tx, v, &udp->limits,
-		&(struct hb_tx_targets){all & ~node_bit(udp->self), full, periodic, peers_accept_continuation(udp)});
+	hb_tx_plan_heartbeat(&udp->tx, v, &udp->limits,
+			     &(struct hb_tx_targets){all & ~node_bit(udp->self), full, periodic,
+						     peers_accept_continuation(udp)});
 	while ((cursor = hb_tx_next_part(&udp->tx, &to))) {
 		size_t n = hb_wire_encode_heartbeat(v, &udp->limits, &udp->keys, cursor, udp->out);
 
@@ -622,19 +645,20 @@ void hb_udp_send_heartbeat(struct hb_udp *udp, const struct heartbeat *v, node_m
 	}
 }
 
-void hb_udp_send_event_msg(struct hb_udp *udp, uint8_t peer, const void *data, size_t n, ha_time now)
+void hb_udp_send_event_msg(struct hb_udp *udp, uint8_t peer, const void *data, size_t n,
+			   ha_time now)
 {
 	struct hb_event_msg msg = {.from = udp->self,
-			       .to = peer,
-			       .incarnation = udp->incarnation,
-			       .sequence = udp->event_sequence + 1,
-			       .data = data,
-			       .n = n};
+				   .to = peer,
+				   .incarnation = udp->incarnation,
+				   .sequence = udp->event_sequence + 1,
+				   .data = data,
+				   .n = n};
 	int r;
 
 	if (peer >= udp->limits.n_nodes || peer == udp->self || udp->incarnation == 0)
 		return;
-	/* A peer that has not echoed our incarnation yet would refuse it anyway. */
+	/* A peer that has not echoed our incarnation yet would drop the message anyway. */
 	msg.to_incarnation = udp->peer[peer].newest.incarnation;
 	if (msg.to_incarnation == 0)
 		return;
@@ -646,14 +670,14 @@ void hb_udp_send_event_msg(struct hb_udp *udp, uint8_t peer, const void *data, s
 	send_on_all_links(udp, (size_t)r, node_bit(peer));
 }
 
-/* An old result does not count: a sleeper (K21) sends no probes that could correct it. */
+/* An old result is ignored, because an idle node (K21) sends no probes that could correct it. */
 static bool is_path_lossy(const struct hb_udp *udp, const struct udp_path *path)
 {
 	return path->loss.lossy && ha_time_since(clock_boottime(), path->probed) < udp->timeout_us;
 }
 
 void hb_udp_get_link_stats(const struct hb_udp *udp, uint8_t peer, uint8_t link,
-		       struct hb_link_stats *ret)
+			   struct hb_link_stats *ret)
 {
 	*ret = (struct hb_link_stats){};
 	if (peer >= udp->limits.n_nodes || link >= udp->n_links)

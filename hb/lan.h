@@ -3,8 +3,8 @@
 #define HF_HB_LAN_H
 
 /*
- * Inside of the LAN path. One socket a link, bound to our address of that link; peers are known
- * by their address on it. See hb/lan_receive.c for the way of a datagram.
+ * Internal state of the UDP transport. Each link has one socket, bound to our address on that link,
+ * and peers are identified by their addresses. hb/lan_receive.c describes the receive path.
  */
 
 #include "hb/internal.h"
@@ -15,7 +15,7 @@
 #include <sys/socket.h>
 #include <time.h>
 
-#define RX_BATCH 32 /* datagrams of one system call */
+#define RX_BATCH 32 /* Datagrams per recvmmsg() call. */
 
 union udp_address {
 	struct sockaddr any;
@@ -24,7 +24,7 @@ union udp_address {
 	struct sockaddr_storage storage;
 };
 
-/* A datagram that waits to be handed out. */
+/* A received datagram that waits to be delivered to the caller. */
 struct udp_slot {
 	struct udp_slot *next;
 	uint16_t n;
@@ -42,47 +42,58 @@ struct udp_path {
 	union udp_address address;
 	socklen_t address_bytes; /* 0: the peer has no such link */
 	struct link_window window;
-	ha_time arrived; /* the newest beat by this link */
-	bool offload;	 /* that beat offered a lull: the next need not come soon (K20) */
+	ha_time arrived; /* Arrival time of the newest heartbeat on this link. */
+	bool offload;	 /* That heartbeat offered offload, so the next one may come late (K20). */
 	struct rtt rtt;
 	struct hb_link_stats stats;
-	/* The kernel path: stamps of the newest probe sent, and of the newest one answered. */
+	/* Timestamps of the newest BPF probe sent, and of the newest one answered. */
 	ha_time probed, replied;
 	struct probe_loss loss;
-	struct bpf_probe_reply reply; /* newest; to be handed out if `answers` of the peer says so */
+	/*
+	 * The newest probe reply. It awaits delivery if its bit in the peer's `reply_links` is set.
+	 */
+	struct bpf_probe_reply reply;
 };
 
-/* Of the vector of which a part 0 came: later parts may leave out what it says of each peer. */
+/*
+ * Identifies a heartbeat whose part 0 has arrived. Its later parts may omit the per-peer entries.
+ */
 struct heartbeat_id {
 	uint64_t incarnation, sequence;
 	ha_time stamp;
 };
 
 struct udp_peer {
-	/* Moved by vectors that echo our incarnation only. */
+	/* Advanced only by heartbeats that echo our incarnation. */
 	struct rx_position newest;
 	ha_time newest_stamp; /* on the peer's clock */
-	uint64_t duplicate_incarnation;	      /* an incarnation that two lives of it have; 0: none */
+	/* An incarnation that two runs of the peer have used; 0 if none. */
+	uint64_t duplicate_incarnation;
 	struct event_msg_window event_window;
-	struct heartbeat_id received_part0;	/* the newest that came */
-	struct peer_entry echo; /* what it said of us */
-	struct heartbeat_id delivered_part0;	/* the newest that was handed out */
+	struct heartbeat_id received_part0;  /* The newest heartbeat whose part 0 was received. */
+	struct peer_entry echo;		     /* That heartbeat's entry about this node. */
+	struct heartbeat_id delivered_part0; /* The newest heartbeat whose part 0 was delivered. */
 	struct peer_entry entries[NODES_MAX];
 
-	struct udp_queue pending; /* parts of the newest vector, to be handed out */
-	struct udp_slot *last;	/* the newest datagram that was fresh; NULL: none yet */
-	uint8_t repeated;	/* links that delivered nothing newer: hand out `last` */
-	uint8_t reply_links;	/* links with an answer of its kernel to be handed out */
+	struct udp_queue pending; /* Parts of the newest heartbeat that await delivery. */
+	/* A copy of the newest complete datagram that was queued; NULL if there is none yet. */
+	struct udp_slot *last;
+	/* Links that received only a duplicate; `last` is delivered again for each. */
+	uint8_t repeated;
+	uint8_t reply_links; /* Links with a probe reply that awaits delivery. */
 
-	/* The newest vector that does not echo our incarnation, and when one may be handed out. */
+	/*
+	 * The newest heartbeat that does not echo our incarnation, and the earliest time to deliver
+	 * one.
+	 */
 	struct udp_slot *unverified;
 	struct datagram_id unverified_id;
 	ha_time unverified_arrived, unverified_from;
 
-	uint8_t minor;	       /* the version that it speaks; 0: not heard yet */
+	uint8_t minor;	       /* Its minor protocol version; 0 if not yet known. */
 	bool knows_newest_key; /* it accepts our first key */
-	bool offload;	       /* its newest vector offers a lull */
-	ha_time key_seen_at;      /* when it last told which keys it knows; zero: never */
+	bool offload;	       /* Its newest heartbeat offers offload. */
+	ha_time key_seen_at;   /* When we last learned which keys it has; zero for never. */
 
 	struct udp_path path[LINKS_MAX];
 };
@@ -91,14 +102,18 @@ struct udp_link {
 	union udp_address address;
 	socklen_t address_bytes; /* 0: we have no such link */
 	int fd;
-	int error;	 /* why it is closed */
-	ha_time drained_at; /* when nothing waited in it: what came since waited no longer */
-	/* Probes that go out with the next datagrams, and to whom. */
+	int error; /* Why the socket is closed, as -errno. */
+	/* When the socket was last empty. No queued datagram is older than that. */
+	ha_time drained_at;
+	/* Probes to send with the next datagrams, and their recipients. */
 	uint8_t probe[NODES_MAX][HB_PROBE_BYTES];
 	node_mask probing;
 };
 
-/* Where recvmmsg() puts datagrams. Filled in once, since it is large and mostly one comes. */
+/*
+ * Buffers for recvmmsg(). They are set up once, because they are large and usually only one
+ * datagram arrives.
+ */
 struct udp_rx_batch {
 	struct mmsghdr message[RX_BATCH];
 	struct iovec iov[RX_BATCH];
@@ -113,15 +128,16 @@ struct hb_udp {
 	uint8_t n_links;
 	uint64_t timeout_us, late_us;
 	struct hb_keys keys;
-	struct hb_probe_keys probe_keys; /* of `keys` */
+	struct hb_probe_keys probe_keys; /* Derived from `keys`. */
 	uint64_t dropped[HB_DROP_REASON_COUNT_];
-	ha_time unknown_peer_at; /* when the next datagram of a stranger is looked at */
-	int icmp_fd[2];	       /* of IPv4 and IPv6; -1: not open */
+	/* The earliest time to examine another datagram from an unknown address. */
+	ha_time unknown_peer_at;
+	int icmp_fd[2]; /* For IPv4 and IPv6; -1 if not open. */
 	struct udp_link link[LINKS_MAX];
 
 	/* sending */
-	uint64_t incarnation; /* of the newest vector that was sent; 0: none */
-	uint64_t safety_hash; /* likewise */
+	uint64_t incarnation; /* From the newest heartbeat sent; 0 if none was sent. */
+	uint64_t safety_hash; /* From the same heartbeat. */
 	uint64_t event_sequence;
 	struct hb_tx_state tx;
 	uint8_t out[HB_DATAGRAM_MAX];
@@ -131,49 +147,53 @@ struct hb_udp {
 	uint8_t first_link;    /* where the next drain starts */
 	struct udp_slot *free; /* slots in no queue */
 	unsigned int n_free;
-	struct udp_slot *delivered; /* the one that the caller is looking at */
+	struct udp_slot *delivered; /* The slot that was last returned to the caller. */
 	struct udp_queue event_queue;
 	struct heartbeat_records records;
 	struct hb_decoded decoded;
 	struct udp_rx_batch in;
-	struct udp_slot *slots; /* the memory of all of them */
+	struct udp_slot *slots; /* The allocation that holds all slots. */
 
-	struct udp_peer peer[]; /* limits.n_nodes; our own one stays empty */
+	struct udp_peer peer[]; /* limits.n_nodes entries; our own is unused. */
 };
 
 /* ---- hb/lan_receive.c ---- */
 
-/* Makes place i ready for the next datagram. */
+/* Prepares buffer `i` for the next datagram. */
 void udp_reset_rx_buffer(struct udp_rx_batch *in, unsigned int i);
 
 /* ---- hb/lan_probe.c ---- */
 
-/* When and by which link a datagram came. */
+/* A received datagram with its link and arrival time. */
 struct udp_arrival {
 	const uint8_t *data;
 	size_t n;
 	uint8_t link;
-	ha_time at;  /* when the kernel took it in */
-	ha_time now; /* when we look at it */
+	ha_time at;  /* When the kernel received it. */
+	ha_time now; /* When we process it. */
 };
 
-/* From the address of `node` on that link. */
-enum hb_drop_reason udp_receive_probe_reply(struct hb_udp *udp, uint8_t node, const struct udp_arrival *a);
-/* The next answer that waits: true and *ret. */
+/* Processes a probe reply that came from the address of `node`. */
+enum hb_drop_reason udp_receive_probe_reply(struct hb_udp *udp, uint8_t node,
+					    const struct udp_arrival *a);
+/* Gets the next probe reply that awaits delivery. Returns false if there is none. */
 bool udp_next_probe_reply(struct hb_udp *udp, struct hb_udp_message *ret);
 
 /* ---- hb/lan.c ---- */
 
-/* A host of which the kernel says that it takes nothing on this port. */
+/* An ICMP error that says that a host does not accept datagrams on a port. */
 struct udp_port_rejection {
 	uint16_t port;
-	bool firewall; /* a firewall forbids it; else nobody listens */
+	bool firewall; /* A firewall rejects them. Otherwise no process is listening. */
 };
-/* Whether `from` says so of itself by ICMP; `data` is as a raw socket gives it. Pure. */
+/*
+ * Returns true if the ICMP packet is such an error from the destination host itself. `data` is as
+ * read from a raw socket. Pure.
+ */
 bool udp_parse_icmp_rejection(const uint8_t *data, size_t n, const union udp_address *from,
-		      struct udp_port_rejection *ret);
+			      struct udp_port_rejection *ret);
 
-/* Chooses the key that `lan` signs with. */
+/* Selects the key for signing outgoing datagrams. */
 void udp_choose_signing_key(struct hb_udp *udp, ha_time now);
 
 #endif

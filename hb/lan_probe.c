@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The kernel path by the sockets of the LAN path (docs/kernel.md): probes to the peers' kernels,
- * and their answers. Of each peer and link the newest answer is kept until it is handed out, so
- * a flood of recorded ones neither grows anything nor hides it.
+ * Sends probes to the peers' BPF responders over the heartbeat sockets, and receives the replies
+ * (docs/kernel.md). Only the newest reply per peer and link is kept until it is delivered, so a
+ * flood of replayed ones can neither consume memory nor displace it.
  */
 #include "hb/lan.h"
 
-void hb_udp_queue_probe(struct hb_udp *udp, uint8_t peer, const struct bpf_probe_request *probe, ha_time now)
+void hb_udp_queue_probe(struct hb_udp *udp, uint8_t peer, const struct bpf_probe_request *probe,
+			ha_time now)
 {
 	struct hb_probe_route route = {
 		.cluster_id = udp->limits.cluster_id, .from = udp->self, .to = peer};
@@ -29,7 +30,8 @@ void hb_udp_queue_probe(struct hb_udp *udp, uint8_t peer, const struct bpf_probe
 	}
 }
 
-enum hb_drop_reason udp_receive_probe_reply(struct hb_udp *udp, uint8_t node, const struct udp_arrival *a)
+enum hb_drop_reason udp_receive_probe_reply(struct hb_udp *udp, uint8_t node,
+					    const struct udp_arrival *a)
 {
 	struct udp_path *path = &udp->peer[node].path[a->link];
 	const struct hb_probe_route route = {.cluster_id = udp->limits.cluster_id,
@@ -39,21 +41,24 @@ enum hb_drop_reason udp_receive_probe_reply(struct hb_udp *udp, uint8_t node, co
 	struct bpf_probe_reply reply;
 	enum hb_drop_reason reason;
 
-	reason = hb_probe_decode_reply(&(struct hb_datagram){a->data, a->n}, &route, &udp->probe_keys,
-				  &reply);
+	reason = hb_probe_decode_reply(&(struct hb_datagram){a->data, a->n}, &route,
+				       &udp->probe_keys, &reply);
 	if (reason != HB_OK)
 		return reason;
-	/* Only what this life of ours asked, by this link, and each but once. */
+	/*
+	 * Accept only replies to probes that this incarnation sent on this link, and each only
+	 * once.
+	 */
 	if (reply.incarnation != udp->incarnation || ha_time_before(path->probed, reply.stamp) ||
 	    !ha_time_before(path->replied, reply.stamp))
 		return HB_DROP_REPLAY;
 	path->replied = reply.stamp;
-	/* On the road or in our socket: what it tells is as old as that. */
+	/* The reply was delayed in the network or in our socket, so its content is outdated. */
 	if (ha_time_since(a->at, reply.stamp) > udp->timeout_us ||
 	    ha_time_since(a->now, a->at) > udp->timeout_us)
 		return HB_DROP_STALE;
 	path->stats.probe_replies++;
-	/* The probes that were sent before the peer's programs were attached say nothing. */
+	/* Probes that were sent before the peer's programs were attached do not count as lost. */
 	if (reply.from_incarnation != path->reply.from_incarnation)
 		path->loss = (struct probe_loss){0};
 	path->loss.pending = false;

@@ -1,29 +1,32 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The way of a datagram, from a socket to the caller:
+ * The receive path of the UDP transport. A datagram must come from a peer's address on its link,
+ * have a valid HMAC and format, and name that peer as its sender. It is then handled by type:
  *
- *   source is a peer's address on this link -> HMAC and format -> sender has that address
- *     -> vector that echoes our incarnation -> not a replay on this link
- *          -> newer than all that came from that peer: kept; what was kept before is dropped if
- *             this one has all rows
- *          -> came by another link before: the newest vector is handed out again for this link
- *     -> vector that does not (sent before the peer heard us, or recorded before we started): one
- *          a peer is kept, the newest, and handed out at a bounded rate; it moves no window
- *     -> blob to this incarnation of ours, each number once
- *     -> answer of a peer's kernel: hb/lan_probe.c
+ * - A heartbeat that echoes our incarnation must not be a replay on its link. If it is the
+ *   peer's newest, it is queued, and replaces queued ones if it has all records. If it has
+ *   already arrived on another link, the newest heartbeat is delivered again for this link.
+ * - A heartbeat that does not echo it (sent before the peer saw us, or recorded before we
+ *   started) advances no window. Only the newest per peer is kept, and these are delivered
+ *   at a limited rate.
+ * - An event message must be addressed to our incarnation, and is accepted only once.
+ * - A probe reply goes to hb/lan_probe.c.
  *
- * What waited in the socket for longer than `timeout` says nothing about now: it moves the
- * windows, but is not handed out. That, and the bound on each drain, is what takes in the backlog
- * of a stall without a storm.
+ * A datagram that waited in the socket for longer than `timeout` is outdated: it advances
+ * the windows but is not delivered. Together with the limit on each drain, this absorbs
+ * the backlog after a stall without a burst of work.
  */
 #include "hb/lan.h"
 #include "util/address.h"
 #include "util/clock.h"
 
-#define DRAIN_MAX	  1024 /* datagrams that one drain looks at */
+#define DRAIN_MAX		 1024 /* Datagrams read per drain. */
 #define UNKNOWN_PEER_INTERVAL_US USEC_PER_SEC
-#define EVENT_MSGS_MAX	  32 /* that wait to be handed out */
-/* Vectors that do not echo our incarnation: so many a timeout and peer. */
+#define EVENT_MSGS_MAX		 32 /* Maximum that can await delivery. */
+/*
+ * Heartbeats that do not echo our incarnation are delivered at most this often per timeout and
+ * peer.
+ */
 #define UNVERIFIED_PER_TIMEOUT 32
 
 static void enqueue_slot(struct udp_queue *q, struct udp_slot *slot)
@@ -56,7 +59,7 @@ static void release_slot(struct hb_udp *udp, struct udp_slot *slot)
 	udp->n_free++;
 }
 
-/* The caller has seen to it that there is a free one. */
+/* The caller has ensured that a slot is free. */
 static struct udp_slot *copy_to_new_slot(struct hb_udp *udp, const struct udp_arrival *a)
 {
 	struct udp_slot *slot = udp->free;
@@ -75,7 +78,7 @@ static bool is_arrival_stale(const struct hb_udp *udp, const struct udp_arrival 
 	return ha_time_since(a->now, a->at) > udp->timeout_us;
 }
 
-/* The vector has all rows, so nothing is missed without those that came before. */
+/* A heartbeat with all records makes earlier ones redundant. */
 static bool has_all_records(const struct hb_udp *udp, const struct heartbeat *v)
 {
 	const struct hb_limits *limits = &udp->limits;
@@ -100,9 +103,9 @@ static bool is_datagram_newer(const struct datagram_id *a, const struct datagram
 	return a->sequence > b->sequence;
 }
 
-/* What does not echo us is of no use once something newer does. */
+/* A heartbeat without our echo is useless once a newer one has the echo. */
 static void drop_superseded_unverified(struct hb_udp *udp, struct udp_peer *peer,
-			    const struct datagram_id *newest)
+				       const struct datagram_id *newest)
 {
 	if (!peer->unverified || is_datagram_newer(&peer->unverified_id, newest))
 		return;
@@ -110,10 +113,11 @@ static void drop_superseded_unverified(struct hb_udp *udp, struct udp_peer *peer
 	peer->unverified = NULL;
 }
 
-static void queue_heartbeat_part(struct hb_udp *udp, struct udp_peer *peer, const struct udp_arrival *a)
+static void queue_heartbeat_part(struct hb_udp *udp, struct udp_peer *peer,
+				 const struct udp_arrival *a)
 {
 	enqueue_slot(&peer->pending, copy_to_new_slot(udp, a));
-	if (udp->decoded.continuation) /* by itself it says nothing */
+	if (udp->decoded.continuation) /* A continuation cannot be delivered again on its own. */
 		return;
 	if (!peer->last) {
 		peer->last = copy_to_new_slot(udp, a);
@@ -135,7 +139,8 @@ static void record_peer_key_and_version(struct hb_udp *udp, struct udp_peer *pee
 		peer->offload = heartbeat_offload_probers(&d->heartbeat.header) != 0;
 }
 
-static void update_arrival_stats(struct hb_udp *udp, struct udp_path *path, const struct udp_arrival *a)
+static void update_arrival_stats(struct hb_udp *udp, struct udp_path *path,
+				 const struct udp_arrival *a)
 {
 	uint64_t gap = ha_time_since(a->at, path->arrived);
 
@@ -143,7 +148,8 @@ static void update_arrival_stats(struct hb_udp *udp, struct udp_path *path, cons
 		path->stats.late++;
 	if (!udp->decoded.continuation)
 		path->offload = heartbeat_offload_probers(&udp->decoded.heartbeat.header) != 0;
-	if (path->arrived.us == 0 || gap >= udp->timeout_us) { /* a loss: it begins anew */
+	/* The link was down, so restart the measurement. */
+	if (path->arrived.us == 0 || gap >= udp->timeout_us) {
 		path->stats.reachable_since = a->at;
 		path->stats.gap_us_max = 0;
 	} else if (gap > path->stats.gap_us_max) {
@@ -153,9 +159,12 @@ static void update_arrival_stats(struct hb_udp *udp, struct udp_path *path, cons
 	rtt_add_sample(&path->rtt, &udp->decoded.heartbeat.header.peer[udp->self], a->at);
 }
 
-/* The vector came by another link before. A link that lags by more than a timeout does not
- * count. */
-static void record_duplicate_heartbeat(struct hb_udp *udp, struct udp_peer *peer, const struct udp_arrival *a)
+/*
+ * The heartbeat has already arrived on another link. A link that lags by more than a timeout does
+ * not count as working.
+ */
+static void record_duplicate_heartbeat(struct hb_udp *udp, struct udp_peer *peer,
+				       const struct udp_arrival *a)
 {
 	const struct hb_decoded *d = &udp->decoded;
 
@@ -171,14 +180,15 @@ static struct heartbeat_id get_heartbeat_id(const struct heartbeat_header *heade
 	return (struct heartbeat_id){header->incarnation, header->sequence, header->stamp};
 }
 
-static bool matches_heartbeat_id(const struct heartbeat_header *header, const struct heartbeat_id *id)
+static bool matches_heartbeat_id(const struct heartbeat_header *header,
+				 const struct heartbeat_id *id)
 {
 	return header->incarnation == id->incarnation && header->sequence == id->sequence &&
 	       header->stamp.us == id->stamp.us;
 }
 
-static void accept_heartbeat_part(struct hb_udp *udp, struct udp_peer *peer, const struct udp_arrival *a,
-		      const struct datagram_id *id)
+static void accept_heartbeat_part(struct hb_udp *udp, struct udp_peer *peer,
+				  const struct udp_arrival *a, const struct datagram_id *id)
 {
 	enum rx_order order = rx_classify_datagram(&peer->newest, id);
 
@@ -205,8 +215,12 @@ static void accept_heartbeat_part(struct hb_udp *udp, struct udp_peer *peer, con
 		queue_heartbeat_part(udp, peer, a);
 }
 
-/* A recording; or the peer has an old state, and hears nobody who could tell it so (P6). */
-static void count_replay_drop(struct hb_udp *udp, struct udp_peer *peer, const struct udp_arrival *a)
+/*
+ * This is a replay, or the peer has an old state and receives from no node that could inform it
+ * (P6).
+ */
+static void count_replay_drop(struct hb_udp *udp, struct udp_peer *peer,
+			      const struct udp_arrival *a)
 {
 	udp->dropped[HB_DROP_REPLAY]++;
 	peer->path[a->link].stats.drop_reason = HB_DROP_REPLAY;
@@ -214,11 +228,13 @@ static void count_replay_drop(struct hb_udp *udp, struct udp_peer *peer, const s
 }
 
 /*
- * In one life of an agent a later beat has a later stamp. If not, another life has the same number:
- * its state is an old copy. It must not be heard, since it learns that from our word of its former
- * life (P6).
+ * Within one incarnation, sequence number and timestamp rise together. If they disagree, the peer
+ * was restarted from an old state directory and reuses an incarnation. Its heartbeats must be
+ * dropped: ours then keep echoing its previous run, by which it detects that it has lost state
+ * (P6).
  */
-static bool is_duplicate_incarnation(const struct udp_peer *peer, const struct datagram_id *id, ha_time stamp)
+static bool is_duplicate_incarnation(const struct udp_peer *peer, const struct datagram_id *id,
+				     ha_time stamp)
 {
 	if (id->incarnation != peer->newest.incarnation || id->sequence == peer->newest.sequence)
 		return false;
@@ -226,14 +242,15 @@ static bool is_duplicate_incarnation(const struct udp_peer *peer, const struct d
 						    : ha_time_before(stamp, peer->newest_stamp);
 }
 
-static void receive_verified_heartbeat(struct hb_udp *udp, struct udp_peer *peer, const struct udp_arrival *a,
-			  const struct datagram_id *id)
+static void receive_verified_heartbeat(struct hb_udp *udp, struct udp_peer *peer,
+				       const struct udp_arrival *a, const struct datagram_id *id)
 {
 	struct udp_path *path = &peer->path[a->link];
 
 	if (is_duplicate_incarnation(peer, id, udp->decoded.heartbeat.header.stamp))
 		peer->duplicate_incarnation = id->incarnation;
-	if (id->incarnation < peer->newest.incarnation || id->incarnation == peer->duplicate_incarnation) {
+	if (id->incarnation < peer->newest.incarnation ||
+	    id->incarnation == peer->duplicate_incarnation) {
 		count_replay_drop(udp, peer, a);
 		return;
 	}
@@ -255,7 +272,10 @@ static void receive_verified_heartbeat(struct hb_udp *udp, struct udp_peer *peer
 	}
 }
 
-/* The peer does not know of this agent: it does not hear it, or takes it for another node. */
+/*
+ * The peer does not echo our incarnation: it does not receive from us, or mistakes us for another
+ * node.
+ */
 static void record_missing_echo(const struct hb_udp *udp, struct hb_link_stats *stats, ha_time at)
 {
 	stats->no_echo_at = at;
@@ -265,9 +285,11 @@ static void record_missing_echo(const struct hb_udp *udp, struct hb_link_stats *
 	stats->dropped_at = at;
 }
 
-/* Recorded datagrams are never newer than the peer's own: the newest one is the one to keep. */
-static void receive_unverified_heartbeat(struct hb_udp *udp, struct udp_peer *peer, const struct udp_arrival *a,
-			    const struct datagram_id *id)
+/*
+ * Keeps only the newest, because a replayed datagram is never newer than the peer's current ones.
+ */
+static void receive_unverified_heartbeat(struct hb_udp *udp, struct udp_peer *peer,
+					 const struct udp_arrival *a, const struct datagram_id *id)
 {
 	enum rx_order order = rx_classify_datagram(&peer->newest, id);
 
@@ -290,7 +312,8 @@ static void receive_unverified_heartbeat(struct hb_udp *udp, struct udp_peer *pe
 	peer->unverified_arrived = a->at;
 }
 
-static void receive_heartbeat(struct hb_udp *udp, struct udp_peer *peer, const struct udp_arrival *a)
+static void receive_heartbeat(struct hb_udp *udp, struct udp_peer *peer,
+			      const struct udp_arrival *a)
 {
 	struct hb_decoded *d = &udp->decoded;
 	const struct datagram_id id = {d->incarnation, d->sequence, d->part};
@@ -298,7 +321,7 @@ static void receive_heartbeat(struct hb_udp *udp, struct udp_peer *peer, const s
 	uint64_t echo;
 
 	if (d->continuation && !matches_heartbeat_id(&d->heartbeat.header, &peer->received_part0))
-		return; /* its part 0 was lost: the rows come again */
+		return; /* Its part 0 was lost. The records will be sent again. */
 	if (d->continuation)
 		*own = peer->echo;
 	echo = own->incarnation;
@@ -308,7 +331,8 @@ static void receive_heartbeat(struct hb_udp *udp, struct udp_peer *peer, const s
 		receive_unverified_heartbeat(udp, peer, a, &id);
 }
 
-static void receive_event_msg(struct hb_udp *udp, struct udp_peer *peer, const struct udp_arrival *a)
+static void receive_event_msg(struct hb_udp *udp, struct udp_peer *peer,
+			      const struct udp_arrival *a)
 {
 	const struct hb_decoded *d = &udp->decoded;
 	const struct datagram_id id = {.incarnation = d->incarnation, .sequence = d->sequence};
@@ -335,8 +359,9 @@ static void receive_event_msg(struct hb_udp *udp, struct udp_peer *peer, const s
 	}
 }
 
-/* The node whose address on this link is the source; NODE_NONE. */
-static uint8_t find_node_by_source(const struct hb_udp *udp, uint8_t link, const union udp_address *source)
+/* Returns the node that has this address on the link, or NODE_NONE. */
+static uint8_t find_node_by_source(const struct hb_udp *udp, uint8_t link,
+				   const union udp_address *source)
 {
 	for (uint8_t n = 0; n < udp->limits.n_nodes; n++) {
 		const struct udp_path *path = &udp->peer[n].path[link];
@@ -347,15 +372,17 @@ static uint8_t find_node_by_source(const struct hb_udp *udp, uint8_t link, const
 	return NODE_NONE;
 }
 
-/* From the address of `node`. */
-static enum hb_drop_reason receive_peer_message(struct hb_udp *udp, uint8_t node, const struct udp_arrival *a)
+/* Processes a datagram that came from the address of `node`. */
+static enum hb_drop_reason receive_peer_message(struct hb_udp *udp, uint8_t node,
+						const struct udp_arrival *a)
 {
 	struct hb_decoded *d = &udp->decoded;
 	struct udp_peer *peer = &udp->peer[node];
-	enum hb_drop_reason reason = hb_wire_decode(&(struct hb_datagram){a->data, a->n}, &udp->limits,
-						 &udp->keys, &udp->records, d);
+	enum hb_drop_reason reason = hb_wire_decode(&(struct hb_datagram){a->data, a->n},
+						    &udp->limits, &udp->keys, &udp->records, d);
 
-	if (reason == HB_OK && d->from != node) /* another node's, or our own, sent back to us */
+	/* It is another node's datagram, or our own, reflected to us. */
+	if (reason == HB_OK && d->from != node)
 		reason = HB_DROP_SENDER;
 	if (reason != HB_OK) {
 		peer->path[a->link].stats.drop_reason = reason;
@@ -369,9 +396,13 @@ static enum hb_drop_reason receive_peer_message(struct hb_udp *udp, uint8_t node
 	return HB_OK;
 }
 
-/* A node that is not where our configuration has it: told, for at most one HMAC a second. */
-static enum hb_drop_reason receive_from_unknown_address(struct hb_udp *udp, const struct udp_arrival *a,
-				     const union udp_address *source)
+/*
+ * Detects a node that sends from an address other than its configured one, for diagnostics. This
+ * costs at most one HMAC per second.
+ */
+static enum hb_drop_reason receive_from_unknown_address(struct hb_udp *udp,
+							const struct udp_arrival *a,
+							const union udp_address *source)
 {
 	struct hb_link_stats *stats;
 	enum hb_drop_reason reason;
@@ -379,7 +410,7 @@ static enum hb_drop_reason receive_from_unknown_address(struct hb_udp *udp, cons
 	if (!ha_time_reached(udp->unknown_peer_at, a->now))
 		return HB_DROP_SENDER;
 	reason = hb_wire_decode(&(struct hb_datagram){a->data, a->n}, &udp->limits, &udp->keys,
-				 &udp->records, &udp->decoded);
+				&udp->records, &udp->decoded);
 	if (reason == HB_OK || reason == HB_DROP_HMAC)
 		udp->unknown_peer_at = ha_time_add(a->now, UNKNOWN_PEER_INTERVAL_US);
 	if (reason != HB_OK || udp->decoded.from == udp->self)
@@ -392,22 +423,23 @@ static enum hb_drop_reason receive_from_unknown_address(struct hb_udp *udp, cons
 }
 
 static enum hb_drop_reason dispatch_datagram(struct hb_udp *udp, const struct udp_arrival *a,
-				     const union udp_address *source)
+					     const union udp_address *source)
 {
 	uint8_t node = find_node_by_source(udp, a->link, source);
 
 	if (node == NODE_NONE)
 		return receive_from_unknown_address(udp, a, source);
 	return hb_is_probe_datagram(a->data, a->n) ? udp_receive_probe_reply(udp, node, a)
-					  : receive_peer_message(udp, node, a);
+						   : receive_peer_message(udp, node, a);
 }
 
 /*
- * When the kernel took the datagram in, on the clock of `now`, but not before `earliest`. The
- * kernel stamps by the wall clock, which may have been stepped since: without that bound, one
- * step would make everything that waits look as old as the step is wide.
+ * Returns when the kernel received the datagram, on the clock of `now`, but no earlier than
+ * `earliest`. The kernel's timestamp uses the wall clock, which may have been stepped since.
+ * Without the bound, a step would make all queued datagrams look that much older.
  */
-static ha_time compute_arrival_time(struct msghdr *message, uint64_t wall_us, ha_time earliest, ha_time now)
+static ha_time compute_arrival_time(struct msghdr *message, uint64_t wall_us, ha_time earliest,
+				    ha_time now)
 {
 	struct cmsghdr *c;
 	struct timespec t;
@@ -436,7 +468,8 @@ void udp_reset_rx_buffer(struct udp_rx_batch *in, unsigned int i)
 }
 
 /* Reads up to `max` datagrams of one link. Returns their number. */
-static unsigned int drain_link_socket(struct hb_udp *udp, uint8_t link, unsigned int max, ha_time now)
+static unsigned int drain_link_socket(struct hb_udp *udp, uint8_t link, unsigned int max,
+				      ha_time now)
 {
 	struct udp_rx_batch *in = &udp->in;
 	int count = recvmmsg(udp->link[link].fd, in->message, max, MSG_DONTWAIT, NULL);
@@ -473,7 +506,7 @@ static unsigned int count_queued_event_msgs(const struct hb_udp *udp)
 	return n;
 }
 
-/* The links take turns, so that a flood on one of them leaves the others their share. */
+/* Reads the links round-robin, so that a flood on one cannot starve the others. */
 static void drain_all_sockets(struct hb_udp *udp, ha_time now)
 {
 	unsigned int left = DRAIN_MAX;
@@ -483,12 +516,13 @@ static void drain_all_sockets(struct hb_udp *udp, ha_time now)
 		more |= (uint8_t)(udp->link[k].fd >= 0 ? 1U << k : 0);
 	while (more && left > 0) {
 		uint8_t k = udp->first_link;
-		unsigned int max = udp->n_free / 2, n; /* one may need two slots */
+		unsigned int max = udp->n_free / 2, n; /* One datagram may need two slots. */
 
 		max = max < RX_BATCH ? max : RX_BATCH;
 		max = max < left ? max : left;
 		if (max == 0 || count_queued_event_msgs(udp) >= EVENT_MSGS_MAX)
-			return; /* the rest waits in the socket until these are handed out */
+			/* The rest stays in the socket until the queued ones are delivered. */
+			return;
 		udp->first_link = (uint8_t)((k + 1) % udp->n_links);
 		if (!(more & 1U << k))
 			continue;
@@ -501,7 +535,7 @@ static void drain_all_sockets(struct hb_udp *udp, ha_time now)
 	}
 }
 
-/* Lets an unverified vector out, if it is time. */
+/* Returns the peer's unverified heartbeat if the rate limit allows it. */
 static struct udp_slot *dequeue_unverified(struct hb_udp *udp, struct udp_peer *peer, ha_time now)
 {
 	struct udp_slot *slot = peer->unverified;
@@ -517,8 +551,9 @@ static struct udp_slot *dequeue_unverified(struct hb_udp *udp, struct udp_peer *
 	return slot;
 }
 
-/* The next message in *ret but for its decoded contents; the bytes to decode, or NULL. */
-static const struct udp_slot *next_slot_to_deliver(struct hb_udp *udp, ha_time now, struct hb_udp_message *ret)
+/* Returns the next slot to decode, or NULL, and sets `link` and `repeated` in *ret. */
+static const struct udp_slot *next_slot_to_deliver(struct hb_udp *udp, ha_time now,
+						   struct hb_udp_message *ret)
 {
 	ret->repeated = false;
 	for (uint8_t n = 0; n < udp->limits.n_nodes; n++) {
@@ -541,9 +576,12 @@ static const struct udp_slot *next_slot_to_deliver(struct hb_udp *udp, ha_time n
 	return udp->delivered;
 }
 
-/* What a lean part left out is that of part 0, which went before. False: the part 0 that went
- * before is of another vector. */
-static bool restore_peer_entries(const struct hb_udp *udp, struct udp_peer *peer, struct hb_decoded *d)
+/*
+ * Completes a continuation with the per-peer entries of the part 0 delivered before it. Returns
+ * false if that part 0 belongs to another heartbeat.
+ */
+static bool restore_peer_entries(const struct hb_udp *udp, struct udp_peer *peer,
+				 struct hb_decoded *d)
 {
 	struct heartbeat *v = &d->heartbeat;
 
@@ -561,11 +599,13 @@ static bool restore_peer_entries(const struct hb_udp *udp, struct udp_peer *peer
 
 static bool decode_slot(struct hb_udp *udp, const struct udp_slot *slot, struct hb_decoded *ret)
 {
-	/* It was decoded when it came in, but perhaps by an older list of objects. */
-	if (wire_decode_authenticated(slot->data, slot->n, &udp->limits, &udp->records, ret) != HB_OK)
+	/* It was decoded on arrival, but the list of objects may have changed since. */
+	if (wire_decode_authenticated(slot->data, slot->n, &udp->limits, &udp->records, ret) !=
+	    HB_OK)
 		return false;
 	ret->key = slot->key;
-	return ret->type != HB_MESSAGE_HEARTBEAT || restore_peer_entries(udp, &udp->peer[ret->from], ret);
+	return ret->type != HB_MESSAGE_HEARTBEAT ||
+	       restore_peer_entries(udp, &udp->peer[ret->from], ret);
 }
 
 int hb_udp_receive(struct hb_udp *udp, ha_time now, struct hb_udp_message *ret)
@@ -584,7 +624,10 @@ int hb_udp_receive(struct hb_udp *udp, ha_time now, struct hb_udp_message *ret)
 		release_slot(udp, udp->delivered);
 		udp->delivered = NULL;
 	}
-	/* Behind the vectors: an answer says whether the agent of the newest one goes on (K11). */
+	/*
+	 * Deliver probe replies after heartbeats: a reply tells whether the agent that sent the
+	 * newest heartbeat is still making progress (K11).
+	 */
 	if (udp_next_probe_reply(udp, ret))
 		return 1;
 	udp->delivering = false;

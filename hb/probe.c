@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Probes of the kernel path and their answers (docs/kernel.md, Datagram). Pure. */
+/* Encodes probes for the BPF responder and decodes its replies (docs/kernel.md, Datagram). Pure. */
 #include "hb/internal.h"
 #include "include/kernel.h"
 #include "util/digest.h"
@@ -10,8 +10,8 @@
 #include "hb/bpf/layout.h"
 #include "hb/bpf/siphash.h"
 
-#define DERIVE_TEXT "holdfast kernel path 1"
-#define SIGNED_WORDS	    (KERNEL_SIGNED_BYTES / 8)
+#define DERIVE_TEXT  "holdfast kernel path 1"
+#define SIGNED_WORDS (KERNEL_SIGNED_BYTES / 8)
 
 _Static_assert(HB_PROBE_BYTES == KERNEL_PROBE_BYTES, "the codec and BPF agree");
 _Static_assert(HB_KEYS_MAX == KERNEL_KEYS_MAX, "the codec and BPF agree");
@@ -38,11 +38,11 @@ static void compute_probe_mac(const uint8_t *data, const uint64_t key[2], __u64 
 	const __u64 k[2] = {key[0], key[1]};
 	__u64 words[SIGNED_WORDS];
 
-	memcpy(words, data, sizeof words); /* `data` may lie anywhere */
+	memcpy(words, data, sizeof words); /* `data` may be unaligned. */
 	siphash_128(words, SIGNED_WORDS, k, ret);
 }
 
-/* All but the MAC. */
+/* All fields except the MAC. */
 struct datagram {
 	uint32_t magic;
 	uint8_t version;
@@ -71,7 +71,8 @@ static void codec_probe_datagram(struct codec *c, struct datagram *d)
 	codec_u8(c, &d->body.flags);
 	codec_zeros(c, 2);
 	for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) {
-		uint64_t v = *numbers[i]; /* of another type than __u64 here and there */
+		/* On some platforms uint64_t and __u64 are different types. */
+		uint64_t v = *numbers[i];
 
 		codec_u64(c, &v);
 		*numbers[i] = v;
@@ -88,7 +89,7 @@ void hb_probe_encode(const struct hb_probe_route *route, const struct bpf_probe_
 		.version = KERNEL_VERSION,
 		.cluster_id = route->cluster_id,
 		.key = keys->id[sign],
-		/* The rest is for the answer. */
+		/* The remaining fields are used only in replies. */
 		.body = {.type = KERNEL_PROBE,
 			 .from = route->from,
 			 .to = route->to,
@@ -108,7 +109,7 @@ void hb_probe_encode(const struct hb_probe_route *route, const struct bpf_probe_
 	__u64 mac[2] = {};
 
 	codec_probe_datagram(&w, &d);
-	/* Without a key the MAC is zero, which nobody accepts. */
+	/* Without a key the MAC is zero, which no peer accepts. */
 	if (keys->n > 0)
 		compute_probe_mac(out, keys->key[sign], mac);
 	memcpy(out + KERNEL_SIGNED_BYTES, mac, sizeof mac);
@@ -130,7 +131,8 @@ static bool is_probe_mac_valid(const uint8_t *data, const uint64_t key[2])
 	return ((mac[0] ^ theirs[0]) | (mac[1] ^ theirs[1])) == 0; /* in constant time */
 }
 
-static enum hb_drop_reason authenticate_probe(const uint8_t *data, uint32_t id, const struct hb_probe_keys *keys)
+static enum hb_drop_reason authenticate_probe(const uint8_t *data, uint32_t id,
+					      const struct hb_probe_keys *keys)
 {
 	for (uint8_t i = 0; i < keys->n; i++) {
 		if (keys->id[i] == id)
@@ -141,8 +143,8 @@ static enum hb_drop_reason authenticate_probe(const uint8_t *data, uint32_t id, 
 
 static bool is_probe_reply_valid(const struct kernel_probe *p)
 {
-	const unsigned int flags =
-		KERNEL_FLAG_GRANT | KERNEL_FLAG_GONE | KERNEL_FLAG_LEASED | KERNEL_FLAG_FIPS_BLOCKED;
+	const unsigned int flags = KERNEL_FLAG_GRANT | KERNEL_FLAG_GONE | KERNEL_FLAG_LEASED |
+				   KERNEL_FLAG_FIPS_BLOCKED;
 
 	return p->type == KERNEL_REPLY && !(p->flags & ~flags) && p->incarnation > 0 &&
 	       wire_is_valid_number(p->incarnation) && wire_is_valid_number(p->stamp) &&
@@ -155,8 +157,9 @@ static bool is_probe_reply_valid(const struct kernel_probe *p)
 }
 
 enum hb_drop_reason hb_probe_decode_reply(const struct hb_datagram *datagram,
-				const struct hb_probe_route *route,
-				const struct hb_probe_keys *keys, struct bpf_probe_reply *ret)
+					  const struct hb_probe_route *route,
+					  const struct hb_probe_keys *keys,
+					  struct bpf_probe_reply *ret)
 {
 	struct codec r = codec_reader(datagram->data, datagram->n);
 	struct datagram d = {};
@@ -181,18 +184,19 @@ enum hb_drop_reason hb_probe_decode_reply(const struct hb_datagram *datagram,
 		return HB_DROP_PROBE;
 	if (r.failed || !is_probe_reply_valid(p))
 		return HB_DROP_FORMAT;
-	*ret = (struct bpf_probe_reply){.incarnation = p->incarnation,
-				     .stamp = {p->stamp},
-				     .from_incarnation = p->to_incarnation,
-				     .token = p->token,
-				     .lease_us = p->lease_us,
-				     .lease_epoch = p->to_lease_epoch,
-				     .progress = p->progress,
-				     .age_us = p->age_us,
-				     .fips_blocked_epoch = p->flags & KERNEL_FLAG_FIPS_BLOCKED ? p->installed : 0,
-				     .from = p->from,
-				     .grant = p->flags & KERNEL_FLAG_GRANT,
-				     .daemon_gone = p->flags & KERNEL_FLAG_GONE,
-				     .lease_valid = p->flags & KERNEL_FLAG_LEASED};
+	*ret = (struct bpf_probe_reply){
+		.incarnation = p->incarnation,
+		.stamp = {p->stamp},
+		.from_incarnation = p->to_incarnation,
+		.token = p->token,
+		.lease_us = p->lease_us,
+		.lease_epoch = p->to_lease_epoch,
+		.progress = p->progress,
+		.age_us = p->age_us,
+		.fips_blocked_epoch = p->flags & KERNEL_FLAG_FIPS_BLOCKED ? p->installed : 0,
+		.from = p->from,
+		.grant = p->flags & KERNEL_FLAG_GRANT,
+		.daemon_gone = p->flags & KERNEL_FLAG_GONE,
+		.lease_valid = p->flags & KERNEL_FLAG_LEASED};
 	return HB_OK;
 }

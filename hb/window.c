@@ -27,7 +27,10 @@ void rx_record_datagram(struct rx_position *s, const struct datagram_id *id)
 	s->parts[id->part / 64] |= (uint64_t)1 << id->part % 64;
 }
 
-/* Moves the window by `step` numbers. Returns how many of those that leave it never came. */
+/*
+ * Advances the window by `step`. Returns the number of sequences that leave it without having
+ * arrived.
+ */
 static uint64_t advance_link_window(struct link_window *w, uint64_t step)
 {
 	uint32_t all = (1U << LINK_WINDOW) - 1;
@@ -48,7 +51,7 @@ static uint64_t advance_link_window(struct link_window *w, uint64_t step)
 }
 
 enum link_order link_window_record_datagram(struct link_window *w, const struct datagram_id *id,
-				 uint64_t *lost)
+					    uint64_t *lost)
 {
 	enum rx_order order = rx_classify_datagram(&w->newest, id);
 	uint64_t age;
@@ -102,7 +105,10 @@ enum rx_order event_window_record_message(struct event_msg_window *w, const stru
 	return RX_NEWER;
 }
 
-/* Only consecutive answers end the state: a link that loses 90 % still delivers single ones. */
+/*
+ * Only consecutive replies end the lossy state, because a link that loses 90 % still delivers
+ * single ones.
+ */
 void probe_loss_record_send(struct probe_loss *loss)
 {
 	loss->missed = (uint8_t)(loss->missed << 1 | loss->pending);

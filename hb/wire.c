@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Datagrams: header, body, HMAC (docs/wire.md). Pure. */
+/*
+ * Encodes and decodes datagrams, which consist of a header, a body and an HMAC (docs/wire.md).
+ * Pure.
+ */
 #include "hb/internal.h"
 #include "util/digest.h"
 
@@ -28,7 +31,7 @@ const char *hb_drop_reason_to_string(enum hb_drop_reason reason)
 }
 
 static void compute_datagram_hmac(const uint8_t key[HB_KEY_BYTES], const uint8_t *data, size_t n,
-		     uint8_t ret[WIRE_MAC_BYTES])
+				  uint8_t ret[WIRE_MAC_BYTES])
 {
 	uint8_t digest[DIGEST_BYTES];
 
@@ -36,7 +39,7 @@ static void compute_datagram_hmac(const uint8_t key[HB_KEY_BYTES], const uint8_t
 	memcpy(ret, digest, WIRE_MAC_BYTES);
 }
 
-/* What stands before the body. */
+/* The datagram header, which precedes the body. */
 struct header {
 	uint32_t magic;
 	uint8_t major, minor;
@@ -59,8 +62,9 @@ static void codec_datagram_header(struct codec *c, struct header *h)
 }
 
 /* Writes header and HMAC around `body_bytes` of body. Returns the datagram's length. */
-static size_t add_header_and_hmac(const struct header *fields, size_t body_bytes, const struct hb_limits *limits,
-		   const struct hb_keys *keys, uint8_t out[HB_DATAGRAM_MAX])
+static size_t add_header_and_hmac(const struct header *fields, size_t body_bytes,
+				  const struct hb_limits *limits, const struct hb_keys *keys,
+				  uint8_t out[HB_DATAGRAM_MAX])
 {
 	size_t signed_bytes = WIRE_HEADER_BYTES + body_bytes;
 	size_t total = signed_bytes + WIRE_MAC_BYTES;
@@ -80,31 +84,32 @@ static size_t add_header_and_hmac(const struct header *fields, size_t body_bytes
 }
 
 size_t hb_wire_encode_heartbeat(const struct heartbeat *v, const struct hb_limits *limits,
-			     const struct hb_keys *keys, struct hb_cursor *cursor,
-			     uint8_t out[HB_DATAGRAM_MAX])
+				const struct hb_keys *keys, struct hb_cursor *cursor,
+				uint8_t out[HB_DATAGRAM_MAX])
 {
 	size_t n = hb_wire_body_encode(v, limits, cursor, out + WIRE_HEADER_BYTES, HB_BODY_MAX);
 	uint8_t major = wire_needs_site_format(&v->header) ? WIRE_MAJOR : WIRE_MAJOR_NO_SITES;
 
-	return add_header_and_hmac(&(struct header){.major = major, .type = HB_MESSAGE_HEARTBEAT}, n, limits, keys,
-		    out);
+	return add_header_and_hmac(&(struct header){.major = major, .type = HB_MESSAGE_HEARTBEAT},
+				   n, limits, keys, out);
 }
 
-/* All but its data, which ends the body. */
-static void codec_event_msg_header(struct codec *c, const struct hb_limits *limits, struct hb_event_msg *msg)
+/* Covers all fields except the payload, which fills the rest of the body. */
+static void codec_event_msg_header(struct codec *c, const struct hb_limits *limits,
+				   struct hb_event_msg *msg)
 {
 	codec_u8(c, &msg->from);
 	wire_codec_bounded_u64(c, &msg->incarnation);
 	wire_codec_bounded_u64(c, &msg->sequence);
-	codec_zeros(c, 2); /* where a vector has its part */
+	codec_zeros(c, 2); /* A heartbeat has its part number here. */
 	codec_u8(c, &msg->to);
 	wire_codec_bounded_u64(c, &msg->to_incarnation);
 	codec_validate(c, msg->from < limits->n_nodes && msg->to < limits->n_nodes &&
-			       msg->incarnation > 0 && msg->to_incarnation > 0);
+				  msg->incarnation > 0 && msg->to_incarnation > 0);
 }
 
 int hb_wire_encode_event_msg(const struct hb_event_msg *msg, const struct hb_limits *limits,
-			const struct hb_keys *keys, uint8_t out[HB_DATAGRAM_MAX])
+			     const struct hb_keys *keys, uint8_t out[HB_DATAGRAM_MAX])
 {
 	struct codec w = codec_writer(out + WIRE_HEADER_BYTES, HB_BODY_MAX);
 
@@ -112,12 +117,13 @@ int hb_wire_encode_event_msg(const struct hb_event_msg *msg, const struct hb_lim
 		return -EMSGSIZE;
 	codec_event_msg_header(&w, limits, codec_unconst(msg));
 	codec_put_bytes(&w, msg->data, msg->n);
-	return (int)add_header_and_hmac(&(struct header){.major = WIRE_MAJOR_NO_SITES, .type = HB_MESSAGE_EVENTS},
-			 HB_BODY_MAX - codec_bytes_left(&w), limits, keys, out);
+	return (int)add_header_and_hmac(
+		&(struct header){.major = WIRE_MAJOR_NO_SITES, .type = HB_MESSAGE_EVENTS},
+		HB_BODY_MAX - codec_bytes_left(&w), limits, keys, out);
 }
 
 static bool decode_event_msg(const uint8_t *data, size_t n, const struct hb_limits *limits,
-		     struct hb_event_msg *ret)
+			     struct hb_event_msg *ret)
 {
 	struct codec r = codec_reader(data, n);
 
@@ -127,8 +133,10 @@ static bool decode_event_msg(const uint8_t *data, size_t n, const struct hb_limi
 	return !r.failed && ret->n <= HB_EVENT_MSG_MAX;
 }
 
-enum hb_drop_reason wire_decode_authenticated(const uint8_t *data, size_t n, const struct hb_limits *limits,
-			   struct heartbeat_records *records, struct hb_decoded *ret)
+enum hb_drop_reason wire_decode_authenticated(const uint8_t *data, size_t n,
+					      const struct hb_limits *limits,
+					      struct heartbeat_records *records,
+					      struct hb_decoded *ret)
 {
 	struct codec r = codec_reader(data, WIRE_HEADER_BYTES);
 	const uint8_t *body = data + WIRE_HEADER_BYTES;
@@ -157,13 +165,13 @@ enum hb_drop_reason wire_decode_authenticated(const uint8_t *data, size_t n, con
 		ret->incarnation = ret->event_msg.incarnation;
 		ret->sequence = ret->event_msg.sequence;
 		return HB_OK;
-	case HB_MESSAGE_PROBE_REPLY: /* has a format of its own */
+	case HB_MESSAGE_PROBE_REPLY: /* Probe replies have their own format. */
 	default:
 		return HB_DROP_FORMAT;
 	}
 }
 
-/* Returns the index, keys->n if there is no such key. */
+/* Returns keys->n if there is no such key. */
 static uint8_t find_key_index(const struct hb_keys *keys, uint32_t id)
 {
 	uint8_t i = 0;
@@ -173,8 +181,8 @@ static uint8_t find_key_index(const struct hb_keys *keys, uint32_t id)
 	return i;
 }
 
-static enum hb_drop_reason check_datagram_header(const struct hb_datagram *d, const struct hb_limits *limits,
-				    struct header *ret)
+static enum hb_drop_reason check_datagram_header(const struct hb_datagram *d,
+						 const struct hb_limits *limits, struct header *ret)
 {
 	struct codec r = codec_reader(d->data, d->n);
 
@@ -183,7 +191,7 @@ static enum hb_drop_reason check_datagram_header(const struct hb_datagram *d, co
 	codec_datagram_header(&r, ret);
 	if (ret->magic != WIRE_MAGIC)
 		return HB_DROP_MAGIC;
-	if (ret->major > WIRE_MAJOR) /* any minor version: what it adds is skipped */
+	if (ret->major > WIRE_MAJOR) /* Any minor version is accepted; its additions are skipped. */
 		return HB_DROP_VERSION;
 	if (ret->major < WIRE_MAJOR_NO_SITES)
 		return HB_DROP_OLD_VERSION;
@@ -192,9 +200,9 @@ static enum hb_drop_reason check_datagram_header(const struct hb_datagram *d, co
 	return ret->cluster_id == limits->cluster_id ? HB_OK : HB_DROP_CLUSTER;
 }
 
-enum hb_drop_reason hb_wire_decode(const struct hb_datagram *datagram, const struct hb_limits *limits,
-			       const struct hb_keys *keys, struct heartbeat_records *records,
-			       struct hb_decoded *ret)
+enum hb_drop_reason hb_wire_decode(const struct hb_datagram *datagram,
+				   const struct hb_limits *limits, const struct hb_keys *keys,
+				   struct heartbeat_records *records, struct hb_decoded *ret)
 {
 	struct header header;
 	enum hb_drop_reason reason = check_datagram_header(datagram, limits, &header);

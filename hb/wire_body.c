@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The body of a vector's datagram: its origin and its sections (docs/wire.md). Pure. */
+/* The body of a heartbeat datagram: its origin and its sections (docs/wire.md). Pure. */
 #include "hb/internal.h"
 
 #include "include/request.h"
 #include "util/hash.h"
 
-/* ---- the sections that every part carries: head, peers, request, answers ---- */
+/* ---- the sections in every part: header, peers, request and replies ---- */
 
 static inline void codec_node_mask(struct codec *c, const struct hb_limits *limits, node_mask *mask)
 {
@@ -13,15 +13,18 @@ static inline void codec_node_mask(struct codec *c, const struct hb_limits *limi
 	codec_validate(c, wire_is_valid_node_mask(*mask, limits));
 }
 
-/* A view is coordinated by one of its members; one without members is none, or was voided (V6). */
+/*
+ * The coordinator of a view must be one of its members. An empty view means that there is none, or
+ * that it was discarded (V6).
+ */
 static inline void codec_view(struct codec *c, const struct hb_limits *limits, struct view *view)
 {
 	wire_codec_bounded_u64(c, &view->epoch);
 	codec_node_mask(c, limits, &view->members);
 	codec_u8(c, &view->coordinator);
-	codec_validate(c, view->members
-			       ? view->epoch != 0 && node_mask_has(view->members, view->coordinator)
-			       : wire_is_node_or_none(view->coordinator, limits));
+	codec_validate(c, view->members ? view->epoch != 0 &&
+						  node_mask_has(view->members, view->coordinator)
+					: wire_is_node_or_none(view->coordinator, limits));
 }
 
 static inline void codec_header_flags(struct codec *c, struct heartbeat_header *header)
@@ -41,16 +44,18 @@ static inline void codec_header_flags(struct codec *c, struct heartbeat_header *
 
 bool wire_needs_site_format(const struct heartbeat_header *header)
 {
-	return header->site_lease_left || header->etcd_ok || cluster_needs_site_format(&header->cluster) ||
+	return header->site_lease_left || header->etcd_ok ||
+	       cluster_needs_site_format(&header->cluster) ||
 	       header->request.kind == REQUEST_SITE_PROMOTE ||
 	       header->request.kind == REQUEST_SITE_DEMOTE;
 }
 
 static inline void codec_heartbeat_header(struct codec *c, const struct hb_limits *limits,
-			     struct heartbeat_header *header)
+					  struct heartbeat_header *header)
 {
 	struct cluster_desired *cluster = &header->cluster;
-	bool sites = c->is_reader ? codec_bytes_left(c) != HB_HEADER_OLD_BYTES : wire_needs_site_format(header);
+	bool sites = c->is_reader ? codec_bytes_left(c) != HB_HEADER_OLD_BYTES
+				  : wire_needs_site_format(header);
 
 	if (!codec_reserve(c, sites ? HB_HEADER_BYTES : HB_HEADER_OLD_BYTES))
 		return;
@@ -76,23 +81,28 @@ static inline void codec_heartbeat_header(struct codec *c, const struct hb_limit
 		header->site_lease_left = 0;
 	codec_cluster_record(c, cluster, sites);
 	codec_validate(c, header->ratio_left_us <= RATIO_TIME_MAX_US &&
-			       wire_is_valid_record_header(&cluster->version, &cluster->request, limits) &&
-			       cluster->mode < CLUSTER_MODE_COUNT_ && cluster->ratio <= RATIO_MAX &&
-			       wire_is_valid_number(cluster->config_generation) &&
-			       cluster->site < SITE_ROLE_COUNT_);
+				  wire_is_valid_record_header(&cluster->version, &cluster->request,
+							      limits) &&
+				  cluster->mode < CLUSTER_MODE_COUNT_ &&
+				  cluster->ratio <= RATIO_MAX &&
+				  wire_is_valid_number(cluster->config_generation) &&
+				  cluster->site < SITE_ROLE_COUNT_);
 	codec_u64(c, &header->desired_digest);
 	codec_u64(c, &header->durable_digest);
 	codec_u64(c, &header->observed_digest);
 	codec_u8(c, &header->mode);
-	/* NODE_MODE_UNKNOWN means never heard: nobody says it of itself. */
+	/* NODE_MODE_UNKNOWN means never seen, which no node reports about itself. */
 	codec_validate(c, header->mode > NODE_MODE_UNKNOWN && header->mode < NODE_MODE_COUNT_);
 	codec_header_flags(c, header);
 	codec_validate(c, sites || !header->etcd_ok);
 }
 
-/* Lean: without the entries, which part 0 has. With many nodes they leave little room for rows. */
+/*
+ * A continuation omits the per-peer entries, which part 0 has. With many nodes they would leave
+ * little space for records.
+ */
 static inline void codec_peer_entries(struct codec *c, const struct hb_limits *limits,
-			      struct heartbeat_header *header, bool continuation)
+				      struct heartbeat_header *header, bool continuation)
 {
 	node_mask reachable = 0, grant = 0;
 
@@ -104,7 +114,7 @@ static inline void codec_peer_entries(struct codec *c, const struct hb_limits *l
 	codec_node_mask(c, limits, &reachable);
 	codec_node_mask(c, limits, &grant);
 	codec_validate(c, header->n_peers > 0 && header->n_peers <= limits->n_nodes &&
-			       (uint64_t)(reachable | grant) >> header->n_peers == 0);
+				  (uint64_t)(reachable | grant) >> header->n_peers == 0);
 	if (c->is_reader ? codec_bytes_left(c) == 0 : continuation)
 		return;
 	for (unsigned int i = 0; !c->failed && i < NODES_MAX && i < header->n_peers; i++) {
@@ -130,7 +140,7 @@ static bool request_has_force_flag(uint8_t kind)
 	       kind == REQUEST_NODE_REBOOT || kind == REQUEST_SITE_PROMOTE;
 }
 
-/* Below `limit`, or 0 if the request does not name it. */
+/* The value must be below `limit`, or 0 if the request does not use this operand. */
 static void codec_request_operand(struct codec *c, bool named, uint16_t *v, unsigned int limit)
 {
 	uint16_t none = 0;
@@ -139,12 +149,12 @@ static void codec_request_operand(struct codec *c, bool named, uint16_t *v, unsi
 	codec_validate(c, *v < (named ? limit : 1));
 }
 
-/* Fields that a request of this kind does not name are sent as 0. */
+/* Fields that a request of this kind does not use are sent as 0. */
 static void codec_request(struct codec *c, const struct hb_limits *limits, struct request *request)
 {
 	enum request_object_type object_type;
 	uint16_t objects;
-	bool force; /* in the place of the ratio */
+	bool force; /* The force flag is stored in the `ratio` field. */
 
 	codec_request_id(c, &request->id);
 	codec_u8(c, &request->kind);
@@ -153,29 +163,39 @@ static void codec_request(struct codec *c, const struct hb_limits *limits, struc
 	force = request_has_force_flag(request->kind);
 	objects = object_type == REQUEST_ON_MONITOR  ? limits->n_monitors
 		  : object_type == REQUEST_ON_VOLUME ? limits->n_volumes
-					  : limits->n_resources;
-	codec_request_operand(c, object_type == REQUEST_ON_GROUP, &request->group, limits->n_groups);
-	codec_request_operand(c, object_type == REQUEST_ON_RESOURCE || object_type == REQUEST_ON_MONITOR || object_type == REQUEST_ON_VOLUME,
-		     &request->object, objects);
-	/* A ratio or time out of range is for the coordinator to answer (ANSWER_BAD_VALUE). */
+						     : limits->n_resources;
+	codec_request_operand(c, object_type == REQUEST_ON_GROUP, &request->group,
+			      limits->n_groups);
+	codec_request_operand(c,
+			      object_type == REQUEST_ON_RESOURCE ||
+				      object_type == REQUEST_ON_MONITOR ||
+				      object_type == REQUEST_ON_VOLUME,
+			      &request->object, objects);
+	/* The coordinator rejects a multiplier or time that is out of range (REPLY_BAD_VALUE). */
 	codec_request_operand(c, force || request->kind == REQUEST_RATIO_SET, &request->ratio,
-		     force ? 2 : UINT16_MAX + 1);
+			      force ? 2 : UINT16_MAX + 1);
 	codec_u64(c, &request->value);
-	/* a person's word about a node is taken where it was said (rule X11): nobody forwards it */
-	codec_validate(c, wire_is_valid_request_id(&request->id, limits) && request->kind != REQUEST_NONE &&
-			       request->kind < REQUEST_KIND_COUNT_ &&
-			       request->kind != REQUEST_FENCE_CONFIRM &&
-			       wire_is_node_or_none(request->target, limits));
+	/*
+	 * An administrator's confirmation that a node is down is handled on the node that received
+	 * it, and is never forwarded (rule X11).
+	 */
+	codec_validate(c, wire_is_valid_request_id(&request->id, limits) &&
+				  request->kind != REQUEST_NONE &&
+				  request->kind < REQUEST_KIND_COUNT_ &&
+				  request->kind != REQUEST_FENCE_CONFIRM &&
+				  wire_is_node_or_none(request->target, limits));
 }
 
-static void codec_request_reply(struct codec *c, const struct hb_limits *limits, struct request_reply *reply)
+static void codec_request_reply(struct codec *c, const struct hb_limits *limits,
+				struct request_reply *reply)
 {
 	codec_request_id(c, &reply->id);
 	codec_u8(c, &reply->code);
-	codec_validate(c, wire_is_valid_request_id(&reply->id, limits) && reply->code < REPLY_CODE_COUNT_);
+	codec_validate(c, wire_is_valid_request_id(&reply->id, limits) &&
+				  reply->code < REPLY_CODE_COUNT_);
 }
 
-/* With very many nodes the answers make room for the largest row. */
+/* With very many nodes, fewer replies are sent so that the largest record still fits. */
 static unsigned int max_replies_per_part(const struct heartbeat_header *header)
 {
 	size_t used = WIRE_ORIGIN_BYTES + SECTION_BYTES + HB_HEADER_BYTES + SECTION_BYTES +
@@ -189,9 +209,9 @@ static unsigned int max_replies_per_part(const struct heartbeat_header *header)
 	return n < HB_REPLIES_PER_PART ? (unsigned int)n : HB_REPLIES_PER_PART;
 }
 
-/* Answers that do not fit take turns from one part to the next. */
+/* Replies that do not fit are sent in later parts, in rotation. */
 static void encode_replies(struct codec *c, const struct heartbeat_header *header,
-			const struct hb_limits *limits, struct hb_cursor *cursor)
+			   const struct hb_limits *limits, struct hb_cursor *cursor)
 {
 	unsigned int max = max_replies_per_part(header),
 		     i = cursor->reply < header->n_replies ? cursor->reply : 0;
@@ -208,7 +228,8 @@ static void encode_replies(struct codec *c, const struct heartbeat_header *heade
 		cursor->reply = end < header->n_replies ? (uint8_t)end : 0;
 }
 
-static void decode_replies(struct codec *c, const struct hb_limits *limits, struct heartbeat_header *ret)
+static void decode_replies(struct codec *c, const struct hb_limits *limits,
+			   struct heartbeat_header *ret)
 {
 	size_t n = codec_bytes_left(c) / WIRE_REPLY_BYTES;
 
@@ -218,9 +239,11 @@ static void decode_replies(struct codec *c, const struct hb_limits *limits, stru
 	ret->n_replies = c->failed ? 0 : (uint8_t)n;
 }
 
-/* Head, peers, request and answers from cursor->answer on. */
-static _codec_fast_ void encode_header_sections(struct codec *c, const struct heartbeat_header *header,
-				       const struct hb_limits *limits, struct hb_cursor *cursor)
+/* Encodes the header, peers and request, and the replies from cursor->reply on. */
+static _codec_fast_ void encode_header_sections(struct codec *c,
+						const struct heartbeat_header *header,
+						const struct hb_limits *limits,
+						struct hb_cursor *cursor)
 {
 	struct codec w = codec_writer(c->at, codec_bytes_left(c));
 	struct heartbeat_header *source = codec_unconst(header);
@@ -241,12 +264,14 @@ static _codec_fast_ void encode_header_sections(struct codec *c, const struct he
 	c->failed = c->failed || w.failed;
 }
 
-/* What names a node must name one that there is, for the sender too. */
-static bool are_node_ids_in_range(const struct heartbeat_header *header, const struct hb_limits *limits)
+/* Every node ID in the header must be within `limits`. */
+static bool are_node_ids_in_range(const struct heartbeat_header *header,
+				  const struct hb_limits *limits)
 {
-	return wire_is_valid_node_mask(header->accepted.members | header->installed.members | header->proposed |
-				       header->quarantined | header->released,
-			       limits) &&
+	return wire_is_valid_node_mask(header->accepted.members | header->installed.members |
+					       header->proposed | header->quarantined |
+					       header->released,
+				       limits) &&
 	       wire_is_node_or_none(header->accepted.coordinator, limits) &&
 	       wire_is_node_or_none(header->installed.coordinator, limits) &&
 	       wire_is_valid_request_id(&header->cluster.request, limits);
@@ -259,8 +284,12 @@ static void restrict_view_to_our_nodes(struct view *view, const struct hb_limits
 		view->coordinator = NODE_NONE;
 }
 
-/* A sender with more or fewer nodes: of what it says only those count that are here too (J1). */
-static void restrict_header_to_our_nodes(struct heartbeat_header *header, const struct hb_limits *limits)
+/*
+ * The sender has more or fewer nodes than we do, so only information about nodes that we also have
+ * is kept (J1).
+ */
+static void restrict_header_to_our_nodes(struct heartbeat_header *header,
+					 const struct hb_limits *limits)
 {
 	if (limits->n_nodes < NODES_MAX) {
 		restrict_view_to_our_nodes(&header->accepted, limits);
@@ -270,7 +299,8 @@ static void restrict_header_to_our_nodes(struct heartbeat_header *header, const 
 	header->cluster.request.node = NODE_NONE;
 }
 
-static bool validate_header_node_ids(struct heartbeat_header *header, const struct hb_limits *limits)
+static bool validate_header_node_ids(struct heartbeat_header *header,
+				     const struct hb_limits *limits)
 {
 	const struct hb_limits own = {.n_nodes = header->n_peers};
 
@@ -281,9 +311,10 @@ static bool validate_header_node_ids(struct heartbeat_header *header, const stru
 	return true;
 }
 
-/* Reads one section: head, peers, request or answers. */
+/* Decodes one header, peers, request or replies section. */
 static _codec_fast_ bool decode_header_section(const uint8_t *data, size_t n, unsigned int type,
-				       const struct hb_limits *limits, struct heartbeat_header *ret)
+					       const struct hb_limits *limits,
+					       struct heartbeat_header *ret)
 {
 	const struct hb_limits any = {.n_nodes = NODES_MAX};
 	struct codec r = codec_reader(data, n);
@@ -306,10 +337,10 @@ static _codec_fast_ bool decode_header_section(const uint8_t *data, size_t n, un
 	return !r.failed && codec_bytes_left(&r) == 0;
 }
 
-/* ---- the sections of rows: groups, resources, nodes, monitors, fences, volumes ---- */
+/* ---- record sections: groups, resources, nodes, monitors, fences, volumes ---- */
 
 static inline void codec_group_entry(struct codec *c, const struct hb_limits *limits,
-			      struct group_desired *desired, struct group_observed *observed)
+				     struct group_desired *desired, struct group_observed *observed)
 {
 	struct codec_bits flags;
 	unsigned int resources;
@@ -330,12 +361,15 @@ static inline void codec_group_entry(struct codec *c, const struct hb_limits *li
 	codec_bits_u8(c, &flags, 2, &observed->unmanaged);
 	codec_bits_end(c, &flags);
 	codec_validate(c, resources <= limits->n_resources &&
-			       wire_is_valid_record_header(&desired->version, &desired->request, limits) &&
-			       desired->target_state < TARGET_STATE_COUNT_ && desired->cause < CAUSE_COUNT_ &&
-			       wire_is_node_or_none(desired->owner, limits) &&
-			       wire_is_node_or_none(desired->target, limits) &&
-			       observed->state < GROUP_STATE_COUNT_ &&
-			       observed->unmet_prereq < PREREQ_COUNT_ && observed->unmanaged < UNMANAGED_COUNT_);
+				  wire_is_valid_record_header(&desired->version, &desired->request,
+							      limits) &&
+				  desired->target_state < TARGET_STATE_COUNT_ &&
+				  desired->cause < CAUSE_COUNT_ &&
+				  wire_is_node_or_none(desired->owner, limits) &&
+				  wire_is_node_or_none(desired->target, limits) &&
+				  observed->state < GROUP_STATE_COUNT_ &&
+				  observed->unmet_prereq < PREREQ_COUNT_ &&
+				  observed->unmanaged < UNMANAGED_COUNT_);
 }
 
 static inline void codec_resource_entry(struct codec *c, struct resource_observed *observed)
@@ -348,20 +382,22 @@ static inline void codec_resource_entry(struct codec *c, struct resource_observe
 }
 
 static inline void codec_node_entry(struct codec *c, const struct hb_limits *limits,
-			     struct node_desired *desired)
+				    struct node_desired *desired)
 {
 	if (!codec_reserve(c, RECORD_HEADER_BYTES + 10))
 		return;
 	codec_node_record(c, desired);
-	codec_validate(c, wire_is_valid_record_header(&desired->version, &desired->request, limits) &&
+	codec_validate(c,
+		       wire_is_valid_record_header(&desired->version, &desired->request, limits) &&
 			       wire_is_valid_number(desired->incarnation) &&
 			       desired->target_state < TARGET_STATE_COUNT_ &&
 			       desired->power < POWER_ACTION_COUNT_);
 }
 
-/* Most monitors are well and were never suspended: one byte each. */
+/* Most monitors are healthy and were never suspended, and take only one byte. */
 static inline void codec_monitor_entry(struct codec *c, const struct hb_limits *limits,
-				struct monitor_desired *desired, struct monitor_observed *observed)
+				       struct monitor_desired *desired,
+				       struct monitor_observed *observed)
 {
 	bool counts = !c->is_reader && (observed->restarts || observed->failovers);
 	bool written = !c->is_reader && desired->version.epoch;
@@ -385,24 +421,29 @@ static inline void codec_monitor_entry(struct codec *c, const struct hb_limits *
 	}
 	if (written && codec_reserve(c, RECORD_HEADER_BYTES + 8)) {
 		codec_monitor_record(c, desired);
-		codec_validate(c,
-			    desired->version.epoch &&
-				    wire_is_valid_record_header(&desired->version, &desired->request, limits) &&
-				    wire_is_valid_node_mask(desired->suspended | desired->failing, limits));
+		codec_validate(c, desired->version.epoch &&
+					  wire_is_valid_record_header(&desired->version,
+								      &desired->request, limits) &&
+					  wire_is_valid_node_mask(
+						  desired->suspended | desired->failing, limits));
 	}
 }
 
-/* NODE_NONE and epoch 0 go together; a row that has but one of them goes out, to be refused. */
+/*
+ * NODE_NONE and epoch 0 belong together. A record with only one of them is still encoded, so that
+ * the receiver rejects it.
+ */
 static bool has_fence_request(const struct fence_target_record *record)
 {
 	return record->executor != NODE_NONE || record->executor_epoch;
 }
 
-/* An order names a node and the epoch of a view; what says nothing is not there. */
+/* A fence request names a node and the epoch of a view. Unset parts of the record are omitted. */
 static inline void codec_fence_entry(struct codec *c, const struct hb_limits *limits,
-			      struct fence_target_record *record)
+				     struct fence_target_record *record)
 {
-	bool ordered = !c->is_reader && has_fence_request(record), off = !c->is_reader && record->off_incarnation;
+	bool ordered = !c->is_reader && has_fence_request(record),
+	     off = !c->is_reader && record->off_incarnation;
 	struct codec_bits flags = codec_bits_begin(c);
 
 	if (c->is_reader)
@@ -426,7 +467,8 @@ static inline void codec_fence_entry(struct codec *c, const struct hb_limits *li
 }
 
 static inline void codec_volume_entry(struct codec *c, const struct hb_limits *limits,
-			       struct volume_desired *desired, struct volume_observed *observed)
+				      struct volume_desired *desired,
+				      struct volume_observed *observed)
 {
 	struct codec_bits flags;
 
@@ -438,25 +480,30 @@ static inline void codec_volume_entry(struct codec *c, const struct hb_limits *l
 	codec_u32(c, &observed->in_sync);
 	codec_u8(c, &observed->percent);
 	flags = codec_bits_begin(c);
-	_Static_assert(REPLICA_STATE_COUNT_ <= 8 && MAYBE_STALE_COUNT_ <= 4, "three and two bits do");
+	_Static_assert(REPLICA_STATE_COUNT_ <= 8 && MAYBE_STALE_COUNT_ <= 4,
+		       "three and two bits do");
 	codec_bits_u8(c, &flags, 3, &observed->replica_state);
 	codec_bits_u8(c, &flags, 2, &observed->maybe_stale);
 	codec_bits_end(c, &flags);
-	codec_validate(c, wire_is_valid_record_header(&desired->version, &desired->request, limits) &&
-			       wire_is_valid_node_mask(desired->up_to_date | observed->in_sync, limits) &&
-			       wire_is_node_or_none(desired->last_owner, limits) &&
-			       wire_is_valid_number(desired->report_seq) && observed->percent <= 100 &&
-			       observed->replica_state < REPLICA_STATE_COUNT_ && observed->maybe_stale < MAYBE_STALE_COUNT_);
+	codec_validate(
+		c,
+		wire_is_valid_record_header(&desired->version, &desired->request, limits) &&
+			wire_is_valid_node_mask(desired->up_to_date | observed->in_sync, limits) &&
+			wire_is_node_or_none(desired->last_owner, limits) &&
+			wire_is_valid_number(desired->report_seq) && observed->percent <= 100 &&
+			observed->replica_state < REPLICA_STATE_COUNT_ &&
+			observed->maybe_stale < MAYBE_STALE_COUNT_);
 }
 
-/* A row of a vector; a reader's rows lie in the memory that its caller gave it. */
-static inline void codec_record_by_type(struct codec *c, enum wire_section type, const struct hb_limits *limits,
-			    const struct heartbeat *v, unsigned int i)
+/* When decoding, the record is stored in the buffer that the caller provided. */
+static inline void codec_record_by_type(struct codec *c, enum wire_section type,
+					const struct hb_limits *limits, const struct heartbeat *v,
+					unsigned int i)
 {
 	switch ((unsigned int)type) {
 	case SECTION_GROUPS:
 		codec_group_entry(c, limits, codec_unconst(&v->desired_groups[i]),
-			   codec_unconst(&v->observed_groups[i]));
+				  codec_unconst(&v->observed_groups[i]));
 		break;
 	case SECTION_RESOURCES:
 		codec_resource_entry(c, codec_unconst(&v->observed_resources[i]));
@@ -466,11 +513,11 @@ static inline void codec_record_by_type(struct codec *c, enum wire_section type,
 		break;
 	case SECTION_MONITORS:
 		codec_monitor_entry(c, limits, codec_unconst(&v->desired_monitors[i]),
-			     codec_unconst(&v->observed_monitors[i]));
+				    codec_unconst(&v->observed_monitors[i]));
 		break;
 	case SECTION_VOLUMES:
 		codec_volume_entry(c, limits, codec_unconst(&v->desired_volumes[i]),
-			    codec_unconst(&v->observed_volumes[i]));
+				   codec_unconst(&v->observed_volumes[i]));
 		break;
 	case SECTION_FENCES:
 	default:
@@ -478,26 +525,30 @@ static inline void codec_record_by_type(struct codec *c, enum wire_section type,
 	}
 }
 
-/* Whether any fence row says something: else none is sent. */
+/* The fence section is sent only if some record in it is not empty. */
 static bool has_fence_information(const struct heartbeat *v)
 {
 	for (unsigned int i = 0; i < v->n_fences; i++) {
 		const struct fence_target_record *record = &v->fences[i];
 
-		if (record->state || record->check || record->off_incarnation || has_fence_request(record))
+		if (record->state || record->check || record->off_incarnation ||
+		    has_fence_request(record))
 			return true;
 	}
 	return false;
 }
 
-/* Where a vector says which rows it has, and how many there may be. */
+/*
+ * Points to the first index and the count of a section's records in a heartbeat, and gives their
+ * limit.
+ */
 struct range {
 	uint16_t *first, *n;
 	uint16_t limit;
 };
 
 static struct range get_section_range(enum wire_section type, const struct hb_limits *limits,
-			     struct heartbeat *v)
+				      struct heartbeat *v)
 {
 	switch ((unsigned int)type) {
 	case SECTION_GROUPS:
@@ -516,27 +567,27 @@ static struct range get_section_range(enum wire_section type, const struct hb_li
 	}
 }
 
-/* How many rows a section has. */
 static unsigned int count_section_records(enum wire_section type, const struct hb_limits *limits,
-				   const struct heartbeat *v)
+					  const struct heartbeat *v)
 {
 	return type == SECTION_FENCES && !has_fence_information(v)
 		       ? 0
 		       : *get_section_range(type, limits, codec_unconst(v)).n;
 }
 
-/* The first row from `i` on that is wanted, or `n`. */
-static unsigned int next_selected_record(const struct hb_record_set *only, enum wire_section type, unsigned int i,
-			     unsigned int n)
+/* Returns the first selected record from `i` on, or `n`. */
+static unsigned int next_selected_record(const struct hb_record_set *only, enum wire_section type,
+					 unsigned int i, unsigned int n)
 {
 	while (only && i < n && !(only->bits[type - SECTION_GROUPS][i / 64] & 1ULL << i % 64))
 		i++;
 	return i;
 }
 
-/* One section of rows, as far as it fits. True when all of them are written. */
-static inline bool encode_record_section(struct codec *c, enum wire_section type, const struct hb_limits *limits,
-			    const struct heartbeat *v, struct hb_cursor *cursor)
+/* Encodes as many records of one section as fit. Returns true if all were written. */
+static inline bool encode_record_section(struct codec *c, enum wire_section type,
+					 const struct hb_limits *limits, const struct heartbeat *v,
+					 struct hb_cursor *cursor)
 {
 	struct range range = get_section_range(type, limits, codec_unconst(v));
 	unsigned int n = count_section_records(type, limits, v);
@@ -558,17 +609,18 @@ static inline bool encode_record_section(struct codec *c, enum wire_section type
 			break;
 		}
 	}
-	if (i == first) /* not one */
+	if (i == first) /* Not even one record fits. */
 		return false;
 	wire_section_end(&w, length);
 	*c = w;
-	cursor->record = (uint16_t)next_selected_record(cursor->only, type, i, n); /* a part has no gap */
+	/* The records of a section in one part are contiguous. */
+	cursor->record = (uint16_t)next_selected_record(cursor->only, type, i, n);
 	return cursor->record >= n;
 }
 
-/* Of a row's intent; NULL: it has none. */
-static const struct record_version *get_record_version(enum wire_section type, const struct heartbeat *v,
-					unsigned int i)
+/* Returns the version of the record's desired state, or NULL if it has none. */
+static const struct record_version *get_record_version(enum wire_section type,
+						       const struct heartbeat *v, unsigned int i)
 {
 	switch ((unsigned int)type) {
 	case SECTION_GROUPS:
@@ -584,11 +636,17 @@ static const struct record_version *get_record_version(enum wire_section type, c
 	}
 }
 
-/* A hash of what in row `i` is this node's to tell: its own state, and an intent that it wrote. */
+/*
+ * Hashes the part of record `i` that this node is the source of: its observed state, and the
+ * desired state if this node wrote it.
+ */
 static uint32_t hash_own_record_part(enum wire_section type, const struct hb_limits *limits,
-			      const struct heartbeat *v, unsigned int i)
+				     const struct heartbeat *v, unsigned int i)
 {
-	/* in rows that begin with the intent: how many bytes of the node's own state follow it */
+	/*
+	 * For records that start with the desired state: the size of the observed state that
+	 * follows.
+	 */
 	static const size_t own[SECTION_END_] = {[SECTION_GROUPS] = 11, [SECTION_VOLUMES] = 22};
 	const struct record_version *version = get_record_version(type, v, i);
 	const struct view *view = &v->header.installed;
@@ -598,8 +656,8 @@ static uint32_t hash_own_record_part(enum wire_section type, const struct hb_lim
 
 	codec_record_by_type(&w, type, limits, v, i);
 	n = (size_t)(w.at - record);
-	if (version &&
-	    !(view->epoch && view->coordinator == v->header.node && version->epoch == view->epoch)) {
+	if (version && !(view->epoch && view->coordinator == v->header.node &&
+			 version->epoch == view->epoch)) {
 		if (type == SECTION_MONITORS)
 			n -= version->epoch ? RECORD_HEADER_BYTES + 8 : 0;
 		else
@@ -608,8 +666,8 @@ static uint32_t hash_own_record_part(enum wire_section type, const struct hb_lim
 	return (uint32_t)hash64(HASH64_INIT, record + from, n - from);
 }
 
-static inline void decode_records(struct codec *c, enum wire_section type, const struct hb_limits *limits,
-			    struct heartbeat *ret)
+static inline void decode_records(struct codec *c, enum wire_section type,
+				  const struct hb_limits *limits, struct heartbeat *ret)
 {
 	struct range range = get_section_range(type, limits, ret);
 	unsigned int max, n = 0;
@@ -622,28 +680,31 @@ static inline void decode_records(struct codec *c, enum wire_section type, const
 	*range.n = (uint16_t)n;
 }
 
-/* As many rows as fit; advances the cursor. */
+/* Encodes as many records as fit, and advances the cursor. */
 static _codec_fast_ void encode_record_sections(struct codec *c, const struct heartbeat *v,
-				       const struct hb_limits *limits, struct hb_cursor *cursor)
+						const struct hb_limits *limits,
+						struct hb_cursor *cursor)
 {
 	struct codec w = codec_writer(c->at, codec_bytes_left(c));
 
 	if (cursor->section < SECTION_GROUPS)
 		cursor->section = SECTION_GROUPS;
-	while (cursor->section < SECTION_END_ && encode_record_section(&w, cursor->section, limits, v, cursor)) {
+	while (cursor->section < SECTION_END_ &&
+	       encode_record_section(&w, cursor->section, limits, v, cursor)) {
 		cursor->section++;
 		cursor->record = 0;
 	}
 	c->at = w.at;
 }
 
-/* One section of rows, into the memory that *ret points to. */
+/* Decodes one section into the record buffers that *ret points to. */
 static _codec_fast_ bool decode_record_section(const uint8_t *data, size_t n, unsigned int type,
-				       const struct hb_limits *limits, struct heartbeat *ret)
+					       const struct hb_limits *limits,
+					       struct heartbeat *ret)
 {
 	struct codec r = codec_reader(data, n);
 
-	/* Constants, so that the compiler makes a loop of its own for each kind of rows. */
+	/* Passing constants lets the compiler generate a specialized loop for each record type. */
 	if (type == SECTION_GROUPS)
 		decode_records(&r, SECTION_GROUPS, limits, ret);
 	else if (type == SECTION_RESOURCES)
@@ -657,10 +718,11 @@ static _codec_fast_ bool decode_record_section(const uint8_t *data, size_t n, un
 
 /* ---- the whole body ---- */
 
-/* Each part has room for at least one row of any kind, so that a cursor always advances. */
+/* Each part has space for at least one record of any type, so the cursor always advances. */
 _Static_assert(HB_BODY_MAX - WIRE_ORIGIN_BYTES - (SECTION_BYTES + HB_HEADER_BYTES) -
 			       (SECTION_BYTES + PEERS_FIXED_BYTES + NODES_MAX * PEER_BYTES) -
-			       (SECTION_BYTES + REQUEST_BYTES) - (SECTION_BYTES + WIRE_REPLY_BYTES) >=
+			       (SECTION_BYTES + REQUEST_BYTES) -
+			       (SECTION_BYTES + WIRE_REPLY_BYTES) >=
 		       SECTION_BYTES + RECORDS_FIXED_BYTES + GROUP_RECORD_MAX,
 	       "the largest head, one answer and one row fit");
 
@@ -670,10 +732,14 @@ static void codec_body_origin(struct codec *c, struct heartbeat_header *header, 
 	wire_codec_bounded_u64(c, &header->incarnation);
 	wire_codec_bounded_u64(c, &header->sequence);
 	codec_u16(c, part);
-	codec_validate(c, header->incarnation > 0 && *part < HB_PARTS_MAX); /* 0: never heard */
+	/* Incarnation 0 is reserved for a node that was never seen. */
+	codec_validate(c, header->incarnation > 0 && *part < HB_PARTS_MAX);
 }
 
-/* The entries of very many nodes leave no room for this section beside the largest row. */
+/*
+ * With very many nodes this section is omitted, because it would not fit together with the largest
+ * record.
+ */
 static size_t mac_section_size(const struct heartbeat_header *header)
 {
 	if (header->macs.n == 0 || header->n_peers > NODES_MAX / 2)
@@ -730,7 +796,10 @@ bool wire_is_continuation(const uint8_t *body, size_t n)
 	return codec_get_u8(&c) == SECTION_PEERS && codec_get_u16(&c) == PEERS_FIXED_BYTES;
 }
 
-/* Sections with indexes, which mean other things if the sender has other objects (rule C3). */
+/*
+ * The indexes in these sections refer to different objects if the sender's configuration differs
+ * (rule C3).
+ */
 static bool section_has_object_indexes(unsigned int type)
 {
 	return type == SECTION_REQUEST || type == SECTION_GROUPS || type == SECTION_RESOURCES ||
@@ -738,12 +807,14 @@ static bool section_has_object_indexes(unsigned int type)
 }
 
 static bool decode_section(const uint8_t *data, size_t n, unsigned int type,
-			const struct hb_limits *limits, struct heartbeat *ret)
+			   const struct hb_limits *limits, struct heartbeat *ret)
 {
 	if (type == SECTION_MACS)
 		return decode_mac_section(data, n, &ret->header);
-	/* The head comes first, or the vector is refused in the end. Higher types are of a newer
-	 * minor version. */
+	/*
+	 * Skip sections of a newer minor version, and those that depend on nodes or objects that
+	 * differ from ours. The header must come first, or the heartbeat is rejected at the end.
+	 */
 	if (type >= SECTION_END_ ||
 	    (type > SECTION_PEERS && ret->header.n_peers != limits->n_nodes) ||
 	    (section_has_object_indexes(type) && ret->header.objects_hash != limits->objects_hash))
@@ -752,8 +823,12 @@ static bool decode_section(const uint8_t *data, size_t n, unsigned int type,
 				     : decode_record_section(data, n, type, limits, ret);
 }
 
-/* Section types ascend: that finds repeated ones, and lets a newer minor version append its own. */
-static bool decode_all_sections(struct codec *c, const struct hb_limits *limits, struct heartbeat *ret)
+/*
+ * Section types must ascend. That detects duplicates, and lets a newer minor version append its own
+ * sections.
+ */
+static bool decode_all_sections(struct codec *c, const struct hb_limits *limits,
+				struct heartbeat *ret)
 {
 	const unsigned int needed = 1U << SECTION_HEADER | 1U << SECTION_PEERS;
 	unsigned int last = 0, seen = 0;
@@ -802,13 +877,14 @@ _codec_fast_ bool hb_wire_body_decode(const uint8_t *data, size_t n, const struc
 	return decode_all_sections(&c, limits, ret) && (part > 0 || !wire_is_continuation(data, n));
 }
 
-/* ---- which rows go to whom ---- */
+/* ---- choosing the records for each recipient ---- */
 
 /*
- * Which rows of a vector go to whom. Each part repeats the head, so with many nodes there is little
- * room for rows beside it, and all rows of all nodes to all nodes are more than they can take in.
- * So who lacks rows gets all; others get what has changed, at once and with the next beats; and all
- * rows go round, a part with each beat, for what was lost all the same. Pure.
+ * Each part repeats the header, so with many nodes little space is left for records, and sending
+ * all records to all nodes would overload them. Peers that lack records therefore get all of them.
+ * The others get changed records, immediately and with the next few heartbeats. In addition, each
+ * periodic heartbeat carries one part of a rotation through all records, which repairs any
+ * remaining loss. Pure.
  */
 
 enum stage { STAGE_FULL, STAGE_CHANGED, STAGE_ROTATION, STAGE_END_ };
@@ -820,8 +896,8 @@ static bool is_record_set_empty(const struct hb_record_set *records)
 	return memcmp(records, &none, sizeof none) == 0;
 }
 
-static void mark_changed_in_section(struct hb_tx_state *t, enum wire_section type, const struct heartbeat *v,
-			 const struct hb_limits *limits)
+static void mark_changed_in_section(struct hb_tx_state *t, enum wire_section type,
+				    const struct heartbeat *v, const struct hb_limits *limits)
 {
 	unsigned int s = type - SECTION_GROUPS, n = count_section_records(type, limits, v);
 
@@ -837,14 +913,14 @@ static void mark_changed_in_section(struct hb_tx_state *t, enum wire_section typ
 }
 
 static void track_changed_records(struct hb_tx_state *t, const struct heartbeat *v,
-			 const struct hb_limits *limits)
+				  const struct hb_limits *limits)
 {
 	const struct heartbeat_header *h = &v->header;
 	uint64_t digest =
 		hash64_mix(hash64_mix(h->desired_digest, h->observed_digest), h->installed.epoch);
 
 	for (unsigned int type = SECTION_GROUPS; type < SECTION_END_; type++)
-		/* no digest covers the fence rows; they are few */
+		/* No digest covers the fence records, but there are few of them. */
 		if (type == SECTION_FENCES || digest != t->digest || !t->initialized)
 			mark_changed_in_section(t, type, v, limits);
 	t->digest = digest;
@@ -856,10 +932,10 @@ static void track_changed_records(struct hb_tx_state *t, const struct heartbeat 
 				t->recent.bits[s][i] |= t->changed[b].bits[s][i];
 }
 
-void hb_tx_plan_heartbeat(struct hb_tx_state *t, const struct heartbeat *v, const struct hb_limits *limits,
-		   const struct hb_tx_targets *targets)
+void hb_tx_plan_heartbeat(struct hb_tx_state *t, const struct heartbeat *v,
+			  const struct hb_limits *limits, const struct hb_tx_targets *targets)
 {
-	/* one part is the least that anybody gets */
+	/* If all records fit into one part, every peer gets them all. */
 	node_mask full = t->fits_one_part ? targets->to : targets->to & targets->full;
 	node_mask others = targets->to & ~full;
 	bool changed = false;
@@ -880,7 +956,7 @@ void hb_tx_plan_heartbeat(struct hb_tx_state *t, const struct heartbeat *v, cons
 	t->changed[t->period] = (struct hb_record_set){};
 }
 
-/* The part that was made last ended the stage. */
+/* Returns true if the last part completed the current stage. */
 static bool is_tx_stage_finished(struct hb_tx_state *t)
 {
 	const struct hb_cursor *c = t->stage == STAGE_ROTATION ? &t->rotation : &t->parts;
@@ -901,7 +977,8 @@ struct hb_cursor *hb_tx_next_part(struct hb_tx_state *t, node_mask *ret_to)
 
 	while (t->stage < STAGE_END_ && (!t->to[t->stage] || is_tx_stage_finished(t))) {
 		if (t->stage == STAGE_FULL)
-			t->part = 0; /* the other receivers count parts from here */
+			/* The remaining stages go to other peers, whose part numbers start at 0. */
+			t->part = 0;
 		t->stage++;
 		t->n = 0;
 	}

@@ -3,9 +3,9 @@
 #define HF_CHANNEL_H
 
 /*
- * The channel between agents: `holdfast-channel`, a process of its own that the agent starts. It
- * carries Varlink connections to the agents of other nodes through TLS 1.3 with keys derived from
- * the cluster key. docs/channel.md describes it.
+ * Interface of `holdfast-channel`, the node proxy that the agent starts as a separate process. It
+ * forwards Varlink connections to the agents of other nodes over TLS 1.3, with keys derived from
+ * the cluster key. See docs/channel.md.
  */
 
 #include "include/cluster.h"
@@ -14,20 +14,23 @@
 
 #include <sys/socket.h>
 
-#define PROXY_PROGRAM	     "holdfast-channel"
+#define PROXY_PROGRAM	   "holdfast-channel"
 #define PROXY_SECRET_BYTES 32
 #define PROXY_SECRETS_MAX  2
-#define PROXY_PATH_SIZE    108 /* of a Unix socket */
+#define PROXY_PATH_SIZE	   108 /* Size of a Unix socket path. */
 #define PROXY_GROUP_SIZE   64
 
-/* All that the channel knows of a cluster key: the key itself cannot be had from it. */
+/*
+ * A secret derived from a cluster key. The proxy gets only this, and cannot recover the key from
+ * it.
+ */
 struct proxy_secret {
-	uint32_t id; /* of the key */
+	uint32_t id; /* ID of the cluster key. */
 	uint8_t bytes[PROXY_SECRET_BYTES];
 };
 
-void proxy_derive_secret(const uint8_t key[PROXY_SECRET_BYTES], uint32_t id,
-			   const char *cluster, struct proxy_secret *ret);
+void proxy_derive_secret(const uint8_t key[PROXY_SECRET_BYTES], uint32_t id, const char *cluster,
+			 struct proxy_secret *ret);
 
 struct proxy_node {
 	char name[NAME_SIZE];
@@ -35,23 +38,27 @@ struct proxy_node {
 };
 
 /*
- * What the agent sends, whole, as one message on the socket that is the channel's standard input:
- * at the start, and again when keys, groups or paths change. Both are of one build.
+ * The agent sends these settings as one message on the proxy's standard input, at startup and
+ * whenever keys, groups or paths change. Both programs must come from the same build.
  */
 struct proxy_settings {
-	uint32_t size; /* of this struct: another build is refused */
+	uint32_t size; /* Size of this struct, used to reject another build. */
 	char cluster[NAME_SIZE];
 	uint8_t self, n_nodes, n_links;
-	uint8_t n_secrets; /* the first one is ours, all are accepted */
+	uint8_t n_secrets; /* The first secret is the current one; all are accepted. */
 	uint16_t port;
-	char agent_socket[PROXY_PATH_SIZE]; /* the channel's own is CTL_PEER_SOCKET beside it */
-	char group[VARLINK_ACCESS_COUNT_][PROXY_GROUP_SIZE]; /* by right, as on the agent's socket */
+	/* The proxy listens on VARLINK_PEER_SOCKET in the same directory. */
+	char agent_socket[PROXY_PATH_SIZE];
+	/* System group for each access level, as on the agent's socket. */
+	char group[VARLINK_ACCESS_COUNT_][PROXY_GROUP_SIZE];
 	struct proxy_secret secret[PROXY_SECRETS_MAX];
 	struct proxy_node node[NODES_MAX];
 };
 
-/* The whole process but for its privileges: until the other end of `settings_fd` is closed. Returns
- * the exit code. */
+/*
+ * Runs the proxy until the other end of `settings_fd` is closed, and returns the exit code. The
+ * caller must have dropped privileges.
+ */
 int node_proxy_run(int settings_fd);
 
 #endif

@@ -3,8 +3,10 @@
 #define HF_CLUSTER_H
 
 /*
- * The vocabulary that all modules share: limits, the vector a node broadcasts, and the rows in
- * it. No code. docs/protocol.md explains each field; rule numbers in comments refer to it.
+ * Types that all modules share: limits, the heartbeat that each node broadcasts, and the records in
+ * it. A desired record is written by the coordinator and says what should be; an observed record is
+ * written by each node and says what is. Fields that end in _us are microseconds. Rule numbers
+ * refer to docs/protocol.md and the other design documents.
  */
 
 #include "util/mac_list.h"
@@ -16,214 +18,252 @@
 #include <stdint.h>
 
 #define NODES_MAX	  32
-#define LINKS_MAX	  8 /* links of one node; link k of a node talks to link k of its peers */
+#define LINKS_MAX	  8 /* per node; link k of a node talks to link k of its peers */
 #define GROUPS_MAX	  128
 #define RESOURCES_MAX	  512
-#define DEPS_MAX	  8 /* resources that one resource directly depends on */
+#define DEPS_MAX	  8 /* direct dependencies of one resource */
 #define MONITORS_MAX	  512
 #define VOLUMES_MAX	  64
-#define RATIO_MAX	  10000 /* of timeouts */
+#define RATIO_MAX	  10000 /* largest timeout multiplier */
 #define RATIO_TIME_MAX_US (30ULL * 24 * 3600 * 1000000)
 #define NAME_SIZE	  32 /* with the terminating NUL */
 
 #define NODE_NONE 0xff
-#define EPOCH_MAX (UINT64_MAX / 4) /* larger ones are rejected on the wire and on disk */
+#define EPOCH_MAX (UINT64_MAX / 4) /* Larger epochs are rejected on the wire and on disk. */
 
-/* What a node's agent is doing, by its own word. */
+/* The state of a node's daemon, as that node reports it. */
 enum node_mode {
-	NODE_MODE_UNKNOWN,  /* never heard */
-	NODE_MODE_STARTING, /* cleans leftovers; takes part in views but hosts nothing yet */
+	NODE_MODE_UNKNOWN, /* No heartbeat has been received. */
+	/* Stops orphaned resources. Takes part in views, but hosts no group yet. */
+	NODE_MODE_STARTING,
 	NODE_MODE_ONLINE,
-	NODE_MODE_STOPPING, /* giving up its groups; still a member */
-	NODE_MODE_STOPPED,  /* holds nothing and will not until a new incarnation: proof 'left' */
+	NODE_MODE_STOPPING, /* Gives up its groups, but is still a member. */
+	/* Runs nothing until its next incarnation; this confirms it down (DOWN_LEFT). */
+	NODE_MODE_STOPPED,
 	NODE_MODE_COUNT_
 };
 
-/* An agreed membership (protocol.md, Views). epoch 0: none. */
+/* An agreed membership (docs/protocol.md, "Views"). Epoch 0 means no view. */
 struct view {
 	uint64_t epoch;
 	node_mask members;
 	uint8_t coordinator;
 };
 
-/* Versions are ordered by epoch, then counter. Only the coordinator of `epoch` makes them. */
+/*
+ * The version of a desired record, ordered by epoch and then by counter. Only the coordinator of
+ * `epoch` creates versions in it.
+ */
 struct record_version {
 	uint64_t epoch;
 	uint32_t counter;
 };
 
-/* Names one admin command: the node it entered at, that agent's incarnation, a running number. */
+/*
+ * Identifies an administrator's request by the node that received it, that node's incarnation and a
+ * sequence number.
+ */
 struct request_id {
 	uint64_t incarnation;
-	uint32_t number; /* 0: none */
+	uint32_t number; /* 0: no request */
 	uint8_t node;
 };
 
 enum target_state { TARGET_OFFLINE, TARGET_ONLINE, TARGET_STATE_COUNT_ };
 
-/* Why the coordinator last changed the owner of a group. Ends up in CLP_EVENT and in events. */
+/* Why the coordinator last changed the owner of a group. Appears in CLP_EVENT and in events. */
 enum placement_cause {
 	CAUSE_NONE,
-	CAUSE_START,	/* cluster start, or the group's automatic start */
-	CAUSE_ADMIN,	/* group start, stop or move by command */
-	CAUSE_FAILOVER, /* the owner was lost; a takeover proof held */
-	CAUSE_FAILURE,	/* the group failed on its owner */
-	CAUSE_LEAVE,	/* the owner leaves in good order */
-	CAUSE_CONFLICT, /* it was running on more than one node */
-	CAUSE_MONITOR,	/* a monitor found it broken on its owner */
-	CAUSE_FAILBACK, /* a better node of its list is fit again */
-	CAUSE_RESTART,	/* stopped and started in place, by the recovery of a monitor */
-	CAUSE_GATE,	/* a monitor forbids the group on that node (rule M8) */
-	CAUSE_COLOCATION, /* groups that share their node go or stop with each other (rule G21) */
-	CAUSE_LINK,	/* clients do not reach it there (G16), or it has lost its disk (E23) */
-	CAUSE_SITE,	/* another site is active (docs/sites.md) */
-	CAUSE_CONFIG_CHANGE,	/* what it consists of has changed (rule C7) */
+	CAUSE_START,	  /* The cluster started, or the group starts automatically. */
+	CAUSE_ADMIN,	  /* An administrator started, stopped or moved the group. */
+	CAUSE_FAILOVER,	  /* The owner was lost and is confirmed down. */
+	CAUSE_FAILURE,	  /* The group failed on its owner. */
+	CAUSE_LEAVE,	  /* The owner is leaving gracefully. */
+	CAUSE_CONFLICT,	  /* The group was running on more than one node. */
+	CAUSE_MONITOR,	  /* A monitor reported an error on the owner. */
+	CAUSE_FAILBACK,	  /* A more preferred node is eligible again. */
+	CAUSE_RESTART,	  /* A monitor's recovery restarts the group in place. */
+	CAUSE_GATE,	  /* A location constraint bans the group from its node (M8). */
+	CAUSE_COLOCATION, /* Colocated groups move and stop together (G21). */
+	/* Clients cannot reach the owner (G16), or the owner has lost its disk (E23). */
+	CAUSE_LINK,
+	CAUSE_SITE,	     /* Another site is active (docs/sites.md). */
+	CAUSE_CONFIG_CHANGE, /* The group's configuration has changed (C7). */
 	CAUSE_COUNT_
 };
 
 /*
- * What should be, one row a group. A node may start the group only on a row of the epoch that
- * it has installed, with itself as owner, and with a valid lease (rule G1).
+ * The desired state of one group. A node may start the group only if the record is from the epoch
+ * of its installed view and names it as owner, and its lease is valid (G1).
  */
 struct group_desired {
 	struct record_version version;
-	struct request_id request; /* the admin command that last changed it, if any */
-	uint8_t target_state;		   /* enum wanted */
-	bool paused;	   /* wanted, but down until a change of the configuration is over (C7) */
-	uint8_t owner;	   /* may start and hold it; NODE_NONE: nobody may */
-	uint8_t target;	   /* where the next owner should be; NODE_NONE: by policy */
-	uint8_t cause;	   /* enum intent_cause */
-	uint8_t attempt;   /* grows by each start or move command; clears failure marks */
-	uint8_t failovers; /* by failures, since the attempt or the last quiet time (G10) */
-	/* bit i: resource i of the group is to be stopped although the group runs (rule G12) */
+	struct request_id request; /* the request that last changed the record, if any */
+	uint8_t target_state;	   /* enum target_state */
+	/* The group should run, but is stopped until a configuration change is complete (C7). */
+	bool paused;
+	uint8_t owner;	/* the only node that may run the group, or NODE_NONE */
+	uint8_t target; /* the preferred next owner; NODE_NONE: chosen by policy */
+	uint8_t cause;	/* enum placement_cause */
+	/* Incremented by each start or move request, which invalidates all failure marks. */
+	uint8_t attempt;
+	/* Failovers caused by failures since this attempt began or the count last expired (G10). */
+	uint8_t failovers;
+	/* Bit i is set if resource i of the group must stay stopped while the group runs (G12). */
 	uint8_t stopped[RESOURCES_MAX / 8];
 };
 
 enum cluster_mode {
 	CLUSTER_RUN,
-	CLUSTER_SUSPENDED, /* no automatic action; beats, leases and monitors go on (rule O1) */
+	/*
+	 * Maintenance mode: no automatic actions, but heartbeats, leases and monitors continue
+	 * (O1).
+	 */
+	CLUSTER_SUSPENDED,
 	CLUSTER_MODE_COUNT_
 };
 
-/* What this cluster is beside another one, its site (docs/sites.md). */
+/* The role of this cluster in a pair of sites (docs/sites.md). */
 enum site_role {
 	SITE_PASSIVE,
-	SITE_TAKING,  /* is to become active, without a handover by the other site */
-	SITE_ACTIVE, /* runs the groups that only one of the sites is to run */
-	SITE_LEAVING, /* stops them, and then the other site is active */
+	SITE_TAKING,  /* Is becoming active without a handover from the other site. */
+	SITE_ACTIVE,  /* Runs the groups that may run at only one site. */
+	SITE_LEAVING, /* Stops those groups, and then hands the active role to the other site. */
 	SITE_ROLE_COUNT_
 };
+/* The unit of heartbeat_header.site_lease_left, in microseconds. */
 #define SITE_LEASE_UNIT_US 10000
 
-/* What holds for the whole cluster: one row. */
+/* The desired state of the cluster as a whole. There is a single such record. */
 struct cluster_desired {
 	struct record_version version;
 	struct request_id request;
-	uint8_t mode;		    /* enum cluster_mode */
-	uint16_t ratio;		    /* of timeouts; 0 and 1: as configured (rules R1 to R5) */
-	uint64_t config_generation; /* of the newest applied configuration; 0: never (rule C1) */
-	uint64_t config_hash;	    /* of it */
-	bool changes_members; /* its nodes or votes are others, and not all voters have it yet (rule J4) */
-	bool changes_takeover; /* `takeover` changes too: until all have it, who is absent must be off (J9) */
-	uint8_t site;	    /* enum site_role, */
-	uint32_t site_term; /* and which switch between the sites made it so; 0: none */
+	uint8_t mode; /* enum cluster_mode */
+	/* The timeout multiplier; 0 and 1 both mean the configured timeouts (R1 to R5). */
+	uint16_t ratio;
+	/* Generation of the newest applied configuration; 0 if none was ever applied (C1). */
+	uint64_t config_generation;
+	uint64_t config_hash; /* hash of that configuration */
+	/* That configuration changes nodes or votes, and not all voters use it yet (J4). */
+	bool changes_members;
+	/*
+	 * It also changes `takeover`. Until all nodes use it, absent nodes must be confirmed off
+	 * (J9).
+	 */
+	bool changes_takeover;
+	uint8_t site;	    /* enum site_role */
+	uint32_t site_term; /* number of the site switch that assigned this role; 0: none */
 };
 
-/* What should be, one row a monitor. */
+/* The desired state of one monitor. */
 struct monitor_desired {
 	struct record_version version;
 	struct request_id request;
-	node_mask suspended; /* nodes on which it does not check */
-	node_mask failing;   /* nodes on which every check counts as failed: a dummy failure */
+	node_mask suspended; /* nodes on which the monitor is suspended */
+	node_mask failing;   /* nodes on which every check counts as failed (dummy failure) */
 };
 
 enum monitor_status {
-	MONITOR_OFFLINE, /* does not check now: its target is not active, or not yet started */
+	MONITOR_OFFLINE, /* Not checking: its target is not active, or it has not started yet. */
 	MONITOR_NORMAL,
-	MONITOR_CAUTION, /* a check failed; retries go on */
-	MONITOR_ERROR,	 /* failed after all retries */
+	MONITOR_CAUTION, /* A check has failed and is being retried. */
+	MONITOR_ERROR,	 /* All retries have failed. */
 	MONITOR_SUSPENDED,
 	MONITOR_UNUSED, /* not configured for this node */
 	MONITOR_STATUS_COUNT_
 };
 
-/* What is, one row a monitor; written only by the node itself. */
+/* The observed state of one monitor on one node. Only that node writes it. */
 struct monitor_observed {
-	uint8_t status;	   /* enum monitor_status */
-	uint8_t restarts;  /* recoveries since it was last well for long enough (rule M4) */
-	uint8_t failovers; /* likewise */
-	bool final;	   /* its final action was taken or suppressed */
+	uint8_t status; /* enum monitor_status */
+	/*
+	 * Restarts since the monitor was last healthy for long enough to reset the counters (M4).
+	 */
+	uint8_t restarts;
+	uint8_t failovers; /* failovers in the same period */
+	bool final;	   /* Its final action has been taken or suppressed. */
 };
 
-/* What is known of the data of a volume, one row a volume (docs/volumes.md, rule U3). */
+/*
+ * The cluster's record of which replicas of a volume hold the current data (docs/volumes.md, U3).
+ */
 struct volume_desired {
 	struct record_version version;
-	struct request_id request; /* of the VOLUME_PROMOTE that wrote it, if one did (U12) */
-	node_mask up_to_date; /* whose copies, if they are whole, have every acknowledged write */
-	uint8_t last_owner;	   /* whom the volume was given last: only its word counts; NODE_NONE */
-	uint64_t report_seq;	   /* the newest word of `by` that is in here; 0: none yet */
-	uint64_t lost_s;   /* calendar, for people: when a copy was last taken out; 0: never */
-	bool force;	   /* by command, that copy may be used though it is not whole (U12) */
+	/* the REQUEST_VOLUME_PROMOTE that wrote the record, if any (U12) */
+	struct request_id request;
+	/* Nodes whose replicas have every acknowledged write, provided that they are consistent. */
+	node_mask up_to_date;
+	/* The node that was last assigned the volume, or NODE_NONE. Only its reports count. */
+	uint8_t last_owner;
+	/* the newest report of `last_owner` that the record includes; 0: none yet */
+	uint64_t report_seq;
+	uint64_t lost_s; /* Unix time at which a replica was last dropped, for display; 0: never */
+	bool force; /* An administrator has allowed the use of an inconsistent replica (U12). */
 };
 
-/* What the metadata of a copy say of it. */
+/* The state of a replica according to its own metadata. */
 enum replica_state {
-	REPLICA_UNKNOWN, /* nobody has looked yet */
-	REPLICA_NONE,    /* this node has none, or not yet */
+	REPLICA_UNKNOWN, /* not examined yet */
+	REPLICA_NONE,	 /* This node has no replica, or not yet. */
 	REPLICA_CONSISTENT,
-	REPLICA_OUTDATED,     /* it was told that another one went on without it */
-	REPLICA_PARTIAL, /* half written, by a resync that is not over */
-	REPLICA_FAILED,  /* its disk has failed */
-	REPLICA_SPLIT_BRAIN,   /* written without the others, as they were without it (U13) */
+	REPLICA_OUTDATED,    /* It has been told that another replica continued without it. */
+	REPLICA_PARTIAL,     /* partly overwritten by an unfinished resync */
+	REPLICA_FAILED,	     /* Its disk has failed. */
+	REPLICA_SPLIT_BRAIN, /* It and another replica were written independently (U13). */
 	REPLICA_STATE_COUNT_
 };
 
-/* Whether a node may lack the newest row of a volume (docs/volumes.md, rule U11). */
+/* Whether a node may be missing the newest record of a volume (docs/volumes.md, U11). */
 enum record_staleness {
 	MAYBE_STALE_NO,
-	MAYBE_STALE_LOCAL, /* it may have forgotten the row: its state was lost, or it never had one */
-	MAYBE_STALE_VIEW, /* it is the coordinator, and no member is known to have that row */
+	MAYBE_STALE_LOCAL, /* The node has lost its state or never had the record. */
+	/* The node is the coordinator, and no member is known to have the newest record. */
+	MAYBE_STALE_VIEW,
 	MAYBE_STALE_COUNT_
 };
 
-/* What is, one row a volume; written only by the node itself. */
+/* The observed state of one volume on one node. Only that node writes it. */
 struct volume_observed {
-	uint64_t report_seq;	 /* grows with each change of `with`, also over restarts */
-	uint64_t lost_s; /* calendar: when one was last missing in `with`; 0: never */
-	/* the copies that have every write, said by the node that has the volume; 0: not said */
+	uint64_t report_seq; /* Increases with each change of `in_sync`, also across restarts. */
+	/* Unix time at which a replica was last missing from `in_sync`; 0: never */
+	uint64_t lost_s;
+	/* The replicas that have every write, as reported by the volume's owner; 0: no report. */
 	node_mask in_sync;
-	uint8_t replica_state;	 /* enum copy_state: its own */
-	uint8_t percent; /* done of a resync of its own copy */
-	uint8_t maybe_stale;	 /* enum volume_doubt */
+	uint8_t replica_state; /* enum replica_state of this node's replica */
+	uint8_t percent;       /* resync progress of this node's replica */
+	uint8_t maybe_stale;   /* enum record_staleness */
 };
 
-/* What happens to the machine after its agent has stopped in good order. */
+/* What happens to the machine after its daemon has stopped gracefully. */
 enum power_action { POWER_NONE, POWER_SHUTDOWN, POWER_REBOOT, POWER_ACTION_COUNT_ };
 
-/* What should be, one row a node. Applies to `incarnation` only: a restarted agent starts anew. */
+/*
+ * The desired state of one node. It applies only to `incarnation`, so a restarted daemon is not
+ * bound by it.
+ */
 struct node_desired {
 	struct record_version version;
 	struct request_id request;
 	uint64_t incarnation;
-	uint8_t target_state; /* WANTED_OFFLINE: leave in good order */
-	uint8_t power;	/* enum power_action, after it has left */
+	uint8_t target_state; /* enum target_state; TARGET_OFFLINE: leave gracefully */
+	uint8_t power;	      /* enum power_action, taken after the node has left */
 };
 
 enum resource_state {
-	RESOURCE_UNKNOWN, /* may be running: a leftover not yet cleaned */
+	RESOURCE_UNKNOWN, /* May be running: an orphan that has not been stopped yet. */
 	RESOURCE_OFFLINE,
 	RESOURCE_STARTING,
 	RESOURCE_ONLINE,
 	RESOURCE_STOPPING,
-	RESOURCE_START_FAILED, /* not usable, must be stopped before it counts as offline */
-	RESOURCE_STOP_FAILED,  /* may be running: blocks every takeover but a fenced one */
-	RESOURCE_STANDBY,      /* told of one that is OFFLINE: its instance is up (rule G40) */
+	RESOURCE_START_FAILED, /* Unusable, and must be stopped before it counts as offline. */
+	RESOURCE_STOP_FAILED,  /* May be running. Blocks every takeover until the node is fenced. */
+	RESOURCE_STANDBY, /* Reported instead of OFFLINE while its clone instance is up (G40). */
 	RESOURCE_STATE_COUNT_
 };
 
 enum group_state {
 	GROUP_UNKNOWN,
-	GROUP_OFFLINE, /* every resource is proven stopped: the only state that allows a takeover */
+	GROUP_OFFLINE, /* Every resource is confirmed stopped. Only this state allows a takeover. */
 	GROUP_STARTING,
 	GROUP_ONLINE,
 	GROUP_STOPPING,
@@ -231,38 +271,48 @@ enum group_state {
 	GROUP_STATE_COUNT_
 };
 
-/* What stands in the way of a group on a node, by that node's word (rule G16). */
+/* What a node reports as preventing or impairing a group there (G16). */
 enum unmet_prereq {
 	PREREQ_OK,
-	PREREQ_LEASE_UNENFORCED, /* it can run there, but only the agent would end its lease in time */
-	PREREQ_NO_ROUTE, /* a route or rule of a floating IP that is there cannot be added (G25) */
-	PREREQ_DISK_FULL,	/* it runs there, and its file system has no room */
-	PREREQ_ADDRESS_CONFLICT, /* somebody else has its floating IP, on this node or its network */
-	PREREQ_NO_LINK,	   /* no link leads to its floating IP */
-	PREREQ_MISSING,  /* an interface, program or unit that it needs */
-	PREREQ_DISK_IN_USE,   /* somebody uses its disk there: it starts on no node (rule G30) */
+	/* The group can run, but only the daemon would stop it when the lease expires. */
+	PREREQ_LEASE_UNENFORCED,
+	PREREQ_NO_ROUTE,  /* A route or rule of an assigned floating IP cannot be added (G25). */
+	PREREQ_DISK_FULL, /* The group runs there, and its file system is full. */
+	/* Its floating IP is already in use, on this node or on the network. */
+	PREREQ_ADDRESS_CONFLICT,
+	PREREQ_NO_LINK, /* No link leads to its floating IP. */
+	PREREQ_MISSING, /* A required interface, program or unit is missing. */
+	/* Its disk is in use there outside the cluster, so no node may start it (G30). */
+	PREREQ_DISK_IN_USE,
 	PREREQ_COUNT_
 };
 
-/* Whether something of a group that is OFFLINE on a node runs there all the same (rule G22). */
+/* Whether a resource runs on a node although its group is OFFLINE there (G22). */
 enum unmanaged_state {
 	UNMANAGED_NONE,
 	UNMANAGED_PROBING,
 	UNMANAGED_RUNNING,
-	UNMANAGED_DISK_IN_USE, /* used by others, not as the group would: only a person can end it (G30) */
+	/*
+	 * In use in a way that the group would not use it. Only an administrator can end that
+	 * (G30).
+	 */
+	UNMANAGED_DISK_IN_USE,
 	UNMANAGED_COUNT_,
-	UNMANAGED_STANDBY = UNMANAGED_COUNT_ /* only told to the core: the instance is up (rule G47) */
+	/* Input to the core only: the clone instance is up (G47). */
+	UNMANAGED_STANDBY = UNMANAGED_COUNT_
 };
 
-/* What is, one row a group; written only by the node itself. */
+/* The observed state of one group on one node. Only that node writes it. */
 struct group_observed {
-	ha_time since;		/* on the sender's clock: when `state` was reached */
-	uint8_t state;		/* enum group_state */
-	uint8_t failed_attempt; /* intent.attempt of the last failure here; 0: none */
-	bool by_monitor;	/* that failure was found by a monitor (cause MONITOR) */
-	bool halted;		/* a final action stopped it here: nobody is to have it (G14) */
-	uint8_t unmet_prereq;	/* enum group_obstacle */
-	uint8_t unmanaged;		/* enum found_state */
+	ha_time since; /* when `state` was entered, on the sender's clock */
+	uint8_t state; /* enum group_state */
+	/* group_desired.attempt of the last failure on this node; 0: none */
+	uint8_t failed_attempt;
+	bool by_monitor; /* A monitor detected that failure (CAUSE_MONITOR). */
+	/* A final action stopped the group here, and no other node may take it (G14). */
+	bool halted;
+	uint8_t unmet_prereq; /* enum unmet_prereq */
+	uint8_t unmanaged;    /* enum unmanaged_state */
 };
 
 struct resource_observed {
@@ -270,44 +320,61 @@ struct resource_observed {
 	uint8_t failures; /* since the group's attempt number changed; saturates */
 };
 
-/* What a node says about fencing one other node, the target (docs/fencing.md). */
+/* A node's progress in fencing another node, the target (docs/fencing.md). */
 enum fence_state {
 	FENCE_IDLE,
-	FENCE_DELAYED, /* ordered here, and waits (rule X10) */
+	FENCE_DELAYED, /* This node is the executor and waits for the fence delay (X10). */
 	FENCE_RUNNING,
-	FENCE_FAILED, /* every level has failed; it is tried again later (rule X7) */
+	FENCE_FAILED, /* Every level has failed; fencing is retried later (X7). */
 	FENCE_CONFIRMED,
 	FENCE_STATE_COUNT_
 };
 
-/* The last check of the target's devices by this node. */
+/* The result of this node's last check of the target's fence devices. */
 enum fence_check {
-	FENCE_CHECK_NONE, /* no device */
+	FENCE_CHECK_NONE, /* The target has no device. */
 	FENCE_CHECK_UNKNOWN,
 	FENCE_CHECK_NORMAL,
-	FENCE_CHECK_DEGRADED, /* a level other than the first would work */
+	FENCE_CHECK_DEGRADED, /* The first level fails, but another one would work. */
 	FENCE_CHECK_ERROR,
 	FENCE_CHECK_COUNT_
 };
 
-/* One row a target; written only by the node itself. All zeros but by NODE_NONE: nothing. */
+/*
+ * What a node reports about fencing one target. Only the reporting node writes it. An empty record
+ * is all zeros, with `executor` set to NODE_NONE.
+ */
 struct fence_target_record {
-	uint64_t executor_epoch; /* of the view in which `by` holds; 0: no order */
-	uint64_t off_incarnation;	   /* newest incarnation of the target that is known to be off; 0: none */
-	uint8_t executor;	   /* the coordinator's word: who is to fence it (rule X5); NODE_NONE */
-	uint8_t state;	   /* enum fence_state, here; CONFIRMED without `by`: by a person */
-	uint8_t check;	   /* enum fence_check, here */
+	/* epoch of the view in which `executor` is valid; 0: no fencing requested */
+	uint64_t executor_epoch;
+	/* the target's newest incarnation that is known to be off; 0: none */
+	uint64_t off_incarnation;
+	/* the node that the coordinator has chosen to fence the target (X5), or NODE_NONE */
+	uint8_t executor;
+	/*
+	 * enum fence_state on this node. CONFIRMED without an `executor` means confirmed by an
+	 * administrator.
+	 */
+	uint8_t state;
+	uint8_t check; /* enum fence_check on this node */
 };
 
-/* What a node says about one peer. */
+/* What a node reports about one peer. */
 struct peer_entry {
-	uint64_t incarnation; /* newest heard; 0: never */
-	ha_time stamp;	      /* newest send time heard, on the peer's own clock: the echo */
-	uint32_t age_us;      /* since the beat with that stamp was received; saturates */
-	uint32_t grant_expiry_us;    /* until every grant to it has surely run out (rule L4) */
-	uint8_t paths;	      /* bit k: link k delivered within `timeout`; own: vector_pacers() */
+	uint64_t incarnation; /* the newest one received; 0: none */
+	/* The echo: the send time of the peer's newest heartbeat, on the peer's clock. */
+	ha_time stamp;
+	uint32_t age_us; /* time since that heartbeat was received; saturates */
+	/* time until all lease grants to the peer have certainly expired (L4) */
+	uint32_t grant_expiry_us;
+	/*
+	 * Bit k is set if link k delivered within `timeout`. In the sender's own entry, see
+	 * heartbeat_offload_probers().
+	 */
+	uint8_t paths;
 	bool reachable;
-	bool grant; /* grants a lease for `stamp`, of vector.lease_us (rule L1) */
+	/* The sender grants a lease of heartbeat_header.lease_us, counted from `stamp` (L1). */
+	bool grant;
 };
 
 enum request_kind {
@@ -317,13 +384,13 @@ enum request_kind {
 	REQUEST_GROUP_MOVE,
 	REQUEST_NODE_START, /* also ends a quarantine */
 	REQUEST_NODE_STOP,
-	REQUEST_NODE_SHUTDOWN, /* stop in good order, then power off */
+	REQUEST_NODE_SHUTDOWN, /* stop gracefully, then power off */
 	REQUEST_NODE_REBOOT,
-	REQUEST_RESOURCE_START, /* and what it depends on */
-	REQUEST_RESOURCE_STOP,	/* and what depends on it */
+	REQUEST_RESOURCE_START, /* also starts its dependencies */
+	REQUEST_RESOURCE_STOP,	/* also stops its dependents */
 	REQUEST_MONITOR_SUSPEND,
 	REQUEST_MONITOR_RESUME,
-	REQUEST_MONITOR_FAIL, /* dummy failure on */
+	REQUEST_MONITOR_FAIL, /* switches the dummy failure on */
 	REQUEST_MONITOR_UNFAIL,
 	REQUEST_CLUSTER_START,
 	REQUEST_CLUSTER_STOP,
@@ -331,14 +398,16 @@ enum request_kind {
 	REQUEST_CLUSTER_RESUME,
 	REQUEST_CLUSTER_SHUTDOWN,
 	REQUEST_CLUSTER_REBOOT,
-	REQUEST_RATIO_SET, /* `ratio` for `value` microseconds */
+	REQUEST_RATIO_SET, /* applies `ratio` for `value` microseconds */
 	REQUEST_RATIO_RESET,
-	REQUEST_CONFIG,		/* `value`: hash of the configuration that every member has ready */
-	REQUEST_VOLUME_PROMOTE, /* the copy of `target`, though old; `value`: calendar, seconds */
-	REQUEST_SITE_PROMOTE,	/* this site is to be active; `force`: without the other one */
-	REQUEST_SITE_DEMOTE,	/* the other site is */
-	REQUEST_GROUP_PAUSE,	/* stops for the configuration that is being applied (rule C7) */
-	/* never travels: done where it was entered (rule X11) */
+	REQUEST_CONFIG, /* `value` is the hash of the configuration that every member has staged. */
+	/* Uses the stale replica on `target`. `value` is the Unix time in seconds. */
+	REQUEST_VOLUME_PROMOTE,
+	/* Makes this site active; with `force`, without the other site's consent. */
+	REQUEST_SITE_PROMOTE,
+	REQUEST_SITE_DEMOTE, /* Makes the other site active. */
+	REQUEST_GROUP_PAUSE, /* Stops the group for the configuration that is being applied (C7). */
+	/* Never forwarded: the node that receives it handles it (X11). */
 	REQUEST_FENCE_CONFIRM,
 	REQUEST_KIND_COUNT_
 };
@@ -346,102 +415,134 @@ enum request_kind {
 struct request {
 	struct request_id id;
 	uint8_t kind;	 /* enum request_kind */
-	uint8_t target;	 /* node; NODE_NONE: by policy, or for monitors: all nodes */
-	uint16_t group;	 /* index, of group requests */
-	uint16_t object; /* index of the resource, monitor or volume, of their requests */
+	uint8_t target;	 /* a node; NODE_NONE means chosen by policy, or all nodes for a monitor */
+	uint16_t group;	 /* group index, for requests about a group */
+	uint16_t object; /* resource, monitor or volume index, for requests about those */
 	union {
-		uint16_t ratio; /* of RATIO_SET */
-		/* of NODE_STOP, SHUTDOWN and REBOOT: 1: even if others lose their quorum */
+		uint16_t ratio; /* for REQUEST_RATIO_SET */
+		/*
+		 * For NODE_STOP, NODE_SHUTDOWN and NODE_REBOOT: 1 proceeds even if the other nodes
+		 * lose quorum.
+		 */
 		uint16_t force;
 	};
-	/* of other kinds: core_newest() as the sender saw it, or 0; of NODE_STOP and START also
-	 * VALUE_PERMIT (rule O6) */
+	/*
+	 * Unless the kind defines another meaning: core_get_request_revision() as the sender saw
+	 * it, or 0. For NODE_STOP and NODE_START it may also be VALUE_REBOOT_LOCK (O6).
+	 */
 	uint64_t value;
 };
-#define VALUE_REBOOT_LOCK UINT64_MAX /* never an order's number: older agents answer BUSY */
+/* Never a result of core_get_request_revision(), so older daemons reply BUSY. */
+#define VALUE_REBOOT_LOCK UINT64_MAX
 
 enum reply_code {
 	REPLY_NONE,
-	REPLY_ACCEPTED,      /* every member of the view has it on disk: never forgotten (I5) */
-	REPLY_NOTHING_TO_DO, /* already so */
-	REPLY_NO_QUORUM,     /* no view is installed here */
-	REPLY_BUSY,	      /* another order about the same object came first */
-	REPLY_BAD_TARGET,    /* that node is not in the group's list or does not host */
-	REPLY_TARGET_DOWN,   /* that node is not a member, or leaving */
-	REPLY_NO_TARGET,     /* no other node can take it */
-	REPLY_OFFLINE,	      /* the group is stopped: start it rather than move it */
-	REPLY_STORE_FAILED,  /* a member cannot write its state file */
-	REPLY_TIMEOUT,	      /* no agreement within the limit: the command may still take effect */
-	REPLY_SUSPENDED,     /* the cluster is suspended: resume it first */
-	REPLY_EXCLUDED,      /* an exclusion rule forbids the group there */
-	REPLY_MONITOR_ERROR,	      /* a critical monitor fails on that node */
-	REPLY_BAD_VALUE,     /* ratio or time out of range */
-	REPLY_NOT_READY,     /* a member does not have that configuration ready */
-	REPLY_TARGET_UP,     /* that node is heard, or a member: it is not off */
-	REPLY_NOT_CONFIRMED_DOWN,      /* the group would have to wait for an absent node to be fenced */
-	REPLY_UNMET_PREREQ,      /* it cannot run on that node (OBSTACLE_LINK, OBSTACLE_MISSING) */
-	REPLY_COLOCATION,      /* a group that shares its node is elsewhere, or cannot be there */
-	REPLY_RUNS_ELSEWHERE,     /* it runs on another node: move it rather than start it */
-	REPLY_NEEDED_FOR_QUORUM,	      /* without that node the others would lose their quorum, and groups */
-	REPLY_STALE_REPLICA,      /* the copy of a volume there is not complete (rule U5) */
+	REPLY_ACCEPTED, /* Every member of the view has it on disk, so it cannot be lost (I5). */
+	REPLY_NOTHING_TO_DO, /* The requested state already holds. */
+	REPLY_NO_QUORUM,     /* This node has no installed view. */
+	REPLY_BUSY,	     /* Another request about the same object came first. */
+	REPLY_BAD_TARGET,    /* The node is not in the group's list, or hosts no groups. */
+	REPLY_TARGET_DOWN,   /* The node is not a member, or is leaving. */
+	REPLY_NO_TARGET,     /* No other node can run the group. */
+	REPLY_OFFLINE,	     /* The group is stopped; it must be started, not moved. */
+	REPLY_STORE_FAILED,  /* A member cannot write its state file. */
+	REPLY_TIMEOUT, /* No agreement within the time limit. The request may still take effect. */
+	REPLY_SUSPENDED,	  /* The cluster is in maintenance mode. */
+	REPLY_EXCLUDED,		  /* An exclusion rule forbids the group on that node. */
+	REPLY_MONITOR_ERROR,	  /* A critical monitor fails on that node. */
+	REPLY_BAD_VALUE,	  /* The multiplier or duration is out of range. */
+	REPLY_NOT_READY,	  /* A member has not staged that configuration. */
+	REPLY_TARGET_UP,	  /* The node is reachable or a member, so it is not off. */
+	REPLY_NOT_CONFIRMED_DOWN, /* The group would have to wait until an absent node is fenced. */
+	/* The group cannot run on that node (PREREQ_NO_LINK, PREREQ_MISSING). */
+	REPLY_UNMET_PREREQ,
+	REPLY_COLOCATION,     /* A colocated group runs elsewhere, or cannot run on that node. */
+	REPLY_RUNS_ELSEWHERE, /* The group runs on another node; it must be moved, not started. */
+	/* Without that node, the others would lose quorum and their groups. */
+	REPLY_NEEDED_FOR_QUORUM,
+	REPLY_STALE_REPLICA, /* A replica on that node is not up to date (U5). */
 	REPLY_CODE_COUNT_
 };
 
-/* The coordinator's answer to a node's newest request. */
+/* The coordinator's reply to a node's newest request. */
 struct request_reply {
 	struct request_id id;
-	uint8_t code; /* enum answer_code */
+	uint8_t code; /* enum reply_code */
 };
 
+/* The fixed part of a heartbeat: the sender's membership, lease and configuration state. */
 struct heartbeat_header {
 	uint64_t incarnation;
 	uint64_t sequence;
-	ha_time stamp;	       /* send time on the sender's clock */
-	uint64_t config_hash;  /* of the whole configuration: a difference is shown */
-	uint64_t safety_hash;  /* of nodes and votes: a difference keeps it out of views */
-	uint64_t objects_hash; /* of groups, resources and monitors: what indexes mean (rule C3) */
-	uint64_t pending_hash; /* of the configuration that it has ready to apply; 0: none */
-	uint64_t promised;     /* no lower epoch will be accepted */
+	ha_time stamp; /* send time on the sender's clock */
+	/* Covers the whole configuration. A mismatch is shown in the status. */
+	uint64_t config_hash;
+	/* Covers nodes and votes. A mismatch keeps the sender out of views. */
+	uint64_t safety_hash;
+	/* Covers groups, resources and monitors, which define what the indexes mean (C3). */
+	uint64_t objects_hash;
+	uint64_t pending_hash; /* hash of the configuration that the sender has staged; 0: none */
+	uint64_t promised;     /* The sender will accept no view with a lower epoch. */
 	struct view accepted;
 	struct view installed;
-	node_mask proposed;      /* the clique it would like as a view (rule V1) */
-	node_mask quarantined; /* peers it keeps out of views */
-	node_mask released;    /* peers that told it that they hold nothing (rule Q5) */
-	/* how many epochs before `accepted` it last accepted a view with a node that `accepted`
-	 * leaves out; when it saturates: that many or more (rule Q5) */
+	node_mask proposed;    /* the clique that the sender wants as its next view (V1) */
+	node_mask quarantined; /* peers that the sender keeps out of views */
+	node_mask released; /* peers that have reported to the sender that they run nothing (Q5) */
+	/*
+	 * How many epochs before `accepted` the sender last accepted a view with a node that
+	 * `accepted` excludes. The maximum value means at least that many (Q5).
+	 */
 	uint16_t left_out_epochs;
-	uint64_t lease_us;	/* of the grants in `peer` */
-	uint64_t lease_epoch;	/* its own valid lease dates from this view; 0: holds nothing */
-	uint64_t timeout_us;	/* by which it judges its peers (rule R4) */
-	uint64_t ratio_left_us; /* how long the ratio in `cluster` still runs (rule R2) */
-	/* so long no other site can be active, by its own renewal (docs/sites.md, Z3) */
-	uint16_t site_lease_left; /* in units of SITE_LEFT_US; at the passive site by rule Z12 */
+	uint64_t lease_us; /* duration of the grants in `peer` */
+	/*
+	 * epoch of the view that the sender's valid lease dates from; 0: it has no lease and runs
+	 * nothing
+	 */
+	uint64_t lease_epoch;
+	uint64_t timeout_us;	/* the sender's failure detection timeout (R4) */
+	uint64_t ratio_left_us; /* remaining duration of the timeout multiplier in `cluster` (R2) */
+	/*
+	 * How long no other site can become active, according to the sender's own renewal of the
+	 * site lease (docs/sites.md, Z3).
+	 */
+	/*
+	 * In units of SITE_LEASE_UNIT_US. The passive site reports its peer-site lease here (Z12).
+	 */
+	uint16_t site_lease_left;
 	struct cluster_desired cluster;
-	uint64_t desired_digest;	 /* of all intent rows it knows */
-	uint64_t durable_digest; /* of those it has on disk */
-	uint64_t observed_digest;	 /* of all its actual rows */
+	uint64_t desired_digest;  /* digest of all desired records that the sender knows */
+	uint64_t durable_digest;  /* digest of the desired records on its disk */
+	uint64_t observed_digest; /* digest of all its observed records */
 	uint8_t node;
 	uint8_t mode; /* enum node_mode */
-	bool agreed;  /* all of `wanted` have told it that they want exactly that (rule V2) */
-	bool holds_nothing;   /* it has no lease, and every resource here is OFFLINE (rule Q5) */
-	bool startup_done;    /* the cluster has completed its start-up (rule S2) */
+	/* All nodes in `proposed` have reported that they propose the same set (V2). */
+	bool agreed;
+	bool holds_nothing; /* The sender has no lease, and all its resources are OFFLINE (Q5). */
+	bool startup_done;  /* The cluster has completed its start-up wait (S2). */
 	bool store_failed;
-	bool lost_state; /* rule P7 */
-	bool qdisk_ok;	/* its quorum disk answers it */
-	bool etcd_ok; /* it knows what etcd says of the sites */
-	bool never_joined;	/* never in a view, nor heard of anybody before its start (P6) */
-	/* with which it answers for floating IPs; only two nodes with an arbiter tell (rule A8) */
+	bool lost_state; /* The sender has lost its state and has not caught up yet (P7). */
+	bool qdisk_ok;	 /* The sender can read and write the quorum disk. */
+	bool etcd_ok;	 /* The sender knows the current site record in etcd. */
+	/* The sender has never been in a view, and knew no peer when it started (P6). */
+	bool never_joined;
+	/*
+	 * The MAC addresses that the sender uses for floating IPs. Sent only in a two-node cluster
+	 * with an arbiter (A8).
+	 */
 	struct mac_list macs;
-	uint8_t n_peers; /* entries in `peer`: the configured nodes, self included */
+	uint8_t n_peers; /* entries in `peer`: all configured nodes, including the sender */
 	struct peer_entry peer[NODES_MAX];
-	struct request request; /* the admin command it forwards */
+	struct request request; /* the request that the sender forwards to the coordinator */
 	uint8_t n_replies;
 	struct request_reply replies[NODES_MAX];
 };
 
-#define OFFLOAD_NODES_MAX 8 /* more have no lull */
+#define OFFLOAD_NODES_MAX 8 /* Larger clusters do not use heartbeat offload. */
 
-/* With whom as pacers its sender offers a lull (docs/kernel.md, K19); 0: it does not. */
+/*
+ * Returns the probers with which the sender offers heartbeat offload, or 0 if it does not offer it
+ * (docs/kernel.md, K19).
+ */
 static inline node_mask heartbeat_offload_probers(const struct heartbeat_header *header)
 {
 	return header->node < header->n_peers ? header->peer[header->node].paths : 0;
@@ -484,9 +585,9 @@ static inline struct connectivity heartbeat_connectivity(const struct heartbeat_
 }
 
 /*
- * A vector, or the part of one that a datagram carries: `head` is always whole, each row range
- * may cover some rows only. The row pointers belong to whoever made the vector: core_vector()
- * points into the core, a decoder points into the scratch space that its caller gave it.
+ * A heartbeat, or the part of it that one datagram carries. `header` is always complete, but each
+ * range may cover only some records. The creator owns the records: core_build_heartbeat() points
+ * into the core, and a decoder points into the scratch space that its caller provided.
  */
 struct heartbeat {
 	struct heartbeat_header header;
@@ -494,20 +595,22 @@ struct heartbeat {
 	uint16_t first_resource, n_resources;
 	uint16_t first_node, n_nodes;
 	uint16_t first_monitor, n_monitors;
-	uint16_t first_fence, n_fences; /* by target node */
+	uint16_t first_fence, n_fences; /* indexed by target node */
 	uint16_t first_volume, n_volumes;
-	const struct group_desired *desired_groups; /* n_groups rows from first_group */
-	const struct group_observed *observed_groups; /* likewise */
+	const struct group_desired *desired_groups; /* n_groups records, starting at first_group */
+	const struct group_observed *observed_groups; /* the same range */
 	const struct resource_observed *observed_resources;
 	const struct node_desired *desired_nodes;
-	const struct monitor_desired *desired_monitors; /* n_monitors rows from first_monitor */
+	/* n_monitors records, starting at first_monitor */
+	const struct monitor_desired *desired_monitors;
 	const struct monitor_observed *observed_monitors;
-	const struct fence_target_record *fences;		    /* n_fences rows from first_fence */
-	const struct volume_desired *desired_volumes; /* n_volumes rows from first_volume */
+	const struct fence_target_record *fences; /* n_fences records, starting at first_fence */
+	/* n_volumes records, starting at first_volume */
+	const struct volume_desired *desired_volumes;
 	const struct volume_observed *observed_volumes;
 };
 
-/* Room for the rows of one vector. */
+/* Storage for all records of one heartbeat. */
 struct heartbeat_records {
 	struct group_desired desired_groups[GROUPS_MAX];
 	struct group_observed observed_groups[GROUPS_MAX];
@@ -520,47 +623,55 @@ struct heartbeat_records {
 	struct volume_observed observed_volumes[VOLUMES_MAX];
 };
 
-/* What an agent asks a peer's kernel, on each link (docs/kernel.md). */
+/* The probe that a daemon sends to a peer's BPF responder on each link (docs/kernel.md). */
 struct bpf_probe_request {
 	uint64_t incarnation;	 /* of the prober */
-	ha_time stamp;		 /* the prober's clock; it comes back in the answer */
-	uint64_t lease_epoch;	 /* of the prober, as in vector_head */
-	uint64_t installed;	 /* epoch of its installed view; 0: none */
-	uint64_t to_incarnation; /* of the peer's agent, as far as it is known; 0: not */
-	uint64_t token;		 /* of the peer's kernel, that is granted for lease_us */
+	ha_time stamp;		 /* send time on the prober's clock; echoed in the reply */
+	uint64_t lease_epoch;	 /* of the prober, as in struct heartbeat_header */
+	uint64_t installed;	 /* epoch of the prober's installed view; 0: none */
+	uint64_t to_incarnation; /* incarnation of the peer's daemon; 0: unknown */
+	uint64_t token;		 /* the peer's token, for which a lease of lease_us is granted */
 	uint64_t lease_us;
-	uint64_t token_age_us; /* the grant begins so much after the token was made (rule K22) */
-	uint64_t wakeup_us;     /* wake the agent if no other one comes within this (K21); 0: no */
+	uint64_t token_age_us; /* The grant begins this long after the token was issued (K22). */
+	/* Wake the peer's daemon if no further probe arrives within this time (K21); 0: never. */
+	uint64_t wakeup_us;
 	bool grant;
-	bool excluded; /* the installed view is without the peer: a refusal (rule K5) */
+	/* The prober's installed view excludes the peer, which ends the peer's lease (K5). */
+	bool excluded;
 };
 
-/* What a peer's kernel answers. */
+/* The reply of a peer's BPF responder. */
 struct bpf_probe_reply {
 	uint64_t incarnation;	   /* of the prober, as in the probe */
-	ha_time stamp;		   /* as in the probe */
-	uint64_t from_incarnation; /* of the peer's agent */
+	ha_time stamp;		   /* echoed from the probe */
+	uint64_t from_incarnation; /* of the peer's daemon */
 	uint64_t token;		   /* opaque (rule K1) */
-	uint64_t lease_us;	   /* of the grant of `stamp` */
-	uint64_t lease_epoch;	   /* of the peer's agent, as it last wrote */
-	uint64_t progress;	   /* sequence of its agent's last vector */
-	uint64_t age_us;	   /* of that vector, when the answer was made */
-	uint64_t fips_blocked_epoch; /* no lease of a view up to this one will be valid there; 0: not said (K5) */
+	uint64_t lease_us;	   /* duration of the grant for `stamp` */
+	uint64_t lease_epoch;	   /* as last written by the peer's daemon */
+	uint64_t progress; /* sequence number of the last heartbeat that the peer's daemon sent */
+	uint64_t age_us;   /* age of that heartbeat when the reply was made */
+	/* No lease from a view up to this epoch will be valid on the peer; 0: no statement (K5). */
+	uint64_t fips_blocked_epoch;
 	uint8_t from;
-	bool grant;  /* it grants `stamp` in its agent's name (rule K8) */
-	bool daemon_gone;   /* there is no agent */
-	bool lease_valid; /* its lease is valid in its kernel: for the status */
+	bool grant; /* The responder grants a lease for `stamp` on its daemon's behalf (K8). */
+	bool daemon_gone; /* No daemon is running on the peer. */
+	/* The BPF datapath considers the peer's lease valid; used for the status. */
+	bool lease_valid;
 };
 
-/* What this node's kernel may grant in its agent's name (rule K8). */
+/* The leases that this node's BPF responder may grant on the daemon's behalf (K8). */
 struct delegation {
-	uint64_t number;		 /* grows with each one */
-	uint64_t lease_us;		 /* of such grants */
-	uint64_t incarnation[NODES_MAX]; /* 0: not to this node */
-	uint64_t excluded[NODES_MAX];	 /* only lease epochs from this one on */
+	uint64_t number;   /* increases with each new delegation */
+	uint64_t lease_us; /* duration of the grants */
+	/* by node: the incarnation that may be granted a lease; 0: none */
+	uint64_t incarnation[NODES_MAX];
+	uint64_t excluded[NODES_MAX]; /* by node: the lowest lease epoch that may be extended */
 };
 
-/* What is known of a volume, and which one that is: another one may get its name, not its id. */
+/*
+ * A volume's record together with its identity. A later volume may reuse the name, but never the
+ * id.
+ */
 struct stored_volume_record {
 	char name[NAME_SIZE];
 	uint32_t id;
@@ -568,39 +679,52 @@ struct stored_volume_record {
 };
 
 /*
- * What a node must not forget when it is restarted (rules P1 to P3). Written whole, before the
- * fact it promises is told to anybody.
+ * The state that must survive a restart (P1 to P3). It is written as a whole, before any peer is
+ * told of a promise that it records.
  */
 struct durable_state {
-	uint64_t generation;  /* grows with each write */
-	uint64_t incarnation; /* of the agent that wrote it */
+	uint64_t generation;  /* increases with each write */
+	uint64_t incarnation; /* of the daemon that wrote it */
 	uint64_t
-		epoch_reserve; /* promises up to here need no write; a restart counts as promised */
-	uint64_t lease_max_us; /* longest lease ever granted since it was last known to be over */
+		/*
+		 * Epochs up to this one can be promised without a write. After a restart, all of
+		 * them count as promised.
+		 */
+		epoch_reserve;
+	/* the longest lease that was granted and is not yet known to have expired */
+	uint64_t lease_max_us;
 	uint16_t n_groups;
 	uint16_t n_nodes;
 	uint16_t n_monitors;
-	/* whose rows they are, and what node numbers in them mean (rule P5); filled with zeros */
+	/*
+	 * The names of the objects that the records belong to, and of the nodes that they refer to
+	 * by number (P5). Padded with zeros.
+	 */
 	char group_names[GROUPS_MAX][NAME_SIZE];
 	char node_names[NODES_MAX][NAME_SIZE];
 	char monitor_names[MONITORS_MAX][NAME_SIZE];
-	/* bits of group_intent.stopped mean these; "" behind the last */
+	/*
+	 * The resources that the bits of group_desired.stopped refer to. Unused entries are empty.
+	 */
 	char resource_names[RESOURCES_MAX][NAME_SIZE];
 	uint16_t resource_groups[RESOURCES_MAX];
 	uint16_t n_resources;
-	uint64_t ratio_left_us; /* of cluster.ratio, when this was written */
+	uint64_t ratio_left_us; /* remaining duration of cluster.ratio at the time of the write */
 	struct cluster_desired cluster;
 	struct group_desired desired_groups[GROUPS_MAX];
 	struct node_desired desired_nodes[NODES_MAX];
 	struct monitor_desired desired_monitors[MONITORS_MAX];
-	/* also of some that are not configured; none of one that is in doubt (rule U11) */
+	/* Includes volumes that are no longer configured, but no record that may be stale (U11). */
 	uint16_t n_volumes;
 	struct stored_volume_record volumes[VOLUMES_MAX];
-	/* rules P6, P7 */
-	uint64_t last_seen[NODES_MAX]; /* newest incarnation of each node that was heard; 0: none */
-	ha_time last_seen_stamp[NODES_MAX]; /* of its first vector that was heard */
-	/* It had never been in a view. The node's own entry, which older versions ignore and
-	 * preserve, is the stop mark of rule A12. */
+	/* Used to detect that a node has lost its state (P6, P7). */
+	uint64_t last_seen[NODES_MAX]; /* newest incarnation received from each node; 0: none */
+	/* stamp of the first heartbeat received from that incarnation */
+	ha_time last_seen_stamp[NODES_MAX];
+	/*
+	 * That incarnation had never been in a view. The node's own entry, which older versions
+	 * ignore and preserve, is the stop mark (A12).
+	 */
 	bool last_seen_never_joined[NODES_MAX];
 	bool lost_state;
 };

@@ -3,9 +3,10 @@
 #define HF_INCLUDE_CONFIG_KEY_H
 
 /*
- * How keys are described: by tables, a row each. One row is what the parser, the defaults, the
- * search for unknown keys, config_print(), comparisons and, by a test, the manual page know of a
- * key. For config/ itself and for types of resources, which bring their own (include/resource.h).
+ * Table-driven description of configuration keys. One entry per key drives parsing, defaults,
+ * detection of unknown keys, config_print() and comparisons; a test also checks it against the
+ * manual page. Used by the configuration code and by resource types, which define their own keys
+ * (include/resource.h).
  */
 
 #include "include/config.h"
@@ -13,7 +14,7 @@
 #include <netinet/in.h>
 #include <stddef.h>
 
-/* How libconfig hands a value over. */
+/* The kinds of value that libconfig delivers. */
 enum config_kind {
 	KIND_STRING = 1,
 	KIND_NUMBER = 2,
@@ -22,79 +23,97 @@ enum config_kind {
 	KIND_GROUP = 16
 };
 
-/* A field that is read or printed. */
+/* A reference to the field of one key in one object, for parsing or printing. */
 struct config_slot {
-	const struct config *config; /* for names */
+	const struct config *config; /* For resolving names. */
 	enum config_section section;
 	const struct config_key *key;
-	void *object; /* of the file, as in struct config */
+	void *object; /* The object within struct config. */
 	void *field;
-	FILE *out;  /* the rest is of printing only */
-	int depth;  /* tabs before the key; -1: the value alone */
-	bool hide_secrets;  /* what may be a secret is not shown */
-	bool started; /* there is something to print */
-	size_t n;   /* elements so far */
+	FILE *out;	   /* This and the following members are used only for printing. */
+	int depth;	   /* Indentation in tabs; -1 prints only the value. */
+	bool hide_secrets; /* Hide values that may be secret. */
+	bool started;	   /* Output for this key has started. */
+	size_t n;	   /* List elements printed so far. */
 };
 
-/* What is wrong with a value, as the end of "key = value: ...". */
+/* Why a value is invalid. The text completes the message "key = value: ...". */
 struct config_errmsg {
 	char text[256];
 };
-/* Returns -EINVAL. */
+/* Formats the message and returns -EINVAL. */
 _must_check_ int config_set_errmsg(struct config_errmsg *errmsg, const char *format, ...)
 	__attribute__((format(printf, 2, 3)));
 
 struct config_type {
 	const char *expect; /* "a duration such as \"500ms\"" */
-	unsigned int kinds; /* enum config_kind, those it accepts */
-	uint8_t width;	    /* of a number's field, in bytes */
-	uint32_t unit;	    /* of a duration's field, in microseconds; of what is no duration 0 */
-	bool any_text;	    /* line breaks and tabs are fine */
-	bool hidden;	    /* what stands in the file may be a secret: errors do not show it */
-	enum config_section section; /* of a name: where the object is */
-	const char *const *choices;    /* the field holds the index of one; NULL-terminated */
-	/* Reads one string, number or list element. 0, -EINVAL with `why`, -ENOMEM. */
-	int (*parse)(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg);
-	/* By config_put_*(); nothing if the field is empty. */
+	unsigned int kinds; /* Mask of the accepted enum config_kind values. */
+	uint8_t width;	    /* Size of a numeric field in bytes. */
+	uint32_t unit;	    /* Unit of a duration field in microseconds; 0 for other types. */
+	bool any_text;	    /* Newlines and tabs are allowed. */
+	bool hidden;	    /* The value may be a secret, so error messages omit it. */
+	/* For references by name: the section of the referenced object. */
+	enum config_section section;
+	/* NULL-terminated keywords; the field holds the index of one. */
+	const char *const *choices;
+	/*
+	 * Parses one string, number or list element. Returns 0, -EINVAL with `errmsg` set, or
+	 * -ENOMEM.
+	 */
+	int (*parse)(const struct config_slot *slot, const char *text,
+		     struct config_errmsg *errmsg);
+	/* Prints the value with the config_put_*() functions, or nothing if the field is empty. */
 	void (*print)(struct config_slot *slot);
-	/* What else is to be said of a value: by the file alone, and (may wait for disks) on this
-	 * machine. NULL: nothing. */
+	/*
+	 * Optional further checks. `check` uses only the configuration; `check_local` examines this
+	 * machine and may block on a disk.
+	 */
 	void (*check)(const struct config_slot *slot, struct config_report *report);
 	void (*check_local)(const struct config_slot *slot, struct config_report *report);
 	void (*free)(void *field); /* NULL: nothing is allocated */
 };
 
 struct config_key {
-	const char *name;		/* NULL: end of the table */
-	const struct config_type *type; /* NULL: objects of `section`, with keys of their own */
+	const char *name; /* NULL: end of the table */
+	/* NULL if the key introduces objects of `section`, which have their own keys. */
+	const struct config_type *type;
 	enum config_section section;
-	size_t offset; /* of the field in its struct */
-	/* ... and of what belongs to it there: the number of a list's elements, the parameters of
-	 * secrets, the account that runs a program (0: root). */
+	size_t offset; /* Offset of the field in its struct. */
+	/*
+	 * Offset of a related field: the length of a list, the parameters that go with secrets, or
+	 * the user that runs a command (0 for root).
+	 */
 	size_t aux_offset;
-	bool in_priv;   /* the field is in resource_config.own */
-	bool local; /* each node's own business: may differ, and is kept by each */
-	bool live; /* how a resource is looked after, not what it is: it may change while it runs */
-	bool needs_restart; /* a process that runs cannot take another value */
+	bool in_priv; /* The field is in resource_config.priv. */
+	bool local;   /* Node-local: may differ between nodes, and each node keeps its own value. */
+	/* Affects only how a resource is managed, so it may change while the resource runs. */
+	bool live;
+	bool needs_restart; /* A running process cannot apply a new value. */
 	bool required;
-	uint64_t min, max;    /* numbers; durations in microseconds; lists: number of elements */
-	const char *default_value; /* as it would stand in the file, without quotes; NULL: none */
-	/* What it is, for the error that a required key is missing. Other keys are explained in
-	 * holdfast.conf(5), but for those that agents write. */
+	/* Range of a number, of a duration in microseconds, or of the length of a list. */
+	uint64_t min, max;
+	/* In the syntax of the file, without quotes; NULL if there is no default. */
+	const char *default_value;
+	/*
+	 * Description for the error message about a missing required key. holdfast.conf(5)
+	 * documents all keys except those that the agents write.
+	 */
 	const char *help;
 };
 
-/* For tables. */
-#define KEY(n, t)    .name = (n), .type = &config_type_##t
-#define AT(s, f)     .offset = offsetof(struct s, f)
-#define AUX_AT(s, f) .aux_offset = offsetof(struct s, f)
-#define PRIV_AT(s, f)    .in_priv = true, .offset = offsetof(struct s, f)
-#define MS(n)	     ((n)*USEC_PER_MSEC)
-#define SECONDS(n)   ((n)*USEC_PER_SEC)
-#define HOURS(n)     SECONDS((n)*3600)
+/* Helpers for key tables. */
+#define KEY(n, t)     .name = (n), .type = &config_type_##t
+#define AT(s, f)      .offset = offsetof(struct s, f)
+#define AUX_AT(s, f)  .aux_offset = offsetof(struct s, f)
+#define PRIV_AT(s, f) .in_priv = true, .offset = offsetof(struct s, f)
+#define MS(n)	      ((n)*USEC_PER_MSEC)
+#define SECONDS(n)    ((n)*USEC_PER_SEC)
+#define HOURS(n)      SECONDS((n)*3600)
 
-/* Fields: char *, or NULL-terminated char ** where elements are spoken of; numbers and durations of
- * the width that the name tells, else 64 bits. */
+/*
+ * Value types. Strings are stored as char *, and lists as NULL-terminated char **. Numbers and
+ * durations have the width given in the type's name, or else 64 bits.
+ */
 extern const struct config_type config_type_path, config_type_account, config_type_interface,
 	config_type_unit, config_type_unit_watched, config_type_process, config_type_address,
 	config_type_url;
@@ -103,35 +122,40 @@ extern const struct config_type config_type_command, config_type_interfaces, con
 extern const struct config_type config_type_number8, config_type_number16, config_type_number32,
 	config_type_number64, config_type_percent, config_type_percent8, config_type_bool,
 	config_type_duration, config_type_duration_ms, config_type_duration_s;
-/* uint8_t: the index of a volume that is not deleted, resource_config.volume */
+/* Stores the index of a volume that is not deleted in resource_config.volume (uint8_t). */
 extern const struct config_type config_type_volume;
 /* char[NET_IFNAME_MAX] */
 extern const struct config_type config_type_interface_name;
 
-#define CONFIG_ARGV_MAX 64 /* words of a command */
+#define CONFIG_ARGV_MAX 64 /* Maximum number of words in a command. */
 
-/* ---- for types of values ---- */
+/* ---- helpers for implementing value types ---- */
 
-/* What stands beside the field (config_key.beside). */
+/* Returns the related field (config_key.aux_offset). */
 void *config_get_aux_field(const struct config_slot *slot);
 
-/* Fields that are a char *, or a vector. -ENOMEM. */
+/* Set a char * field, or append to a string vector. Return 0 or -ENOMEM. */
 _must_check_ int config_set_text(const struct config_slot *slot, const char *text);
 _must_check_ int config_append_string(const struct config_slot *slot, const char *text);
 void config_free_text(void *field);
 void config_free_string_list(void *field);
 
-/* A text, nothing if it is NULL or empty; anything without quotes; one more element of a list. */
+/*
+ * Print a quoted string (nothing if it is NULL or empty), unquoted text, or the next element of a
+ * list, respectively.
+ */
 void config_put_text(struct config_slot *slot, const char *text);
 void config_put_unquoted(struct config_slot *slot, const char *format, ...)
 	__attribute__((format(printf, 2, 3)));
 void config_put_list_element(struct config_slot *slot, const char *text);
-/* Fields that are a char *, or a vector. */
+/* Print functions for char * fields and string vectors. */
 void config_print_text(struct config_slot *slot);
 void config_print_string_list(struct config_slot *slot);
 
-/* An address without prefix or zone. Returns its family or -EINVAL; *ret_useless: why no host can
- * have it for itself, or NULL. */
+/*
+ * config_address_parse() parses an address without prefix or zone, and returns its family or
+ * -EINVAL. *ret_problem explains why the address cannot belong to a host, or is NULL.
+ */
 union config_address {
 	struct in_addr v4;
 	struct in6_addr v6;
@@ -139,48 +163,56 @@ union config_address {
 _must_check_ int config_address_parse(const char *text, union config_address *ret,
 				      const char **ret_problem);
 
-/* For types that have `words`: the field holds the index of the word. */
+/* Parse and print functions for types with `choices`. The field holds the index of the keyword. */
 _must_check_ int config_parse_keyword(const struct config_slot *slot, const char *text,
-				   struct config_errmsg *errmsg);
+				      struct config_errmsg *errmsg);
 void config_print_keyword(struct config_slot *slot);
 
-/* ---- files that have keys only ---- */
+/* ---- flat files, which have keys but no sections ---- */
 
 struct config_plain {
-	const char *label; /* whose settings these are, for errors */
+	const char *label; /* Names the settings in error messages. */
 	const char *manual;
 	const struct config_key *keys;
 };
 
-/* Reads such a text into `object`, which is empty. -EINVAL: what is wrong is in `report`. `name`:
- * of the file. */
+/*
+ * Parses `text` into `object`, which must be empty. `name` is the file name. Returns -EINVAL with
+ * the problems in `report`.
+ */
 _must_check_ int config_plain_read(const struct config_plain *plain, const char *name,
 				   const char *text, void *object, struct config_report *report);
-/* Every key with its value, as it would stand in the file; the caller's. NULL: no memory. */
+/*
+ * Prints all keys and values in the syntax of the file. The caller frees the result; NULL if out of
+ * memory.
+ */
 char *config_plain_print(const struct config_plain *plain, const void *object);
 void config_plain_free(const struct config_plain *plain, void *object);
 
-/* The text of a file; on failure `report` says why. */
+/*
+ * Reads a file into *ret_text, which the caller frees. On failure returns -errno and adds the
+ * reason to `report`.
+ */
 _must_check_ int config_text_load(const char *path, char **ret_text, mode_t *ret_mode,
 				  struct config_report *report);
 /* As config_text_load(), but blocks until the writer of a pipe or FIFO closes it. */
 _must_check_ int config_text_load_input(const char *path, char **ret_text, mode_t *ret_mode,
 					struct config_report *report);
 
-/* ---- for what writes or checks such files ---- */
+/* ---- helpers for code that writes or checks configuration files ---- */
 
-/* As config_report_write(), but into the log, or as an array. */
+/* Like config_report_write(), but to the log or as a JSON array. */
 void config_report_log(const struct config_report *report, const char *name);
 json_t *config_report_to_json(const struct config_report *report);
 
-/* UTF-8 without control characters; `any_text`: with line breaks and tabs. */
+/* Returns true for UTF-8 without control characters. `any_text` also allows newlines and tabs. */
 bool config_is_valid_text(const char *text, bool any_text);
 bool config_is_valid_interface(const char *text);
-/* In quotes. */
+/* Prints a string with quotes and escapes. */
 void config_print_quoted(const char *text, FILE *out);
-#define CONFIG_ADDRESSES_MAX 16 /* of one ping monitor */
+#define CONFIG_ADDRESSES_MAX 16 /* Per ping monitor. */
 
-/* Where a resource mounts a file system, as far as its keys say; NULL. */
+/* Returns the `mount_point` of a resource, or NULL if it has none. */
 const char *config_get_mount_point(const struct resource_config *resource);
 
 #endif

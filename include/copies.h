@@ -3,8 +3,8 @@
 #define HF_COPIES_H
 
 /*
- * A copy of a volume moves from the node `from` to the node `to` (docs/volumes.md, rule U17). The
- * newest move began at `moved_s`, which is its number, too.
+ * State of a volume replica that moves from the node `from` to the node `to` (docs/volumes.md, rule
+ * U17). `moved_s` is the start time of the latest move, and also identifies it.
  */
 
 #include "include/config.h"
@@ -12,19 +12,21 @@
 enum config_replica_role {
 	CONFIG_REPLICA_NONE,
 	CONFIG_REPLICA_ACTIVE,
-	CONFIG_REPLICA_INCOMING, /* it is being made, and takes no part yet */
-	CONFIG_REPLICA_OUTGOING,  /* it takes no part any more: kept until the new one is complete */
+	CONFIG_REPLICA_INCOMING, /* Being created; not yet part of the replication. */
+	/* No longer part of the replication, but kept until the new replica is in sync. */
+	CONFIG_REPLICA_OUTGOING,
 };
-enum config_replica_role config_get_replica_role(const struct config *config, const struct volume_config *volume,
-				uint8_t node);
+enum config_replica_role config_get_replica_role(const struct config *config,
+						 const struct volume_config *volume, uint8_t node);
 
-/* How far the move of a copy is. */
+/* The phases of a replica move. */
 enum config_move_phase {
 	CONFIG_MOVE_NONE,
-	CONFIG_MOVE_CREATING,   /* the new copy */
-	CONFIG_MOVE_SYNCING,  /* the data to it */
-	CONFIG_MOVE_REMOVING, /* the former copy */
+	CONFIG_MOVE_CREATING, /* The new replica is being created. */
+	CONFIG_MOVE_SYNCING,  /* Data is being copied to it. */
+	CONFIG_MOVE_REMOVING, /* The old replica is being removed. */
 };
-enum config_move_phase config_get_move_phase(const struct config *config, const struct volume_config *volume);
+enum config_move_phase config_get_move_phase(const struct config *config,
+					     const struct volume_config *volume);
 
 #endif

@@ -2,8 +2,11 @@
 #ifndef HF_CORE_CONFIG_H
 #define HF_CORE_CONFIG_H
 
-/* What the core is told of the configuration, once, at its beginning. Structures without a name
- * stand for their members, here and in include/config.h. */
+/*
+ * The part of the configuration that the core needs; it is passed in when the core is created. An
+ * unnamed struct member contributes its fields directly, here and in include/config.h. Fields that
+ * end in _us are microseconds.
+ */
 
 #include "include/cluster.h"
 
@@ -13,52 +16,68 @@
 struct core_node_config {
 	char name[NAME_SIZE];
 	uint32_t votes;
-	bool hosts;   /* false: a witness, which votes and grants but never holds a group */
-	bool removed; /* only its number is left (rule J8) */
+	bool hosts; /* False for a witness, which votes and grants leases but never runs a group. */
+	bool removed; /* The node was removed, and its entry only reserves its number (J8). */
 	uint8_t n_fence_levels;
-	uint8_t storage_levels; /* bit by level: it cuts off storage, not power (rule X13) */
-	/* bit by level: not verified (rule X16), until CORE_EVENT_FENCE_CHECK says otherwise */
+	/* one bit per fence level that cuts off storage instead of power (X13) */
+	uint8_t storage_levels;
+	/*
+	 * One bit per fence level that is unverified (X16), until CORE_EVENT_FENCE_CHECK reports
+	 * otherwise.
+	 */
 	uint8_t unverified_levels;
-	uint64_t fence_timeout_us[FENCE_LEVELS_MAX]; /* of one try of a level */
-	uint64_t fence_delay_us;		     /* in a tie (rule X10) */
+	uint64_t fence_timeout_us[FENCE_LEVELS_MAX]; /* time limit for one attempt at each level */
+	uint64_t fence_delay_us; /* delay before this node is fenced in an even split (X10) */
 };
 
 #define GROUP_WAITS_MAX 8
 #define EXCLUSIONS_MAX	32
-#define FAILOVERS_NODES UINT8_MAX /* as a threshold: the number of nodes of the group */
+/* As a failover limit, this stands for the number of nodes in the group's list. */
+#define FAILOVERS_NODES UINT8_MAX
 
-/* On which occasions a group waits for others to stop before it stops. */
+/* The kinds of stop in which a group waits for other groups to stop first. */
 enum stop_wait { STOP_WAIT_CLUSTER = 1, STOP_WAIT_NODE = 2, STOP_WAIT_GROUP = 4 };
 
 struct core_group_config {
 	char name[NAME_SIZE];
-	bool site; /* it runs only at the site that is active */
+	bool site; /* Runs only at the active site. */
 	bool autostart;
-	bool failover_manual;	/* lost or failed: stays down until a command (rule G8) */
-	bool failback;		/* moves to a better node of its list by itself (rule G9) */
-	uint8_t failover_limit; /* failovers by failures within failover_window_us; 0: no limit */
+	/*
+	 * After a node loss or failure, the group stays down until an administrator starts it (G8).
+	 */
+	bool failover_manual;
+	bool failback; /* Moves back automatically to a more preferred node (G9). */
+	/* most failovers caused by failures within failover_window_us; 0: no limit */
+	uint8_t failover_limit;
 	uint64_t failover_window_us;
 	uint8_t n_nodes;
 	uint8_t nodes[NODES_MAX]; /* allowed owners, best first */
-	/* rule G13: waits for these groups to be online, or offline */
+	/*
+	 * Ordering constraints: the groups that must be online before this one starts, and offline
+	 * before it stops (G13).
+	 */
 	uint8_t n_start_after, n_stop_after;
 	uint16_t start_after[GROUP_WAITS_MAX], stop_after[GROUP_WAITS_MAX];
-	bool start_same_node;	  /* they must be online on the node where this one is to start */
-	bool start_wait_continue; /* when start_wait_us is over start anyway; else give up */
-	uint8_t stop_wait_when;	  /* enum stop_wait, as bits */
+	/* The groups in `start_after` must be online on the node where this one starts. */
+	bool start_same_node;
+	/* When start_wait_us has passed, start anyway instead of giving up. */
+	bool start_wait_continue;
+	uint8_t stop_wait_when; /* enum stop_wait, as bits */
 	uint64_t start_wait_us, stop_wait_us;
 };
 
 /* Groups that must not run on the same node (rule G11). */
 struct core_exclusion_config {
-	bool absolute; /* never; else only while another node is free */
+	bool absolute; /* If false, the groups may share a node when no other node is available. */
 	uint8_t groups[GROUPS_MAX / 8];
 };
 
-/* What is done when nothing else has helped (spec/clusterpro.md, section 7.2). */
+/*
+ * The action of last resort, after all other recovery has failed (spec/clusterpro.md, section 7.2).
+ */
 enum final_action {
-	FINAL_NONE,	/* code 1: the group stays as it is, nothing more is started */
-	FINAL_CONTINUE, /* code 0: go on with the next resource */
+	FINAL_NONE,	/* code 1: leave the group as it is and start nothing more */
+	FINAL_CONTINUE, /* code 0: continue with the next resource */
 	FINAL_STOP_GROUP,
 	FINAL_STOP_SERVICE,
 	FINAL_SHUTDOWN,
@@ -74,19 +93,27 @@ enum final_action {
 	FINAL_IO_FENCE,
 	FINAL_ACTION_COUNT_
 };
+/* Returns the action's name in the configuration, as a static string. */
 const char *final_action_to_string(enum final_action action);
 
 struct core_resource_config {
 	char name[NAME_SIZE];
 	uint16_t group;
-	bool address;	 /* a floating IP: given up first, and at once, when the lease is lost */
-	bool everywhere; /* on all nodes of its group (rule G40); the core decides nothing by it */
+	/* A floating IP, which is removed first and immediately when the lease is lost. */
+	bool address;
+	/*
+	 * A clone, which runs on all nodes of its group (G40). The core's decisions do not depend
+	 * on this.
+	 */
+	bool everywhere;
 	uint8_t start_retries;
-	uint8_t stop_retries; /* at once, before it counts as failed (then every 30 s) */
-	uint8_t failovers;    /* of its group by a failed start, then start_final */
-	uint8_t start_final;  /* enum final_action */
+	/* Immediate retries before a stop counts as failed. After that it is retried every 30 s. */
+	uint8_t stop_retries;
+	/* failovers of the group after a failed start, before start_final is taken */
+	uint8_t failovers;
+	uint8_t start_final; /* enum final_action */
 	uint8_t stop_final;
-	bool final_alone; /* final actions also when no other node is healthy */
+	bool final_alone; /* Take final actions even if no other node is healthy. */
 	/* A failed stop that keeps the group from another node ends in a watchdog reset (E13). */
 	bool reset_if_blocking;
 	uint8_t n_deps;
@@ -97,58 +124,70 @@ struct core_resource_config {
 
 enum recovery_target { RECOVER_NOTHING, RECOVER_RESOURCE, RECOVER_GROUP, RECOVER_NODE };
 
-/* Programs that are run before a step of a recovery, as bits of `scripts` (rule M5). */
+/*
+ * The steps of a monitor's recovery. Each is also a bit in `scripts`, which selects the steps that
+ * have a pre-recovery hook (M5).
+ */
 enum recovery_step { RECOVERY_RESTART, RECOVERY_FAILOVER, RECOVERY_FINAL, RECOVERY_STEP_COUNT_ };
 
-/* The group of a monitor is not to run where that fails (rule M8), or best elsewhere (rule M9). */
+/*
+ * How a monitor constrains its group: the group must not run where the monitor fails (M8), or
+ * preferably runs elsewhere (M9).
+ */
 enum location_constraint { LOCATION_NONE, LOCATION_REQUIRED, LOCATION_PREFERRED };
 
 struct core_monitor_config {
 	char name[NAME_SIZE];
-	node_mask nodes;	  /* where it checks */
-	uint16_t active_group;	  /* checks only while this group is online here; or UINT16_MAX */
-	uint16_t active_resource; /* or while this resource is; both UINT16_MAX: always */
-	uint8_t recovery;	  /* enum recovery_target */
-	uint16_t target;	  /* index of the resource or group */
-	uint8_t restarts;	  /* of the target in place */
-	uint8_t failovers;	  /* of its group, after the restarts; may be FAILOVERS_NODES */
-	uint8_t final;		  /* enum final_action, after the failovers */
+	node_mask nodes; /* the nodes on which it runs */
+	/* Checks only while this group is online locally; UINT16_MAX: no such condition. */
+	uint16_t active_group;
+	/* The same for a resource. If both are UINT16_MAX, the monitor always checks. */
+	uint16_t active_resource;
+	uint8_t recovery; /* enum recovery_target */
+	uint16_t target;  /* index of the resource or group */
+	uint8_t restarts; /* most restarts of the target in place */
+	/* most failovers of its group, after the restarts; may be FAILOVERS_NODES */
+	uint8_t failovers;
+	uint8_t final; /* enum final_action, taken after the failovers */
 	bool final_alone;
-	bool critical;	 /* a node on which it fails is given no group (rule G5) */
-	uint8_t gate;	 /* enum gate: what it means for `gated` where it fails */
-	uint16_t gated_group;	 /* group; UINT16_MAX: every group */
-	uint64_t lag_us; /* so much later another node may say the same of the same cause */
-	uint8_t scripts; /* bit of an enum recovery_stage: run one before */
+	bool critical;	      /* A node on which the monitor fails is assigned no group (G5). */
+	uint8_t gate;	      /* enum location_constraint, applied to `gated_group` */
+	uint16_t gated_group; /* UINT16_MAX: every group */
+	uint64_t lag_us; /* how much later another node may report an error with the same cause */
+	uint8_t scripts; /* one bit per enum recovery_step that has a pre-recovery hook */
 	uint64_t script_timeout_us;
 };
 
 /* A replicated volume (docs/volumes.md). */
 struct core_volume_config {
 	char name[NAME_SIZE];
-	node_mask replica_nodes;  /* nodes that have one */
-	uint16_t resource; /* that promotes it; UINT16_MAX: none does */
-	bool paired;	   /* with one of another site, which may have it in use instead (Y5) */
-	bool database;	   /* its copies connect only when one is promoted (rule U23) */
-	uint32_t id;	   /* never that of another one */
+	node_mask replica_nodes; /* the nodes that have a replica */
+	uint16_t resource;	 /* the resource that promotes it; UINT16_MAX: none */
+	bool paired;   /* It is replicated to another site, which may be using it instead (Y5). */
+	bool database; /* Its replicas connect only after one has been promoted (U23). */
+	uint32_t id;   /* never reused for another volume */
 };
 
 enum takeover { TAKEOVER_FENCE, TAKEOVER_LEASE };
 
 struct core_timing {
-	uint64_t interval_us;	     /* between beats */
-	uint64_t timeout_us;	     /* silence that counts as failed; at least 3 intervals */
-	uint64_t stall_timeout_us;   /* a stalled agent counts as failed; at least timeout_us */
-	uint64_t lease_us;	     /* L, at least timeout_us */
-	uint64_t lease_margin_us;    /* added to every wait for a lease to run out */
-	uint32_t drift_ppm;	     /* bound on the relative rate error of two clocks */
-	uint32_t late_percent;	     /* of timeout_us: warn when a beat is later */
-	uint64_t startup_wait_us;    /* for absent nodes, when the whole cluster starts */
-	uint64_t request_timeout_us; /* until a command is answered ANSWER_TIMEOUT */
+	uint64_t interval_us; /* between heartbeats */
+	uint64_t timeout_us; /* silence after which a peer counts as failed; at least 3 intervals */
+	/* time after which an unresponsive daemon counts as failed; at least timeout_us */
+	uint64_t stall_timeout_us;
+	uint64_t lease_us;	  /* lease duration; at least timeout_us */
+	uint64_t lease_margin_us; /* added to every wait for a lease to expire */
+	uint32_t drift_ppm;	  /* bound on the relative rate error of two clocks */
+	/* Warn when a heartbeat is later than this percentage of timeout_us. */
+	uint32_t late_percent;
+	uint64_t startup_wait_us;    /* how long a cold start waits for absent nodes */
+	uint64_t request_timeout_us; /* time after which a request fails with REPLY_TIMEOUT */
 	uint32_t flap_limit;	     /* departures within flap_window_us before quarantine */
 	uint64_t flap_window_us;
-	uint64_t quarantine_us; /* the first one; doubles each time */
+	uint64_t quarantine_us; /* length of the first quarantine; doubles each time */
 	uint64_t quarantine_max_us;
-	uint64_t failure_expiry_us; /* online for so long, a group forgets failures; 0: never */
+	/* A group's failures expire after it has been online for this long; 0: never. */
+	uint64_t failure_expiry_us;
 };
 
 /* Rule A22: an arbiter without a vote counts as lost after this time at the earliest. */
@@ -163,32 +202,40 @@ struct core_config {
 	uint16_t n_resources;
 	uint16_t n_monitors;
 	uint8_t n_exclusions;
-	uint8_t n_volumes;  /* not with an arbiter (rule U11) */
-	uint8_t takeover;   /* enum takeover: which proof a lost owner needs */
-	bool arbiter;	    /* two nodes, and an address that shows which one is cut off (A1) */
-	bool pings_arbiter; /* it has no vote, but shows which nodes clients can reach (A23) */
-	uint64_t disk_timeout_us; /* how long a hold on the quorum disk lasts (B5); 0: no disk */
-	/* two sites, one active (docs/sites.md) */
-	bool site;		   /* there is another site */
-	bool site_odd;		   /* the switches that this one makes have odd numbers */
-	uint64_t site_lease_us;	   /* of the record in etcd; 0: there is none */
-	uint64_t site_margin_us;   /* time for groups to stop when the site's lease is over */
-	uint64_t site_failover_us; /* a site that is lost for so long can be replaced */
-	uint64_t site_wait_us;	   /* for the other site, after a start of the whole cluster */
+	uint8_t n_volumes; /* must be 0 with an arbiter (U11) */
+	uint8_t takeover;  /* enum takeover: how a lost owner must be confirmed down */
+	/* Two nodes use an external address to find out which of them is cut off (A1). */
+	bool arbiter;
+	/* The arbiter has no vote, but shows which nodes clients can reach (A23). */
+	bool pings_arbiter;
+	uint64_t disk_timeout_us; /* duration of the quorum disk lock (B5); 0: no quorum disk */
+	/* Two sites, of which one is active (docs/sites.md). */
+	bool site;		/* This cluster is paired with another site. */
+	bool site_odd;		/* This site uses the odd terms for its switches. */
+	uint64_t site_lease_us; /* duration of the site lease in etcd; 0: etcd is not used */
+	/* time allowed for groups to stop after the site lease has expired */
+	uint64_t site_margin_us;
+	uint64_t site_failover_us; /* A site that has been lost for this long can be replaced. */
+	uint64_t site_wait_us;	   /* how long a cold start waits for the other site */
 	uint64_t config_hash;
 	uint64_t safety_hash;
 	uint64_t objects_hash;
-	uint64_t config_generation; /* of this configuration; 0: none was ever applied */
-	uint64_t offload_interval_us;	    /* between vectors while nothing happens (K19); 0: no lull */
-	bool kernel;		    /* this node has the kernel path (rules K1 to K12) */
-	bool probes;		    /* the caller asks core_probe() with each SEND: for replays */
-	/* docs/fencing.md */
-	bool fence_tie;		      /* exactly half of the votes may fence the others (X8) */
-	bool fence_reboot;	      /* switch on again what was confirmed off (X7b) */
-	uint8_t fence_retries;	      /* of one level, at once */
-	uint8_t quorum_loss;	      /* enum final_action, when the lease is lost (W5) */
-	uint64_t fence_retry_wait_us; /* after all levels have failed; grows tenfold (X7) */
-	uint64_t fence_priority_us;   /* rule X10 */
+	uint64_t config_generation;   /* of this configuration; 0: none was ever applied */
+	uint64_t offload_interval_us; /* heartbeat interval during offload (K19); 0: no offload */
+	bool kernel;		      /* This node has the BPF datapath (K1 to K12). */
+	/*
+	 * The caller calls core_build_probe() with each CORE_ACTION_SEND. Needed to replay a trace.
+	 */
+	bool probes;
+	/* Fencing (docs/fencing.md). */
+	bool fence_tie;	       /* In an even split, one half may fence the other (X8). */
+	bool fence_reboot;     /* Power a node on again after it was confirmed off (X7b). */
+	uint8_t fence_retries; /* immediate retries of one level */
+	uint8_t quorum_loss;   /* enum final_action, taken when the lease is lost (W5) */
+	/* wait after all levels have failed; grows up to tenfold (X7) */
+	uint64_t fence_retry_wait_us;
+	/* additional fence delay for the lower-priority half of an even split (X10) */
+	uint64_t fence_priority_us;
 	struct core_node_config nodes[NODES_MAX];
 	struct core_group_config groups[GROUPS_MAX];
 	struct core_resource_config resources[RESOURCES_MAX];

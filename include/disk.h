@@ -2,24 +2,27 @@
 #ifndef HF_INCLUDE_DISK_H
 #define HF_INCLUDE_DISK_H
 
-/* How resources of type disk (resource/disk.c) and the program that mounts them (disk/) agree. */
+/*
+ * The interface between the disk driver (resource/disk.c) and holdfast-disk, which mounts the file
+ * systems.
+ */
 
 #define DISK_PROGRAM "holdfast-disk"
-/* Marks what the program has to say to people, on standard error. */
+/* Prefix of the line on standard error that is shown to the administrator. */
 #define DISK_REASON "reason: "
-/* The note of a mount, from the run directory and the name of the resource. */
+/* Path of the mount record, formatted from the run directory and the resource name. */
 #define DISK_MOUNT_RECORD_FORMAT "%s/mounted-%s"
-/* After the note's path: the list of multipath maps whose queueing is turned off (rule E15). */
+/* Suffix to that path for the list of multipath maps whose queueing is turned off (E15). */
 #define DISK_QUEUEING_SUFFIX ":queueing"
 /* Exit statuses. */
 #define DISK_FAILED 1
-#define DISK_GONE   7 /* it is not mounted, or of no use any more */
-#define DISK_IN_USE 8 /* by others, on another mount point */
+#define DISK_GONE   7 /* not mounted, or no longer usable */
+#define DISK_IN_USE 8 /* used by others, on another mount point */
 
 /* `holdfast-disk audit` prints one line for each finding: one of these, a space, and the text. */
 enum disk_finding {
 	DISK_FINDING_ADVICE = 'a',    /* the disk works, but handles some failure badly */
-	DISK_FINDING_UNKNOWN = '?',   /* a tool did not answer */
+	DISK_FINDING_UNKNOWN = '?',   /* a tool did not respond */
 	DISK_FINDING_NOT_READY = 'n', /* a start would fail until the node is repaired */
 	DISK_FINDING_MISSING = 'm',   /* the device does not exist */
 	DISK_FINDING_UNUSABLE = 'u',  /* the device exists, but a start can never succeed */
@@ -30,15 +33,16 @@ enum disk_finding {
  * TARGET is NUMBER:FLAGS:DEVICE, with the flags l (logical volume) and r (reservation). Once a
  * second it sends a report to its standard input, a SOCK_SEQPACKET, with these lines:
  *
- *   disk ID WORKING TOTAL NAME       the paths to one disk
- *   lost NUMBER MILLISECONDS TEXT    a disk of the target has no working path, and last answered
- *                                    so long ago
- *   recovering NUMBER MILLISECONDS TEXT   the same, but a path answers that is not in use yet
- *   silent NUMBER TEXT               no path answers promptly, so a start would wait
- *   blocked NUMBER TEXT              a start would fail for another reason
- *   warning NUMBER TEXT              a problem that does not prevent a start
+ *   disk ID WORKING TOTAL NAME           the paths to one disk
+ *   lost NUMBER MILLISECONDS TEXT        a disk of the target has no working path, and
+ *                                        last responded that long ago
+ *   recovering NUMBER MILLISECONDS TEXT  the same, but a path that is not in use yet
+ *                                        responds
+ *   silent NUMBER TEXT                   no path responds promptly; a start would wait
+ *   blocked NUMBER TEXT                  a start would fail for another reason
+ *   warning NUMBER TEXT                  a problem that does not prevent a start
  *
- * The receiver ignores lines that it does not know, because an upgrade replaces the program first.
+ * The receiver ignores unknown lines, because an upgrade replaces this program first.
  */
 #define DISK_PATHS_REPORT_SIZE 65536
 #define DISK_PATHS_DISKS_MAX   256

@@ -3,8 +3,9 @@
 #define HF_ETCD_H
 
 /*
- * `holdfast-etcd`, the process that asks etcd which of two sites is active (docs/sites.md): the
- * agent sends messages, one each, and gets a reply to each but the settings.
+ * Interface of `holdfast-etcd`, the helper that uses etcd to decide which of two sites is active
+ * (docs/sites.md). The agent sends one struct per message, and gets a reply to every message except
+ * the settings.
  */
 
 #include "include/config.h"
@@ -18,24 +19,25 @@
 
 enum etcd_kind { ETCD_SETTINGS, ETCD_ROUND, ETCD_FAILOVER };
 
-/* The first message, and again after each change. Texts that are not set are "". */
+/* Sent first, and again after each change. Unset strings are empty. */
 struct etcd_settings {
 	uint32_t kind;
-	uint64_t timeout_us; /* of one round, whatever etcd does */
+	uint64_t timeout_us; /* Time limit for one round, however etcd behaves. */
 	char url[ETCD_MEMBERS_MAX][ETCD_URL_SIZE];
 	char ca[ETCD_PATH_SIZE], certificate[ETCD_PATH_SIZE], key[ETCD_PATH_SIZE];
 	char user[ETCD_USER_SIZE], password_file[ETCD_PATH_SIZE];
-	char pair[SITE_UUID_SIZE];	   /* of the two sites: names the record */
-	char site[2][SITE_UUID_SIZE];	   /* identities of the clusters: this one, the other one */
-	uint8_t secret[SITE_SECRET_BYTES]; /* that both have; zeros: it cannot be read */
-	uint64_t writer;		   /* a new number in each life of each agent */
-	bool fails_over;		   /* site.failover */
-	uint64_t hold_s; /* no automatic switch for so long after the last switch */
-	uint8_t limit;	 /* most automatic switches in a row */
+	char pair[SITE_UUID_SIZE]; /* UUID of the site pair, which is part of the record's key. */
+	char site[2][SITE_UUID_SIZE]; /* UUIDs of the local and the remote cluster. */
+	/* Secret shared by both sites; all zero if it cannot be read. */
+	uint8_t secret[SITE_SECRET_BYTES];
+	uint64_t writer; /* Unique for each incarnation of each agent. */
+	bool fails_over; /* site.failover */
+	uint64_t hold_s; /* Minimum time from the last switch to an automatic one. */
+	uint8_t limit;	 /* Maximum number of consecutive automatic switches. */
 };
 
 struct etcd_round {
-	uint32_t kind; /* ETCD_ROUND: as CORE_ACTION_SITE; ETCD_FAILOVER: `off` is written */
+	uint32_t kind; /* ETCD_ROUND performs CORE_ACTION_SITE; ETCD_FAILOVER writes `off`. */
 	uint32_t round;
 	bool write, off;
 	struct site_record record;
@@ -43,57 +45,70 @@ struct etcd_round {
 
 struct etcd_reply {
 	uint32_t kind, round;
-	int32_t result; /* as CORE_EVENT_SITE_RECORD */
+	int32_t result; /* Same meaning as in CORE_EVENT_SITE_RECORD. */
 	bool written, fails_over;
 	bool off; /* `holdfast site failover off` is in force */
 	struct site_record record;
-	uint64_t since_s; /* calendar: when that site became active */
+	uint64_t since_s; /* Wall-clock time at which the active site became active. */
 	char text[ETCD_TEXT_SIZE];
 };
 
-/* ---- the record as etcd keeps it; pure ---- */
+/* ---- Encoding of the record in etcd; pure functions ---- */
 
-/* Where etcd has an entry now: it counts on by each write, whoever it is. */
+/* etcd's counters for a key. They advance with every write, by any client. */
 struct etcd_key_version {
-	uint64_t revision, version, created; /* 0: there is none */
+	uint64_t revision, version, created; /* 0 if the key does not exist. */
 };
 
 struct etcd_state {
 	struct site_record record;
-	struct etcd_key_version version, off_version; /* of the record, and of `off` */
+	/* Counters of the record and of the `off` flag. */
+	struct etcd_key_version version, off_version;
 	uint64_t since_s;
-	uint64_t automatic; /* switches in a row that nobody ordered */
+	uint64_t automatic; /* Number of consecutive automatic switches. */
 	bool off;
-	char errmsg[ETCD_TEXT_SIZE]; /* it cannot be read, or its request failed: why; "" */
+	/* Reason why the record is unreadable or the request failed; otherwise empty. */
+	char errmsg[ETCD_TEXT_SIZE];
 };
 
-/* The transaction: what `round` orders, and what stands there if it is not done. `known`: what was
- * read last. `now_s`: of the calendar. Allocated; NULL: no memory. */
+/*
+ * Builds the transaction that performs `round` and reads back the current values, even if the write
+ * fails. `known` is the state last read and `now_s` is wall-clock time. The caller frees the
+ * result, which is NULL if out of memory.
+ */
 char *etcd_format_txn(const struct etcd_settings *settings, const struct etcd_round *round,
-		       const struct etcd_state *known, uint64_t now_s);
-/* 1: the round was written, and *ret is what stands there now; 0: nothing was written, and *ret is
- * what stands there; -EBADMSG: `text` is no answer to a transaction. */
+		      const struct etcd_state *known, uint64_t now_s);
+/*
+ * Stores the current state in *ret. Returns 1 if the write succeeded, 0 if nothing was written, or
+ * -EBADMSG if `text` is not a transaction reply.
+ */
 _must_check_ int etcd_parse_txn_reply(const struct etcd_settings *settings, const char *text,
-				  struct etcd_state *ret);
-/* Whether a lost site may be replaced now without an order (rule Z8). */
+				      struct etcd_state *ret);
+/* Returns true if automatic failover from a lost site is allowed now (Z8). */
 bool etcd_may_fail_over(const struct etcd_settings *settings, const struct etcd_state *state,
 			uint64_t now_s);
 
 /*
- * Each renewal of the record is kept by etcd for ever, 10 MB a day, until it is full and takes no
- * more. So who renews it has etcd forget what is older than an hour, unless somebody does already.
+ * etcd keeps every renewal of the record, about 10 MB a day, until it is full and rejects writes.
+ * The node that renews the record therefore compacts history older than an hour, unless another
+ * client already does.
  */
 struct etcd_history {
-	uint64_t revision; /* that was written at `since`; 0: none */
+	uint64_t revision; /* Revision written at `since`, or 0. */
 	ha_time since;
 };
-/* `revision` was just written. Up to which all may be forgotten now; 0: not now. */
+/*
+ * Call after writing `revision`. Returns the revision up to which history may be compacted now, or
+ * 0.
+ */
 uint64_t etcd_next_compact_revision(struct etcd_history *history, uint64_t revision, ha_time now);
 
-/* A warning if etcd's data are near their limit, by the `status` of a member; else "". */
+/*
+ * Formats a warning if a member's `status` shows that etcd is near its quota; otherwise stores "".
+ */
 void etcd_format_quota_warning(const char *status, char ret[static ETCD_TEXT_SIZE]);
 
-/* ---- the process ---- */
+/* ---- The helper process ---- */
 
 int etcd_helper_run(int settings_fd);
 

@@ -3,54 +3,57 @@
 #define HF_EVENT_H
 
 /*
- * Events: every automatic action and every change of state leaves one (invariant I6). Ids are
- * stable for ever: a new event gets a new number, a retired number is never used again. The
- * table behind event_info() is the catalogue; docs/man/holdfast-events.7 explains each row.
+ * Events. Every automatic action and every change of state produces one (invariant I6). Ids never
+ * change: a new event gets a new number, and a retired number is not reused. event_lookup_info()
+ * looks them up in the catalogue, and docs/man/holdfast-events.7 explains each one.
  */
 
 #include "include/cluster.h"
 
 enum event_id {
 	EVENT_NONE = 0,
-	/* 1xx: this agent */
+	/* 1xx: this daemon */
 	EVENT_AGENT_STARTED = 100,
 	EVENT_AGENT_STOPPED = 101,
-	EVENT_AGENT_STALLED = 102, /* was not scheduled for a while */
+	EVENT_AGENT_STALLED = 102, /* The daemon got no CPU time for a while. */
 	EVENT_STORE_FAILED = 103,
 	EVENT_STORE_RECOVERED = 104,
 	EVENT_NO_REALTIME = 105,
 	EVENT_NO_MEMLOCK = 106,
 	EVENT_CLEANED_LEFTOVER = 107,
-	EVENT_UNSAFE_CONFIG = 108,	/* a risk that the configuration accepts by name */
-	EVENT_MONITORS_DIED = 109,	/* the process of the monitors; another one is started */
-	EVENT_CHANNEL_ENDED = 110,	/* the process between agents; another one is started */
-	EVENT_KERNEL_PATH = 111,	/* attached */
-	EVENT_KERNEL_UNAVAILABLE = 112, /* refused: why */
-	EVENT_KERNEL_INTERFACE = 113,	/* an interface could not be served */
+	EVENT_UNSAFE_CONFIG = 108, /* The configuration explicitly accepts a risk. */
+	EVENT_MONITORS_DIED = 109, /* The monitor process has ended and is restarted. */
+	/* The proxy for connections between nodes has ended and is restarted. */
+	EVENT_CHANNEL_ENDED = 110,
+	EVENT_KERNEL_PATH = 111,	/* The BPF datapath is attached. */
+	EVENT_KERNEL_UNAVAILABLE = 112, /* The BPF datapath could not be set up. */
+	EVENT_KERNEL_INTERFACE = 113,	/* An interface could not be protected. */
 	EVENT_KERNEL_INTERFACE_OK = 114,
-	EVENT_KERNEL_FIRST = 115,      /* put before the filters of others again */
-	EVENT_AGENT_RESUMED = 116,     /* goes on where a killed agent was */
-	EVENT_AGENT_NOT_RESUMED = 117, /* could not go on where a killed agent was: why */
-	EVENT_STATE_LOST = 118,	       /* others know a later life of this node */
-	EVENT_NO_CGROUPS = 119,	       /* processes can escape their resource: why */
-	EVENT_CLOCK_SET = 120,	       /* the time of day, by an administrator or a program */
-	EVENT_MANAGER_ENDED = 121,     /* holdfast-manager; another one is started */
-	EVENT_PORT_HELD = 130,	       /* by another process: heartbeats need it */
+	/* The BPF filter was moved ahead of other programs' filters again. */
+	EVENT_KERNEL_FIRST = 115,
+	EVENT_AGENT_RESUMED = 116,     /* A hot restart has succeeded. */
+	EVENT_AGENT_NOT_RESUMED = 117, /* A hot restart was not possible. */
+	EVENT_STATE_LOST = 118,	       /* Peers know a later incarnation of this node. */
+	EVENT_NO_CGROUPS = 119,	       /* Without cgroups, processes can escape their resource. */
+	EVENT_CLOCK_SET = 120,	       /* An administrator or a program has set the wall clock. */
+	EVENT_MANAGER_ENDED = 121,     /* holdfast-manager has ended and is restarted. */
+	EVENT_PORT_HELD = 130,	       /* Another process uses the heartbeat port. */
 	EVENT_PORT_FREE = 131,
-	EVENT_ARBITER_SILENT = 132, /* it has not answered this node for a while */
+	EVENT_ARBITER_SILENT = 132, /* The arbiter has not answered this node for a while. */
 	EVENT_ARBITER_ANSWERS = 133,
-	EVENT_DISK_LOST = 140, /* the quorum disk does not answer */
+	EVENT_DISK_LOST = 140, /* The quorum disk does not respond. */
 	EVENT_DISK_BACK = 141,
-	EVENT_DISK_HELD = 142,	    /* this node counts its vote */
-	EVENT_DISK_HOLD_LOST = 143, /* this node does not count its vote any more: why */
-	EVENT_DISK_LET_GO = 144,    /* its vote is given up, since it is not needed */
-	EVENT_DISK_SEEN = 145,	    /* a node is silent on the LAN, and writes to the disk */
+	/* This node has acquired the disk lock and counts the disk's vote. */
+	EVENT_DISK_HELD = 142,
+	EVENT_DISK_HOLD_LOST = 143, /* This node has lost the disk lock. */
+	EVENT_DISK_LET_GO = 144,    /* The disk lock was released because it is not needed. */
+	EVENT_DISK_SEEN = 145, /* A node is unreachable on the network, but writes to the disk. */
 	EVENT_DISK_UNSEEN = 146,
-	EVENT_DISK_NAME_TAKEN = 147, /* somebody else writes to this node's slot */
-	EVENT_DISK_ORDERED = 148,    /* a node was told through the disk to end itself */
-	EVENT_DISK_ORDER = 149,	     /* this node was told so */
-	EVENT_DISK_OTHER = 150,	     /* a node has another quorum disk than this one */
-	EVENT_DISK_OLDER = 151,	     /* the quorum disk has lost what was written to it */
+	EVENT_DISK_NAME_TAKEN = 147, /* Another machine writes to this node's slot. */
+	EVENT_DISK_ORDERED = 148,    /* A poison pill was written for another node. */
+	EVENT_DISK_ORDER = 149,	     /* This node has read a poison pill. */
+	EVENT_DISK_OTHER = 150,	     /* A node uses a different quorum disk than this one. */
+	EVENT_DISK_OLDER = 151,	     /* The quorum disk has lost data that was written to it. */
 	/* 17x: the network of this node (docs/networks.md) */
 	EVENT_FIPS_REANNOUNCED = 170,
 	EVENT_GATEWAY_RECOVERED = 171,
@@ -58,66 +61,73 @@ enum event_id {
 	EVENT_NETWORK_RESTORED = 173,
 	/* 2xx: nodes and heartbeats */
 	EVENT_NODE_HEARD = 200,
-	EVENT_NODE_SILENT = 201, /* declared failed: evidence is the last beat */
+	EVENT_NODE_SILENT = 201, /* declared failed; the evidence is its last heartbeat */
 	EVENT_NODE_LATE = 202,
 	EVENT_NODE_RESTARTED = 203, /* a new incarnation */
 	EVENT_LINK_DOWN = 204,
 	EVENT_LINK_UP = 205,
-	EVENT_NODE_ISOLATED = 206, /* heard, but outside the clique */
+	EVENT_NODE_ISOLATED = 206, /* reachable, but outside the clique */
 	EVENT_NODE_QUARANTINED = 207,
 	EVENT_NODE_RELEASED = 208,
 	EVENT_CONFIG_MISMATCH = 209,
 	EVENT_CONFIG_MATCH = 210,
 	EVENT_NODE_LEAVING = 211,
 	EVENT_NODE_LEFT = 212,
-	EVENT_NODE_POWER = 213,	  /* power off or reboot after leaving in good order */
-	EVENT_NODE_STALLED = 214, /* its kernel answers, its agent does not run */
+	EVENT_NODE_POWER = 213,	  /* powers off or reboots after leaving gracefully */
+	EVENT_NODE_STALLED = 214, /* Its BPF responder replies, but its daemon does not run. */
 	EVENT_NODE_RESUMED = 215,
-	EVENT_NODE_STALL_EXPIRED = 216, /* for too long: it counts as failed */
-	EVENT_KERNEL_UP = 217,		/* its kernel answers, on a link */
+	EVENT_NODE_STALL_EXPIRED = 216, /* It was unresponsive for too long and counts as failed. */
+	EVENT_KERNEL_UP = 217,		/* Its BPF responder replies on a link. */
 	EVENT_KERNEL_DOWN = 218,
-	EVENT_NODE_STAYS = 219, /* told to start before it had left */
-	/* 3xx: views, leases, proofs */
+	EVENT_NODE_STAYS = 219, /* It was told to start before it had finished leaving. */
+	/* 3xx: views, leases and down confirmations */
 	EVENT_VIEW_PROPOSED = 300,
 	EVENT_VIEW_ACCEPTED = 301,
 	EVENT_VIEW_INSTALLED = 302,
-	EVENT_VIEW_LOST = 303, /* the lease ran out or was refused */
+	EVENT_VIEW_LOST = 303, /* The lease has expired or was revoked. */
 	EVENT_LEASE_VALID = 304,
 	EVENT_LEASE_EXPIRED = 305,
 	EVENT_LEASE_REFUSED = 306,
-	EVENT_PROOF = 307, /* why an absent node no longer counts as a holder */
+	EVENT_PROOF = 307, /* An absent node is confirmed down. */
 	EVENT_WAITING_FOR_PROOF = 308,
 	EVENT_STARTUP_WAIT = 309,
 	EVENT_STARTUP_DONE = 310,
-	EVENT_LEASE_KEPT = 311, /* by what the kernel was granted while the agent did not run */
-	EVENT_ADDRESS_ANSWERED = 312,  /* by another machine, while this node is alone (A5, A8) */
+	/* Grants to the BPF datapath kept the lease valid while the daemon did not run. */
+	EVENT_LEASE_KEPT = 311,
+	/*
+	 * Another machine answers for a floating IP while this node is without its peer (A5, A8).
+	 */
+	EVENT_ADDRESS_ANSWERED = 312,
 	EVENT_AWAITING_PEER = 320,     /* after a clean stop (A12) */
 	EVENT_PROBES_UNANSWERED = 321, /* the evidence for a takeover (A5) */
 	EVENT_LEASE_STARVED = 330,     /* grants arrive too late for a lease (rule L21) */
 	EVENT_LEASE_STARVED_END = 331,
 	/* 35x: fencing (docs/fencing.md) */
-	EVENT_FENCE_ORDERED = 350, /* an executor was told, or chosen: why */
+	EVENT_FENCE_ORDERED = 350, /* An executor was chosen. */
 	EVENT_FENCE_DELAYED = 351,
-	EVENT_FENCE_STARTED = 352, /* one try of a level */
+	EVENT_FENCE_STARTED = 352, /* one attempt at one level */
 	EVENT_FENCE_CONFIRMED = 353,
-	EVENT_FENCE_FAILED = 354,    /* one try of a level */
+	EVENT_FENCE_FAILED = 354,    /* one attempt at one level */
 	EVENT_FENCE_EXHAUSTED = 355, /* every level has failed */
-	EVENT_FENCE_CANCELLED = 356, /* its target is heard, or the order is gone */
-	EVENT_FENCE_ON = 357,	     /* switched on again, or not */
-	EVENT_FENCE_BY_PERSON = 358, /* rule X11 */
+	/* The target is reachable again, or the request was withdrawn. */
+	EVENT_FENCE_CANCELLED = 356,
+	EVENT_FENCE_ON = 357,	     /* progress of powering the target on again */
+	EVENT_FENCE_BY_PERSON = 358, /* An administrator has confirmed that a node is off (X11). */
 	EVENT_FENCE_CHECK = 359,     /* the state of a target's devices has changed */
 	EVENT_VOTES_WAIVED = 360,
-	EVENT_LEASE_BY_HALF = 361, /* begins to go on by rule L9 only, or ends to */
-	EVENT_FENCE_COMMAND = 362, /* an administrator's off, on, reset or cycle: how it ended */
-	EVENT_QUORUM_LOSS = 363,   /* the action on the loss of the lease */
+	/* The lease begins or ceases to rest on only half of the votes (L9). */
+	EVENT_LEASE_BY_HALF = 361,
+	EVENT_FENCE_COMMAND = 362, /* result of an administrator's off, on, reset or cycle */
+	EVENT_QUORUM_LOSS = 363,   /* the action taken on the loss of the lease */
 	EVENT_WATCHDOG_ARMED = 364,
 	EVENT_WATCHDOG_REFUSED = 365,
-	EVENT_WATCHDOG_SILENT = 366, /* no more pets: why */
+	EVENT_WATCHDOG_SILENT = 366, /* The watchdog is no longer fed. */
 	EVENT_WATCHDOG_CLOSED = 367,
-	EVENT_NODE_NEEDED = 368, /* a group cannot run without it: switched on if it is off (X15) */
-	EVENT_FENCE_VERIFICATION = 369, /* how far a level of devices is verified has changed */
+	/* A group cannot run without this node, so the node is powered on if it is off (X15). */
+	EVENT_NODE_NEEDED = 368,
+	EVENT_FENCE_VERIFICATION = 369, /* The verification state of a fence level has changed. */
 	/* 4xx: groups and resources */
-	EVENT_GROUP_PLACED = 400, /* the coordinator chose an owner: why, where */
+	EVENT_GROUP_PLACED = 400, /* The coordinator has chosen an owner. */
 	EVENT_GROUP_STARTING = 401,
 	EVENT_GROUP_ONLINE = 402,
 	EVENT_GROUP_STOPPING = 403,
@@ -125,8 +135,8 @@ enum event_id {
 	EVENT_GROUP_FAILED = 405,
 	EVENT_GROUP_NO_TARGET = 406,
 	EVENT_GROUP_CONFLICT = 407,
-	EVENT_GROUP_BLOCKED = 408, /* wanted, and not placed: why (enum group_block) */
-	EVENT_GROUP_WAITING = 409, /* for another group to start or stop */
+	EVENT_GROUP_BLOCKED = 408, /* The group should run but is not placed (enum group_block). */
+	EVENT_GROUP_WAITING = 409, /* It waits for another group to start or stop. */
 	EVENT_RESOURCE_STARTING = 410,
 	EVENT_RESOURCE_ONLINE = 411,
 	EVENT_RESOURCE_START_FAILED = 412,
@@ -143,28 +153,29 @@ enum event_id {
 	EVENT_GROUP_RESTARTING = 423, /* in place */
 	EVENT_GROUP_WAIT_TIMEOUT = 424,
 	EVENT_GROUP_FAILOVER_LIMIT = 425,
-	EVENT_GROUP_OBSTACLE = 426,   /* it cannot run on a node, or not safely: why */
-	EVENT_GROUP_CLEAR = 427,      /* that is over */
-	EVENT_GROUP_RETRY_WAIT = 428, /* it has failed, and is tried again later */
-	EVENT_GROUP_RETRY = 429,      /* now */
-	EVENT_FINAL_ACTION = 430,     /* taken: whose, which */
+	EVENT_GROUP_OBSTACLE = 426,   /* The group cannot run on a node, or not safely. */
+	EVENT_GROUP_CLEAR = 427,      /* Its prerequisites are met again. */
+	EVENT_GROUP_RETRY_WAIT = 428, /* The group has failed and will be retried later. */
+	EVENT_GROUP_RETRY = 429,      /* The retry begins. */
+	EVENT_FINAL_ACTION = 430,     /* A final action was taken. */
 	EVENT_FINAL_SUPPRESSED = 431, /* no other node is healthy */
-	EVENT_FINAL_IMPOSSIBLE = 432, /* what it needs is not configured */
-	EVENT_POWER_ACTION = 433,     /* given to the system */
-	EVENT_RESOURCE_CHECK = 434,   /* it is not known whether it runs: why */
-	EVENT_RESOURCE_FOUND = 435,   /* it runs, and no agent has started it */
-	EVENT_NOTIFY_FAILED = 436,    /* the program that is told of changes of a group */
-	EVENT_ROUTE_RESTORED = 437,   /* of a floating IP; or a rule */
-	EVENT_ROUTE_MISSING = 438,    /* it cannot be put back for now: why */
-	EVENT_POWER_FAILED = 439,     /* tried again: why, when */
-	EVENT_DISK_IN_USE = 440,      /* by somebody else, where its group does not run: how */
-	EVENT_DISK_FREE = 441,	      /* that is over */
-	EVENT_INSTANCE_STARTED = 442, /* of a resource that runs on all nodes (rule G40) */
+	EVENT_FINAL_IMPOSSIBLE = 432, /* The final action needs something that is not configured. */
+	EVENT_POWER_ACTION = 433,     /* A power action was passed to the system. */
+	EVENT_RESOURCE_CHECK = 434,   /* It is unknown whether the resource is running. */
+	EVENT_RESOURCE_FOUND = 435,   /* The resource is running although no daemon started it. */
+	EVENT_NOTIFY_FAILED = 436,    /* The group's `notify` program has failed. */
+	EVENT_ROUTE_RESTORED = 437,   /* A route or rule of a floating IP was restored. */
+	EVENT_ROUTE_MISSING = 438,    /* It cannot be restored at present. */
+	EVENT_POWER_FAILED = 439,     /* A power action has failed and will be retried. */
+	/* A disk is in use outside the cluster on a node where its group does not run. */
+	EVENT_DISK_IN_USE = 440,
+	EVENT_DISK_FREE = 441,	      /* That use has ended. */
+	EVENT_INSTANCE_STARTED = 442, /* A clone instance has started (G40). */
 	EVENT_INSTANCE_STOPPED = 443,
-	EVENT_INSTANCE_FAILED = 444,   /* it did not start or stop, or has ended by itself: why */
+	EVENT_INSTANCE_FAILED = 444,   /* It failed to start or stop, or has exited unexpectedly. */
 	EVENT_QUEUEING_DISABLED = 445, /* on a multipath map without paths, for a stop (rule E14) */
 	EVENT_QUEUEING_RESTORED = 446,
-	EVENT_QUEUEING_FAILED = 447, /* it could not be turned off, or not restored: why */
+	EVENT_QUEUEING_FAILED = 447, /* Queueing could not be turned off or restored. */
 	EVENT_MONITOR_BLIND = 449,   /* a resource agent says "running" after a successful stop */
 	/* 5xx: commands and configuration */
 	EVENT_REQUEST_RECEIVED = 500,
@@ -179,7 +190,8 @@ enum event_id {
 	EVENT_CONFIG_FAILED = 509,
 	EVENT_SCRIPT_STARTED = 510, /* of `script run` */
 	EVENT_SCRIPT_ENDED = 511,
-	EVENT_CONFIG_UNWRITTEN = 512, /* it is in force, and not in its file */
+	/* The configuration is in force, but was not written to its file. */
+	EVENT_CONFIG_UNWRITTEN = 512,
 	/* 6xx: monitors; arg[0] is the monitor's index */
 	EVENT_MONITOR_NORMAL = 600,
 	EVENT_MONITOR_CAUTION = 601,
@@ -192,52 +204,59 @@ enum event_id {
 	EVENT_MONITOR_FAILING_ENDED = 608,
 	EVENT_MONITOR_RESTART = 610, /* recovery: restart of its target */
 	EVENT_MONITOR_FAILOVER = 611,
-	EVENT_MONITOR_SCRIPT = 612,  /* run before a step, and how it ended */
-	EVENT_MONITOR_SKIPPED = 613, /* no recovery: why */
-	EVENT_MONITOR_FORGOT = 614,  /* was well for long enough: counters are clear */
+	EVENT_MONITOR_SCRIPT = 612,  /* A pre-recovery hook has started or ended. */
+	EVENT_MONITOR_SKIPPED = 613, /* An error caused no recovery (enum monitor_skip). */
+	/* The monitor was healthy for long enough, and its counters are reset. */
+	EVENT_MONITOR_FORGOT = 614,
 	/* 7xx: volumes; below 740 arg[0] is the volume's index */
-	EVENT_VOLUME_COPY_LOST = 700, /* writes go on without it */
+	EVENT_VOLUME_COPY_LOST = 700, /* Writes continue without a replica. */
 	EVENT_VOLUME_COMPLETE = 701,
-	EVENT_VOLUME_OLD_COPY = 702, /* is to be used, by command */
-	EVENT_VOLUME_WAITS = 703,    /* writes have waited for long: why */
-	EVENT_VOLUME_PROBLEM = 720,  /* a node's copy does not work: why */
+	EVENT_VOLUME_OLD_COPY = 702, /* An administrator has chosen a stale replica. */
+	EVENT_VOLUME_WAITS = 703,    /* Writes have been suspended for a long time. */
+	EVENT_VOLUME_PROBLEM = 720,  /* A node's replica does not work. */
 	EVENT_VOLUME_WORKS = 721,
-	EVENT_VOLUME_SPLIT = 722, /* both copies were written without each other */
+	EVENT_VOLUME_SPLIT = 722, /* Both replicas were written independently. */
 	EVENT_VOLUME_HEALED = 723,
 	EVENT_VOLUME_GROWN = 724,
-	EVENT_VOLUME_LINK = 725,   /* its copies use another link */
-	EVENT_VOLUME_BACK = 726,   /* it has the data of a snapshot */
-	EVENT_VOLUMES_ENDED = 740, /* the process that looks after them; another one is started */
-	/* orders that go on without who gave them */
+	EVENT_VOLUME_LINK = 725,   /* Replication has moved to another link. */
+	EVENT_VOLUME_BACK = 726,   /* The volume was restored from a snapshot. */
+	EVENT_VOLUMES_ENDED = 740, /* The volume helper has ended and is restarted. */
+	/* Jobs, which continue after their requester has disconnected. */
 	EVENT_JOB_BEGUN = 750,
 	EVENT_JOB_DONE = 751,
 	EVENT_JOB_FAILED = 752,
 	/* other clusters */
-	EVENT_SITES_ENDED = 760, /* the process that connects this one with them */
+	EVENT_SITES_ENDED = 760, /* The proxy for connections to other sites has ended. */
 	EVENT_SITE_CONNECTED = 761,
 	EVENT_SITE_LOST = 762,
-	/* volumes that are paired with one of another site; arg[0] is the volume's index, arg[1] of
-	 * the first ones an enum pair_state */
+	/*
+	 * Volumes that are replicated to another site. arg[0] is the volume's index; in the first
+	 * five events, arg[1] is an enum pair_state.
+	 */
 	EVENT_PAIR_ACTIVE = 770,
 	EVENT_PAIR_COPYING = 771,
-	EVENT_PAIR_BEHIND = 772, /* nothing is copied: why */
+	EVENT_PAIR_BEHIND = 772, /* Replication has stopped. */
 	EVENT_PAIR_SWITCHING = 773,
 	EVENT_PAIR_SPLIT = 774, /* written at both sites */
-	EVENT_PAIR_HERE = 780,	/* this site has it in use now */
+	EVENT_PAIR_HERE = 780,	/* This site now uses the volume. */
 	EVENT_PAIR_THERE = 781,
-	EVENT_PAIR_FORCED = 782, /* the same as HERE, but without the other site */
-	/* of two sites one is active */
+	EVENT_PAIR_FORCED = 782, /* like EVENT_PAIR_HERE, but without the other site's consent */
+	/* The active and passive roles of two sites. */
 	EVENT_SITE_ACTIVE = 790,
 	EVENT_SITE_PASSIVE = 791,
 	EVENT_SITE_LEAVING = 792,
 	EVENT_SITE_TAKING = 793,
-	EVENT_SITE_UNDONE = 794,     /* a switch: why (enum site_undo) */
-	EVENT_SITE_LEASE_LOST = 795, /* this node stops what only the active site runs */
+	EVENT_SITE_UNDONE = 794, /* A switch was rolled back (enum site_undo). */
+	/* This node stops the groups that only the active site may run. */
+	EVENT_SITE_LEASE_LOST = 795,
 	EVENT_ETCD_LOST = 796,
 	EVENT_ETCD_BACK = 797,
-	EVENT_ETCD_ENDED = 798,	  /* the process that asks it; another one is started */
-	EVENT_SITE_BY_WORD = 799, /* this site stays active without etcd */
-	/* 85x: databases, by their resource; the first four as those of volumes */
+	EVENT_ETCD_ENDED = 798,	  /* The etcd helper has ended and is restarted. */
+	EVENT_SITE_BY_WORD = 799, /* This site stays active without etcd, on a peer-site lease. */
+	/*
+	 * 85x: databases, identified by their resource. The first four correspond to those of
+	 * volumes.
+	 */
 	EVENT_DATABASE_ALONE = 850,
 	EVENT_DATABASE_COMPLETE = 851,
 	EVENT_DATABASE_CHOSEN = 852,
@@ -278,55 +297,73 @@ enum fence_on_outcome {
 	FENCE_ON_SUCCEEDED,
 	FENCE_ON_FAILED,
 	FENCE_ON_STORAGE_RESTORED,
-	FENCE_ON_STORAGE_FAILED, /* rule X14 */
+	FENCE_ON_STORAGE_FAILED, /* Access to storage could not be restored (X14). */
 };
 
-/* Why a switch between sites does not take place (EVENT_SITE_UNDONE). */
+/* Why a switch between sites was rolled back (EVENT_SITE_UNDONE). */
 enum site_undo {
 	SITE_UNDO_NOT,
 	SITE_UNDO_ORDER,
-	SITE_UNDO_AWAY,	  /* the other site is away */
+	SITE_UNDO_AWAY,	  /* The other site is unreachable. */
 	SITE_UNDO_GROUP,  /* a group did not stop */
 	SITE_UNDO_DATA,	  /* the data do not arrive at the other site */
 	SITE_UNDO_ACTIVE, /* the other site is active, and renews the record */
-	SITE_UNDO_ETCD,	  /* does not answer */
+	SITE_UNDO_ETCD,	  /* etcd does not respond. */
 };
 
 enum event_severity { EVENT_INFO, EVENT_NOTICE, EVENT_WARNING, EVENT_ERROR, EVENT_SEVERITY_COUNT_ };
 
-/* Why an absent node may be taken over (docs/protocol.md, Takeover proofs). */
+/*
+ * The evidence that an absent node runs nothing, which allows a takeover (docs/protocol.md, Q1 to
+ * Q6).
+ */
 enum down_confirmation {
 	DOWN_UNCONFIRMED, /* the zero value never means safe */
 	DOWN_LEASE_EXPIRED,
 	DOWN_FENCED,
 	DOWN_LEFT,
-	DOWN_RELEASED,	  /* it is heard, and says itself that it holds nothing */
-	DOWN_NEVER_HOSTS, /* cannot host groups */
-	DOWN_BY_ARBITER,	  /* for longer than its lease, and this node reaches an arbiter (A5) */
-	DOWN_STORAGE_FENCED,	  /* fenced, perhaps from its storage alone, and its lease is over (X13) */
-	DOWN_FIPS_BLOCKED, /* its kernel has cut off its floating IPs; of other things no proof (Q6) */
+	DOWN_RELEASED,	  /* The node is reachable and reports that it runs nothing. */
+	DOWN_NEVER_HOSTS, /* The node cannot host groups. */
+	/*
+	 * It has been unreachable for longer than its lease, and this node reaches an arbiter (A5).
+	 */
+	DOWN_BY_ARBITER,
+	/* It was fenced, perhaps only from its storage, and its lease has expired (X13). */
+	DOWN_STORAGE_FENCED,
+	/*
+	 * Its BPF filter blocks its floating IPs. This confirms nothing about other resources (Q6).
+	 */
+	DOWN_FIPS_BLOCKED,
 	DOWN_COUNT_
 };
 
-/* The proof says more than that a lease is over: the node runs nothing at all (rules Q4, J9). */
+/*
+ * Whether the confirmation shows that the node runs nothing at all, and not only that its lease has
+ * expired (Q4, J9).
+ */
 static inline bool down_implies_stopped(enum down_confirmation confirmation)
 {
-	return confirmation == DOWN_FENCED || confirmation == DOWN_LEFT || confirmation == DOWN_RELEASED ||
-	       confirmation == DOWN_NEVER_HOSTS || confirmation == DOWN_STORAGE_FENCED;
+	return confirmation == DOWN_FENCED || confirmation == DOWN_LEFT ||
+	       confirmation == DOWN_RELEASED || confirmation == DOWN_NEVER_HOSTS ||
+	       confirmation == DOWN_STORAGE_FENCED;
 }
 
-/* Why the error of a monitor has no consequence (EVENT_MONITOR_SKIPPED). */
+/* Why a monitor's error caused no recovery (EVENT_MONITOR_SKIPPED). */
 enum monitor_skip {
 	SKIP_INACTIVE,	/* its target is not active here */
-	SKIP_SUSPENDED, /* the cluster is suspended */
-	SKIP_BUSY,	/* another recovery of the same group goes on */
+	SKIP_SUSPENDED, /* The cluster is in maintenance mode. */
+	SKIP_BUSY,	/* Another recovery of the same group is in progress. */
 	SKIP_LEAVING,	/* this node is not online */
 	SKIP_DONE,	/* its final action was taken already */
-	SKIP_NEW,	/* it was added while its target ran, and has not been well yet */
+	/* The monitor was added while its target was running, and has not succeeded yet. */
+	SKIP_NEW,
 	MONITOR_SKIP_COUNT_
 };
 
-/* Orders that go on without who gave them (docs/volumes.md, H1): first argument of EVENT_JOB_*. */
+/*
+ * Jobs, which continue after their requester has disconnected (docs/volumes.md, H1). This is the
+ * first argument of the EVENT_JOB_* events.
+ */
 enum job_kind {
 	JOB_NONE,
 	JOB_VOLUME_CREATE,
@@ -348,73 +385,85 @@ enum job_kind {
 #define EVENT_TEXT_SIZE 96
 
 /*
- * One event as it is decided. Unused fields are NODE_NONE, UINT16_MAX or 0. `arg` holds what
- * the id's catalogue row says, durations in microseconds.
+ * One event. Unused fields are NODE_NONE, UINT16_MAX or 0. The catalogue entry for `id` defines the
+ * meaning of `arg`; durations are in microseconds.
  */
 struct event {
-	ha_time at; /* when it was decided, on the clock of `origin` */
+	ha_time at; /* when it occurred, on the clock of `origin` */
 	uint64_t epoch;
 	uint64_t arg[4];
 	uint16_t id;		    /* enum event_id */
 	uint16_t group;		    /* index, UINT16_MAX: none */
 	uint16_t resource;	    /* index, UINT16_MAX: none */
-	uint8_t origin;		    /* the node whose agent decided it */
+	uint8_t origin;		    /* the node whose daemon produced it */
 	uint8_t node;		    /* the node it is about; NODE_NONE: none */
 	char text[EVENT_TEXT_SIZE]; /* detail from a driver or the system; "" for none */
 };
 
 struct event_info {
 	uint16_t id;
-	uint8_t severity;    /* enum event_severity; see event_severity() */
-	const char *name;    /* "node-silent": stable, for machines */
+	uint8_t severity;    /* enum event_severity; see event_get_severity() */
+	const char *name;    /* a stable machine-readable name, such as "node-silent" */
 	const char *arg[4];  /* what each argument is, NULL for unused */
-	const char *message; /* template, see event_format() */
+	const char *message; /* template, see event_format_message() */
 };
 
-/* The catalogue row of an id; NULL if there is none. The rows are static. */
+/* Returns the static catalogue entry for `id`, or NULL if there is none. */
 const struct event_info *event_lookup_info(uint16_t id);
-/* Row `i` of the catalogue in order of ids; NULL past its end. */
+/* Returns entry `i` of the catalogue, which is sorted by id, or NULL past its end. */
 const struct event_info *event_info_by_index(size_t i);
 
-/* Which argument is the index of a monitor; -1: none. */
+/* Returns which argument holds a monitor index, or -1 if none does. */
 int event_monitor_arg_position(const struct event *event);
-/* The index of the monitor that it is about; UINT16_MAX: none. */
+/* Returns the index of the monitor that the event is about, or UINT16_MAX. */
 uint16_t event_monitor_index(const struct event *event);
 
-/* Is the first argument the index of a volume? */
+/* Whether the first argument is a volume index. */
 bool event_is_about_volume(const struct event *event);
 
-/* What an index in an event stands for. On disk, too. */
+/* The type of object that an index in an event refers to. These values are stored on disk. */
 enum event_name_kind { NAMED_NODE = 1, NAMED_GROUP, NAMED_RESOURCE, NAMED_MONITOR, NAMED_VOLUME };
 
-/* Names for these indexes; the strings belong to the caller and may be NULL. */
+/*
+ * Resolves such indexes to names. The strings belong to the provider of the callback, which may
+ * return NULL.
+ */
 struct event_names {
-	const char *(*name)(void *userdata, enum event_name_kind kind, uint16_t index); /* may be NULL */
+	/* may be NULL */
+	const char *(*name)(void *userdata, enum event_name_kind kind, uint16_t index);
 	void *userdata;
 };
-/* NULL: it has no name, or `names` is NULL. */
-const char *event_resolve_object_name(const struct event_names *names, enum event_name_kind kind, uint64_t index);
+/* Returns the object's name, or NULL if it has none or `names` is NULL. */
+const char *event_resolve_object_name(const struct event_names *names, enum event_name_kind kind,
+				      uint64_t index);
 
 /*
- * Fills the template: {node} {origin} {group} {resource}; {text} ": "  and the text, or nothing
- * if it is empty; {from} the same behind " from "; {0}..{3} an argument as a number, {0time} a
- * duration and {0bytes} a size as people say it, {0errno} an error of the system in words,
- * {0nodes} a list of node names, {0node} {0group} {0monitor} {0volume} the name of one,
- * {0proof} {0cause} {0answer} {0block} {0skip} {0obstacle} a reason in words, {0final} {0status}
- * a name of that enum, {0job} what a job does, {0command} the command whose kind is in the
- * first argument, with what it names; {0?a|b|c} one of these words, the last one for all larger
- * values; {target} what a recovery acts on: "resource R of group G", "group G" or "every
- * group". An index without a name becomes "#3", in a list of nodes with names "and 2 more".
- * Control characters and broken UTF-8 in names and text do not come through. Always terminates
- * `buf`, never within a character. An id without a row becomes "event 999" and its text.
- * Returns `buf`.
+ * Formats the event's message into `buf` and returns `buf`. The result is always terminated, and
+ * never cut within a character. Control characters and invalid UTF-8 in names and text are filtered
+ * out. An index without a name becomes "#3", or "and 2 more" in a list of named nodes. An id that
+ * is not in the catalogue becomes "event 999", followed by its text.
+ *
+ * The template may contain these placeholders, where 0 stands for any argument from 0 to 3:
+ *   {node} {origin} {group} {resource}    the name of that field's object
+ *   {text}, {from}                        the text after ": " or " from "; nothing if empty
+ *   {target}                              "resource R of group G", "group G", "every group"
+ *   {0}                                   the argument as a number
+ *   {0time} {0bytes} {0errno}             a duration, size or system error, for humans
+ *   {0node} {0group} {0monitor} {0volume} the name of that object
+ *   {0nodes}                              a list of node names
+ *   {0proof} {0cause} {0answer} {0block} {0skip} {0obstacle}
+ *                                         a reason in words
+ *   {0final} {0status}                    the name of that enum value
+ *   {0job}                                what a job does
+ *   {0command}                            the command of kind arg[0], with its operands
+ *   {0?a|b|c}                             one alternative; the last for all larger values
  */
 char *event_format_message(const struct event *event, const struct event_names *names, char *buf,
-		   size_t size);
+			   size_t size);
 
-/* Of this event: that of its row, unless an argument makes it less or more (docs: its meaning). */
+/* Returns the severity from the catalogue, unless an argument of this event raises or lowers it. */
 enum event_severity event_get_severity(const struct event *event);
-/* A kind of request as it is typed: "group move". */
+/* Returns the command line for an enum request_kind, such as "group move", as a static string. */
 const char *event_request_command_name(uint64_t kind);
 const char *event_severity_to_string(enum event_severity severity);
 const char *down_confirmation_to_string(enum down_confirmation proof);

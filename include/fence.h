@@ -3,8 +3,8 @@
 #define HF_INCLUDE_FENCE_H
 
 /*
- * Fencing devices: what can be done to a level of them, the process that does it, and what it
- * answers (docs/fencing.md). Who is fenced, when and by whom is decided in core/.
+ * Fence devices: the operations on one level of devices, the process that executes them, and its
+ * output (docs/fencing.md). The core decides which node is fenced, when, and by which node.
  */
 
 #include "include/config.h"
@@ -12,25 +12,25 @@
 
 #include <stdbool.h>
 
-#define FENCE_TEXT 256 /* of one device or result; longer ones are cut */
+#define FENCE_TEXT 256 /* text of one device or result; longer ones are truncated */
 
 enum fence_op {
 	FENCE_OP_OFF, /* in the order of EVENT_FENCE_COMMAND */
 	FENCE_OP_ON,
 	FENCE_OP_RESET,
 	FENCE_OP_CYCLE,
-	FENCE_OP_TEST,   /* parameters, credentials and reachability; switches nothing */
-	FENCE_OP_STATUS, /* reads on or off; no event */
-	FENCE_OP_DIAG,   /* used by final actions only */
-	FENCE_OP_CHECK,  /* the periodic check */
+	FENCE_OP_TEST,	 /* checks parameters, credentials and reachability; switches nothing */
+	FENCE_OP_STATUS, /* reads the power state; logs no event */
+	FENCE_OP_DIAG,	 /* used by final actions only */
+	FENCE_OP_CHECK,	 /* the periodic check */
 	FENCE_OP_COUNT_
 };
-const char *fence_op_to_string(enum fence_op op); /* as the tool is told */
-/* -EINVAL */
+const char *fence_op_to_string(enum fence_op op); /* as on the command line of the process */
+/* Returns an enum fence_op, or -EINVAL. */
 _must_check_ int fence_op_from_string(const char *name);
 /* A test waits this multiple of a device's timeout, in order to measure a device that is slow. */
 #define FENCE_TEST_TIMEOUT_FACTOR 3
-/* How long the process may take for one level. */
+/* Returns how long the process may take for one level, in microseconds. */
 uint64_t fence_op_timeout_us(const struct config *config, uint8_t target, uint8_t level,
 			     enum fence_op op);
 
@@ -51,60 +51,64 @@ struct fence_identity fence_identity_parse(const char *uuid, const char *serial,
 struct fence_identity fence_identity_read_dmi(const char *directory);
 bool fence_identity_is_known(const struct fence_identity *identity);
 /*
- * Whether a device that reports `device` controls node `target`. With FENCE_MATCH_NO, *ret_node is
- * the node that it controls instead, or NODE_NONE for a machine outside the cluster. Pure.
+ * Whether a fence device that reports the identity `device` controls node `target`. With
+ * FENCE_MATCH_NO, *ret_node is the node that it controls instead, or NODE_NONE for a machine
+ * outside the cluster. Pure.
  */
 enum fence_match fence_identity_match(const struct fence_identity *device,
 				      const struct fence_identity nodes[NODES_MAX], uint8_t target,
 				      uint8_t *ret_node);
 
-/* ---- the process ---- */
+/* ---- The fence process ---- */
 
-/* One device has ended one step. */
+/* The result of one step on one device. */
 struct fence_step {
-	uint8_t level; /* from 0 */
+	uint8_t level; /* 0-based */
 	char device[NAME_SIZE], plug[NAME_SIZE], step[16];
 	bool ok;
 	uint64_t took_us;
 	char text[FENCE_TEXT];
-	uint8_t outlet;			/* index in config_fence_outlets() */
-	uint8_t power;			/* enum fence_power_word; step "status" */
-	struct fence_identity identity; /* step "identify" */
+	uint8_t outlet;			/* index in config_list_fence_outlets() */
+	uint8_t power;			/* enum fence_power_reading; for the step "status" */
+	struct fence_identity identity; /* for the step "identify" */
 };
 
 const char *fence_power_state_to_string(enum fence_power_reading power);
 
 struct fence_end {
-	bool ok;       /* OFF: confirmed; others: done */
-	uint8_t power; /* enum fence_power_word, if it was read */
-	uint8_t level; /* the level that succeeded, or the last one tried; from 0 */
+	bool ok;       /* for "off": confirmed; otherwise: done */
+	uint8_t power; /* enum fence_power_reading, if it was read */
+	uint8_t level; /* the level that succeeded, or the last one tried; 0-based */
 	uint64_t took_us;
 	char text[FENCE_TEXT];
 };
 
-/* One line of the process. Pure. */
+/* One line of the process's output: the result of a step, or the final result. */
 #define FENCE_LINE_MAX 4096
 struct fence_line {
 	bool is_end;
-	bool confirmed; /* an end: the level is off, by readings */
+	bool confirmed; /* final result: the level is confirmed off */
 	union {
 		struct fence_step step;
 		struct fence_end end;
 	};
 };
-/* -EBADMSG: `line` is neither a step nor an end. */
+/* Parses one line; pure. Returns -EBADMSG if it is neither a step nor a final result. */
 _must_check_ int fence_parse_result_line(const char *line, size_t n, struct fence_line *ret);
 
 /*
- * The process: `holdfastd --fence [--config FILE] --node SELF TARGET LEVEL ORDER` runs the fence
- * agents of one level side by side, and may wait for them. argv[0] is "--fence". The exit code.
+ * Entry point of `holdfastd --fence [--config FILE] --node SELF TARGET LEVEL OPERATION`, which runs
+ * the fence agents of one level in parallel and may block. argv[0] is "--fence". Returns the exit
+ * code.
  */
 int fence_level_main(int argc, char **argv);
-/* The same for the order "test", which switches nothing, and is left to holdfast-once. */
+/* The same for the operation "test", which switches nothing and runs in holdfast-once. */
 int fence_test_main(int argc, char **argv);
 
-/* Whether the fence agents of this machine take the parameters of the devices: runs them, and waits
- * for them. */
+/*
+ * Checks that the fence agents on this machine accept the parameters of the devices. Runs the
+ * agents and waits for them.
+ */
 void fence_check_device_parameters(const struct config *config, struct config_report *report);
 
 #endif

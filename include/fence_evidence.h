@@ -49,7 +49,7 @@ enum fence_match {
 
 /* What one device reported in a check in which all devices of its level answered. */
 struct fence_reading {
-	uint8_t power; /* enum fence_power_word; FENCE_READ_UNKNOWN: the device is a script */
+	uint8_t power; /* enum fence_power_reading; FENCE_READ_UNKNOWN: the device is a script */
 	uint8_t match; /* enum fence_match */
 };
 
@@ -68,10 +68,14 @@ struct fence_evidence {
  * node was heard before the check began, and has sent a heartbeat since it ended.
  */
 void fence_evidence_add_check(struct fence_evidence *evidence, const struct fence_reading *readings,
-			bool alive);
-/* Takes the result of a power-cycle test if it is newer than the known one. True if it was. */
+			      bool alive);
+/*
+ * Records the result of a power-cycle test if it is newer than the known one, and then returns
+ * true.
+ */
 bool fence_evidence_add_test(struct fence_evidence *evidence, uint32_t number,
 			     enum fence_test_result result);
+/* Returns how far the level as a whole is verified. */
 enum fence_verification fence_evidence_grade(const struct fence_evidence *evidence);
 
 #endif

@@ -3,10 +3,10 @@
 #define HF_INCLUDE_INSTANCE_H
 
 /*
- * A service that runs on all nodes of its group, and is promoted where the group is (rules G40 to
- * G47). Each node has an *instance* of it, which its agent starts and stops by itself. For the core
- * the promotion is the resource: to start it is to promote, to stop it is to demote. This says what
- * comes next, and does nothing itself; agent and simulator do it.
+ * Clones: services that run on all nodes of their group and are promoted where the group runs (G40
+ * to G47). Each node starts and stops its own instance. The core treats the promotion as the
+ * resource, so starting it means promoting and stopping it means demoting. This state machine only
+ * decides the next step; the daemon or the simulator performs it.
  */
 
 #include "util/time.h"
@@ -18,58 +18,69 @@ struct core;
 
 enum clone_step {
 	CLONE_NOTHING,
-	/* To be done, and then told by instance_done(). */
+	/* Operations that the caller performs and then reports with clone_on_operation_done(). */
 	CLONE_START,
 	CLONE_STOP,
 	CLONE_PROMOTE,
 	CLONE_DEMOTE,
-	/* What the core has ordered has ended, and is to be answered. */
+	/* The core's command has finished, and the caller must report this result to the core. */
 	CLONE_SUCCEEDED,
 	CLONE_FAILED
 };
 
 struct clone_instance {
-	uint8_t in_progress;	      /* enum instance_step: it is under way */
-	uint8_t command;	      /* INSTANCE_PROMOTE or _DEMOTE: the core waits for it */
-	bool up;	      /* its start ended well, and nothing was heard of its end */
-	bool dirty;	      /* something of it may run that is no good: that is stopped first */
-	bool promoted;	      /* it is, or may be */
-	bool command_done;	      /* the order was carried out */
-	bool command_failed;	      /* the order has failed */
-	bool cancelled;	      /* the core waits no longer for the order */
-	bool stop_failed;	      /* the last stop has failed */
-	uint8_t failures; /* in a row */
-	ha_time since, retry_at; /* since when it is up; when it is tried again */
+	uint8_t in_progress; /* enum clone_step: the operation in progress */
+	uint8_t command; /* CLONE_PROMOTE or CLONE_DEMOTE, while the core waits for the result */
+	bool up;	 /* It started successfully and is not known to have exited. */
+	bool dirty;	 /* Remains of it may be running, and must be stopped first. */
+	bool promoted;	 /* It is or may be promoted. */
+	bool command_done;
+	bool command_failed;
+	bool cancelled;		 /* The core no longer waits for the command. */
+	bool stop_failed;	 /* The last stop has failed. */
+	uint8_t failures;	 /* consecutive failures */
+	ha_time since, retry_at; /* when it came up or last failed, and when it is retried */
 };
 
 struct clone_input {
-	bool may_act; /* a member with a lease that knows the rows, not in maintenance mode */
-	bool should_run;  /* it is to run here, by the rows */
-	bool node_leaving;  /* this node stops its service */
-	bool urgent;  /* its group is wanted and has no node, or has no protection without it */
-	bool dependency_down;   /* what it depends on is not up: it does not start, */
-	bool dependent_up;    /* or what depends on it is: it does not stop */
-	bool lease_valid;  /* known to the shell: a lease is valid at this moment */
+	/* This node is a member with a lease and current records, and not in maintenance mode. */
+	bool may_act;
+	bool should_run;   /* The records say that it should run here. */
+	bool node_leaving; /* This node is stopping its cluster service. */
+	/* Its group should run but has no owner, or has no redundancy without this instance. */
+	bool urgent;
+	bool dependency_down; /* A dependency is not up, so the instance must not start. */
+	bool dependent_up;    /* A dependent is up, so the instance must not stop. */
+	bool lease_valid;     /* Set by the caller: the lease is valid at this moment. */
 };
 
-/* All but `leased`. */
+/* Fills in all fields except `lease_valid`. */
 void core_get_clone_input(const struct core *core, uint16_t resource, struct clone_input *ret);
 
-/* What is to be done or answered now; asked again until it says INSTANCE_NOTHING. */
+/*
+ * Returns the next operation to perform or result to report. Call it repeatedly until it returns
+ * CLONE_NOTHING.
+ */
 enum clone_step clone_next_step(struct clone_instance *i, const struct clone_input *input,
-				 ha_time now);
-/* The core orders to promote or demote it. */
+				ha_time now);
+/* Records the core's command, CLONE_PROMOTE or CLONE_DEMOTE. */
 void clone_set_command(struct clone_instance *i, enum clone_step command);
-/* The core gives its order up. True: what is under way is to be ended. */
+/* Cancels the core's command. Returns true if the caller must abort the operation in progress. */
 bool clone_cancel_command(struct clone_instance *i);
-/* What was under way has ended. */
+/* Records the result of the operation in progress. */
 void clone_on_operation_done(struct clone_instance *i, bool ok, ha_time now);
-/* The instance has ended by itself. True: the core has to know, for it was promoted. */
+/*
+ * Records that the instance has exited unexpectedly. Returns true if it was promoted, in which case
+ * the caller must tell the core.
+ */
 bool clone_on_instance_exit(struct clone_instance *i, ha_time now);
-/* The instance has failed more than once in a row and is not up: a group would fail here. */
+/* Whether the instance is down after repeated failures, so that the group would fail here. */
 bool clone_keeps_failing(const struct clone_instance *i);
 
-/* What the next agent has to know if this one dies now. */
+/*
+ * Encodes the state that the next daemon needs if this one dies now. clone_restore_state() decodes
+ * it.
+ */
 uint8_t clone_encode_state(const struct clone_instance *i);
 void clone_restore_state(struct clone_instance *i, uint8_t mark);
 

@@ -3,18 +3,21 @@
 #define HF_INCLUDE_LVM_H
 
 /*
- * LVM reads every disk that it finds: a replicated volume whose writes wait would hold it up
- * (docs/volumes.md, U9c). For those who may wait (proc/lvm.c).
+ * LVM helpers for processes that may block (proc/lvm.c). LVM scans every disk that it finds, so a
+ * replicated volume with suspended writes would hang it (docs/volumes.md, U9c).
  */
 
 #define LVM_FILTER_SIZE 20480
 
-/* Which devices of DRBD are hidden: the pattern of their minor numbers. */
+/* Patterns for the minor numbers of the DRBD devices to hide. */
 #define LVM_HIDE_ALL  "[0-9]+"
 #define LVM_HIDE_OURS "7[2-7][0-9][0-9]"
 
-/* For `--config` of a program of LVM: it hides these, our devices on top of them, and all that the
- * administrator has hidden. Runs `lvmconfig`, which reads no disk. */
+/*
+ * Builds the `--config` argument for an LVM command. It hides the DRBD devices that match `minors`,
+ * our devices on top of them, and all devices that the administrator has hidden. Runs `lvmconfig`,
+ * which reads no disk.
+ */
 void lvm_build_filter_config(const char *minors, char ret[static LVM_FILTER_SIZE]);
 
 #define LVM_NAME_SIZE 128

@@ -3,12 +3,12 @@
 #define HF_INCLUDE_MANAGER_H
 
 /*
- * What holdfastd and holdfast-manager say to each other (docs/manager.md). Both are of one build,
- * so messages are plain structs, each a datagram of a SOCK_SEQPACKET.
+ * The messages between holdfastd and holdfast-manager (docs/manager.md). Both are of the same
+ * build, so each message is a plain struct in one SOCK_SEQPACKET datagram.
  *
- * The manager's standard input brings first the descriptors of enum manager_memory, and then the
- * questions: a struct asking, followed by the parameters as JSON. With each come a connection of
- * its own, the line, and the connection of the client, if somebody waits for a reply.
+ * On its standard input, the manager first receives the descriptors of enum manager_memory, and
+ * then the requests: a struct manager_request, followed by the parameters as JSON. Each request
+ * carries its own control socket and, if a client waits for a reply, the client's connection.
  */
 
 #include "include/event.h"
@@ -16,76 +16,86 @@
 
 #define MANAGER_PROGRAM "holdfast-manager"
 
-/* What the manager says there, a byte each. */
+/* One-byte messages that the manager sends on that socket. */
 enum manager_notification {
 	MANAGER_READY = 'r',
-	MANAGER_WANTS_REFRESH = 'b', /* for its shortcut; board_signs.refreshes tells the answer */
+	/* for the status fast path; `refreshes` in struct shm_seqlock signals completion */
+	MANAGER_WANTS_REFRESH = 'b',
 };
 
 enum manager_memory {
-	MANAGER_SHM_STATUS,	/* struct board */
-	MANAGER_SHM_CORE,	/* the core begins at MANAGER_CORE_AT */
+	MANAGER_SHM_STATUS, /* struct board */
+	MANAGER_SHM_CORE,   /* the core begins at MANAGER_CORE_OFFSET */
 	MANAGER_SHM_EVENTS, /* for event_ring_open() */
 	MANAGER_SHM_COUNT
 };
 #define MANAGER_CORE_OFFSET 4096
 
-/* Questions wait for their turn in a lane, so that those of one kind hold up no others. */
+/* Requests wait in separate queues, so that one class cannot delay the others. */
 enum request_queue {
-	QUEUE_ADMIN,  /* short answers for administrators: `config apply` needs them */
-	QUEUE_SHORT,  /* the same for others */
-	QUEUE_LONG,   /* events, stories, settings */
-	QUEUE_JOB,  /* until an order knows what it has to do */
-	QUEUE_CONFIG_CHANGE, /* of the configuration, one at a time */
-	QUEUE_VOLUME_STEPS,  /* at the copies of a volume, likewise */
-	QUEUE_CYCLE,  /* of what the cluster does by itself */
-	QUEUE_PEER_CHECK,  /* the ways of commands to the other nodes are tried */
-	QUEUE_WAITING,  /* waits for the cluster or for its client, without a limit */
+	QUEUE_ADMIN,	     /* short queries of administrators, which `config apply` needs */
+	QUEUE_SHORT,	     /* short queries of other users */
+	QUEUE_LONG,	     /* events, timelines, settings */
+	QUEUE_JOB,	     /* jobs and commands, until they move to another queue */
+	QUEUE_CONFIG_CHANGE, /* configuration changes, one at a time */
+	QUEUE_VOLUME_STEPS,  /* steps on the replicas of a volume, one job at a time */
+	QUEUE_CYCLE,	     /* the periodic cycle for automatic work */
+	QUEUE_PEER_CHECK,    /* the check that commands reach the peers */
+	QUEUE_WAITING,	     /* waiting for the cluster or the client, without a time limit */
 	QUEUE_COUNT_
 };
 
-/* A command for the core, and what came of it. */
+/* A command for the core, and its result. */
 struct command {
 	struct request;
-	uint8_t code; /* enum answer_code */
-	uint8_t from; /* where its group was */
-	bool wait;    /* its client wants to know how it ends */
-	bool submitted; /* the core has seen it; else holdfastd has refused it at once */
+	uint8_t code;	/* enum reply_code */
+	uint8_t from;	/* the node that ran its group before */
+	bool wait;	/* the client waits for its completion */
+	bool submitted; /* the core has seen it; otherwise holdfastd rejected it directly */
 };
 
 struct manager_request {
-	char method[32]; /* "GetStatus"; in lower case: no client calls that */
+	char method[32]; /* such as "GetStatus"; lower-case names are internal */
 	uint8_t queue;
-	bool internal;     /* holdfastd asks, and no client */
-	bool more;    /* the client takes many replies */
-	bool oneway;  /* he takes none */
-	bool admin;   /* he may change the configuration, and so see all of it */
-	uint8_t from; /* the node of that user */
+	bool internal; /* from holdfastd itself, not from a client */
+	bool more;     /* the client accepts multiple replies */
+	bool oneway;   /* the client wants no reply */
+	bool admin;    /* the client may change the configuration, and thus see all of it */
+	uint8_t from;  /* the client's node */
 	uint32_t uid;
-	uint32_t id;		/* of the volume or site that an order of holdfastd is about */
-	struct command command; /* of the method "command" */
-	uint64_t config_number; /* of the configuration that the command's indexes are of */
+	uint32_t id;		/* the volume or site of an internal job */
+	struct command command; /* for the method "command" */
+	uint64_t config_number; /* of the configuration that the command's indexes refer to */
 };
 
-/* What the process of a question says on its line. The end of the line is the end of the process,
- * and the other way round. */
+/*
+ * Messages that a request's process sends on its control socket. The process exits when the socket
+ * closes, and vice versa.
+ */
 enum manager_msg_kind {
-	MANAGER_MSG_ACCEPTED,   /* it works on the question */
-	MANAGER_MSG_REPLY_BEGINS,  /* bytes of the reply may be with the client from now on */
-	MANAGER_MSG_REPLY_ENDS,    /* that was all of the reply */
-	MANAGER_MSG_HEALTH, /* `text` is for `systemctl status`; `number`: not 0 unless all is well */
-	MANAGER_MSG_VOLUME_GROWN,   /* the volume `id` has `number` bytes now */
-	MANAGER_MSG_PEER_CHECK,   /* `text`: why commands do not reach the node `id`, or "" */
-	MANAGER_MSG_VALIDATED, /* the last one: holdfastd is to go on with the call, by `number` or `key` */
-	/* holdfastd answers these with a uint64_t, when the board is up to date */
+	MANAGER_MSG_ACCEPTED,	  /* the process is working on the request */
+	MANAGER_MSG_REPLY_BEGINS, /* from now on, the client may have received part of the reply */
+	MANAGER_MSG_REPLY_ENDS,	  /* the reply is complete */
+	/* `text` is for `systemctl status`; `number` is 0 if the cluster is healthy */
+	MANAGER_MSG_HEALTH,
+	MANAGER_MSG_VOLUME_GROWN, /* volume `id` now has `number` bytes */
+	MANAGER_MSG_PEER_CHECK,	  /* `text` says why commands cannot reach node `id`, or is "" */
+	/* last message: holdfastd continues the call, using `number` or `key` */
+	MANAGER_MSG_VALIDATED,
+	/*
+	 * holdfastd replies to the following with a uint64_t, after updating the status snapshot.
+	 */
 	MANAGER_MSG_REFRESH,
-	MANAGER_MSG_ENTER_QUEUE,	 /* answered when it is its turn in the lane `number` */
-	MANAGER_MSG_JOB_BEGINS, /* of kind `job`, about `text` and `id`, to reach `number`; its number */
-	MANAGER_MSG_JOB_ENDS,	 /* job `number`; `text`: why it has failed, or "" */
+	MANAGER_MSG_ENTER_QUEUE, /* the reply comes when the request may run in queue `number` */
+	/*
+	 * kind `job`, object `text` and `id`, target value `number`; the reply is the job's number
+	 */
+	MANAGER_MSG_JOB_BEGINS,
+	MANAGER_MSG_JOB_ENDS, /* job `number`; `text` says why it failed, or is "" */
 };
 
 struct manager_msg {
-	uint8_t kind; /* enum word_kind */
+	uint8_t kind; /* enum manager_msg_kind */
 	uint8_t job;  /* enum job_kind */
 	int32_t pid;
 	uint32_t id;

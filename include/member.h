@@ -5,12 +5,13 @@
 #include "util/cleanup.h"
 
 /*
- * Whom to ask about the cluster. 0: the agent at `path`, which is in the cluster, or knows that all
- * of it was stopped. 1: the node `name`, since this agent is outside. -EHOSTUNREACH: this agent is
- * outside, and no member was found in 2 s. Else -errno of asking this agent.
+ * Chooses the node to query about the cluster. Returns 0 if the agent at `path` is a member or
+ * knows that the whole cluster was stopped. Otherwise returns 1 with a member in `name`, or
+ * -EHOSTUNREACH if none was found within 2 s. Any other -errno comes from the call to the local
+ * agent.
  */
 struct varlink_member {
-	char self[32], name[32]; /* "": not known */
+	char self[32], name[32]; /* Empty if unknown. */
 };
 _must_check_ int varlink_find_member(const char *path, struct varlink_member *ret);
 

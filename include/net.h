@@ -3,10 +3,10 @@
 #define HF_NET_H
 
 /*
- * Floating IPs: added and removed by netlink (libnl), checked for duplicates by ARP probe
- * (RFC 5227) or neighbour solicitation (RFC 4862), announced by gratuitous ARP or unsolicited
- * neighbour advertisement (RFC 4861 section 7.2.6), and watched by netlink events. One `struct
- * net` serves one network namespace: that of the thread that called net_new().
+ * Floating IPs. They are added and removed through netlink (libnl), checked for duplicates with ARP
+ * probes (RFC 5227) or neighbour solicitations (RFC 4862), announced with gratuitous ARP or
+ * unsolicited neighbour advertisements (RFC 4861 section 7.2.6), and monitored through netlink
+ * events. A `struct net` serves the network namespace of the thread that called net_new().
  */
 
 #include "util/cleanup.h"
@@ -20,38 +20,46 @@
 struct net;
 
 #define NET_FIPS_MAX	512
-#define NET_IFNAME_MAX	128 /* with its NUL; interfaces may have long alternative names */
+#define NET_IFNAME_MAX	128 /* Including the NUL; alternative interface names can be long. */
 #define NET_TEXT_SIZE	96
 #define NET_DEVICE_SIZE 16 /* the primary name of an interface, with its NUL */
-/* Address protocol (IFA_PROTO, Linux 5.18) of our addresses: how leftovers of a
- * crashed agent are told from addresses of others. Older kernels ignore IFA_PROTO; there the
- * list that net_clean() is given decides alone. */
+/*
+ * The protocol (IFA_PROTO, Linux 5.18) that marks our addresses, so that those left by a crashed
+ * agent can be distinguished from other addresses. Older kernels ignore IFA_PROTO; there
+ * net_remove_orphans() relies only on the list that it is passed.
+ */
 #define NET_ADDRESS_PROTO 0x48
 /* Protocol of our routes and rules (RTA, FRA_PROTOCOL), which `ip route` shows as "proto 72". */
 #define NET_ROUTE_PROTO	 0x48
 #define NET_ROUTES_MAX	 16
 #define NET_ROUTE_STRLEN 384
 
-/* In network byte order; family 0: not given. */
+/* An address prefix in network byte order. Family 0 means unset. */
 struct net_prefix {
 	uint8_t family, length;
 	uint8_t bytes[16];
 };
 
-/* A route, or a rule that chooses a table: what ip-route(8) and ip-rule(8) call so. It is there
- * while its floating IP is. */
+/*
+ * A route or a policy routing rule, as in ip-route(8) and ip-rule(8). It is installed for as long
+ * as its floating IP is.
+ */
 struct net_route {
 	bool rule;
 	bool onlink;	      /* the gateway need not be in a subnet of the interface */
-	bool any_source;      /* no `from` at all, not even the floating IP */
-	struct net_prefix to; /* not given: everywhere */
-	/* What the node's own packets have as source; of a rule: whose packets it is about. Not
-	 * given: the floating IP. */
+	bool any_source;      /* Use no `from` at all, not even the floating IP. */
+	struct net_prefix to; /* If unset, matches all destinations. */
+	/*
+	 * For a route, the preferred source address; for a rule, the source prefix to match.
+	 * Defaults to the floating IP.
+	 */
 	struct net_prefix from;
-	struct net_prefix via;		/* the gateway */
-	char interface[NET_IFNAME_MAX]; /* ""; of a rule: where packets come in */
-	uint8_t suppress; /* of a rule: 1 + the longest prefix that does not count in its table */
-	uint32_t table, metric, mtu, mark, mark_mask; /* 0: not given; metric: a rule's priority */
+	struct net_prefix via; /* the gateway */
+	/* Output interface of a route, or input interface of a rule; "" if unset. */
+	char interface[NET_IFNAME_MAX];
+	uint8_t suppress; /* Rules only: suppress_prefixlength plus 1; 0 if unset. */
+	/* 0 if unset. For a rule, `metric` is the priority. */
+	uint32_t table, metric, mtu, mark, mark_mask;
 };
 
 struct net_fip_config {
@@ -60,15 +68,19 @@ struct net_fip_config {
 		struct in_addr v4;
 		struct in6_addr v6;
 	} address;
-	uint8_t prefix;			/* length in bits; 0: that of the interface's subnet */
-	char interface[NET_IFNAME_MAX]; /* "": the one whose subnet holds the address */
-	uint32_t check_ms;		/* how long a duplicate check listens; 0: no check */
-	uint32_t refresh_s;		/* announce again this often while held; 0: never */
-	/* the kernel removes the address so long after the last net_confirm(), unless its guard
-	 * ends it in time; 0: never */
+	uint8_t prefix; /* Length in bits; 0 uses the prefix of the interface's subnet. */
+	/* If "", the interface whose subnet contains the address. */
+	char interface[NET_IFNAME_MAX];
+	uint32_t check_ms;  /* How long the duplicate check waits for replies; 0 disables it. */
+	uint32_t refresh_s; /* Interval for repeating announcements; 0 for never. */
+	/*
+	 * The kernel removes the address this long after the last net_renew_lifetimes(); 0 for
+	 * never. No lifetime is set if the guard enforces the lease.
+	 */
 	uint32_t lifetime_s;
-	char **uplinks;		  /* interfaces that lead to it; NULL: its own */
-	uint64_t link_timeout_us; /* without a link for so long, its group goes; 0: never */
+	char **uplinks; /* Interfaces through which clients reach it; NULL for its own interface. */
+	/* The group moves away after the link has been down this long; 0 for never. */
+	uint64_t link_timeout_us;
 	/* The node's own connections use this address, to its subnet and by the default route. */
 	bool source;
 	/* Copied when the address is started. */
@@ -77,51 +89,59 @@ struct net_fip_config {
 };
 
 enum net_event_type {
-	NET_EVENT_STARTED,   /* answer to net_fip_start(): the address is held from now on */
-	NET_EVENT_FAILED,    /* answer to net_fip_start(): see `error` and `text` */
-	NET_EVENT_ANNOUNCED, /* first announcement sent (also after a repair) */
-	NET_EVENT_REPAIRED,  /* somebody removed it, or its interface was away: it is back */
-	NET_EVENT_CONFLICT,  /* another host has it while we hold it; `text` says its MAC. Once */
-	NET_EVENT_QUERY_DONE,     /* answer to net_fip_ask(): see `asked`; `text` says who has it, by
-			      * MAC, or why it could not be asked */
-	/* A route or rule of the floating IP was gone and is back; or it cannot be put back yet. */
+	NET_EVENT_STARTED,   /* Result of net_fip_start(): this node now holds the address. */
+	NET_EVENT_FAILED,    /* Result of net_fip_start(): see `error` and `text`. */
+	NET_EVENT_ANNOUNCED, /* The first announcement was sent, also after a repair. */
+	/* The address was restored after it had been removed or its interface had gone. */
+	NET_EVENT_REPAIRED,
+	/* Another host uses an address that we hold; `text` names its MAC. Sent once. */
+	NET_EVENT_CONFLICT,
+	/*
+	 * Result of net_fip_start_query(): see `query_result`. `text` has the MAC of the other
+	 * host, or the reason why probing failed.
+	 */
+	NET_EVENT_QUERY_DONE,
+	/* A missing route or rule of the floating IP was restored, or cannot be restored yet. */
 	NET_EVENT_ROUTE_RESTORED,
 	NET_EVENT_ROUTE_MISSING,
-	NET_EVENT_ADDRESSES_CHANGED, /* any local address came or went: retry closed links */
-	NET_EVENT_LINKS_CHANGED,     /* an interface came or went, or its link did */
+	/* A local address was added or removed; closed heartbeat links can be retried. */
+	NET_EVENT_ADDRESSES_CHANGED,
+	NET_EVENT_LINKS_CHANGED, /* An interface was added or removed, or its carrier changed. */
 };
 
-/* Whether another host has an address. Only NOBODY says that it is free. */
+/* Whether another host has an address. Only NET_QUERY_FREE means that it is free. */
 enum net_query_result {
-	NET_QUERY_UNCONFIRMED, /* not every question could be sent */
+	NET_QUERY_UNCONFIRMED, /* Not all probes could be sent. */
 	NET_QUERY_FREE,
 	NET_QUERY_IN_USE,
-	NET_QUERY_CLAIMED, /* somebody else is about to take it (a probe) */
-	NET_QUERY_FOREIGN, /* answered, but not by the host that net_question.peer names */
+	NET_QUERY_CLAIMED, /* Another host is probing for it, and so is about to take it. */
+	NET_QUERY_FOREIGN, /* A host other than net_question.peer replied. */
 };
 
 struct net_event {
 	enum net_event_type type;
 	uint16_t fip;
-	uint8_t query_result;		  /* enum net_asked */
-	int error;		  /* FAILED: -EADDRINUSE duplicate, -errno */
-	char text[NET_TEXT_SIZE]; /* one sentence that names address and interface; "" if none */
+	uint8_t query_result; /* enum net_query_result */
+	int error; /* For NET_EVENT_FAILED: -EADDRINUSE for a duplicate, or another -errno. */
+	char text[NET_TEXT_SIZE]; /* A message that names the address and interface, or "". */
 };
 
-/* -errno of netlink. */
+/* Opens the netlink and packet sockets. Returns 0 or -errno. */
 _must_check_ int net_new(struct net **ret);
-/* Frees; addresses that are held stay: stop them first if they should go. */
+/* Frees `net` and returns NULL. Floating IPs stay assigned unless they were stopped first. */
 struct net *net_free(struct net *net);
 
 /* A floating IP that is about to be added to `link`. */
 struct net_guard_request {
 	const struct net_fip_config *config;
 	int link;
-	/* 1: the kernel ends it in time if the agent does not; 0: it needs a lifetime; -errno: it
-	 * must not be there. */
+	/*
+	 * Set by the guard. 1: the kernel enforces the lease even if the agent does not; 0: the
+	 * address needs a lifetime; -errno: it must not be added.
+	 */
 	int result;
 };
-/* Called before each time that floating IPs are added, with all of them. */
+/* The guard is called with all floating IPs that are about to be added. */
 typedef void net_guard_fn(struct net_guard_request *list, size_t n, void *userdata);
 void net_set_guard(struct net *net, net_guard_fn *guard, void *userdata);
 /* Called before announcements are sent; they are dropped unless it returns true. Without this
@@ -131,44 +151,53 @@ void net_set_lease_check(struct net *net, net_lease_fn *has_lease, void *userdat
 
 /* An epoll descriptor, readable when net_dispatch() has work. Owned by `net`. */
 int net_fd(const struct net *net);
-/* When net_dispatch() wants to run although nothing is readable (announcements, checks). */
+/* Returns the time at which net_dispatch() must run even if nothing is readable. */
 ha_time net_deadline(const struct net *net);
-/* Reads bounded batches of netlink and ARP/ND messages, sends what is due. */
+/* Reads a bounded batch of netlink and ARP/ND messages, and sends any packets that are due. */
 void net_dispatch(struct net *net, ha_time now);
-/* Takes the oldest event out: 1, or 0 if there is none. */
+/* Dequeues the oldest event. Returns 1, or 0 if there is none. */
 _must_check_ int net_next_event(struct net *net, struct net_event *ret);
 
 /*
- * Starts to hold floating IP `fip` (0..NET_FIPS_MAX-1, the caller's number). Answered by one
- * STARTED or FAILED event, after a net_add(). From then on it is where it belongs: on its
- * interface, or where its subnet is. While there is no such place it is away (net_fip_place() says
- * why), and it is put back and announced the moment that there is one. `proven`: nobody else can
- * have it, so the next net_add() adds it, and the duplicate check runs afterwards as a watch only.
- * IPv6 addresses are added without waiting for DAD (IFA_F_NODAD), after our own check if any.
- * -EALREADY if it is started already, -EADDRINUSE if another number has the same address,
- * -EAFNOSUPPORT or -EINVAL for a configuration that cannot be, -EBUSY while very many events wait
- * to be taken.
+ * Starts floating IP `fip`, a number from 0 to NET_FIPS_MAX - 1 that the caller chooses. Exactly
+ * one STARTED or FAILED event follows, after a call of net_add_pending_fips().
+ *
+ * The address is then kept on its interface, or on the interface of its subnet. While there is no
+ * such interface, it is absent (net_fip_locate() gives the reason); it is added and announced as
+ * soon as there is one. With `known_free`, no other host can have the address, so the next
+ * net_add_pending_fips() adds it and the duplicate check only runs afterwards. IPv6 addresses skip
+ * the kernel's DAD (IFA_F_NODAD) in favour of our own check.
+ *
+ * Returns -EALREADY if it is already started, -EADDRINUSE if another number has the same address,
+ * -EAFNOSUPPORT or -EINVAL for an invalid configuration, and -EBUSY if the event queue is full.
  */
 _must_check_ int net_fip_start(struct net *net, uint16_t fip, const struct net_fip_config *config,
 			       bool known_free, ha_time now);
-/* Adds the floating IPs that were started and have nothing in their way: many together, as hundreds
- * would take thousands of system calls. True: there are more. */
+/*
+ * Adds a batch of the started floating IPs that are ready. Adding hundreds individually would take
+ * thousands of system calls. Returns true if more are waiting.
+ */
 _must_check_ bool net_add_pending_fips(struct net *net, ha_time now);
 /*
- * Asks whether another host has this address, be it here or not. Followed by one ASKED event, at
- * once if somebody has it. A start or stop of the same number ends it: UNCONFIRMED. Errors as of
- * net_fip_start(), -EALREADY also while it is asked: then no event follows.
+ * Parameters of net_fip_start_query(), which checks whether another host has an address, whether or
+ * not we hold it too. One NET_EVENT_QUERY_DONE follows, immediately if a host replies. Starting or
+ * stopping the same number ends the query with NET_QUERY_UNCONFIRMED. Errors are those of
+ * net_fip_start(), plus -EALREADY while a query is running; no event follows an error.
  */
 struct net_query {
-	/* By three probes (RFC 5227, duplicate address detection), which tell others that we are
-	 * about to take it; else by one question that disturbs nobody. */
+	/*
+	 * Send three probes (RFC 5227, duplicate address detection), which signal that we are about
+	 * to take the address. Otherwise send one request that has no effect on other hosts.
+	 */
 	bool claim;
-	uint64_t wait_us; /* for answers */
+	uint64_t wait_us; /* Time to wait for replies. */
 	bool listen;	  /* no broadcast; replies to earlier probes and announcements count */
 	bool unicast;	  /* with `listen`: one probe is sent to each entry of `peer` */
-	/* The host whose reply matters; may be empty. Each probe is also sent by unicast to entry
-	 * `turn` (modulo their count), which passes a limit on broadcasts. Another host's reply
-	 * does not end the question early, and gives FOREIGN. */
+	/*
+	 * The host whose reply matters; may be empty. Each probe is also sent by unicast to entry
+	 * `peer_index` (modulo their count), which bypasses limits on broadcasts. A reply from
+	 * another host does not end the query early, and results in NET_QUERY_FOREIGN.
+	 */
 	struct mac_list peer;
 	uint16_t peer_index;
 };
@@ -176,27 +205,34 @@ struct net_query {
 bool net_fip_can_probe(const struct net *net, const struct net_fip_config *config);
 /* Adds the hardware address of its interface, if there is one. False: `list` is full. */
 bool net_fip_collect_mac(const struct net *net, const struct net_fip_config *config,
-		     struct mac_list *list);
-_must_check_ int net_fip_start_query(struct net *net, uint16_t fip, const struct net_fip_config *config,
-			     const struct net_query *query, ha_time now);
-/* Where a floating IP is, or would go to now. */
+			 struct mac_list *list);
+_must_check_ int net_fip_start_query(struct net *net, uint16_t fip,
+				     const struct net_fip_config *config,
+				     const struct net_query *query, ha_time now);
+/* The interface on which a floating IP is, or would be added now. */
 struct net_fip_location {
 	int link;
 	char interface[NET_IFNAME_MAX];
-	char text[NET_TEXT_SIZE]; /* why it is nowhere, or could go nowhere */
+	char text[NET_TEXT_SIZE]; /* The reason if there is no suitable interface. */
 };
-/* Changes nothing. After an error only `ret->text` is written: -ENODEV, -ENETDOWN, -EINVAL: it has
- * no place; -EADDRNOTAVAIL: it is held, and others remove it; -errno: it is held, and refused. */
+/*
+ * Determines the interface of a floating IP without changing anything. On error only `ret->text` is
+ * set. Returns -ENODEV, -ENETDOWN or -EINVAL if there is no suitable interface, -EADDRNOTAVAIL if
+ * we hold it but another program keeps removing it, and another -errno if we hold it but the kernel
+ * refuses it.
+ */
 _must_check_ int net_fip_locate(const struct net *net, const struct net_fip_config *config,
-			       struct net_fip_location *ret);
-/* There is an interface of that name, its own or an alternative one. */
+				struct net_fip_location *ret);
+/* Returns true if an interface has this primary or alternative name. */
 bool net_has_interface(const struct net *net, const char *interface);
-/* There is such an interface, and it has a link. */
+/* Returns true if the interface exists and has a carrier. */
 bool net_interface_has_carrier(const struct net *net, const char *interface);
-/* What is wrong with an interface, for the middle of a sentence; NULL: nothing. */
+/*
+ * Describes the problem with an interface as part of a sentence, or returns NULL if there is none.
+ */
 const char *net_describe_link_fault(const struct net *net, const char *interface);
 
-/* Interfaces by their index; 0 means that there is none. */
+/* Return the index of an interface, or 0 if none matches. */
 int net_interface_by_name(const struct net *net, const char *name);
 int net_interface_by_address(const struct net *net, const struct sockaddr_storage *address);
 /* Whether the interface exists and is administratively up. Writes the name only if it exists. */
@@ -208,66 +244,89 @@ bool net_find_shared_device(const struct net *net, int a, int b, char ret[static
 /* A bond or team device. */
 struct net_bond {
 	char name[NET_DEVICE_SIZE];
-	char failed_port[NET_DEVICE_SIZE]; /* the first one; "": all work */
+	char failed_port[NET_DEVICE_SIZE]; /* The first failed port; "" if all work. */
 	unsigned int ports, working;
 };
 bool net_has_bonds(const struct net *net);
 /* Finds a bond at or below `interface` that has a failed port, or else fewer than two ports. */
 bool net_find_degraded_bond(const struct net *net, int interface, struct net_bond *ret);
 
-/* An address is on this node, on whatever interface. Only the address counts. */
+/*
+ * Returns true if the address is assigned to any interface of this node. The rest of `config` is
+ * ignored.
+ */
 bool net_is_local_address(const struct net *net, const struct net_fip_config *config);
 /*
- * Whether a floating IP is on this node where others reach it: *ret_interface is where. Of the
- * configuration only address and interface ("": any, but none that answers nobody, such as
- * loopback) count. `ret_foreign`: another host had it first (DAD), so it is useless.
+ * Returns true if the floating IP is assigned where other hosts can reach it, and stores the
+ * interface name. Only the address and interface of `config` are used; "" matches any interface
+ * except loopback and others without ARP. *ret_foreign is set if DAD failed because another host
+ * had the address first.
  */
 bool net_is_fip_assigned(const struct net *net, const struct net_fip_config *config,
-		     char ret_interface[NET_IFNAME_MAX], bool *ret_foreign);
+			 char ret_interface[NET_IFNAME_MAX], bool *ret_foreign);
 /*
- * Where a floating IP is on this node although net_fip_start() has not put it there; of several
- * places the worst (rule G24).
+ * Classifies a local duplicate: a floating IP that is assigned on this node although
+ * net_fip_start() did not add it. If it is on several interfaces, the most severe case applies
+ * (rule G24).
  */
 enum net_local_dup {
 	NET_LOCAL_DUP_NONE,
-	NET_LOCAL_DUP_NOARP,  /* on an interface that answers nobody, such as loopback: it may stay */
-	NET_LOCAL_DUP_SOLE_ADDRESS,	  /* the only address of its interface: it may be the node's own */
-	NET_LOCAL_DUP_REMOVABLE,  /* to be removed */
-	NET_LOCAL_DUP_RECURRING, /* the same, but it was removed too often: it comes back each time */
+	NET_LOCAL_DUP_NOARP, /* On loopback or another interface without ARP, where it may stay. */
+	/* The only address of its interface, so it may be the node's own. */
+	NET_LOCAL_DUP_SOLE_ADDRESS,
+	NET_LOCAL_DUP_REMOVABLE, /* It should be removed. */
+	NET_LOCAL_DUP_RECURRING, /* It has been removed too often, and keeps coming back. */
 };
 enum net_local_dup net_find_local_dup(const struct net *net, const struct net_fip_config *config,
-			      ha_time now, char ret_interface[NET_IFNAME_MAX]);
-/* Removes an address that is FOUND or FOUGHT. -errno if it may remain. */
+				      ha_time now, char ret_interface[NET_IFNAME_MAX]);
+/*
+ * Removes a local duplicate that is NET_LOCAL_DUP_REMOVABLE or NET_LOCAL_DUP_RECURRING. Returns
+ * -errno if it may remain.
+ */
 _must_check_ int net_remove_local_dup(struct net *net, const struct net_fip_config *config,
-				  ha_time now);
+				      ha_time now);
 
-/* A stray address was removed lately, so another program of this node may put it back at any
- * moment; false if the address is also on an interface that answers nobody, where it may stay. */
-bool net_is_address_contended(const struct net *net, const struct net_fip_config *config, ha_time now);
+/*
+ * Returns true if a local duplicate was removed recently, so that another program may add it again
+ * at any moment. Returns false if the address is also on an interface without ARP, where it may
+ * stay.
+ */
+bool net_is_address_contended(const struct net *net, const struct net_fip_config *config,
+			      ha_time now);
 
-/* Another host that answered for a floating IP while it was held here, in the last seconds. Those
- * that only answer are found within a second, as long as few are held. */
+/*
+ * Another host that, within the last few seconds, answered for a floating IP that we hold. A host
+ * that never announces the address is found within a second, provided that we hold few addresses.
+ */
 struct net_remote_dup {
 	char mac[18]; /* its hardware address */
 };
 bool net_find_remote_dup(const struct net *net, const struct net_fip_config *config, ha_time now,
-		    struct net_remote_dup *ret);
+			 struct net_remote_dup *ret);
 typedef bool (*net_host_fn)(const struct sockaddr_storage *address, void *userdata);
-/* Which host a rival is: calls `is_it` with the addresses that the kernel has talked to at this
- * hardware address, until it says true. */
+/*
+ * Identifies the host behind a remote duplicate. Calls `match` for each address that the kernel's
+ * neighbour table has for its MAC, until it returns true.
+ */
 void net_identify_remote_dup(struct net *net, const struct net_remote_dup *dup, net_host_fn match,
-		   void *userdata);
+			     void *userdata);
 
-/* Routes, checks and announcements of a floating IP are now as in `config`, all else stays as it
- * is. -ENOMEM: the routes are as before. */
-_must_check_ int net_fip_reconfigure(struct net *net, uint16_t fip, const struct net_fip_config *config,
-				ha_time now);
-/* Which route or rule of a floating IP that is held cannot be put back for now, and why; NULL: all
- * are there. Good until the next dispatch. */
+/*
+ * Applies the routes, duplicate check and announcement interval of `config` to a floating IP. On
+ * -ENOMEM the routes are unchanged.
+ */
+_must_check_ int net_fip_reconfigure(struct net *net, uint16_t fip,
+				     const struct net_fip_config *config, ha_time now);
+/*
+ * Describes a route or rule of a held floating IP that cannot be restored at the moment, or returns
+ * NULL if none is missing. The text is valid until the next net_dispatch().
+ */
 const char *net_fip_get_missing_route(const struct net *net, uint16_t fip);
-/* Removes a floating IP now and verifies that it is gone. Fine if it is not there. Ends a start
- * that has not been answered (no event follows). Returns 0: confirmed gone; -errno: it may be
- * there. */
+/*
+ * Removes a floating IP synchronously and verifies that it is gone; it need not be present. Cancels
+ * a pending start without an event. Returns 0 if the address is confirmed gone, or -errno if it may
+ * remain.
+ */
 _must_check_ int net_fip_stop(struct net *net, uint16_t fip);
 
 /*
@@ -287,7 +346,9 @@ struct net_gateway {
 	char interface[NET_DEVICE_SIZE];
 	uint64_t unanswered_us; /* since the first unanswered probe */
 };
-/* Finds a gateway that has not answered for at least two seconds. Returns false if none. */
+/*
+ * Finds a gateway that has not answered for at least two seconds. Returns false if there is none.
+ */
 bool net_find_unresponsive_gateway(const struct net *net, ha_time now, struct net_gateway *ret);
 /* Returns each late answer once; false if there is none. */
 bool net_pop_recovered_gateway(struct net *net, struct net_gateway *ret);
@@ -301,26 +362,33 @@ bool net_pop_recovered_gateway(struct net *net, struct net_gateway *ret);
 _must_check_ int net_resolve_next_hop(struct net *net, const struct net_fip_config *destination);
 
 /*
- * All that is held may still be held: those with a lifetime get it anew, once a third of it has
- * passed. An agent that is frozen or killed does not come here, so its addresses go by
- * themselves, if only after seconds: a backstop, not a lease.
+ * Renews the kernel lifetime of each held address once a third of it has passed. Call it while the
+ * node may keep its addresses. A frozen or killed agent no longer does, so the addresses expire by
+ * themselves. That takes seconds, so it is only a backstop, not a lease.
  */
 void net_renew_lifetimes(struct net *net, ha_time now);
 
-/* As a configuration has it: "10.9.0.0/16 via 10.0.0.9", "from 10.0.0.100 table 100". -EINVAL and
- * why, as the end of a sentence. */
+/*
+ * net_route_parse() parses a route or rule as written in the configuration: "10.9.0.0/16 via
+ * 10.0.0.9", "from 10.0.0.100 table 100". Returns 0, or -EINVAL with a reason that completes a
+ * sentence.
+ */
 #define NET_ROUTE_ERRMSG_SIZE 160
 _must_check_ int net_route_parse(const char *text, bool rule, struct net_route *ret,
 				 char ret_errmsg[static NET_ROUTE_ERRMSG_SIZE]);
-/* The family of the addresses in a route; 0: it has none. */
+/*
+ * Returns the address family of a route, 0 if it has no addresses, or -EINVAL if it mixes families.
+ */
 int net_route_family(const struct net_route *route);
-/* A route as net_route_parse() reads it. Returns `buf`. */
+/* Formats a route in the syntax of net_route_parse(). Returns `buf`. */
 char *net_route_format(char buf[static NET_ROUTE_STRLEN], const struct net_route *route);
 
-/* Removes addresses that a former agent left: every one with NET_ADDRESS_PROTO, and those in
- * `list` wherever they are, but for loopback and its like, where servers behind a load balancer
- * have them; and all routes and rules of ours that none of those held here has. Returns how many
- * addresses were removed, -errno if something may remain. */
+/*
+ * Removes what a previous agent left behind: all addresses marked with NET_ADDRESS_PROTO, the
+ * addresses in `list`, and all our routes and rules that no held floating IP uses. Addresses of
+ * `list` stay on loopback and similar interfaces, where servers behind a load balancer need them.
+ * Returns the number of addresses removed, or -errno if any may remain.
+ */
 _must_check_ int net_remove_orphans(struct net *net, const struct net_fip_config *list, size_t n);
 /* An address on an interface of this node. */
 struct net_local_address {
@@ -334,7 +402,10 @@ struct net_local_address {
 /* Asks the kernel for all addresses, and needs no struct net. Returns their number, or -errno. The
  * caller frees *ret_list, which may be NULL if there are none. */
 _must_check_ int net_list_addresses(struct net_local_address **ret_list);
-/* Whether this kernel keeps NET_ADDRESS_PROTO: then an address without it is none of ours. */
+/*
+ * Returns true if this kernel stores NET_ADDRESS_PROTO. An unmarked address is then certainly not
+ * ours.
+ */
 bool net_kernel_has_ifa_proto(struct net *net);
 
 #endif

@@ -3,8 +3,8 @@
 #define HF_QUORUM_DISK_H
 
 /*
- * What nodes write down for each other on the quorum disk (docs/disk.md). The core decides what,
- * `disk/` does the reads and writes, and the agent stands between them.
+ * The data that nodes exchange through the quorum disk (docs/disk.md). The core decides the
+ * contents, holdfast-disk does the I/O, and the daemon connects the two.
  */
 
 #include "include/cluster.h"
@@ -12,69 +12,74 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* The slot of one node. All zeros: it has written nothing yet. */
+/* The disk heartbeat in the slot of one node. All zeros: the node has not written yet. */
 struct qdisk_heartbeat {
-	uint64_t incarnation; /* of the life that wrote it */
-	uint64_t number;      /* of this write in that life, from 1 */
-	/* the hold (rules B5 to B9) */
-	uint64_t claim;	  /* no two nodes use the same; 0: none */
-	uint64_t lock_us; /* the hold that this write gives or renews lasts so long; 0: none */
-	uint64_t renewal; /* grows with each write that does so */
-	uint64_t epoch;	  /* its views and rows by half of the votes are of no newer epoch (B12) */
-	/* what it would say on the LAN (rule B4) */
-	uint64_t installed; /* epoch of its view; 0: none */
-	node_mask reachable;    /* whom it hears there */
-	uint8_t mode;	    /* enum node_mode */
-	bool empty;	    /* it has no lease, and everything here is stopped */
-	bool eligible;	    /* nothing keeps the groups from being served there */
+	uint64_t incarnation; /* of the daemon that wrote it */
+	uint64_t number;      /* counts the writes of that incarnation, from 1 */
+	/* The disk lock (B5 to B9). */
+	uint64_t claim;	  /* unique among the nodes; 0: none */
+	uint64_t lock_us; /* duration of the lock that this write acquires or renews; 0: none */
+	uint64_t renewal; /* increases with each such write */
+	/* upper bound on the epoch of its views and records in an even split (B12) */
+	uint64_t epoch;
+	/* The same state as in its network heartbeat (B4). */
+	uint64_t installed;  /* epoch of its view; 0: none */
+	node_mask reachable; /* the nodes that it reaches over the network */
+	uint8_t mode;	     /* enum node_mode */
+	bool empty;	     /* it has no lease, and all its resources are stopped */
+	bool eligible;	     /* nothing prevents it from running the groups */
 };
 
-/* The place for orders to one node (rule B13): "end that life". All zeros: none. */
+/* A request to one node to end a given incarnation (B13). All zeros: none. */
 struct qdisk_poison_pill {
-	uint64_t incarnation; /* the life that is to end */
-	uint8_t by;	      /* node */
+	uint64_t incarnation; /* the incarnation that must end */
+	uint8_t by;	      /* the requesting node */
 };
 
-/* How the disk is for a node. */
+/* The state of the quorum disk as seen by one node. */
 enum qdisk_state {
 	QDISK_STATE_NONE, /* none is configured */
 	QDISK_STATE_STARTING,
 	QDISK_STATE_OK,
-	QDISK_STATE_LOST,  /* it does not answer, or not in time */
-	QDISK_STATE_SLOT_CONFLICT, /* somebody else writes to this node's slot (rule B3) */
+	QDISK_STATE_LOST,	   /* it does not respond, or not in time */
+	QDISK_STATE_SLOT_CONFLICT, /* another writer uses this node's slot (B3) */
 	QDISK_STATE_COUNT_
 };
 
 /*
- * ---- Between the agent and `holdfast-disk quorum`: messages of a SOCK_SEQPACKET, which is the
- * program's standard input. Both are of one build, on one machine. ----
+ * ---- Messages between holdfastd and `holdfast-disk quorum` ----
+ *
+ * They pass over a SOCK_SEQPACKET, which is the program's standard input. Both sides are the same
+ * build, on one machine.
  */
 
-/* To the program: a round (CORE_ACTION_DISK), and with `state` STATE_SLOT_BYTES behind it
- * (include/store.h, state_encode()). One at a time. */
+/*
+ * Requests one I/O cycle (CORE_ACTION_DISK); only one is outstanding at a time. If `state` is set,
+ * STATE_SLOT_BYTES from state_encode_slot() follow.
+ */
 struct qdisk_task {
 	uint32_t cycle;
 	bool state, write, read_records;
-	uint8_t pill_target; /* NODE_NONE: no order */
+	uint8_t pill_target; /* NODE_NONE: no poison pill */
 	struct qdisk_poison_pill pill;
 	struct qdisk_heartbeat heartbeat;
-	uint64_t timeout_us; /* of the disk at present, which is written down, too */
+	uint64_t timeout_us; /* the configured timeout, which is also written to the disk */
 };
 
 enum qdisk_reply_kind {
-	QDISK_REPLY_RECORDS, /* the state of `node`, STATE_SLOT_BYTES, is behind it */
-	QDISK_REPLY_DONE, /* the last one of a round */
+	QDISK_REPLY_RECORDS, /* followed by the state of `node`, STATE_SLOT_BYTES */
+	QDISK_REPLY_DONE,    /* the last reply of a cycle */
 };
 
 #define QDISK_TEXT_SIZE 96
 
 struct qdisk_reply {
 	uint32_t cycle;
-	uint8_t kind; /* enum disk_reply_kind */
+	uint8_t kind; /* enum qdisk_reply_kind */
 	uint8_t node;
-	int32_t result;		   /* 0, or -errno: not all of the round is done */
-	char text[QDISK_TEXT_SIZE]; /* of a failure: what failed, for people */
-	struct qdisk_poison_pill pill;   /* to this node */
+	int32_t result;		       /* 0, or -errno if the cycle is incomplete */
+	char text[QDISK_TEXT_SIZE];    /* describes a failure */
+	struct qdisk_poison_pill pill; /* addressed to this node */
 	struct qdisk_heartbeat heartbeats[NODES_MAX];
 };
 

@@ -2,9 +2,11 @@
 #ifndef HF_INCLUDE_REQUEST_H
 #define HF_INCLUDE_REQUEST_H
 
-/* What each kind of request is about: for the core, which carries it out, for holdfastd, which
- * enters it, for the manager, which tells what came of it, and for heartbeats, whose format
- * depends on it (docs/wire.md). */
+/*
+ * Maps each kind of request to the type of object that it refers to. The core uses this to execute
+ * a request, holdfastd to submit it, and the manager to report its result. The heartbeat format
+ * depends on it too (docs/wire.md).
+ */
 
 #include "include/cluster.h"
 
@@ -22,6 +24,7 @@ enum request_object_type {
 	REQUEST_ON_SITE
 };
 
+/* `kind` is an enum request_kind. Returns REQUEST_ON_NOTHING for an unknown kind. */
 static inline enum request_object_type request_kind_object_type(uint8_t kind)
 {
 	static const enum request_object_type types[REQUEST_KIND_COUNT_] = {

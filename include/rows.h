@@ -3,9 +3,9 @@
 #define HF_ROWS_H
 
 /*
- * How rows of intents are written down: alike in heartbeats (docs/wire.md), in the state file
- * (docs/disk-formats.md) and in traces. Layout only: which values are in range is for the reader
- * to know, who has the number of nodes and resources.
+ * Serialization of desired-state records, shared by heartbeats (docs/wire.md), the state file
+ * (docs/disk-formats.md) and traces. These functions define only the layout. The caller checks
+ * value ranges, because it knows the number of nodes and resources.
  */
 
 #include "include/cluster.h"
@@ -24,17 +24,21 @@ static inline void codec_request_id(struct codec *c, struct request_id *id)
 	codec_u8(c, &id->node);
 }
 
-/* Format versions from before there were sites cannot tell of them, nor that nodes change. */
+/*
+ * Returns true if the record uses fields that older formats lack: those for sites and membership
+ * changes.
+ */
 static inline bool cluster_needs_site_format(const struct cluster_desired *record)
 {
-	return record->site || record->site_term || record->changes_members || record->changes_takeover;
+	return record->site || record->site_term || record->changes_members ||
+	       record->changes_takeover;
 }
 
-/* `sites`: in a format that has them. */
+/* `sites` selects the format that has the site fields. */
 static inline void codec_cluster_record(struct codec *c, struct cluster_desired *record, bool sites)
 {
-	uint8_t modes =
-		(uint8_t)(record->site << 4 | record->changes_members << 3 | record->changes_takeover << 2 | record->mode);
+	uint8_t modes = (uint8_t)(record->site << 4 | record->changes_members << 3 |
+				  record->changes_takeover << 2 | record->mode);
 
 	codec_record_version(c, &record->version);
 	codec_request_id(c, &record->request);
@@ -48,14 +52,15 @@ static inline void codec_cluster_record(struct codec *c, struct cluster_desired 
 	codec_u16(c, &record->ratio);
 	codec_u64(c, &record->config_generation);
 	codec_u64(c, &record->config_hash);
-	codec_validate(c, sites || !(record->site || record->changes_members || record->changes_takeover));
+	codec_validate(
+		c, sites || !(record->site || record->changes_members || record->changes_takeover));
 	if (sites)
 		codec_u32(c, &record->site_term);
 	else if (c->is_reader)
 		record->site_term = 0;
 }
 
-/* The bytes of `stopped` up to the last one that is not 0. */
+/* Returns the length of `stopped` in bytes, without trailing zeros. */
 static inline uint8_t stopped_bitmap_length(const struct group_desired *record)
 {
 	uint64_t bits;
@@ -71,8 +76,10 @@ static inline uint8_t stopped_bitmap_length(const struct group_desired *record)
 	return (uint8_t)n;
 }
 
-/* The bits of `stopped` without the zeros at their end, so that one state has one form. Returns how
- * many resources there must be at least. */
+/*
+ * Encodes `stopped` without trailing zero bytes, so that each state has exactly one encoding.
+ * Returns the minimum number of resources that the bitmap implies.
+ */
 static inline unsigned int codec_stopped_bitmap(struct codec *c, struct group_desired *record)
 {
 	uint8_t n = c->is_reader ? 0 : stopped_bitmap_length(record);
@@ -90,7 +97,7 @@ static inline unsigned int codec_stopped_bitmap(struct codec *c, struct group_de
 	return last ? 8U * n + 24U - (unsigned int)__builtin_clz(last) : 0;
 }
 
-/* Returns what code_stopped() does. */
+/* Returns the result of codec_stopped_bitmap(). */
 static inline unsigned int codec_group_record(struct codec *c, struct group_desired *record)
 {
 	uint8_t target_state = (uint8_t)(record->target_state | record->paused << 1);

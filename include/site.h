@@ -3,193 +3,232 @@
 #define HF_SITE_H
 
 /*
- * Other clusters, called sites: the keys that pair two of them, which of them has a pair of volumes
- * in use, and `holdfast-site`, the process that connects them. Rules Y of docs/volumes.md.
+ * Sites are other clusters. This header covers the keys that pair two sites, the choice of the
+ * source site for a replicated volume, and `holdfast-site`, the proxy that connects sites. See
+ * rules Y in docs/volumes.md.
  */
 
 #include "include/channel.h"
 #include "include/hb.h"
 
-#define SITES_MAX	   4 /* others */
+#define SITES_MAX	   4 /* Not counting the local site. */
 #define SITE_PROGRAM	   "holdfast-site"
 #define SITE_PORT	   7412
 #define SITE_SECRET_BYTES  32
 #define SITE_UUID_SIZE	   37
-#define SITE_ENDPOINT_SIZE	   56 /* an address with a port */
+#define SITE_ENDPOINT_SIZE 56 /* An address with a port, as text. */
 #define SITE_ADDRESSES_MAX LINKS_MAX
 #define SITE_KEY_VALID_S   (24 * 3600)
 
-/* ---- keys and secrets; pure (rules Y1 and Y2) ---- */
+/* ---- Keys and secrets; pure functions (Y1, Y2) ---- */
 
-/* A random number of version 4, as text. */
+/* Formats random bytes as a version 4 UUID. */
 void site_format_uuid(const uint8_t random[16], char ret[SITE_UUID_SIZE]);
-/* Whether a text is a UUID, in lower case. */
+/* Returns true if the text is a lower-case UUID. */
 bool site_is_valid_uuid(const char *text);
 
-/* "192.0.2.10", "2001:db8::1", with a port "192.0.2.10:7500", "[2001:db8::1]:7500". -EINVAL. */
+/*
+ * Parses "192.0.2.10", "2001:db8::1", "192.0.2.10:7500" or "[2001:db8::1]:7500". Returns 0 or
+ * -EINVAL.
+ */
 _must_check_ int site_parse_endpoint(const char *text, struct sockaddr_storage *ret);
 /* The port is left out if it is SITE_PORT. */
 void site_format_endpoint(const char *address, uint16_t port, char ret[SITE_ENDPOINT_SIZE]);
 
-/* What is printed at one site and used at the other one. */
+/* A pairing key, which is generated at one site and entered at the other. */
 struct site_key {
-	uint32_t id;		       /* of the other site, where the key was made */
-	char uuid[SITE_UUID_SIZE];     /* of the pair of sites */
-	char cluster[SITE_UUID_SIZE];  /* that made it */
-	char name[NAME_SIZE];	       /* of that cluster */
-	char address[SITE_ENDPOINT_SIZE]; /* where it answers; the port only if it is another one */
+	uint32_t id;		      /* ID that the issuing site has assigned to the other site. */
+	char uuid[SITE_UUID_SIZE];    /* UUID of the site pair. */
+	char cluster[SITE_UUID_SIZE]; /* UUID of the issuing cluster. */
+	char name[NAME_SIZE];	      /* Name of the issuing cluster. */
+	/* Its address, with a port only if that is not the default. */
+	char address[SITE_ENDPOINT_SIZE];
 	char password[17];
-	char username[27]; /* follows from all of the above: so it shows what is damaged */
+	char username[27]; /* Derived from all other fields, so it also serves as a checksum. */
 };
-/* Fills password and username. The key does not tell the seed, which is all that has to be kept. */
+/*
+ * Derives password and username from the seed. Only the seed needs to be stored, and it cannot be
+ * recovered from the key.
+ */
 void site_key_derive_credentials(struct site_key *key, const uint8_t seed[SITE_SECRET_BYTES]);
-/* What the username has to be. */
+/* Computes the username from the other fields of the key. */
 void site_key_derive_username(const struct site_key *key, char ret[sizeof key->username]);
-/* Allocated; NULL: no memory. */
+/* Returns the key as text, which the caller frees, or NULL if out of memory. */
 char *site_key_format(const struct site_key *key);
-/* -EINVAL: damaged; -EBADMSG: a whole key of another kind. */
+/* Returns -EINVAL for a damaged key and -EBADMSG for an intact key of another kind. */
 _must_check_ int site_key_parse(const char *text, struct site_key *ret);
 
-/* The key for a pair of volumes. Its uuid is the secret: other sites are told of the pair only when
- * they have shown that they have it. */
+/*
+ * The key that pairs two volumes. Its UUID is the secret: another site learns about the pair only
+ * after presenting it.
+ */
 struct pair_key {
 	char address[SITE_ENDPOINT_SIZE];
 	uint32_t volume;
-	char name[NAME_SIZE]; /* of that volume */
+	char name[NAME_SIZE]; /* Name of the volume. */
 	char uuid[SITE_UUID_SIZE];
 };
 char *pair_key_format(const struct pair_key *key);
 _must_check_ int pair_key_parse(const char *text, struct pair_key *ret);
 
-/* What two sites have in common when one has the other's key. */
+/* Derives the bootstrap secret, which both sites share once the pairing key has been entered. */
 void site_derive_bootstrap_secret(const struct site_key *key, uint8_t ret[SITE_SECRET_BYTES]);
-/* What the two sites have in common after that first secret. It begins with `tag`, a random number
- * that is no secret: whoever else has used the key has got another one. */
+/*
+ * The permanent secret replaces the bootstrap secret. It starts with `tag`, a public random number,
+ * so any other party that has used the same pairing key has a different secret.
+ */
 #define SITE_TAG_BYTES 8
 void site_derive_secret(const uint8_t seed[SITE_SECRET_BYTES], const uint8_t tag[SITE_TAG_BYTES],
-		 uint8_t ret[SITE_SECRET_BYTES]);
+			uint8_t ret[SITE_SECRET_BYTES]);
 
-/* A secret as it stands in the configuration, readable with the cluster key alone. */
+/* In the configuration, a secret is stored encrypted with the cluster key. */
 #define SITE_ENCRYPTED_SIZE 138
 void site_encrypt_secret(const struct hb_keys *keys, const uint8_t random[16],
-	       const uint8_t secret[SITE_SECRET_BYTES], char ret[SITE_ENCRYPTED_SIZE]);
-/* 0; 1: with a key that is going to be forgotten, so it is to be sealed anew; -EINVAL: damaged, or
- * sealed with another key. */
+			 const uint8_t secret[SITE_SECRET_BYTES], char ret[SITE_ENCRYPTED_SIZE]);
+/*
+ * Returns 0 on success, or 1 if the secret was encrypted with a key that is being retired and must
+ * be re-encrypted. Returns -EINVAL if it is damaged or the key is unknown.
+ */
 _must_check_ int site_decrypt_secret(const struct hb_keys *keys, const char *text,
-			     uint8_t ret[SITE_SECRET_BYTES]);
+				     uint8_t ret[SITE_SECRET_BYTES]);
 
-/* ---- which site has a pair of volumes in use; pure (rules Y5 to Y7) ---- */
+/* ---- Choice of the source site for a volume pair; pure functions (Y5 to Y7) ---- */
 
-/* Numbers grow each time that somebody is made the source: the newest counts, wherever it is. */
+/*
+ * The term number increases whenever a site is made the source. The highest term wins, whichever
+ * site has it.
+ */
 struct pair_term {
 	uint64_t number;
-	bool source; /* it names the site that says it */
-	bool overrides;   /* a person said that the other site's data may be thrown away for it */
+	bool source; /* The site that reports this term is the source. */
+	/* An administrator allowed the other site's data to be discarded for this term. */
+	bool overrides;
 };
 
-/* What this site has on its disks, and sees. Nothing is decided before all of it is known. */
+/* The stored and observed state of the local site. No decision is made until all of it is known. */
 struct pair_local_state {
 	struct pair_term term;
-	bool leaving; /* on disk: it is to be given to the other one */
-	bool stopped; /* nothing uses the volume here, and the other one has all of it */
-	bool diverged;   /* written, or may be, since both were the same */
+	bool leaving; /* Persistent: the source role is being handed to the other site. */
+	bool stopped; /* The volume is not in use here, and the other site has all its data. */
+	/* The volume may have been written since both replicas were last identical. */
+	bool diverged;
 };
 
-/* What the other site says. It may have said it some time ago. */
+/* The state last reported by the other site; it may be out of date. */
 struct pair_remote_state {
 	struct pair_term term;
-	bool eligible;  /* could have the volume in use */
-	bool wants_source; /* was told to take it, in good order */
+	bool eligible;	   /* The site could use the volume. */
+	bool wants_source; /* The site was told to become the source by a graceful switchover. */
 	bool diverged;
-	bool resigns; /* of a split: was told that our data are kept */
+	bool resigns; /* In a split brain, the site was told that our data wins. */
 };
 
-/* What is to be written next. All of it is one change, on the disks of the cluster or not done. */
+/* The next state change to store. Each step is written atomically to the cluster's disks. */
 enum pair_step {
-	PAIR_IDLE,  /* nothing */
-	PAIR_PROMOTE,  /* their term: it names us, and they have stopped */
-	PAIR_YIELD, /* their term: they have taken over, and we have written nothing since */
-	PAIR_LEAVE, /* leaving: what uses it here has to stop */
-	PAIR_CANCEL_LEAVE,  /* not leaving any more: it cannot be given now */
-	PAIR_HAND_OVER,  /* the next term, which names them; not leaving any more */
-	PAIR_RESOLVE_SPLIT,  /* a term of our own, which ends a split */
-	PAIR_SPLIT, /* nothing: both were written. A person decides which data are kept */
+	PAIR_IDLE,    /* Nothing to do. */
+	PAIR_PROMOTE, /* Adopt the remote term, which names us; the other site has stopped. */
+	/* Adopt the remote term: the other site took over, and we have not written since. */
+	PAIR_YIELD,
+	PAIR_LEAVE,	    /* Set `leaving`; local users of the volume must stop. */
+	PAIR_CANCEL_LEAVE,  /* Clear `leaving`, because a handover is not possible now. */
+	PAIR_HAND_OVER,	    /* Start a new term that names the other site, and clear `leaving`. */
+	PAIR_RESOLVE_SPLIT, /* Start a new term that names us and ends a split brain. */
+	PAIR_SPLIT, /* Both replicas were written; wait for an administrator to choose one. */
 	PAIR_STEP_COUNT_
 };
-enum pair_step pair_next_step(const struct pair_local_state *local, const struct pair_remote_state *remote);
-/* Writes that step to `own`. */
-void pair_apply_step(struct pair_local_state *local, const struct pair_remote_state *remote, enum pair_step step);
-/* A person makes this site the source, without the other one (Y7) or, with `over`, to end a split:
- * then the data of the other one are thrown away. `theirs`: what was heard last, or NULL. */
-void pair_force_source(struct pair_local_state *local, const struct pair_remote_state *remote, bool overrides);
-/* May the data of the source be copied over those of the target? */
+enum pair_step pair_next_step(const struct pair_local_state *local,
+			      const struct pair_remote_state *remote);
+/* Applies the step to `local`. */
+void pair_apply_step(struct pair_local_state *local, const struct pair_remote_state *remote,
+		     enum pair_step step);
+/*
+ * Makes this site the source on an administrator's command, either without the other site (Y7) or,
+ * with `overrides`, to end a split brain by discarding the other site's data. `remote` is the last
+ * state received, or NULL.
+ */
+void pair_force_source(struct pair_local_state *local, const struct pair_remote_state *remote,
+		       bool overrides);
+/* Returns true if the source's data may overwrite the target's. */
 bool pair_may_resync(const struct pair_local_state *local, const struct pair_remote_state *remote);
-/* May it be used here? `asked`: the other site was heard since this cluster began to run, or was
- * waited for long enough. */
+/*
+ * Returns true if this site may use the volume. `peer_checked` means that the other site has been
+ * heard from since this cluster started, or that the wait for it has timed out.
+ */
 static inline bool pair_may_serve(const struct pair_local_state *own, bool peer_checked)
 {
 	return own->term.source && !own->leaving && peer_checked;
 }
 
-/* ---- the process ---- */
+/* ---- The site proxy ---- */
 
-/* The origin (CTL Lower) of those of its processes that ask what is to be said. */
+/*
+ * The origin, as passed to the Lower method, of the proxy processes that poll the agent for
+ * messages to send.
+ */
 #define SITE_SYNC_ORIGIN "talk"
 
 enum site_state {
-	SITE_OFFERED, /* our key is not used yet: `secret` is its seed */
-	SITE_USING,   /* we are using theirs, and have no secret yet */
+	SITE_OFFERED, /* Our pairing key has not been used yet; `secret` is its seed. */
+	SITE_USING,   /* We are using the other site's key and have no permanent secret yet. */
 	SITE_PAIRED
 };
 
 struct site_link {
-	uint32_t id; /* by which the agent knows it */
+	uint32_t id; /* The agent's ID for the site. */
 	char uuid[SITE_UUID_SIZE];
 	uint8_t state;	/* enum site_state */
-	bool made_here; /* the key was made at this site */
+	bool made_here; /* The pairing key was issued by this site. */
 	uint8_t n_addresses;
 	struct sockaddr_storage address[SITE_ADDRESSES_MAX]; /* with ports */
 	uint8_t secret[SITE_SECRET_BYTES];
-	uint8_t bootstrap_secret[SITE_SECRET_BYTES]; /* of a key that is offered or used */
+	/* Derived from the pairing key while that is offered or in use. */
+	uint8_t bootstrap_secret[SITE_SECRET_BYTES];
 };
 
-/* A pair of volumes whose data this node sends or takes (rule Y3). */
+/* A volume pair whose data this node sends or receives (Y3). */
 #define SITE_VOLUMES_MAX 64
 struct site_volume {
-	uint32_t id;		   /* of the volume here, by which the agent knows it; 0: free */
-	char uuid[SITE_UUID_SIZE]; /* of the pair */
-	uint8_t site;		   /* index */
-	uint32_t loopback;	   /* of DRBD and us, in the order of this host */
-	uint16_t port;		   /* where DRBD listens */
-	uint16_t proxy_port;	   /* where it connects to, and we listen */
+	uint32_t id;		   /* The agent's ID for the local volume; 0 marks a free entry. */
+	char uuid[SITE_UUID_SIZE]; /* UUID of the pair. */
+	uint8_t site;		   /* Index into site_settings.site. */
+	uint32_t loopback; /* Loopback address shared by DRBD and the proxy, in host byte order. */
+	uint16_t port;	   /* Port on which DRBD listens. */
+	uint16_t proxy_port; /* Port on which the proxy listens for DRBD. */
 };
 
-/* As struct channel_settings: whole, one message, again after each change. */
+/* Like struct proxy_settings, sent as one message at startup and after each change. */
 struct site_settings {
 	uint32_t size;
 	uint32_t
-		buffer_mib; /* of what was written and not sent; if that is more, the link is cut */
+		buffer_mib; /* Limit on unsent data; the connection is closed when it is reached. */
 	char cluster[NAME_SIZE];
-	struct sockaddr_storage address; /* to listen on */
+	struct sockaddr_storage address; /* Address to listen on. */
 	char agent_socket[PROXY_PATH_SIZE];
 	uint8_t n;
 	struct site_link site[SITES_MAX + 1];
-	/* each keeps its place while it is there: what becomes of others does not cut it */
+	/* Entries never move, so a change to one volume does not disconnect the others. */
 	struct site_volume volume[SITE_VOLUMES_MAX];
 };
 
-/* What the process tells of a pair that is carried, of all its connections together, twice a
- * second; and when one of them ends. */
+/*
+ * Statistics of a volume pair, summed over its connections. The proxy sends them twice a second and
+ * whenever a connection ends.
+ */
 struct site_transfer_stats {
-	uint32_t id; /* of the volume */
-	bool full;   /* cut since the buffer was full; the other fields are as they were then */
-	uint64_t written;     /* bytes of DRBD here */
-	uint64_t queued;     /* of them not sent yet */
-	uint64_t behind;      /* bytes written there that are not here, at least */
-	uint64_t complete_us; /* here is all that was written there until then (rule Y8); 0: ? */
+	uint32_t id; /* Volume ID. */
+	/*
+	 * The connection was closed because the buffer was full; the other fields are from that
+	 * moment.
+	 */
+	bool full;
+	uint64_t written; /* Bytes received from the local DRBD. */
+	uint64_t queued;  /* Bytes of those that are not sent yet. */
+	uint64_t behind;  /* Lower bound on bytes written remotely that have not arrived. */
+	/* All remote writes up to this wall-clock time have arrived (Y8); 0 if unknown. */
+	uint64_t complete_us;
 };
 
-/* As channel_run(). */
+/* Runs the site proxy; see node_proxy_run(). */
 int site_proxy_run(int settings_fd);
 
 #endif

@@ -2,66 +2,81 @@
 #ifndef HF_SITE_ROLE_H
 #define HF_SITE_ROLE_H
 
-/* Two sites, one active (docs/sites.md): what the core hears of that, and tells. */
+/*
+ * Two sites, of which one is active (docs/sites.md): the core's inputs from the other site and from
+ * etcd, and its status query. Fields that end in _us are microseconds.
+ */
 
 #include "include/cluster.h"
 
 /*
- * What the other site says of itself, again and again, while it has a quorum: a fact that is on the
- * disks there (docs/sites.md).
+ * What the other site reports periodically about itself while it has quorum. It reports only a role
+ * that is on the disks of its members (docs/sites.md).
  */
 struct peer_site_report {
 	uint32_t term;
-	uint8_t role;  /* enum site_role */
-	bool has_all_data; /* it has all data of the groups that only the active site runs */
-	bool needs_peer_lease;    /* it is the active one, and etcd does not answer it (rule Z12) */
-	bool has_etcd_lease;   /* it is the active one, and has that right from etcd (rule Z8) */
-	/* so long after `asked`, on the clock of who asked, it will not begin to be active */
+	uint8_t role;	       /* enum site_role */
+	bool has_all_data;     /* It has all data of the groups that only the active site runs. */
+	bool needs_peer_lease; /* It is the active site, and etcd does not answer it (Z12). */
+	bool has_etcd_lease;   /* It is the active site, and holds the site lease from etcd (Z8). */
+	/*
+	 * It will not become active for this long after `requested_at`, which is on the requester's
+	 * clock.
+	 */
 	uint64_t peer_lease_us;
 	ha_time requested_at;
 };
 
-/* What etcd keeps for both sites. */
+/* The record in etcd that both sites share. */
 struct site_record {
-	uint64_t revision; /* a new number after each write; 0: there is no record */
-	uint32_t term;	   /* as in struct cluster_intent; 0: it cannot be read */
-	bool ours;	   /* this site is the active one */
-	bool held;	   /* the active site renews the record again and again */
-	uint64_t wait_us;  /* not renewed for so long, the right to be active is over */
-	bool automatic;	   /* the last switch was nobody's order */
-	bool written_locally;	   /* this node has written it, in this life */
+	uint64_t revision; /* changes with each write; 0: there is no record */
+	uint32_t term;	   /* as in struct cluster_desired; 0: the record is unreadable */
+	bool ours;	   /* It names this site as the active one. */
+	bool held;	   /* The active site renews the record periodically. */
+	/* The site lease has expired if the record is not renewed for this long. */
+	uint64_t wait_us;
+	bool automatic;	      /* No administrator requested the last switch. */
+	bool written_locally; /* This incarnation of this node wrote it. */
 };
 
 struct site_record_reply {
 	uint32_t round;
-	int result;	 /* -errno: it is not known whether the order is or will be done */
-	bool written;	 /* as ordered; else `record` is what stands there */
-	bool auto_failover; /* a lost site may be replaced now without an order */
+	/* 0, or -errno if it is unknown whether the operation has taken or will take effect */
+	int result;
+	/* The requested write succeeded. Otherwise `record` is the current record in etcd. */
+	bool written;
+	/* A lost site may now be replaced without an administrator's request. */
+	bool auto_failover;
 	struct site_record record;
-	const char *text; /* what is wrong, or NULL */
+	const char *text; /* a description of the error, or NULL */
 };
 
-/* More switches, at once, than another site can have made without this one. It may be wrong or lie,
- * and numbers only grow. The same for its pairs of volumes. */
+/*
+ * More switches than the other site can have made without this one. Terms only increase, and the
+ * other site may be faulty or malicious, so a term further ahead is rejected. The same limit
+ * applies to the terms of replicated volumes.
+ */
 #define SITE_TERMS_AHEAD 1000
 
 struct core;
 struct core_site_info {
-	uint8_t role;	     /* enum site_role */
-	uint32_t term;	     /* of it */
-	bool durable;	     /* all members have that on disk: the other site may be told */
-	bool known;	     /* the role is sure: no switch can have passed this node by */
-	bool serves;	     /* this node may run the groups of the active site */
-	uint64_t role_age_us;	     /* since it has the role */
-	uint64_t left_us;    /* so long `known` and `serves` hold, whatever happens; UINT64_MAX */
-	bool needs_peer_lease;	     /* it needs the other site's word: etcd does not answer (rule Z12) */
-	bool by_peer_lease;	     /* `serves` rests on the other site's word */
-	uint64_t peer_lease_us; /* so long this site surely does not begin to be active */
-	bool term_rejected;	     /* the other site tells a number that is not taken (rule Z1) */
-	bool renewed_by_other;	     /* somebody renews the record, and it is none of the members */
-	uint64_t read_us;    /* since etcd has answered this node; UINT64_MAX: never */
+	uint8_t role;  /* enum site_role */
+	uint32_t term; /* the term of that role */
+	/* All members have the role on disk, so it may be reported to the other site. */
+	bool durable;
+	bool known;	      /* The role is certain: this node cannot have missed a switch. */
+	bool serves;	      /* this node may run the groups of the active site */
+	uint64_t role_age_us; /* time since the site took this role */
+	uint64_t left_us; /* how long `known` and `serves` are guaranteed to hold, or UINT64_MAX */
+	/* etcd does not answer, so this site needs a lease from the other site (Z12). */
+	bool needs_peer_lease;
+	bool by_peer_lease;	/* `serves` depends on a lease from the other site. */
+	uint64_t peer_lease_us; /* This site is guaranteed not to become active for this long. */
+	bool term_rejected;	/* The other site reports a term that is too far ahead (Z1). */
+	bool renewed_by_other;	/* The record is being renewed, but not by a member. */
+	uint64_t read_us;	/* time since etcd last answered this node; UINT64_MAX: never */
 	struct site_record record;
-	uint64_t report_age_us; /* since the other site was heard; UINT64_MAX: never */
+	uint64_t report_age_us; /* time since the other site's last report; UINT64_MAX: never */
 	struct peer_site_report peer_report;
 };
 void core_get_site_info(const struct core *core, ha_time now, struct core_site_info *ret);

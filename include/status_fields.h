@@ -1,20 +1,20 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Every member of the agent's status: FIELD(object, type, name, what else is made of it). Of this
- * table include/status.h makes the structs that the agent fills, and ctl/status.c the tables by
- * which the agent writes JSON, the command its lists, the gateway its replies and metrics. What a
- * member means stands in ctl/io.holdfast.Agent.varlink; the order is that in which they are shown.
+ * All fields of the agent's status, as FIELD(object, type, name, attributes). From this table,
+ * include/status.h generates the structs that the agent fills in, and ctl/status.c generates the
+ * tables used for JSON, CLI lists, REST replies and metrics. The fields are documented in
+ * ctl/io.holdfast.Agent.varlink and displayed in the order given here.
  *
- * .label   in the configuration list (holdfast status --info)
- * .detail  there only with --detail
- * .rare    left out there, and of the metrics, if there is none
- * .column  in holdfast ... list
- * .none    what is shown in the place of null
- * .rest    in replies of the REST API: 1 from version 1.0 on, 2 from 1.1 on
- * METRIC   for Prometheus, with its help text
- * .words   the states that the metric tells apart, or the one for which it is 1; of a FLAG what is
- *          shown for true and false
- * ALSO     another metric of the same member
+ * .label   label in the configuration list (holdfast status --info)
+ * .detail  listed only with --detail
+ * .rare    omitted from that list and from the metrics if it has no value
+ * .column  column heading in holdfast ... list
+ * .none    text displayed for null
+ * .rest    included in REST replies: 1 since version 1.0, 2 since version 1.1
+ * METRIC   Prometheus metric name and help text
+ * .words   the states that the metric distinguishes, or the one state for which
+ *          it is 1; for a FLAG, the texts displayed for true and false
+ * ALSO     a further metric for the same field
  */
 /* clang-format off */
 OBJECT(cluster)

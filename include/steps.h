@@ -2,15 +2,18 @@
 #ifndef HF_INCLUDE_STEPS_H
 #define HF_INCLUDE_STEPS_H
 
-/* The words of the method VolumeStep, by enum volume_order_kind; NULL: nobody can ask for it. */
+/*
+ * The step names of the method VolumeStep, indexed by enum volume_command_type. NULL: the step
+ * cannot be requested.
+ */
 
 #include "include/volume.h"
 
 static const char *const volume_step_names[] = {
-	[VOLUME_SUSPEND_IO] = "hold",	      [VOLUME_SNAPSHOT] = "snapshot",
-	[VOLUME_RESUME_IO] = "go-on",     [VOLUME_SNAPSHOT_REMOVE] = "remove",
-	[VOLUME_DISCARD] = "discard", [VOLUME_KEEP] = "keep",
-	[VOLUME_CHECK_SPACE] = "fit",	      [VOLUME_MOUNT] = "mount",
+	[VOLUME_SUSPEND_IO] = "hold",	   [VOLUME_SNAPSHOT] = "snapshot",
+	[VOLUME_RESUME_IO] = "go-on",	   [VOLUME_SNAPSHOT_REMOVE] = "remove",
+	[VOLUME_DISCARD] = "discard",	   [VOLUME_KEEP] = "keep",
+	[VOLUME_CHECK_SPACE] = "fit",	   [VOLUME_MOUNT] = "mount",
 	[VOLUME_CHECK_SNAPSHOT] = "check",
 };
 

@@ -3,80 +3,96 @@
 #define HF_INCLUDE_TRANSACTION_H
 
 /*
- * The one way in which a configuration is given to a cluster (docs/operations.md, C1 to C7): every
- * node checks it, groups whose resources change are stopped, and then all nodes take it or none
- * does. `holdfast config apply` goes this way with a file, the manager with an order. It waits, and
- * says nothing to the user. Whoever is killed on the way leaves nothing stopped.
+ * Client side of the transaction that changes the cluster configuration (docs/operations.md, C1 to
+ * C7). Every node validates the new text, groups whose resources change are stopped, and then
+ * either all nodes apply it or none does. Both `holdfast config apply` and the manager's jobs use
+ * this code. It blocks and prints nothing. If the caller is killed midway, no group is left
+ * stopped.
  */
 
 #include "include/ctl.h"
 
 #include <signal.h>
 
-#define CONFIG_TXN_NODES_MAX 32
-#define CONFIG_TXN_ERRMSG_SIZE	      (VARLINK_HOST_ERROR_SIZE + 256)
+#define CONFIG_TXN_NODES_MAX   32
+#define CONFIG_TXN_ERRMSG_SIZE (VARLINK_HOST_ERROR_SIZE + 256)
 
-/* The agent of one node. */
+/* The agent of one participating node. */
 struct txn_participant {
 	char name[64];
-	bool self;		   /* the one that is asked first */
-	bool in_cluster;	   /* by its word: it takes part, so it must be reached */
-	struct varlink_client *client; /* NULL: it cannot be reached, and `error` says why */
-	bool reserved;		   /* for the configuration that comes by this connection */
-	json_t *state;		   /* the reply of ConfigState */
-	bool applied;		   /* it works by the new configuration */
-	json_t *prepared;	   /* the reply of ConfigPrepare */
-	int result;		   /* of the call that has failed */
-	bool failed;		   /* and keeps the transaction from going on */
+	bool self;	 /* This is the node that the client contacts first. */
+	bool in_cluster; /* The first node reports it as present, so it must be reached. */
+	/* NULL if the node is unreachable; `error` has the reason. */
+	struct varlink_client *client;
+	bool reserved;	  /* The node is reserved for the configuration sent on this connection. */
+	json_t *state;	  /* the reply of ConfigState */
+	bool applied;	  /* The node runs the new configuration. */
+	json_t *prepared; /* the reply of ConfigPrepare */
+	int result;	  /* Result of the call that failed. */
+	bool failed;	  /* The failure blocks the transaction. */
 	char error[VARLINK_HOST_ERROR_SIZE + 64];
 };
 
-/* All zero, but for the first part. What it points to is its own, unless that says otherwise. */
+/*
+ * Zero-initialize everything except the caller's input. The transaction owns the JSON values and
+ * connections in it.
+ */
 struct transaction {
-	/* from the caller */
-	const char *socket, *host; /* of the agent that is asked first; host NULL: this node's */
-	json_t *status;		   /* of that agent, with servers and groups; taken over */
-	const char *text;	   /* UTF-8 */
-	const char *base;   /* `text` is only what agents write, made of the configuration with this
-			   * hash; NULL: it is a whole file */
-	bool leave_running; /* resources that are removed need not have stopped */
-	volatile sig_atomic_t interrupted; /* may be set by the handler of a signal */
+	/* Input from the caller. */
+	/* The agent to contact first; `host` is NULL for the local one. */
+	const char *socket, *host;
+	json_t *status; /* That agent's status, including servers and groups; ownership is taken. */
+	const char *text; /* UTF-8 */
+	/*
+	 * If set, `text` is only the agent-managed part, derived from the configuration with this
+	 * hash. If NULL, `text` is a complete file.
+	 */
+	const char *base;
+	bool leave_running;		   /* Removed resources do not have to be stopped. */
+	volatile sig_atomic_t interrupted; /* May be set by a signal handler. */
 
-	/* by transaction_prepare() */
+	/* Set by config_txn_prepare(). */
 	size_t n;
 	struct txn_participant nodes[CONFIG_TXN_NODES_MAX];
 	char id[17], hash[17];
-	json_t *problems; /* {server, line, warning, text}; what all nodes say is there once */
-	json_t *affected; /* groups whose resources change, */
-	json_t *running;  /* and those of them that are not stopped */
-	json_t *restart;  /* why the whole cluster has to be stopped for it */
+	/* Array of {server, line, warning, text}, without duplicates across nodes. */
+	json_t *problems;
+	json_t *affected; /* Groups whose resources change. */
+	json_t *running;  /* Affected groups that are not stopped. */
+	json_t *restart;  /* Reasons why the whole cluster must be stopped for this change. */
 
-	/* by transaction_commit() */
-	bool commit_sent;	    /* the cluster was told to take it */
-	bool restarted; /* the agents were, since they had stopped for it */
+	/* Set by config_txn_commit(). */
+	bool commit_sent; /* The cluster was told to apply the configuration. */
+	/* The agents were restarted, because the cluster was stopped for the change. */
+	bool restarted;
 
-	/* after a failure */
-	bool permanent_error;		   /* asked again, a node would say the same */
-	const char *error_id;	   /* a stable one; NULL: a call to an agent has failed, with */
-	struct varlink_client *client; /* this connection, which may be NULL */
+	/* Set after a failure. */
+	bool permanent_error; /* A retry would be rejected in the same way. */
+	const char *error_id; /* Stable error name, or NULL if a call on `client` failed. */
+	struct varlink_client *client; /* Connection of the failed call; may be NULL. */
 	char errmsg[CONFIG_TXN_ERRMSG_SIZE];
 };
 
-/* All return 0, or -errno with the last part of the transaction filled in. */
+/* On failure, these functions return -errno and fill in the failure fields. */
 
-/* Has every node that can be reached check and keep the text. No other text is taken there until
- * transaction_done(). */
+/*
+ * Has every reachable node validate and store the text. The nodes accept no other text until
+ * config_txn_cleanup().
+ */
 _must_check_ int config_txn_prepare(struct transaction *t);
-/* All nodes use this configuration already. */
+/* Returns true if all nodes already use this configuration. */
 bool config_txn_is_noop(const struct transaction *t);
-/* Fails if the cluster has to be stopped for it, and is not. */
+/* Fails if the change requires a stopped cluster and the cluster is running. */
 _must_check_ int config_txn_check_restart(struct transaction *t);
-/* Returns when all nodes that take part work by it. */
+/* Applies the configuration and waits until all participants use it. */
 _must_check_ int config_txn_commit(struct transaction *t);
-/* Has the nodes forget a text that was not ordered, and frees everything. */
+/* Has the nodes discard an uncommitted text, and frees the transaction's contents. */
 void config_txn_cleanup(struct transaction *t);
 
-/* How much of a text goes in one message: JSON makes up to six bytes of one. */
+/*
+ * Returns how many bytes of `text` fit in one message, given that JSON escaping expands a byte to
+ * as many as six.
+ */
 size_t config_txn_chunk_length(const char *text, size_t n);
 
 #endif

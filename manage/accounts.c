@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Owners of volumes, for clients that know such: names with a number, and no more. */
+/*
+ * Accounts: owners of volumes, for clients whose API has that concept. An account is only a name
+ * and an ID.
+ */
 #include "manage/order.h"
 
 #include "util/utf8.h"
@@ -14,11 +17,11 @@ static void edit_add_account(struct config_job *job, struct config *config)
 
 	if (!name || !*name || strlen(name) >= ACCOUNT_SIZE || !utf8_is_printable(name))
 		fail_exit("bad-value", "the name of an account has 1 to %d printable characters",
-		       ACCOUNT_SIZE - 1);
+			  ACCOUNT_SIZE - 1);
 	for (uint8_t i = 0; i < config->n_accounts; i++) {
 		if (config->accounts[i].id == job->id &&
 		    strcmp(config->accounts[i].name, name) == 0)
-			return; /* by the first try */
+			return; /* already added by the first attempt */
 		if (strcmp(config->accounts[i].name, name) == 0)
 			fail_exit("exists", "there is an account %s already", name);
 	}
@@ -30,7 +33,7 @@ static void edit_add_account(struct config_job *job, struct config *config)
 	config->n_accounts++;
 }
 
-/* Volumes may keep the id of a removed account: nothing else ever gets that id. */
+/* Volumes may keep the ID of a removed account, because IDs are never reused. */
 static void edit_remove_account(struct config_job *job, struct config *config)
 {
 	for (uint8_t i = 0; i < config->n_accounts; i++) {
@@ -40,7 +43,7 @@ static void edit_remove_account(struct config_job *job, struct config *config)
 		CONFIG_LIST_REMOVE(config->accounts, config->n_accounts, &config->accounts[i]);
 		return;
 	}
-	if (!job->id) /* else the answer of the first try was lost */
+	if (!job->id) /* otherwise the first attempt removed it, and its reply was lost */
 		fail_exit("bad-target", "there is no such account");
 }
 

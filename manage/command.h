@@ -8,16 +8,18 @@
 
 struct tracked_command {
 	struct command;
-	ha_time stuck_since; /* something is in its way, and nothing is going on; zero: not so */
+	ha_time stuck_since; /* since when it has been blocked without progress; zero: it is not */
 };
 
 enum command_outcome {
 	OUTCOME_RUNNING,
 	OUTCOME_DONE,
 	OUTCOME_FAILED,
-	OUTCOME_REPLACED /* by a later command: counts as failed */
+	OUTCOME_REPLACED /* superseded by a later command; counts as failed */
 };
-/* How far the command is at q->now, also as a sentence in `text`. */
-enum command_outcome command_evaluate_progress(const struct request_context *q, struct tracked_command *c, char text[COMMAND_TEXT_SIZE]);
+/* Returns the command's progress at q->now, and describes it in `text`. */
+enum command_outcome command_evaluate_progress(const struct request_context *q,
+					       struct tracked_command *c,
+					       char text[COMMAND_TEXT_SIZE]);
 
 #endif

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* GetEvents: what the journal of this node has, and what comes. */
+/* The method GetEvents: returns the events stored on this node, and optionally follows new ones. */
 #include "manage/question.h"
 
 #include "report/names.h"
 
 #define LIMIT_DEFAULT 1000
-#define LIMIT_MAX     4000 /* of one answer; a client asks again with `since` */
-#define FOLLOW_BATCH	      256  /* of them in each reply to who follows */
+#define LIMIT_MAX     4000 /* per reply; a client continues with `since` */
+#define FOLLOW_BATCH  256  /* events per reply in follow mode */
 #define MESSAGE_SIZE  512
 
 static json_t *event_args_to_json(const struct event *event)
@@ -30,17 +30,23 @@ json_t *event_to_json(const struct event_record *record)
 	(void)event_format_message(event, &names, message, sizeof message);
 	return json_pack(
 		"{s:I, s:o, s:i, s:s, s:s, s:I, s:I, s:I, s:I, s:o, s:o, s:o, s:o, s:o, s:o, s:o}",
-		"number", (json_int_t)record->number, "origin", status_string_to_json(origin ? origin : ""),
-		"id", (int)event->id, "name", info ? info->name : "unknown", "severity",
+		"number", (json_int_t)record->number, "origin",
+		status_string_to_json(origin ? origin : ""), "id", (int)event->id, "name",
+		info ? info->name : "unknown", "severity",
 		event_severity_to_string(event_get_severity(event)), "wall_us",
 		(json_int_t)record->wall_us, "here_wall_us", (json_int_t)record->local_wall_us,
 		"boot_us", (json_int_t)event->at.us, "epoch", (json_int_t)event->epoch, "node",
-		status_string_to_json(event_resolve_object_name(&names, NAMED_NODE, event->node)), "group",
-		status_string_to_json(event_resolve_object_name(&names, NAMED_GROUP, event->group)), "resource",
-		status_string_to_json(event_resolve_object_name(&names, NAMED_RESOURCE, event->resource)), "monitor",
-		status_string_to_json(event_resolve_object_name(&names, NAMED_MONITOR, event_monitor_index(event))), "args",
-		event_args_to_json(event), "text", status_string_to_json(event->text), "message",
-		status_string_to_json(message));
+		status_string_to_json(event_resolve_object_name(&names, NAMED_NODE, event->node)),
+		"group",
+		status_string_to_json(event_resolve_object_name(&names, NAMED_GROUP, event->group)),
+		"resource",
+		status_string_to_json(
+			event_resolve_object_name(&names, NAMED_RESOURCE, event->resource)),
+		"monitor",
+		status_string_to_json(event_resolve_object_name(&names, NAMED_MONITOR,
+								event_monitor_index(event))),
+		"args", event_args_to_json(event), "text", status_string_to_json(event->text),
+		"message", status_string_to_json(message));
 }
 
 static json_t *event_range_to_json(const struct event_ring *ring, uint64_t at, uint64_t end)
@@ -54,7 +60,6 @@ static json_t *event_range_to_json(const struct event_ring *ring, uint64_t at, u
 	return events;
 }
 
-/* For ever. */
 static _Noreturn void stream_new_events(const struct event_ring *ring, uint64_t at)
 {
 	agent_conn_enter_queue(QUEUE_WAITING);
@@ -65,12 +70,13 @@ static _Noreturn void stream_new_events(const struct event_ring *ring, uint64_t 
 		event_ring_wait(ring, at);
 		end = event_ring_end_position(ring);
 		end = end - at > FOLLOW_BATCH ? at + FOLLOW_BATCH : end;
-		agent_conn_reply_partial(json_pack("{s:o}", "events", event_range_to_json(ring, at, end)));
+		agent_conn_reply_partial(
+			json_pack("{s:o}", "events", event_range_to_json(ring, at, end)));
 		at = end;
 	}
 }
 
-/* With `since` the first ones above that, else the newest. */
+/* With `since`, returns the oldest events after that number; otherwise the newest. */
 json_t *handle_get_events(struct request_context *q)
 {
 	const struct event_ring *ring = q->events;
@@ -95,5 +101,6 @@ json_t *handle_get_events(struct request_context *q)
 	left_out = since == UINT64_MAX ? at > first : end > at + limit;
 	if (end > at + limit)
 		end = at + limit;
-	return json_pack("{s:o, s:b}", "events", event_range_to_json(ring, at, end), "left_out", left_out);
+	return json_pack("{s:o, s:b}", "events", event_range_to_json(ring, at, end), "left_out",
+			 left_out);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Explain and GetFailovers: the stories that the events of all nodes tell. */
+/* The methods Explain and GetFailovers, which build timelines from the events of all nodes. */
 #include "manage/question.h"
 
 #include "report/explain.h"
@@ -11,10 +11,12 @@
 #include <stdio.h>
 #include <string.h>
 
-/* ---- one numbering for all events ---- */
+/* ---- a common numbering for all events ---- */
 
-/* An index means what it meant when the event happened. Here each name gets one number: its newest
- * index, as far as nothing else has that. "": nothing has this number. */
+/*
+ * The indexes in an event refer to the configuration of its time. This table gives each name one
+ * number: its newest index, unless another name has that. "" marks an unused number.
+ */
 struct numbering {
 	char node[NODES_MAX][NAME_SIZE], group[GROUPS_MAX][NAME_SIZE];
 	char resource[RESOURCES_MAX][NAME_SIZE], monitor[MONITORS_MAX][NAME_SIZE];
@@ -46,7 +48,7 @@ static const char *lookup_name_by_number(void *userdata, enum event_name_kind ki
 	return index < list.max && list.names[index][0] ? list.names[index] : NULL;
 }
 
-/* list.max: there is none. */
+/* Returns list->max if the name is not there. */
 static uint16_t find_name_in_list(const struct name_list *list, const char *name)
 {
 	uint16_t i = 0;
@@ -56,7 +58,8 @@ static uint16_t find_name_in_list(const struct name_list *list, const char *name
 	return i;
 }
 
-static uint16_t assign_number_to_name(void *userdata, enum event_name_kind kind, const char *name, uint16_t index)
+static uint16_t assign_number_to_name(void *userdata, enum event_name_kind kind, const char *name,
+				      uint16_t index)
 {
 	const struct name_list list = name_list_for_kind(userdata, kind);
 	uint16_t i = index;
@@ -81,7 +84,7 @@ struct event_history {
 	struct event_record *originals, *records;
 };
 
-/* All that there are, oldest first. */
+/* Loads all stored events, oldest first. */
 static const struct event_history *load_event_history(const struct event_ring *ring)
 {
 	uint64_t at = event_ring_first_position(ring), end = event_ring_end_position(ring);
@@ -101,7 +104,7 @@ static const struct event_history *load_event_history(const struct event_ring *r
 	return e;
 }
 
-/* ---- what holds up changes now ---- */
+/* ---- current reasons for delays ---- */
 
 static const char *format_time_since(uint64_t wall_us, char time[DURATION_STRLEN])
 {
@@ -110,8 +113,9 @@ static const char *format_time_since(uint64_t wall_us, char time[DURATION_STRLEN
 	return format_time_span(time, now > wall_us ? now - wall_us : 0);
 }
 
-/* What the events tell of an order to fence the node. */
-static void append_fencing_waits(const struct event_history *events, const char *node, json_t *waits)
+/* Appends what the events say about the fencing of the node. */
+static void append_fencing_waits(const struct event_history *events, const char *node,
+				 json_t *waits)
 {
 	const struct name_list nodes = {(char(*)[NAME_SIZE])(uintptr_t)events->numbering.node,
 					NODES_MAX};
@@ -135,7 +139,8 @@ static void append_fencing_waits(const struct event_history *events, const char 
 	}
 }
 
-static json_t *current_waits_to_json(const struct request_context *q, const struct event_history *events)
+static json_t *current_waits_to_json(const struct request_context *q,
+				     const struct event_history *events)
 {
 	json_t *waits = json_array();
 	struct health_report verdict;
@@ -159,15 +164,18 @@ static json_t *milliseconds_to_json(int64_t us)
 	return us < 0 ? json_null() : json_real((double)us / 1000);
 }
 
-static json_t *timeline_steps_to_json(const struct event_history *events, const struct timeline *timeline)
+static json_t *timeline_steps_to_json(const struct event_history *events,
+				      const struct timeline *timeline)
 {
 	json_t *steps = json_array();
 
 	for (size_t i = 0; i < timeline->n_steps; i++) {
 		const struct timeline_step *step = &timeline->steps[i];
-		const struct event_record *original = timeline_original_record(&events->source, step->record);
+		const struct event_record *original =
+			timeline_original_record(&events->source, step->record);
 		const struct event_names names = event_names_from_record(original);
-		const char *origin = event_resolve_object_name(&names, NAMED_NODE, original->event.origin);
+		const char *origin =
+			event_resolve_object_name(&names, NAMED_NODE, original->event.origin);
 		int64_t before_us = i ? timeline->steps[i - 1].at_us : 0;
 
 		(void)json_array_append_new(
@@ -175,31 +183,37 @@ static json_t *timeline_steps_to_json(const struct event_history *events, const 
 			json_pack("{s:f, s:f, s:o, s:o, s:o}", "at_ms", (double)step->at_us / 1000,
 				  "step_ms", (double)(step->at_us - before_us) / 1000, "origin",
 				  status_string_to_json(origin ? origin : ""), "what",
-				  status_string_to_json(step->label), "event", event_to_json(original)));
+				  status_string_to_json(step->label), "event",
+				  event_to_json(original)));
 	}
 	return steps;
 }
 
-static json_t *timeline_to_json(const struct event_history *events, const struct timeline *timeline, json_t *waits)
+static json_t *timeline_to_json(const struct event_history *events, const struct timeline *timeline,
+				json_t *waits)
 {
 	json_t *evidence = json_array();
 
 	for (size_t i = 0; i < timeline->n_evidence; i++)
 		(void)json_array_append_new(evidence, status_string_to_json(timeline->evidence[i]));
-	return json_pack("{s:o, s:o, s:o, s:o, s:o, s:o}", "title", status_string_to_json(timeline->title),
-			 "steps", timeline_steps_to_json(events, timeline), "evidence", evidence, "waits", waits,
-			 "down_ms", milliseconds_to_json(timeline->down_us), "up_ms", milliseconds_to_json(timeline->up_us));
+	return json_pack("{s:o, s:o, s:o, s:o, s:o, s:o}", "title",
+			 status_string_to_json(timeline->title), "steps",
+			 timeline_steps_to_json(events, timeline), "evidence", evidence, "waits",
+			 waits, "down_ms", milliseconds_to_json(timeline->down_us), "up_ms",
+			 milliseconds_to_json(timeline->up_us));
 }
 
-/* The story that is asked for: of any group if none is named. */
-static struct timeline_query build_explain_query(const struct request_context *q, const struct event_history *events)
+/* Without the parameter "group", the query covers all groups. */
+static struct timeline_query build_explain_query(const struct request_context *q,
+						 const struct event_history *events)
 {
 	const struct name_list groups = {(char(*)[NAME_SIZE])(uintptr_t)events->numbering.group,
 					 GROUPS_MAX};
 	const char *name = param_optional_string(q, "group");
-	struct timeline_query query = {.group = UINT16_MAX, .number = param_optional_number(q, "number", 0)};
+	struct timeline_query query = {.group = UINT16_MAX,
+				       .number = param_optional_number(q, "number", 0)};
 
-	if (name) /* one that no event speaks of has no story */
+	if (name) /* a group that no event mentions has no timeline */
 		query.group = *name ? find_name_in_list(&groups, name) : GROUPS_MAX;
 	if (query.group == GROUPS_MAX)
 		query.group++; /* an index that no event has */
@@ -216,12 +230,15 @@ json_t *handle_explain(struct request_context *q)
 	if (r == -ENOMEM)
 		return NULL;
 	if (r < 0 && query.number)
-		fail_exit_with_error("NoSuchEvent", json_pack("{s:I}", "number", (json_int_t)query.number));
-	if (r < 0 && param_get(q, "group")) /* one that has been removed has a story, too */
+		fail_exit_with_error("NoSuchEvent",
+				     json_pack("{s:I}", "number", (json_int_t)query.number));
+	/* checked only now, because a removed group still has a timeline */
+	if (r < 0 && param_get(q, "group"))
 		(void)param_required_object(q, "group", "group");
-	if (r < 0) { /* that is a story, too, and something may wait */
+	if (r < 0) { /* report an empty timeline, because there may be current waits */
 		memset(timeline, 0, sizeof *timeline);
-		(void)snprintf(timeline->title, sizeof timeline->title, "there was no failover yet");
+		(void)snprintf(timeline->title, sizeof timeline->title,
+			       "there was no failover yet");
 	}
 	return timeline_to_json(events, timeline, current_waits_to_json(q, events));
 }
@@ -235,7 +252,8 @@ static json_t *duration_or_null_json(int64_t us)
 
 json_t *handle_get_failovers(struct request_context *q)
 {
-	struct timeline_summary *entries = exit_if_null(calloc(TIMELINE_SUMMARIES_MAX, sizeof *entries));
+	struct timeline_summary *entries =
+		exit_if_null(calloc(TIMELINE_SUMMARIES_MAX, sizeof *entries));
 	size_t n = timeline_list_recent(&load_event_history(q->events)->source, entries);
 	json_t *failovers = json_array();
 
@@ -243,11 +261,13 @@ json_t *handle_get_failovers(struct request_context *q)
 		(void)json_array_append_new(
 			failovers,
 			json_pack("{s:I, s:o, s:I, s:I, s:o, s:b, s:o, s:o, s:o}", "number",
-				  (json_int_t)entry->number, "origin", status_string_to_json(entry->origin),
-				  "wall_us", (json_int_t)entry->wall_us, "began_wall_us",
-				  (json_int_t)entry->began_wall_us, "group", status_string_to_json(entry->group),
-				  "planned", entry->planned, "took_us", duration_or_null_json(entry->took_us),
-				  "outage_us", duration_or_null_json(entry->outage_us), "title",
+				  (json_int_t)entry->number, "origin",
+				  status_string_to_json(entry->origin), "wall_us",
+				  (json_int_t)entry->wall_us, "began_wall_us",
+				  (json_int_t)entry->began_wall_us, "group",
+				  status_string_to_json(entry->group), "planned", entry->planned,
+				  "took_us", duration_or_null_json(entry->took_us), "outage_us",
+				  duration_or_null_json(entry->outage_us), "title",
 				  status_string_to_json(entry->title)));
 	return json_pack("{s:o}", "failovers", failovers);
 }

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Puts together from core and board what the verdict is made from (report/verdict.h). */
+/*
+ * Collects the input of the health evaluation (report/verdict.h) from the core and the status
+ * snapshot.
+ */
 #include "manage/question.h"
 
 #include "include/resource.h"
@@ -10,10 +13,15 @@
 #include <stdio.h>
 #include <string.h>
 
-/* The links that are configured for both nodes, and on which one does not hear the other. */
+/*
+ * Returns the links that both nodes have configured and on which heartbeats do not pass in both
+ * directions.
+ */
 static uint8_t links_down_between(const struct request_context *q, uint8_t a, uint8_t b)
 {
-	uint8_t working = core_get_working_links(q->core, a, b) & core_get_working_links(q->core, b, a), down = 0;
+	uint8_t working = core_get_working_links(q->core, a, b) &
+			  core_get_working_links(q->core, b, a),
+		down = 0;
 	const struct config *config = q->config;
 
 	for (uint8_t k = 0; k < config->n_links; k++) {
@@ -26,29 +34,37 @@ static uint8_t links_down_between(const struct request_context *q, uint8_t a, ui
 	return down;
 }
 
-/* Links that are down, only between members whose agents run: other nodes tell nothing. */
+/* Considers only members whose daemons respond, because other nodes report nothing. */
 static void collect_down_links(const struct request_context *q, uint8_t a)
 {
 	struct health_node *nodes = q->health->nodes;
 
 	for (uint8_t b = 0; b < a; b++) {
-		bool both_report = nodes[a].member && nodes[b].member && !nodes[a].unresponsive_us &&
-			    !nodes[b].unresponsive_us;
+		bool both_report = nodes[a].member && nodes[b].member &&
+				   !nodes[a].unresponsive_us && !nodes[b].unresponsive_us;
 		uint8_t down = both_report ? links_down_between(q, a, b) : 0;
 
 		nodes[a].links_down[b] = nodes[b].links_down[a] = down;
 	}
 }
 
-#define LINK_PROBLEM_RECENT_US (4 * USEC_PER_SEC) /* some of it is looked for once a second */
+/* some of these problems are checked only once per second */
+#define LINK_PROBLEM_RECENT_US (4 * USEC_PER_SEC)
 
-/* The trouble at `at` is recent, and no good heartbeat has come on that link since. */
+/*
+ * Returns true if the problem at `at` is recent, and no valid heartbeat has arrived on that link
+ * since.
+ */
 static bool is_link_problem_current(const struct hb_link_stats *s, ha_time at, ha_time now)
 {
-	return ha_time_before(s->last_received, at) && ha_time_since(now, at) < LINK_PROBLEM_RECENT_US;
+	return ha_time_before(s->last_received, at) &&
+	       ha_time_since(now, at) < LINK_PROBLEM_RECENT_US;
 }
 
-/* What comes from the addresses of a node that is not heard, on any link: words only. */
+/*
+ * Collects what arrives from the addresses of an unreachable node, on any link. It is used only for
+ * messages.
+ */
 static void collect_unreachable_hints(const struct request_context *q, uint8_t n)
 {
 	struct health_node *fact = &q->health->nodes[n];
@@ -68,7 +84,8 @@ static void collect_unreachable_hints(const struct request_context *q, uint8_t n
 	}
 }
 
-static void collect_node_health(const struct request_context *q, uint8_t n, const struct core_self_info *self)
+static void collect_node_health(const struct request_context *q, uint8_t n,
+				const struct core_self_info *self)
 {
 	const struct node_config *config = &q->config->nodes[n];
 	struct health_node *fact = &q->health->nodes[n];
@@ -113,7 +130,7 @@ static void collect_node_health(const struct request_context *q, uint8_t n, cons
 	collect_unreachable_hints(q, n);
 }
 
-/* The newest view that somebody tells of, while this node is in none. */
+/* While this node has no quorum, finds the newest view that a reachable peer reports. */
 static void collect_remote_view(const struct request_context *q)
 {
 	struct health_input *facts = q->health;
@@ -129,7 +146,7 @@ static void collect_remote_view(const struct request_context *q)
 		facts->elsewhere = info.installed.members;
 	}
 	if (node_mask_has(facts->elsewhere, q->self))
-		facts->elsewhere = 0; /* it is about to be in it */
+		facts->elsewhere = 0; /* this node is about to install it */
 }
 
 static void collect_fencing_health(const struct request_context *q, uint8_t n)
@@ -150,7 +167,8 @@ static void collect_fencing_health(const struct request_context *q, uint8_t n)
 	fact->shared_view = info.was_synced_member;
 }
 
-const char *health_input_prereq_message(const struct request_context *q, uint16_t group, uint8_t node)
+const char *health_input_prereq_message(const struct request_context *q, uint16_t group,
+					uint8_t node)
 {
 	for (size_t i = 0; i < PREREQ_MESSAGES_MAX; i++) {
 		const struct prereq_message *message = &q->shm->prereq_messages[i];
@@ -203,20 +221,25 @@ static node_mask find_possible_disk_writers(const struct request_context *q, uin
 		core_get_peer_info(q->core, n, q->now, &peer);
 		if (!shared.reservation && peer.down_confirmation != DOWN_STORAGE_FENCED)
 			continue;
-		if (peer.down_confirmation == DOWN_UNCONFIRMED) /* a member, or its lease may last */
+		/* a member, or its lease may still be valid */
+		if (peer.down_confirmation == DOWN_UNCONFIRMED)
 			found |= state == RESOURCE_STOP_FAILED ? node_bit(n) : 0;
-		else if ((!down_implies_stopped(peer.down_confirmation) || peer.down_confirmation == DOWN_STORAGE_FENCED) &&
+		else if ((!down_implies_stopped(peer.down_confirmation) ||
+			  peer.down_confirmation == DOWN_STORAGE_FENCED) &&
 			 !config_watchdog_enforces(q->config))
 			found |= node_bit(n);
 	}
 	return found;
 }
 
-/* Resources that a command stopped alone (rule G12); one that did not stop is told first. */
+/*
+ * Also finds resources that were stopped individually by a command (G12). One that failed to stop
+ * is reported first.
+ */
 static void collect_resource_health(const struct request_context *q)
 {
 	const struct config *config = q->config;
-	unsigned int bit = 0; /* within its group: they stand in the order of groups */
+	unsigned int bit = 0; /* index within the group; resources are sorted by group */
 
 	for (uint16_t i = 0; i < config->n_resources; i++) {
 		const struct resource_config *resource = &config->resources[i];
@@ -264,9 +287,9 @@ static void collect_monitor_health(const struct request_context *q, uint16_t m)
 	}
 }
 
-/* What the core and the nodes say of volume `i`, which may be a database. */
+/* Collects the state of the replicas of core volume `i`, which may be a database. */
 static void collect_replica_health(const struct request_context *q, uint8_t i, uint32_t id,
-			   const uint8_t nodes[static VOLUME_REPLICAS])
+				   const uint8_t nodes[static VOLUME_REPLICAS])
 {
 	struct health_volume *fact = &q->health->volumes[i];
 	uint64_t now_s = clock_wall_us() / USEC_PER_SEC;
@@ -278,14 +301,16 @@ static void collect_replica_health(const struct request_context *q, uint8_t i, u
 		fact->replicas |= node_bit(nodes[k]);
 	for (size_t k = 0; k < REPLICA_PROBLEMS_MAX; k++)
 		if (q->shm->replica_problems[k].id == id)
-			fact->problem[q->shm->replica_problems[k].node] = q->shm->replica_problems[k].text;
+			fact->problem[q->shm->replica_problems[k].node] =
+				q->shm->replica_problems[k].text;
 	if (fact->group != UINT16_MAX)
 		q->health->groups[fact->group].allowed &= fact->replicas;
 }
 
 static void collect_pair_health(const struct request_context *q, uint8_t i)
 {
-	const struct pair_config *pair = pair_find_by_volume_id(q->config, q->config->volumes[i].id);
+	const struct pair_config *pair =
+		pair_find_by_volume_id(q->config, q->config->volumes[i].id);
 	const struct shm_pair *status = &q->shm->volumes[i].pair;
 	struct health_volume *fact = &q->health->volumes[i];
 	uint64_t now = clock_wall_us();
@@ -308,8 +333,9 @@ static void collect_volume_health(const struct request_context *q, uint8_t i)
 	*fact = (struct health_volume){
 		.group = volume_owning_group(config, i),
 		.deleted = volume->deleted_s != 0,
-		.restore_snapshot = volume->back && strcmp(volume->back, VOLUME_ROLLBACK_NONE) != 0 ? volume->back
-										   : NULL,
+		.restore_snapshot = volume->back && strcmp(volume->back, VOLUME_ROLLBACK_NONE) != 0
+					    ? volume->back
+					    : NULL,
 		.left_us = report->percent < 100 ? report->left_us : 0,
 	};
 	(void)snprintf(fact->name, sizeof fact->name, "%s", volume->name);
@@ -317,7 +343,8 @@ static void collect_volume_health(const struct request_context *q, uint8_t i)
 	collect_pair_health(q, i);
 }
 
-static void collect_database_health(const struct request_context *q, const struct database_config *database)
+static void collect_database_health(const struct request_context *q,
+				    const struct database_config *database)
 {
 	const struct config *config = q->config;
 	const struct resource_config *r = &config->resources[database->resource];
@@ -343,7 +370,7 @@ static uint8_t thin_pool_used_percent(const struct request_context *q)
 	return (uint8_t)used;
 }
 
-/* One arbiter is enough: so the one that answers most often counts. */
+/* One arbiter is enough, so the one with the best reply rate counts. */
 static void collect_arbiter_reply_rate(struct health_input *facts, const struct arbiter_info *info)
 {
 	if (info->state == ARBITER_UNREACHABLE || info->percent <= facts->arbiter_percent)
@@ -387,7 +414,10 @@ static void collect_qdisk_health(const struct request_context *q)
 	facts->disk.state = info.state;
 	facts->disk.holders = info.holders;
 	facts->disk.problem = q->shm->disk_problem;
-	/* rule B9: it was in a view before it could read what a life that it has forgotten wrote */
+	/*
+	 * The node lost its state, and joined a view before it could read what its earlier
+	 * incarnation wrote (B9).
+	 */
 	if (info.state == QDISK_STATE_STARTING && info.since_success_us != UINT64_MAX) {
 		facts->disk.state = QDISK_STATE_LOST;
 		facts->disk.problem = "the state directory of this node was new. To use the disk, "
@@ -400,7 +430,7 @@ static void collect_qdisk_health(const struct request_context *q)
 	}
 }
 
-/* etcd answers, and yet something is wrong with it: the text, else NULL. */
+/* Returns the message if etcd responds but has a problem, otherwise NULL. */
 static const char *get_etcd_warning(const struct request_context *q)
 {
 	const struct etcd_reply *etcd = &q->shm->etcd;
@@ -421,7 +451,7 @@ static void collect_cluster_health(const struct request_context *q)
 	q->health->etcd_warning = get_etcd_warning(q);
 	q->health->by_peer_lease = site.by_peer_lease;
 	q->health->unconfirmed = site.role == SITE_ACTIVE && !site.serves && site.term &&
-				q->config->site.etcd && site.read_us >= q->config->site.lease_us;
+				 q->config->site.etcd && site.read_us >= q->config->site.lease_us;
 	q->health->ratio_left_us = info.ratio_left_us;
 }
 
@@ -453,7 +483,7 @@ void health_input_collect(const struct request_context *q)
 		facts->nodes[n].lost_state = node_mask_has(self->lost_state, n);
 		collect_fencing_health(q, n);
 	}
-	collect_qdisk_health(q); /* after the nodes, which it marks, as monitors do */
+	collect_qdisk_health(q); /* after the nodes, whose entries it updates */
 	for (uint16_t g = 0; g < facts->n_groups; g++)
 		collect_group_health(q, g);
 	collect_resource_health(q);

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What is shown of fencing: what the core decides joined with what the checks here say. */
+/*
+ * The fencing status: the core's decisions, combined with the results of this node's device checks.
+ */
 #include "manage/question.h"
 
 #include "util/clock.h"
@@ -9,7 +11,7 @@
 
 #define PROBLEM_SIZE (FENCE_TEXT + 2 * NAME_SIZE + 4)
 
-/* ---- words ---- */
+/* ---- summaries ---- */
 
 static const char *fence_check_name(enum fence_check check)
 {
@@ -23,7 +25,7 @@ static const char *fence_check_name(enum fence_check check)
 }
 
 static enum fence_check combine_member_checks(const struct core_fence_info *info, uint8_t target,
-				       node_mask members)
+					      node_mask members)
 {
 	unsigned int count[FENCE_CHECK_COUNT_] = {0}, n;
 
@@ -40,7 +42,8 @@ static enum fence_check combine_member_checks(const struct core_fence_info *info
 								       : FENCE_CHECK_NORMAL;
 }
 
-bool fence_is_recorded_off(const struct request_context *q, uint8_t n, const struct core_fence_info *info)
+bool fence_is_recorded_off(const struct request_context *q, uint8_t n,
+			   const struct core_fence_info *info)
 {
 	struct core_peer_info peer;
 
@@ -48,14 +51,16 @@ bool fence_is_recorded_off(const struct request_context *q, uint8_t n, const str
 	return info->off_incarnation != 0 && info->off_incarnation >= peer.incarnation;
 }
 
-void fence_get_effective_info(const struct request_context *q, uint8_t target, struct core_fence_info *ret)
+void fence_get_effective_info(const struct request_context *q, uint8_t target,
+			      struct core_fence_info *ret)
 {
 	struct core_peer_info peer;
 	bool reachable;
 
 	core_get_fence_info(q->core, target, q->now, ret);
 	core_get_peer_info(q->core, target, q->now, &peer);
-	reachable = peer.state != PEER_UNKNOWN && peer.state != PEER_UNREACHABLE && peer.state != PEER_LEFT;
+	reachable = peer.state != PEER_UNKNOWN && peer.state != PEER_UNREACHABLE &&
+		    peer.state != PEER_LEFT;
 	if ((ret->state != FENCE_FAILED && ret->state != FENCE_DELAYED) ||
 	    (!reachable && !fence_is_recorded_off(q, target, ret)))
 		return;
@@ -64,7 +69,7 @@ void fence_get_effective_info(const struct request_context *q, uint8_t target, s
 	ret->wait_us = 0;
 }
 
-/* Who is asked about the devices: the members; without a view this node alone. */
+/* Returns the nodes whose device checks count: the members, and always this node. */
 static node_mask checking_nodes(const struct request_context *q)
 {
 	struct core_self_info self;
@@ -74,7 +79,7 @@ static node_mask checking_nodes(const struct request_context *q)
 }
 
 enum fence_check fence_combined_check(const struct request_context *q, uint8_t target,
-				 const struct core_fence_info *info)
+				      const struct core_fence_info *info)
 {
 	enum fence_check check = combine_member_checks(info, target, checking_nodes(q));
 
@@ -83,7 +88,8 @@ enum fence_check fence_combined_check(const struct request_context *q, uint8_t t
 		       : check;
 }
 
-bool fence_check_is_pending(const struct request_context *q, uint8_t target, const struct core_fence_info *info)
+bool fence_check_is_pending(const struct request_context *q, uint8_t target,
+			    const struct core_fence_info *info)
 {
 	return combine_member_checks(info, target, checking_nodes(q)) == FENCE_CHECK_UNKNOWN;
 }
@@ -98,7 +104,7 @@ static const char *null_if_empty(const char *text)
 	return *text ? text : NULL;
 }
 
-/* "pdu:3" */
+/* Example: "pdu:3" */
 static char *format_device_name(const char *device, const char *plug, char name[2 * NAME_SIZE + 1])
 {
 	(void)snprintf(name, 2 * NAME_SIZE + 1, "%s%s%s", device, *plug ? ":" : "", plug);
@@ -107,14 +113,16 @@ static char *format_device_name(const char *device, const char *plug, char name[
 
 /* ---- GetStatus ---- */
 
-static bool has_fencing_status(const struct request_context *q, uint8_t n, const struct core_fence_info *info)
+static bool has_fencing_status(const struct request_context *q, uint8_t n,
+			       const struct core_fence_info *info)
 {
 	return q->config->nodes[n].n_fence_levels > 0 || info->executor != NODE_NONE ||
 	       info->state != FENCE_IDLE || info->confirmed_by_admin || info->votes_discounted;
 }
 
-/* The first device of a target that was in error here, and what it said; NULL: none was. */
-static const char *describe_first_device_error(const struct request_context *q, uint8_t target, char text[PROBLEM_SIZE])
+/* Returns the target's fault, or else its first device that failed the local check, or NULL. */
+static const char *describe_first_device_error(const struct request_context *q, uint8_t target,
+					       char text[PROBLEM_SIZE])
 {
 	char name[2 * NAME_SIZE + 1];
 	const struct fence_device *all = q->shm->devices;
@@ -124,8 +132,8 @@ static const char *describe_first_device_error(const struct request_context *q, 
 	for (const struct fence_device *d = all; d < all + q->shm->n_devices; d++) {
 		if (d->target != target || target == q->self || d->state != FENCE_DEVICE_ERROR)
 			continue;
-		(void)snprintf(text, PROBLEM_SIZE, "%s: %s", format_device_name(d->device, d->plug, name),
-			       d->text);
+		(void)snprintf(text, PROBLEM_SIZE, "%s: %s",
+			       format_device_name(d->device, d->plug, name), d->text);
 		return text;
 	}
 	return NULL;
@@ -151,14 +159,15 @@ json_t *status_fencing_to_json(const struct request_context *q)
 				    .executor = config_node_name(q->config, info.executor),
 				    .wait_us = info.wait_us, .rounds = info.rounds,
 				    .off = fence_is_recorded_off(q, n, &info),
-				    .by_person = info.confirmed_by_admin, .waived = info.votes_discounted));
+				    .by_person = info.confirmed_by_admin,
+				    .waived = info.votes_discounted));
 	}
 	return entries;
 }
 
 /* ---- FenceStatus ---- */
 
-/* The devices that fence this node are checked by other nodes: here they are "Unused". */
+/* Other nodes check the devices that fence this node, so they are "Unused" here. */
 static const char *device_status_name(const struct request_context *q, const struct fence_device *d)
 {
 	if (d->target == q->self)
@@ -191,13 +200,14 @@ static json_t *fence_level_to_json(const struct request_context *q, uint8_t n, u
 		(void)json_array_append_new(
 			devices,
 			json_pack("{s:s, s:s, s:s, s:s, s:o, s:I, s:o, s:I}", "name",
-				  format_device_name(d->device, d->plug, name), "agent", device->agent,
-				  "status", device_status_name(q, d), "verification",
+				  format_device_name(d->device, d->plug, name), "agent",
+				  device->agent, "status", device_status_name(q, d), "verification",
 				  fence_verification_to_string(d->verification), "checked_wall_us",
 				  d->checked_wall_us ? json_integer((json_int_t)d->checked_wall_us)
 						     : json_null(),
-				  "took_us", (json_int_t)d->took_us, "text", status_string_to_json(d->text),
-				  "longest_off_us", (json_int_t)d->longest_off_us));
+				  "took_us", (json_int_t)d->took_us, "text",
+				  status_string_to_json(d->text), "longest_off_us",
+				  (json_int_t)d->longest_off_us));
 	}
 	return json_pack("{s:o, s:I}", "devices", devices, "timeout_us", (json_int_t)timeout_us);
 }
@@ -211,8 +221,8 @@ static json_t *fence_levels_to_json(const struct request_context *q, uint8_t n)
 	return levels;
 }
 
-static json_t *member_checks_to_json(const struct request_context *q, uint8_t n, const struct core_fence_info *info,
-			   node_mask members)
+static json_t *member_checks_to_json(const struct request_context *q, uint8_t n,
+				     const struct core_fence_info *info, node_mask members)
 {
 	json_t *entries = json_array();
 	unsigned int by;
@@ -220,9 +230,10 @@ static json_t *member_checks_to_json(const struct request_context *q, uint8_t n,
 	node_mask_for_each (by, members & ~node_bit(n)) {
 		if (by < q->config->n_nodes && info->check_by[by] != FENCE_CHECK_NONE)
 			(void)json_array_append_new(
-				entries, json_pack("{s:s, s:s}", "server", q->config->nodes[by].name,
-						"status",
-						fence_check_name((enum fence_check)info->check_by[by])));
+				entries,
+				json_pack("{s:s, s:s}", "server", q->config->nodes[by].name,
+					  "status",
+					  fence_check_name((enum fence_check)info->check_by[by])));
 	}
 	return entries;
 }
@@ -243,9 +254,10 @@ static json_t *fence_target_to_json(const struct request_context *q, uint8_t n)
 		"s:I, s:I, s:o, s:o, s:s, s:o, s:o}",
 		"name", q->config->nodes[n].name, "levels", fence_levels_to_json(q, n), "check",
 		fence_check_name(fence_combined_check(q, n, &info)), "checks",
-		member_checks_to_json(q, n, &info, checking_nodes(q)), "off", (json_int_t)info.off_incarnation, "incarnation",
-		(json_int_t)peer.incarnation, "by_person", info.confirmed_by_admin, "waived",
-		info.votes_discounted, "with", info.was_synced_member, "member",
+		member_checks_to_json(q, n, &info, checking_nodes(q)), "off",
+		(json_int_t)info.off_incarnation, "incarnation", (json_int_t)peer.incarnation,
+		"by_person", info.confirmed_by_admin, "waived", info.votes_discounted, "with",
+		info.was_synced_member, "member",
 		peer.state == PEER_MEMBER || peer.state == PEER_UNRESPONSIVE, "self", n == q->self,
 		"alive", health_node_has_power(&q->health->nodes[n]), "state",
 		fence_state_to_string((enum fence_state)info.state), "executor",
@@ -254,9 +266,10 @@ static json_t *fence_target_to_json(const struct request_context *q, uint8_t n)
 		here ? json_integer(info.try_number + 1) : json_null(), "rounds",
 		(json_int_t)info.rounds, "wait_us", (json_int_t)info.wait_us, "failure_wall_us",
 		failed ? json_integer((json_int_t)node->fence_failed_wall_us) : json_null(),
-		"failure_text", status_string_to_json(failed ? node->fence_failure : NULL), "verification",
-		verification_name(q, n), "fault", status_string_to_json(null_if_empty(node->fence.fault)),
-		"on_failure", status_string_to_json(null_if_empty(node->fence.on_failure)));
+		"failure_text", status_string_to_json(failed ? node->fence_failure : NULL),
+		"verification", verification_name(q, n), "fault",
+		status_string_to_json(null_if_empty(node->fence.fault)), "on_failure",
+		status_string_to_json(null_if_empty(node->fence.on_failure)));
 }
 
 json_t *handle_fence_status(struct request_context *q)
@@ -273,6 +286,7 @@ json_t *handle_fence_status(struct request_context *q)
 			 (json_int_t)clock_wall_us(), "cluster", config->cluster_name, "self",
 			 config->nodes[q->self].name, "takeover",
 			 config->takeover == TAKEOVER_FENCE ? "fence" : "lease", "tie_breaking",
-			 config_fencing_breaks_tie(config), "action", config->fencing.off ? "off" : "reboot",
-			 "tie", self.even_split, "lease_by_half", self.lease_by_even_split, "servers", servers);
+			 config_fencing_breaks_tie(config), "action",
+			 config->fencing.off ? "off" : "reboot", "tie", self.even_split,
+			 "lease_by_half", self.lease_by_even_split, "servers", servers);
 }

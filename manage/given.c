@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The parameters of a question. One that is wrong is refused. */
+/* Reads the parameters of a request. An invalid one fails the request. */
 #include "manage/question.h"
 
 #include "report/kind.h"
@@ -25,7 +25,8 @@ const char *param_required_string(const struct request_context *q, const char *n
 	return text;
 }
 
-uint64_t param_optional_number(const struct request_context *q, const char *name, uint64_t default_value)
+uint64_t param_optional_number(const struct request_context *q, const char *name,
+			       uint64_t default_value)
 {
 	const json_t *value = param_get(q, name);
 
@@ -47,7 +48,8 @@ uint16_t param_required_object(const struct request_context *q, const char *name
 {
 	enum config_section section = object_type_find(kind)->section;
 	const char *text = param_required_string(q, name);
-	int i = section == CONFIG_VOLUME ? config_find_volume(q->config, text) /* also by its id */
+	/* also accepts an ID */
+	int i = section == CONFIG_VOLUME ? config_find_volume(q->config, text)
 					 : config_find_object(q->config, section, text);
 
 	if (i < 0)

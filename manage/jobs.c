@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * What goes on after an order was accepted: how far jobs are (docs/volumes.md, H1), the methods
- * that tell it, and the round that ends them. All of that follows from the state of the cluster, so
- * any node answers for a job, also when the one that was asked has gone.
+ * Tracks the progress of jobs (docs/volumes.md, H1): the methods that report it, and the periodic
+ * cycle that ends finished jobs. Progress is derived from the cluster's state, so any node can
+ * report on a job, even if the node that started it is down.
  */
 #include "manage/order.h"
 
@@ -15,19 +15,21 @@
 #define LIST_DEFAULT 100
 #define WAIT_MAX_US  (600 * USEC_PER_SEC)
 
-/* ---- how far a job is ---- */
+/* ---- evaluating progress ---- */
 
-/* What is in the configuration is all that there was to do. */
+/* For jobs that are complete once the configuration has changed. */
 static struct job_progress progress_always_done(const struct request_context *, const struct job *)
 {
 	return job_progress_make(true, 0);
 }
 
-/* The process that carries out its steps tells how it ended, unless that process has gone. */
-static struct job_progress progress_of_step_job(const struct request_context *, const struct job *job)
+/* The process that executes the steps reports the result, unless it has died. */
+static struct job_progress progress_of_step_job(const struct request_context *,
+						const struct job *job)
 {
-	return job->process_running ? job_progress_make(false, 0)
-			    : job_progress_failed("interrupted, since its process has ended");
+	return job->process_running
+		       ? job_progress_make(false, 0)
+		       : job_progress_failed("interrupted, since its process has ended");
 }
 
 static const struct {
@@ -50,17 +52,19 @@ static const struct {
 	[JOB_VOLUME_MOVE] = {"VolumeMove", volume_move_job_progress},
 };
 
-/* Whoever was asked says how it ended; if he has gone, the coordinator. */
+/*
+ * The node that started a job reports its end. If that node is not a member, the coordinator does.
+ */
 static bool is_responsible_for_job(const struct request_context *q, const struct job *job)
 {
 	const struct view *view = &q->health->view;
 	uint8_t origin = (uint8_t)(job->number % NODES_MAX);
 
 	return q->health->quorate && (origin == q->self || (view->coordinator == q->self &&
-							  !node_mask_has(view->members, origin)));
+							    !node_mask_has(view->members, origin)));
 }
 
-/* Ends the job if it is done, or cannot be. */
+/* Ends the job if it has succeeded or failed. */
 static void end_job_if_finished(struct request_context *q, const struct job *job)
 {
 	struct config_job change = {.id = job->id};
@@ -68,11 +72,12 @@ static void end_job_if_finished(struct request_context *q, const struct job *job
 
 	if (job->state != JOB_RUNNING)
 		return;
-	progress = job_kinds[job->kind].evaluate(q, job); /* on each node: it may have something to say */
+	/* on every node, because it may log an event */
+	progress = job_kinds[job->kind].evaluate(q, job);
 	if (progress.state == JOB_RUNNING || !is_responsible_for_job(q, job))
 		return;
 	if (progress.undo && !q->internal)
-		return; /* asking changes nothing: that is left to the next round */
+		return; /* a query must change nothing; the next cycle undoes it */
 	agent_conn_end_job(job->number, progress.errmsg);
 	if (progress.undo)
 		config_job_apply(q, &change, progress.undo);
@@ -109,12 +114,15 @@ static const struct job *find_job_or_fail(const struct request_context *q, uint6
 
 json_t *handle_job_get(struct request_context *q)
 {
-	uint64_t number = param_optional_number(q, "job", 0), wait_us = param_optional_number(q, "wait_us", 0);
-	ha_time until = ha_time_add(clock_boottime(), wait_us < WAIT_MAX_US ? wait_us : WAIT_MAX_US);
+	uint64_t number = param_optional_number(q, "job", 0),
+		 wait_us = param_optional_number(q, "wait_us", 0);
+	ha_time until =
+		ha_time_add(clock_boottime(), wait_us < WAIT_MAX_US ? wait_us : WAIT_MAX_US);
 
 	if (!param_get(q, "job"))
 		fail_exit_invalid_param("job");
-	while (find_job_or_fail(q, number)->state == JOB_RUNNING && ha_time_before(clock_boottime(), until)) {
+	while (find_job_or_fail(q, number)->state == JOB_RUNNING &&
+	       ha_time_before(clock_boottime(), until)) {
 		agent_conn_enter_queue(QUEUE_WAITING);
 		end_job_if_finished(q, find_job_or_fail(q, number));
 		state_copy_sleep_and_refresh(q);
@@ -132,7 +140,7 @@ json_t *handle_job_list(struct request_context *q)
 	return json_pack("{s:o}", "jobs", list);
 }
 
-/* ---- the round ---- */
+/* ---- the periodic cycle ---- */
 
 static void send_health_to_daemon(const struct request_context *q)
 {
@@ -145,11 +153,12 @@ static void send_health_to_daemon(const struct request_context *q)
 	(void)agent_conn_send(msg);
 }
 
-/* One order at most: the next round sees what has come of it. */
+/* Makes at most one change. The next cycle sees its result. */
 static void run_next_volume_maintenance(struct request_context *q)
 {
 	for (uint8_t i = 0; i < q->config->n_volumes; i++) {
-		config_edit_fn *edit = volume_move_next_edit(q, i) ?: volume_deleted_next_edit(q, i);
+		config_edit_fn *edit =
+			volume_move_next_edit(q, i) ?: volume_deleted_next_edit(q, i);
 		struct config_job change = config_job_for_volume(&q->config->volumes[i]);
 
 		if (!edit)
@@ -160,8 +169,10 @@ static void run_next_volume_maintenance(struct request_context *q)
 	}
 }
 
-/* What is looked after now and then, and is in no hurry. holdfastd asks for a round when there may
- * be something to do (agent/api/api.c). A round that is interrupted loses nothing. */
+/*
+ * Runs background work that is not urgent. holdfastd starts a cycle when there may be work
+ * (agent/api/api.c). An interrupted cycle loses nothing.
+ */
 json_t *handle_periodic_cycle(struct request_context *q)
 {
 	send_health_to_daemon(q);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What the process of a question says to holdfastd (include/manager.h), and to the client. */
+/* The connections of a request's process: to holdfastd (include/manager.h), and to the client. */
 #include "manage/question.h"
 
 #include "report/kind.h"
@@ -14,15 +14,15 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#define FAILURE_DELAY_MS 500 /* until holdfastd may give an order again that was refused */
+#define FAILURE_DELAY_MS 500 /* slows down holdfastd's retries of a failed internal job */
 
-/* This process has one question. */
+/* Each process handles one request. */
 static struct {
-	int control_fd;      /* -1: see line_go_without() */
-	int client;    /* -1: nobody waits for a reply */
-	bool replying; /* holdfastd knows that */
+	int control_fd; /* -1: see agent_conn_init_client_only() */
+	int client;	/* -1: no client waits for a reply */
+	bool replying;	/* holdfastd was told that the reply has begun */
 	bool replied;
-	bool waiting; /* it is in LANE_ASIDE */
+	bool waiting; /* the request is in QUEUE_WAITING */
 	uint64_t job;
 } conn = {.control_fd = -1, .client = -1};
 
@@ -40,7 +40,8 @@ static void exit_if_control_closed(int)
 
 void agent_conn_init(int control, int client)
 {
-	const struct sigaction action = {.sa_handler = exit_if_control_closed, .sa_flags = SA_RESTART};
+	const struct sigaction action = {.sa_handler = exit_if_control_closed,
+					 .sa_flags = SA_RESTART};
 
 	conn.control_fd = control;
 	conn.client = client;
@@ -63,7 +64,8 @@ uint64_t agent_conn_send(struct manager_msg msg)
 		return 0;
 	msg.pid = getpid();
 	if (send(conn.control_fd, &msg, sizeof msg, MSG_NOSIGNAL) < 0 ||
-	    (msg.kind >= MANAGER_MSG_REFRESH && recv(conn.control_fd, &answer, sizeof answer, 0) <= 0))
+	    (msg.kind >= MANAGER_MSG_REFRESH &&
+	     recv(conn.control_fd, &answer, sizeof answer, 0) <= 0))
 		_exit(EXIT_FAILURE);
 	return answer;
 }
@@ -71,7 +73,8 @@ uint64_t agent_conn_send(struct manager_msg msg)
 void agent_conn_enter_queue(enum request_queue queue)
 {
 	if (queue != QUEUE_WAITING || !conn.waiting)
-		(void)agent_conn_send((struct manager_msg){.kind = MANAGER_MSG_ENTER_QUEUE, .number = queue});
+		(void)agent_conn_send(
+			(struct manager_msg){.kind = MANAGER_MSG_ENTER_QUEUE, .number = queue});
 	conn.waiting = queue == QUEUE_WAITING;
 }
 
@@ -84,7 +87,8 @@ void agent_conn_return_validated(struct manager_msg msg)
 
 uint64_t agent_conn_begin_job(uint8_t kind, const char *object, uint32_t id, uint64_t value)
 {
-	struct manager_msg msg = {.kind = MANAGER_MSG_JOB_BEGINS, .job = kind, .id = id, .number = value};
+	struct manager_msg msg = {
+		.kind = MANAGER_MSG_JOB_BEGINS, .job = kind, .id = id, .number = value};
 
 	(void)snprintf(msg.text, sizeof msg.text, "%s", object);
 	conn.job = agent_conn_send(msg);
@@ -103,8 +107,10 @@ void agent_conn_end_job(uint64_t number, const char *errmsg)
 
 /* ---- the client ---- */
 
-/* The client's connection does not block: it is also holdfastd's. Who reads slowly holds up no
- * other question. */
+/*
+ * The connection is non-blocking, because holdfastd shares it. A request with a slow client leaves
+ * its queue, so that it delays no others.
+ */
 static bool write_to_client(const char *text, size_t n)
 {
 	struct pollfd ready = {.fd = conn.client, .events = POLLOUT};
@@ -126,21 +132,21 @@ static bool write_to_client(const char *text, size_t n)
 	return true;
 }
 
-/* Takes over `message`. False: the client has not got all of it. */
+/* Takes ownership of `message`. Returns false if it could not be sent completely. */
 static bool send_json_to_client(json_t *message)
 {
 	_cleanup_free_ char *text = message ? json_dumps(message, JSON_COMPACT) : NULL;
 
 	json_decref(message);
 	if (!text)
-		_exit(EXIT_FAILURE); /* holdfastd tells the client */
+		_exit(EXIT_FAILURE); /* holdfastd informs the client */
 	if (!conn.replying)
 		(void)agent_conn_send((struct manager_msg){.kind = MANAGER_MSG_REPLY_BEGINS});
 	conn.replying = true;
 	return conn.client < 0 || write_to_client(text, strlen(text) + 1);
 }
 
-/* Without WORD_ENDS the client is dropped when this process ends. */
+/* Without MANAGER_MSG_REPLY_ENDS, holdfastd disconnects the client when this process exits. */
 static void send_final_message(json_t *message)
 {
 	if (conn.replied)
@@ -172,7 +178,7 @@ bool request_client_disconnected(const struct request_context *q)
 	return !q->internal && !q->oneway && (conn.client < 0 || poll(&client, 1, 0) > 0);
 }
 
-/* ---- refusals ---- */
+/* ---- errors ---- */
 
 static _Noreturn void send_error_and_exit(json_t *message)
 {
@@ -182,20 +188,21 @@ static _Noreturn void send_error_and_exit(json_t *message)
 
 void fail_exit_with_error(const char *error, json_t *parameters)
 {
-	send_error_and_exit(
-		json_pack("{s:s+, s:o}", "error", VARLINK_INTERFACE, error, "parameters", parameters));
+	send_error_and_exit(json_pack("{s:s+, s:o}", "error", VARLINK_INTERFACE, error,
+				      "parameters", parameters));
 }
 
 void fail_exit_invalid_param(const char *parameter)
 {
-	send_error_and_exit(json_pack("{s:s, s:{s:s}}", "error", "org.varlink.service.InvalidParameter",
-			      "parameters", "parameter", parameter));
+	send_error_and_exit(json_pack("{s:s, s:{s:s}}", "error",
+				      "org.varlink.service.InvalidParameter", "parameters",
+				      "parameter", parameter));
 }
 
 void fail_exit_no_such_object(const char *kind, const char *name)
 {
-	send_error_and_exit(json_pack("{s:s, s:{s:s}}", "error", object_type_find(kind)->error, "parameters", kind,
-			      name));
+	send_error_and_exit(json_pack("{s:s, s:{s:s}}", "error", object_type_find(kind)->error,
+				      "parameters", kind, name));
 }
 
 void fail_exit(const char *answer, const char *format, ...)
@@ -212,8 +219,8 @@ void fail_exit(const char *answer, const char *format, ...)
 		log_notice("%s: %s", answer, message);
 		(void)poll(NULL, 0, FAILURE_DELAY_MS);
 	}
-	fail_exit_with_error("Refused",
-		  json_pack("{s:s, s:o}", "answer", answer, "message", status_string_to_json(message)));
+	fail_exit_with_error("Refused", json_pack("{s:s, s:o}", "answer", answer, "message",
+						  status_string_to_json(message)));
 }
 
 void *exit_if_null(void *memory)

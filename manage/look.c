@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Copies of the core and of the board. holdfastd never waits for a reader: a copy during which it
- * has written is made again. */
+/*
+ * Copies the core and the status snapshot out of shared memory. These are seqlock readers:
+ * holdfastd never waits for us, so we copy again if it wrote meanwhile.
+ */
 #include "manage/question.h"
 
 #include "util/clock.h"
@@ -13,16 +15,17 @@
 #include <sys/socket.h>
 #include <sys/stat.h>
 
-#define SNAPSHOT_MAX_AGE_US	 (200 * USEC_PER_MSEC) /* then the board is written anew */
-#define DAEMON_LATE_US	 (100 * USEC_PER_MSEC) /* for its turn: holdfastd may hang */
-#define REFRESHES_MAX 2		       /* times that it is, for events that came meanwhile */
+#define SNAPSHOT_MAX_AGE_US (200 * USEC_PER_MSEC) /* an older snapshot is refreshed */
+/* if an iteration is this late, holdfastd may hang */
+#define DAEMON_LATE_US	 (100 * USEC_PER_MSEC)
+#define REFRESHES_MAX	 2 /* refreshes because of events that arrived meanwhile */
 #define POLL_INTERVAL_MS 50
 #define SPIN_SLEEP_US	 100
 
 static struct {
-	const struct status_shm *shm; /* the one that holdfastd writes */
+	const struct status_shm *shm; /* the live snapshot that holdfastd writes */
 	int core;
-	int socket; /* the manager's, in a process that has no line; else -1 */
+	int socket; /* the manager's socket, in a process without a control socket; else -1 */
 } shared = {.socket = -1};
 
 static struct {
@@ -42,7 +45,8 @@ int state_copy_open(struct request_context *q, const int fds[static MANAGER_SHM_
 	if (st.st_size != sizeof *shared.shm)
 		return -EBADMSG;
 	shared.core = fds[MANAGER_SHM_CORE];
-	shared.shm = mmap(NULL, sizeof *shared.shm, PROT_READ, MAP_SHARED, fds[MANAGER_SHM_STATUS], 0);
+	shared.shm =
+		mmap(NULL, sizeof *shared.shm, PROT_READ, MAP_SHARED, fds[MANAGER_SHM_STATUS], 0);
 	if (shared.shm == MAP_FAILED)
 		return -errno;
 	if (shared.shm->core_size != core_state_size())
@@ -50,7 +54,7 @@ int state_copy_open(struct request_context *q, const int fds[static MANAGER_SHM_
 	return event_ring_open(fds[MANAGER_SHM_EVENTS], &q->events);
 }
 
-/* ---- counts (struct board_signs) ---- */
+/* ---- seqlock readers (struct shm_seqlock) ---- */
 
 static uint64_t load_acquire(const uint64_t *count)
 {
@@ -74,7 +78,7 @@ static uint64_t seqlock_read_begin(const uint64_t *count)
 
 /* ---- the configuration ---- */
 
-/* -EAGAIN: the board was written meanwhile. */
+/* Returns -EAGAIN if the snapshot was written meanwhile. */
 static int load_config_if_changed(struct request_context *q)
 {
 	const struct status_shm *b = shared.shm;
@@ -106,14 +110,15 @@ void state_copy_preload_config(struct request_context *q)
 	(void)load_config_if_changed(q);
 }
 
-/* ---- the rest ---- */
+/* ---- the snapshot and the core ---- */
 
-/* The length may be of a board that is being written, and so be anything. */
+/* The length may come from a snapshot that is being written, and can have any value. */
 static void copy_bounded(void *to, const void *from, size_t bytes, size_t capacity)
 {
 	memcpy(to, from, bytes < capacity ? bytes : capacity);
 }
-#define COPY_LIST(list, n) copy_bounded(to->list, from->list, (n) * sizeof *to->list, sizeof to->list)
+#define COPY_LIST(list, n) \
+	copy_bounded(to->list, from->list, (n) * sizeof *to->list, sizeof to->list)
 
 static void copy_status_snapshot(const struct config *config)
 {
@@ -134,7 +139,7 @@ static void copy_status_snapshot(const struct config *config)
 	} while (!seqlock_read_is_valid(&from->seqlock.status_seq, seq));
 }
 
-/* Returns the signs that go with the copy. */
+/* Returns the seqlock fields that belong to the copy. */
 static struct shm_seqlock copy_core_state(void)
 {
 	const struct shm_seqlock *seqlock = &shared.shm->seqlock;
@@ -161,7 +166,10 @@ static void allocate_state_copy(struct request_context *q)
 	q->health = exit_if_null(calloc(1, sizeof *q->health));
 }
 
-/* False: core, board and configuration do not belong together. *ret_old: the board lags behind. */
+/*
+ * Returns false if the core, the snapshot and the configuration do not match. Sets *ret_old if the
+ * snapshot is outdated.
+ */
 static bool copy_consistent_state(struct request_context *q, bool *ret_old)
 {
 	struct shm_seqlock seqlock;
@@ -176,12 +184,13 @@ static bool copy_consistent_state(struct request_context *q, bool *ret_old)
 	q->self = q->shm->self;
 	q->now = ha_time_max(seqlock.iteration_at, q->shm->at);
 	*ret_old = seqlock.event_count != q->shm->event_count ||
-		   (shared.socket < 0 && ha_time_since(clock_boottime(), q->shm->at) > SNAPSHOT_MAX_AGE_US);
+		   (shared.socket < 0 &&
+		    ha_time_since(clock_boottime(), q->shm->at) > SNAPSHOT_MAX_AGE_US);
 	return seqlock.config_number == local.config_number &&
 	       q->shm->config_number == local.config_number;
 }
 
-/* Returns when holdfastd has written the board anew. */
+/* Returns once holdfastd has updated the snapshot. */
 static void request_snapshot_refresh(void)
 {
 	const struct shm_seqlock *seqlock = &shared.shm->seqlock;
@@ -213,10 +222,12 @@ void state_copy_refresh_fast_path(struct request_context *q, int socket)
 {
 	const struct shm_seqlock *seqlock = &shared.shm->seqlock;
 	ha_time valid_until = {load_acquire(&seqlock->valid_until.us)};
-	ha_time next_iteration_at = {load_acquire(&seqlock->next_iteration_at.us)}, now = clock_boottime();
+	ha_time next_iteration_at = {load_acquire(&seqlock->next_iteration_at.us)},
+		now = clock_boottime();
 
 	shared.socket = socket;
-	if (ha_time_reached(valid_until, now) || ha_time_since(now, next_iteration_at) > DAEMON_LATE_US)
+	if (ha_time_reached(valid_until, now) ||
+	    ha_time_since(now, next_iteration_at) > DAEMON_LATE_US)
 		request_snapshot_refresh();
 	state_copy_refresh(q);
 }

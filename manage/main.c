@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * holdfast-manager(8): how a question gets to the function that answers it. The process that lasts
- * does no more than start one for each question, so that nothing in a question can harm it.
+ * holdfast-manager(8): dispatches requests to their handlers. The main process only forks a process
+ * for each request, so that no request can harm it.
  */
 #include "manage/order.h"
 
@@ -18,19 +18,19 @@
 #include <sys/resource.h>
 #include <sysexits.h>
 
-#define NICE 10 /* whoever may read can have it done again and again */
+#define NICE 10 /* any user with read access can repeat long queries */
 
 static const char usage[] = "holdfastd starts holdfast-manager, which has no options. "
 			    "See holdfast-manager(8).\n";
 
-/* ---- the process of a question ---- */
+/* ---- the process of a request ---- */
 
 static const struct {
 	const char *method;
 	manager_handler_fn *handle;
-	config_edit_fn *edit; /* in its place: all that there is to an order of holdfastd */
+	config_edit_fn *edit; /* instead of `handle`, for an internal job that is only an edit */
 } handlers[] = {
-	/* of clients */
+	/* Requests of clients. */
 	{"GetStatus", .handle = handle_get_status},
 	{"RatioGet", .handle = handle_ratio_get},
 	{"FenceStatus", .handle = handle_fence_status},
@@ -60,15 +60,15 @@ static const struct {
 	{"AccountList", .handle = handle_account_list},
 	{"AccountAdd", .handle = handle_account_add},
 	{"AccountRemove", .handle = handle_account_remove},
-	/* of clients, before holdfastd does its part */
+	/* Requests of clients, before holdfastd does its part. */
 	{"idle", .handle = handle_idle_check},
 	{"site-key", .handle = handle_site_check_key},
-	/* of clients, when holdfastd has done its part */
+	/* Requests of clients, after holdfastd has done its part. */
 	{"command", .handle = handle_command_result},
 	{"site-offer", .handle = handle_site_offer},
 	{"site-refused", .handle = handle_site_pairing_failed},
 	{"site-complete", .handle = handle_site_complete},
-	/* of holdfastd */
+	/* Internal requests of holdfastd. */
 	{"round", .handle = handle_periodic_cycle},
 	{"reach", .handle = handle_peer_check},
 	{"volume-keep", .handle = handle_snapshot_received_data},
@@ -86,7 +86,7 @@ static const struct {
 	{"pair-settle", .edit = pair_edit_clear_recovery_flags},
 };
 
-/* Works on the question until it is answered. `client` -1: nobody waits. */
+/* `client` is -1 if no client waits for a reply. */
 static _Noreturn void run_request_and_exit(struct request_context *q, int control_fd, int client)
 {
 	size_t i = 0, n = sizeof handlers / sizeof *handlers;
@@ -106,30 +106,37 @@ static _Noreturn void run_request_and_exit(struct request_context *q, int contro
 	_exit(EXIT_SUCCESS);
 }
 
-/* ---- the process that lasts ---- */
+/* ---- the main process ---- */
 
-/* It stays root for the socket of holdfastd, and has to find that in anybody's folder. */
+/*
+ * The manager stays root to use the socket of holdfastd, and must be able to reach it in any user's
+ * directory.
+ */
 static int drop_privileges(void)
 {
 	const uint64_t kept = CAPABILITY(CAP_DAC_READ_SEARCH);
-	int r = prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0 ? -errno : capability_limit_bounding_set(kept);
+	int r = prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0 ? -errno
+							   : capability_limit_bounding_set(kept);
 
 	return r < 0 ? r : capability_drop_except(kept);
 }
 
-/* holdfastd asks again if the line ends without a word, as it does if there is no process. */
-static void fork_request_process(struct request_context *q, const char *message, size_t n, struct passed_fds fds)
+/*
+ * If fork() fails, the control socket closes without a message, and holdfastd retries the request.
+ */
+static void fork_request_process(struct request_context *q, const char *message, size_t n,
+				 struct passed_fds fds)
 {
 	state_copy_preload_config(q);
 	if (n < sizeof(struct manager_request) || fds.n == 0 || fork() != 0)
 		return;
-	(void)setsid(); /* it goes on if this process is ended */
+	(void)setsid(); /* so that it survives the termination of the main process */
 	(void)signal(SIGCHLD, SIG_DFL);
 	status_socket_close_in_child();
-	(void)dup2(STDERR_FILENO, STDIN_FILENO); /* the socket is the manager's alone */
+	(void)dup2(STDERR_FILENO, STDIN_FILENO); /* only the main process may use this socket */
 	memcpy(q, message, sizeof(struct manager_request));
-	q->parameters =
-		json_loadb(message + sizeof(struct manager_request), n - sizeof(struct manager_request), 0, NULL);
+	q->parameters = json_loadb(message + sizeof(struct manager_request),
+				   n - sizeof(struct manager_request), 0, NULL);
 	run_request_and_exit(q, fds.fd[0], fds.n > 1 ? fds.fd[1] : -1);
 }
 
@@ -169,7 +176,8 @@ int main(int argc, char **argv)
 	int r;
 
 	log_set_name(MANAGER_PROGRAM);
-	(void)prctl(PR_SET_NAME, MANAGER_PROGRAM); /* it may have been started by a descriptor */
+	/* it may have been executed through a file descriptor */
+	(void)prctl(PR_SET_NAME, MANAGER_PROGRAM);
 	if (argc == 2 && strcmp(argv[1], "--version") == 0)
 		return printf(MANAGER_PROGRAM " %s\n", HOLDFAST_VERSION) < 0;
 	r = argc > 1 ? -ENOTSOCK : serve_requests();

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Servers, groups, resources and monitors of the status, with the state words of CLUSTERPRO's
- * displays. */
+/*
+ * The nodes, groups, resources and monitors in the status, with the state names that CLUSTERPRO
+ * displays.
+ */
 #include "manage/question.h"
 
 #include "include/resource.h"
@@ -17,7 +19,7 @@ json_t *status_list_to_json(const struct request_context *q, size_t n, status_en
 	return list;
 }
 
-/* ---- servers ---- */
+/* ---- nodes ---- */
 
 static const char *link_status_name(bool used, bool up)
 {
@@ -25,7 +27,7 @@ static const char *link_status_name(bool used, bool up)
 }
 
 static json_t *link_to_json(const struct request_context *q, uint8_t peer, uint8_t link,
-			 const struct core_peer_info *info)
+			    const struct core_peer_info *info)
 {
 	const struct config *config = q->config;
 	const struct sockaddr_storage *ours = &config->nodes[q->self].link[link];
@@ -49,11 +51,12 @@ static json_t *link_to_json(const struct request_context *q, uint8_t peer, uint8
 			   .send_errors = s.send_errors, .rtt_us_p50 = s.rtt_us_p50,
 			   .rtt_us_p99 = s.rtt_us_p99, .rtt_us_max = s.rtt_us_max,
 			   .kernel_status = link_status_name(used && info->kernel_known,
-							(info->kernel_paths & bit) != 0),
+							     (info->kernel_paths & bit) != 0),
 			   .kernel_probes = s.probes, .kernel_answers = s.probe_replies);
 }
 
-static json_t *node_links_to_json(const struct request_context *q, uint8_t node, const struct core_peer_info *info)
+static json_t *node_links_to_json(const struct request_context *q, uint8_t node,
+				  const struct core_peer_info *info)
 {
 	json_t *links = json_array();
 
@@ -64,7 +67,10 @@ static json_t *node_links_to_json(const struct request_context *q, uint8_t node,
 	return links;
 }
 
-/* Whom `node` hears on which links, by its newest word. */
+/*
+ * Lists the peers that `node` receives heartbeats from, and on which links, according to its last
+ * heartbeat.
+ */
 static json_t *heartbeat_paths_to_json(const struct request_context *q, uint8_t node)
 {
 	json_t *paths = json_object();
@@ -102,23 +108,28 @@ static const char *member_status_name(const struct core_peer_info *info, bool li
 static const char *node_status_name(const struct core_peer_info *info, bool links_ok)
 {
 	static const char *const state_names[PEER_STATE_COUNT_] = {
-		[PEER_UNKNOWN] = "Unknown",  [PEER_REACHABLE] = "Caution",
-		[PEER_UNREACHABLE] = "Offline",   [PEER_LEFT] = "Offline",
-		[PEER_ISOLATED] = "Caution", [PEER_QUARANTINED] = "Caution",
-		[PEER_MISMATCH] = "Caution", [PEER_UNRESPONSIVE] = "Caution",
+		[PEER_UNKNOWN] = "Unknown",	[PEER_REACHABLE] = "Caution",
+		[PEER_UNREACHABLE] = "Offline", [PEER_LEFT] = "Offline",
+		[PEER_ISOLATED] = "Caution",	[PEER_QUARANTINED] = "Caution",
+		[PEER_MISMATCH] = "Caution",	[PEER_UNRESPONSIVE] = "Caution",
 	};
 
 	if (info->phase != info->mode)
 		return info->phase == NODE_MODE_STARTING ? "Online Pending" : "Offline Pending";
 	if (info->state == PEER_MEMBER)
 		return member_status_name(info, links_ok);
-	if (info->state == PEER_REACHABLE && info->mode != NODE_MODE_ONLINE) /* else it is kept out */
+	/* otherwise it is being kept out of the view */
+	if (info->state == PEER_REACHABLE && info->mode != NODE_MODE_ONLINE)
 		return info->mode == NODE_MODE_STOPPED ? "Offline" : "Online Pending";
 	return info->state < PEER_STATE_COUNT_ ? state_names[info->state] : "Unknown";
 }
 
-/* The monitors that are in error on `node`; or only those that keep groups away from it. */
-static json_t *failed_monitors_to_json(const struct request_context *q, uint8_t node, bool keep_away)
+/*
+ * Lists the monitors that are in error on `node`. With `keep_away`, only those that ban groups from
+ * it.
+ */
+static json_t *failed_monitors_to_json(const struct request_context *q, uint8_t node,
+				       bool keep_away)
 {
 	json_t *names = json_array();
 
@@ -132,13 +143,16 @@ static json_t *failed_monitors_to_json(const struct request_context *q, uint8_t 
 	return names;
 }
 
-/* No link between `node` and this node is down. */
+/* Returns true if no link between `node` and this node is down. */
 static bool are_all_links_up(const struct health_input *facts, uint8_t node)
 {
 	return facts->nodes[node].links_down[facts->self] == 0;
 }
 
-/* The quorum disk, shown as a heartbeat: whether this node can use it, or another one does. */
+/*
+ * The quorum disk is shown like a heartbeat link: whether this node can use it, or whether the
+ * other node writes to it.
+ */
 static const char *qdisk_status_name(const struct request_context *q, uint8_t node)
 {
 	const struct health_input *facts = q->health;
@@ -157,9 +171,9 @@ static const char *qdisk_status_name(const struct request_context *q, uint8_t no
 static const char *arbiter_reachability_name(const struct health_node *node)
 {
 	static const char *const state_names[] = {[ARBITER_REACH_UNKNOWN] = NULL,
-					    [ARBITER_REACH_GOOD] = "good",
-					    [ARBITER_REACH_UNSTABLE] = "unstable",
-					    [ARBITER_REACH_LOST] = "lost"};
+						  [ARBITER_REACH_GOOD] = "good",
+						  [ARBITER_REACH_UNSTABLE] = "unstable",
+						  [ARBITER_REACH_LOST] = "lost"};
 
 	return node->reachable ? state_names[node->connectivity.arbiter] : NULL;
 }
@@ -169,7 +183,7 @@ json_t *status_node_to_json(const struct request_context *q, size_t index)
 	const struct node_config *config = config_get_present_node(q->config, index);
 	uint8_t n = (uint8_t)(config - q->config->nodes);
 	struct core_peer_info info;
-	bool cut_off = q->health->nodes[n].cut_off; /* which is not silence, nor well */
+	bool cut_off = q->health->nodes[n].cut_off; /* neither unreachable nor healthy */
 	bool seen, stalled, starved;
 
 	core_get_peer_info(q->core, n, q->now, &info);
@@ -179,21 +193,24 @@ json_t *status_node_to_json(const struct request_context *q, size_t index)
 	return status_json(
 		server, .name = config->name, .id = n, .self = n == q->self, .votes = config->votes,
 		.hosts = !config->witness,
-		.status = cut_off ? "Caution" : node_status_name(&info, are_all_links_up(q->health, n)),
+		.status = cut_off ? "Caution"
+				  : node_status_name(&info, are_all_links_up(q->health, n)),
 		.state = cut_off ? "cut-off" : peer_state_to_string((enum peer_state)info.state),
 		.mode = node_mode_to_string((enum node_mode)info.phase),
-		.incarnation = info.incarnation,
-		.silence_us = seen ? info.silence_us : STATUS_NONE,
+		.incarnation = info.incarnation, .silence_us = seen ? info.silence_us : STATUS_NONE,
 		.stalled_us = stalled ? info.unresponsive_us : STATUS_NONE,
 		.kernel_rtt_us =
 			info.kernel_known && info.kernel_rtt_us ? info.kernel_rtt_us : STATUS_NONE,
 		.quarantine_us = info.quarantine_us, .config_differs = info.config_differs,
 		.disk_status = qdisk_status_name(q, n), .grants_us = info.grants_us,
-		.permit = info.has_reboot_lock, .proof = down_confirmation_to_string((enum down_confirmation)info.down_confirmation),
+		.permit = info.has_reboot_lock,
+		.proof =
+			down_confirmation_to_string((enum down_confirmation)info.down_confirmation),
 		.arbiter = arbiter_reachability_name(&q->health->nodes[n]),
 		.lease_delay_us =
 			starved ? info.connectivity.delay_ms * USEC_PER_MSEC : STATUS_NONE,
-		.hears = status_node_names_json(q->config, info.reachable_peers), .paths = heartbeat_paths_to_json(q, n),
+		.hears = status_node_names_json(q->config, info.reachable_peers),
+		.paths = heartbeat_paths_to_json(q, n),
 		.monitors_in_error = failed_monitors_to_json(q, n, false),
 		.critical_in_error = failed_monitors_to_json(q, n, true),
 		.links = node_links_to_json(q, n, &info));
@@ -201,15 +218,17 @@ json_t *status_node_to_json(const struct request_context *q, size_t index)
 
 /* ---- groups ---- */
 
-/* Who has left and is not heard may have come back where we do not hear him. */
+/* A node that has left and is unreachable may have restarted without our noticing. */
 static bool is_node_known_stopped(const struct request_context *q, uint8_t node)
 {
 	return q->health->nodes[node].state == PEER_LEFT &&
 	       (node == q->self || core_get_working_links(q->core, q->self, node));
 }
 
-/* Outside of a view we know our own part only, and that who has left in good order runs nothing:
- * what does not run here may run elsewhere, unless all have left. */
+/*
+ * Without a view, we know only our own state, and that nodes that left gracefully run nothing. A
+ * group that does not run here may run elsewhere, unless all nodes have left.
+ */
 static bool is_cluster_state_known(const struct request_context *q)
 {
 	for (uint8_t n = 0; n < q->config->n_nodes && !q->health->quorate; n++)
@@ -218,7 +237,8 @@ static bool is_cluster_state_known(const struct request_context *q)
 	return true;
 }
 
-static const char *group_status_name(const struct request_context *q, const struct core_group_info *info)
+static const char *group_status_name(const struct request_context *q,
+				     const struct core_group_info *info)
 {
 	static const char *const state_names[GROUP_STATE_COUNT_] = {
 		[GROUP_OFFLINE] = "Offline",   [GROUP_STARTING] = "Online Pending",
@@ -246,7 +266,8 @@ static json_t *resource_names_to_json(const struct request_context *q, uint16_t 
 	return names;
 }
 
-static json_t *group_names_to_json(const struct request_context *q, const uint16_t *groups, uint8_t n)
+static json_t *group_names_to_json(const struct request_context *q, const uint16_t *groups,
+				   uint8_t n)
 {
 	json_t *names = json_array();
 
@@ -268,16 +289,19 @@ static json_t *exclusion_names_to_json(const struct request_context *q, uint16_t
 	return names;
 }
 
-static const char *awaited_group_name(const struct request_context *q, const struct core_group_info *info)
+static const char *awaited_group_name(const struct request_context *q,
+				      const struct core_group_info *info)
 {
 	return info->waits_for < q->config->n_groups ? q->config->groups[info->waits_for].name
 						     : NULL;
 }
 
-static json_t *group_block_to_json(const struct request_context *q, const struct core_group_info *info)
+static json_t *group_block_to_json(const struct request_context *q,
+				   const struct core_group_info *info)
 {
 	enum group_block block = (enum group_block)info->blocked;
-	const char *other = block == GROUP_BLOCK_ADDRESS_IN_USE ? info->address_holder : awaited_group_name(q, info);
+	const char *other = block == GROUP_BLOCK_ADDRESS_IN_USE ? info->address_holder
+								: awaited_group_name(q, info);
 	char text[HEALTH_TEXT_SIZE];
 
 	if (block == GROUP_BLOCK_NONE)
@@ -286,7 +310,10 @@ static json_t *group_block_to_json(const struct request_context *q, const struct
 			 health_format_block_reason(block, other, text));
 }
 
-/* What ends the group on this node when the lease ends; NULL: nobody takes it over by a lease. */
+/*
+ * Returns the component that stops the group on this node when the lease expires, or NULL if its
+ * failover does not depend on a lease.
+ */
 static const char *lease_enforcement_name(const struct request_context *q, uint16_t g)
 {
 	if (config_is_group_unenforced(q->config, g))
@@ -309,17 +336,19 @@ json_t *status_group_to_json(const struct request_context *q, size_t index)
 		.service = health_service_name(service), .served = health_is_serving(service),
 		.wanted = info.desired.target_state == TARGET_ONLINE ? "online" : "offline",
 		.current = config_node_name(q->config, info.current),
-		.owner = config_node_name(q->config, info.desired.owner), .comment = config->comment,
-		.start = config->autostart ? "auto" : "manual",
+		.owner = config_node_name(q->config, info.desired.owner),
+		.comment = config->comment, .start = config->autostart ? "auto" : "manual",
 		.failover = config->failover_manual ? "manual" : "auto",
 		.failback = config->failback ? "auto" : "manual",
-		.servers = status_group_nodes_json(q->config, g), .resources = resource_names_to_json(q, g),
+		.servers = status_group_nodes_json(q->config, g),
+		.resources = resource_names_to_json(q, g),
 		.start_after = group_names_to_json(q, config->start_after, config->n_start_after),
 		.stop_after = group_names_to_json(q, config->stop_after, config->n_stop_after),
-		.exclusions = exclusion_names_to_json(q, g), .enforcement = lease_enforcement_name(q, g),
-		.uptime_us = info.online_us, .failovers = info.desired.failovers,
-		.failovers_total = q->shm->failovers[g], .failover_limit = config->failover_limit,
-		.blocked = group_block_to_json(q, &info), .waits_for = awaited_group_name(q, &info),
+		.exclusions = exclusion_names_to_json(q, g),
+		.enforcement = lease_enforcement_name(q, g), .uptime_us = info.online_us,
+		.failovers = info.desired.failovers, .failovers_total = q->shm->failovers[g],
+		.failover_limit = config->failover_limit, .blocked = group_block_to_json(q, &info),
+		.waits_for = awaited_group_name(q, &info),
 		.failed_on = status_node_names_json(q->config, info.failed_on),
 		.may_run_on = config_node_name(q->config, info.may_run_on),
 		.cause = placement_cause_to_string((enum placement_cause)info.desired.cause),
@@ -328,7 +357,7 @@ json_t *status_group_to_json(const struct request_context *q, size_t index)
 
 /* ---- resources ---- */
 
-/* Since its own check last found it running here. */
+/* Returns the time since the built-in check last found the resource running here. */
 static uint64_t time_since_check_passed_us(const struct request_context *q, uint16_t resource)
 {
 	ha_time at = q->shm->check_passed_at[resource];
@@ -353,21 +382,26 @@ json_t *status_resource_to_json(const struct request_context *q, size_t index)
 		bool known = node_mask_has(q->known, node);
 
 		unknown |= q->health->nodes[node].member && !known;
-		/* Most are offline on most nodes: left out, or a status would be megabytes. */
+		/*
+		 * Most resources are offline on most nodes. Listing those would make the status
+		 * megabytes long.
+		 */
 		if (known && state != RESOURCE_OFFLINE && state != RESOURCE_STANDBY)
 			(void)json_array_append_new(servers,
 						    json_pack("{s:s, s:s}", "server",
 							      q->config->nodes[node].name, "status",
 							      resource_state_display_name(state)));
 	}
-	return status_json(
-		resource, .name = config->name,
-		.status = all.current == NODE_NONE && unknown ? "Unknown"
-							      : resource_state_display_name(all.state),
-		.current = config_node_name(q->config, all.current), .type = config->type->name,
-		.comment = config->comment, .group = group->name, .found_us = time_since_check_passed_us(q, i),
-		.stopped = is_resource_stopped_by_admin(q->config, q->core, i, q->now), .servers = servers,
-		.standby = status_node_names_json(q->config, all.standby));
+	return status_json(resource, .name = config->name,
+			   .status = all.current == NODE_NONE && unknown
+					     ? "Unknown"
+					     : resource_state_display_name(all.state),
+			   .current = config_node_name(q->config, all.current),
+			   .type = config->type->name, .comment = config->comment,
+			   .group = group->name, .found_us = time_since_check_passed_us(q, i),
+			   .stopped = is_resource_stopped_by_admin(q->config, q->core, i, q->now),
+			   .servers = servers,
+			   .standby = status_node_names_json(q->config, all.standby));
 }
 
 /* ---- monitors ---- */
@@ -383,15 +417,16 @@ static const char *monitor_status_name(uint8_t status)
 	return status < MONITOR_STATUS_COUNT_ ? state_names[status] : "Unknown";
 }
 
-/* Of a node outside of the view nothing is known now. */
-static const char *monitor_status_name_on_node(const struct core_monitor_info *info, unsigned int node)
+/* The current status on a node outside the view is unknown. */
+static const char *monitor_status_name_on_node(const struct core_monitor_info *info,
+					       unsigned int node)
 {
 	uint8_t status = info->on[node].status;
 
 	return status == MONITOR_UNUSED ? "Unknown" : monitor_status_name(status);
 }
 
-/* Nothing is to be said of the monitor on this node but its status. */
+/* Returns true if there is nothing to report about the monitor on this node besides its status. */
 static bool monitor_has_no_details(const struct core_monitor_info *info, unsigned int node)
 {
 	const struct monitor_observed *on = &info->on[node];
@@ -400,8 +435,8 @@ static bool monitor_has_no_details(const struct core_monitor_info *info, unsigne
 	       !node_mask_has(info->desired.failing | info->desired.suspended, node);
 }
 
-static json_t *monitor_on_node_to_json(const struct request_context *q, const struct core_monitor_info *info,
-			   unsigned int node)
+static json_t *monitor_on_node_to_json(const struct request_context *q,
+				       const struct core_monitor_info *info, unsigned int node)
 {
 	const struct monitor_observed *on = &info->on[node];
 	json_t *json = json_pack("{s:s, s:s}", "server", q->config->nodes[node].name, "status",
@@ -420,7 +455,10 @@ static json_t *monitor_on_node_to_json(const struct request_context *q, const st
 	return json;
 }
 
-/* The monitor's status on most servers, which are left out: else a status would be megabytes. */
+/*
+ * Nodes with the most common status are not listed, because the status would be megabytes long
+ * otherwise.
+ */
 static const char *most_common_monitor_status(const struct core_monitor_info *info, node_mask nodes)
 {
 	unsigned int count[MONITOR_STATUS_COUNT_] = {0}, best = MONITOR_UNUSED, n;
@@ -433,19 +471,21 @@ static const char *most_common_monitor_status(const struct core_monitor_info *in
 	return best == MONITOR_UNUSED ? "Unknown" : monitor_status_name((uint8_t)best);
 }
 
-static json_t *monitor_exceptions_to_json(const struct request_context *q, const struct core_monitor_info *info,
-			    node_mask nodes, const char *elsewhere)
+static json_t *monitor_exceptions_to_json(const struct request_context *q,
+					  const struct core_monitor_info *info, node_mask nodes,
+					  const char *elsewhere)
 {
 	json_t *servers = json_array();
 	unsigned int n;
 
 	node_mask_for_each (n, nodes)
-		if (!monitor_has_no_details(info, n) || strcmp(monitor_status_name_on_node(info, n), elsewhere) != 0)
+		if (!monitor_has_no_details(info, n) ||
+		    strcmp(monitor_status_name_on_node(info, n), elsewhere) != 0)
 			(void)json_array_append_new(servers, monitor_on_node_to_json(q, info, n));
 	return servers;
 }
 
-/* null: all that host groups. */
+/* JSON null stands for all nodes that can host groups. */
 static json_t *monitor_nodes_to_json(const struct config *config, node_mask nodes)
 {
 	node_mask hosting = 0;
@@ -471,7 +511,8 @@ static json_t *monitor_statistics_to_json(const struct request_context *q, uint1
 			   .last_wall_us = last->wall_us ? last->wall_us : STATUS_NONE);
 }
 
-static const char *recovery_target_name(const struct config *config, const struct monitor_config *monitor)
+static const char *recovery_target_name(const struct config *config,
+					const struct monitor_config *monitor)
 {
 	switch ((enum recovery_target)monitor->recovery) {
 	case RECOVER_RESOURCE:
@@ -486,8 +527,9 @@ static const char *recovery_target_name(const struct config *config, const struc
 	}
 }
 
-/* Who has left in good order checks nothing. */
-static void mark_departed_nodes_offline(const struct request_context *q, node_mask nodes, struct core_monitor_info *info)
+/* A node that has left gracefully runs no monitors. */
+static void mark_departed_nodes_offline(const struct request_context *q, node_mask nodes,
+					struct core_monitor_info *info)
 {
 	unsigned int n;
 
@@ -512,8 +554,8 @@ json_t *status_monitor_to_json(const struct request_context *q, size_t index)
 		.status = is_cluster_state_known(q) ? monitor_status_name(info.status) : "Unknown",
 		.critical = config->critical, .recovery = recovery_target_name(q->config, config),
 		.nodes = monitor_nodes_to_json(q->config, config->nodes),
-		.servers = monitor_exceptions_to_json(q, &info, config->nodes, elsewhere), .elsewhere = elsewhere,
-		.statistics = monitor_statistics_to_json(q, m));
+		.servers = monitor_exceptions_to_json(q, &info, config->nodes, elsewhere),
+		.elsewhere = elsewhere, .statistics = monitor_statistics_to_json(q, m));
 }
 
 /* ---- exclusion rules ---- */

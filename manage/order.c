@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* How any order is carried out: its edit is made on a copy of the configuration, and all nodes take
- * the result, by the transaction of `holdfast config apply` (ctl/transaction.c). */
+/*
+ * Executes a configuration job: applies its edit to a copy of the configuration, and distributes
+ * the result with the transaction of `holdfast config apply` (ctl/transaction.c).
+ */
 #include "manage/order.h"
 
 #include "include/transaction.h"
@@ -12,12 +14,12 @@
 #include <string.h>
 #include <sys/random.h>
 
-#define RETRY_TIMEOUT_US (20 * USEC_PER_SEC) /* another change may come first again and again */
-#define RETRY_INTERVAL_US    (500 * USEC_PER_MSEC)
+#define RETRY_TIMEOUT_US  (20 * USEC_PER_SEC) /* other changes may come first repeatedly */
+#define RETRY_INTERVAL_US (500 * USEC_PER_MSEC)
 
-/* ---- for edits ---- */
+/* ---- helpers for edits ---- */
 
-/* Ids of volumes that are there at the same time differ in their last byte: it is their port. */
+/* The last byte of a volume's ID selects its port, so it must be unique among existing volumes. */
 static bool is_volume_port_in_use(const struct config *config, uint32_t id)
 {
 	for (uint8_t i = 0; i < config->n_volumes; i++)
@@ -86,25 +88,29 @@ void config_job_set_notes(const struct config_job *job, char **notes)
 		*notes = text;
 }
 
-/* ---- agreeing on it ---- */
+/* ---- distributing the change ---- */
 
-/* The part that agents write, as text, after the order's edit. */
+/* Returns the text of the daemon-maintained section after the edit. The caller frees it. */
 static char *build_edited_section(struct config_job *job, config_edit_fn *edit)
 {
 	_cleanup_free_ struct config *copy = exit_if_null(malloc(sizeof *copy));
 
-	memcpy(copy, job->q->config, sizeof *copy); /* its texts and lists stay the original's */
+	/* shallow copy: strings and lists belong to the original */
+	memcpy(copy, job->q->config, sizeof *copy);
 	if (!copy->managed.uuid)
 		copy->managed.uuid = config_job_new_uuid();
 	edit(job, copy);
 	return exit_if_null(config_print_managed(copy));
 }
 
-/* False: the order changes nothing. It is refused for the first error of its text. */
+/*
+ * Returns false if the job changes nothing. Fails the request with the first error in the new text.
+ */
 static bool validate_and_detect_change(const struct request_context *q, const char *managed)
 {
 	_cleanup_free_ struct config_report *report = exit_if_null(calloc(1, sizeof *report));
-	_cleanup_free_ char *text = exit_if_null(config_replace_managed_part(q->config_text, managed));
+	_cleanup_free_ char *text =
+		exit_if_null(config_replace_managed_part(q->config_text, managed));
 	struct config *config = NULL;
 	size_t i = 0;
 	bool same;
@@ -119,14 +125,17 @@ static bool validate_and_detect_change(const struct request_context *q, const ch
 	return !same;
 }
 
-/* False: a node was silent, or busy, and is to be asked again. The order is refused if one has
- * refused it, or if it is `late` for that. */
+/*
+ * Returns false if a node was unreachable or busy, and the change should be retried. Fails the
+ * request if a node rejected it, or if it is too `late` for a retry.
+ */
 static bool commit_to_cluster(struct request_context *q, const char *managed, bool late)
 {
 	char base[17], errmsg[CONFIG_TXN_ERRMSG_SIZE];
-	json_t *status = json_pack("{s:o, s:o}", "servers",
-				   status_list_to_json(q, config_count_nodes(q->config), status_node_to_json),
-				   "groups", status_list_to_json(q, q->config->n_groups, status_group_to_json));
+	json_t *status = json_pack(
+		"{s:o, s:o}", "servers",
+		status_list_to_json(q, config_count_nodes(q->config), status_node_to_json),
+		"groups", status_list_to_json(q, q->config->n_groups, status_group_to_json));
 	struct transaction t = {.socket = q->config->socket_path,
 				.status = exit_if_null(status),
 				.text = managed,
@@ -154,7 +163,7 @@ void config_job_apply(struct request_context *q, struct config_job *job, config_
 
 	if (!q->internal && !q->health->quorate)
 		fail_exit(reply_code_to_string(REPLY_NO_QUORUM),
-		       "command refused, this node has no quorum");
+			  "command refused, this node has no quorum");
 	agent_conn_enter_queue(QUEUE_CONFIG_CHANGE);
 	until = ha_time_add(clock_boottime(), RETRY_TIMEOUT_US);
 	job->q = q;
@@ -162,20 +171,22 @@ void config_job_apply(struct request_context *q, struct config_job *job, config_
 	for (state_copy_refresh(q);; state_copy_refresh(q)) {
 		_cleanup_free_ char *managed = build_edited_section(job, edit);
 
-		if (!validate_and_detect_change(q, managed) || commit_to_cluster(q, managed, ha_time_reached(until, clock_boottime())))
+		if (!validate_and_detect_change(q, managed) ||
+		    commit_to_cluster(q, managed, ha_time_reached(until, clock_boottime())))
 			return;
 		(void)usleep(RETRY_INTERVAL_US);
 	}
 }
 
-json_t *config_job_apply_and_track(struct request_context *q, struct config_job job, config_edit_fn *edit, uint8_t kind)
+json_t *config_job_apply_and_track(struct request_context *q, struct config_job job,
+				   config_edit_fn *edit, uint8_t kind)
 {
 	json_t *reply;
 
 	config_job_apply(q, &job, edit);
 	reply = json_pack("{s:I}", "job",
 			  (json_int_t)agent_conn_begin_job(kind, job.object, job.id, job.value));
-	if (kind == JOB_VOLUME_CREATE || kind == JOB_SITE_COMPLETE) /* of what is new */
+	if (kind == JOB_VOLUME_CREATE || kind == JOB_SITE_COMPLETE) /* return the new object's ID */
 		(void)json_object_set_new(reply, "id", json_integer(job.id));
 	return reply;
 }
@@ -185,7 +196,7 @@ void config_job_apply_internal(struct request_context *q, config_edit_fn *edit)
 	config_job_apply(q, &(struct config_job){.id = q->id}, edit);
 }
 
-/* ---- how far a job is ---- */
+/* ---- job progress ---- */
 
 struct job_progress job_progress_failed(const char *format, ...)
 {
@@ -201,5 +212,5 @@ struct job_progress job_progress_failed(const char *format, ...)
 struct job_progress job_progress_make(bool done, unsigned int percent)
 {
 	return (struct job_progress){.state = done ? JOB_SUCCEEDED : JOB_RUNNING,
-				 .percent = (uint8_t)percent};
+				     .percent = (uint8_t)percent};
 }

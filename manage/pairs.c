@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Volumes that are paired with those of other sites (docs/volumes.md, Y3 to Y9): what people order,
- * what holdfastd orders when it has heard the other site (agent/api/pair*.c), and how it is shown.
+ * Volumes that are replicated to another site (docs/volumes.md, Y3 to Y9): the commands of
+ * administrators, the jobs that holdfastd starts in response to the other site (agent/api/pair*.c),
+ * and the status.
  */
 #include "manage/order.h"
 
@@ -13,48 +14,56 @@
 #include <stdio.h>
 #include <string.h>
 
-#define OFFER_TIMEOUT_US      (10 * USEC_PER_SEC) /* for the other site to tell of a key */
-#define BIND_TIMEOUT_US      (30 * USEC_PER_SEC) /* for it to tell that its key was used */
-#define PAIR_SWITCH_S 120		  /* then a switch that was not possible is given up */
-#define PAIR_VALUE_HEAL    100		  /* `value` of a PairModify that ends a split */
+#define OFFER_TIMEOUT_US (10 * USEC_PER_SEC) /* for the other site to announce a key */
+/* for the other site to confirm that its key was used */
+#define BIND_TIMEOUT_US (30 * USEC_PER_SEC)
+#define PAIR_SWITCH_S	120 /* a switch that takes longer is abandoned */
+#define PAIR_VALUE_HEAL 100 /* `value` of a PairModify job that resolves a split brain */
 
-/* ---- what is known ---- */
+/* ---- lookups ---- */
 
 static const struct shm_pair *get_pair_status(const struct request_context *q, uint32_t id)
 {
 	return &q->shm->volumes[config_find_volume_by_id(q->config, id)].pair;
 }
 
-/* NULL: the pair has no site yet. */
-static const struct remote_site_state *get_remote_site_state(const struct request_context *q, const struct pair_config *pair)
+/* Returns NULL if the pair has no site yet. */
+static const struct remote_site_state *get_remote_site_state(const struct request_context *q,
+							     const struct pair_config *pair)
 {
 	int site = config_find_object(q->config, CONFIG_SITE, pair->site);
 
 	return site < 0 ? NULL : &q->shm->sites[site];
 }
 
-/* What any node of the other site has told of the pair; NULL: nothing. */
-static const struct pair_report *get_remote_pair_info(const struct request_context *q, const struct pair_config *pair)
+/* Returns what the other site has reported about the pair, or NULL. */
+static const struct pair_report *get_remote_pair_info(const struct request_context *q,
+						      const struct pair_config *pair)
 {
 	return site_find_pair_report(get_remote_site_state(q, pair), pair->uuid);
 }
 
-static bool is_remote_site_connected(const struct request_context *q, const struct pair_config *pair)
+static bool is_remote_site_connected(const struct request_context *q,
+				     const struct pair_config *pair)
 {
-	return get_remote_site_state(q, pair) && site_is_connected(get_remote_site_state(q, pair), q->now);
+	return get_remote_site_state(q, pair) &&
+	       site_is_connected(get_remote_site_state(q, pair), q->now);
 }
 
-void pair_check_remote_size(const struct request_context *q, const struct volume_config *volume, uint64_t bytes)
+void pair_check_remote_size(const struct request_context *q, const struct volume_config *volume,
+			    uint64_t bytes)
 {
 	const struct pair_config *pair = pair_find_by_volume_id(q->config, volume->id);
-	const struct pair_report *remote = pair && pair->source ? get_remote_pair_info(q, pair) : NULL;
+	const struct pair_report *remote =
+		pair && pair->source ? get_remote_pair_info(q, pair) : NULL;
 	char size[SIZE_STRLEN];
 
 	if (remote && remote->bytes < bytes)
-		fail_exit("too-small",
-		       "the copy at site %s has only %s. Enlarge it first, there: holdfast volume "
-		       "resize %s SIZE",
-		       pair->site, format_size(size, remote->bytes), remote->name);
+		fail_exit(
+			"too-small",
+			"the copy at site %s has only %s. Enlarge it first, there: holdfast volume "
+			"resize %s SIZE",
+			pair->site, format_size(size, remote->bytes), remote->name);
 }
 
 /* ---- parameters ---- */
@@ -68,17 +77,18 @@ static const struct volume_config *get_volume_param(const struct request_context
 	return volume;
 }
 
-/* Its pair, whose key has been used. */
+/* Fails unless the volume has a pair whose key has been used. */
 static const struct pair_config *get_bound_pair_or_fail(const struct request_context *q,
-					  const struct volume_config *volume)
+							const struct volume_config *volume)
 {
 	const struct pair_config *pair = pair_find_by_volume_id(q->config, volume->id);
 
 	if (!pair)
 		fail_exit("not-paired", "volume %s has no copy at another site", volume->name);
 	if (!pair->site[0])
-		fail_exit("not-paired", "the key of volume %s has not been used at another site yet",
-		       volume->name);
+		fail_exit("not-paired",
+			  "the key of volume %s has not been used at another site yet",
+			  volume->name);
 	return pair;
 }
 
@@ -94,8 +104,8 @@ static uint8_t get_mode_param(const struct request_context *q, uint8_t default_m
 	return default_mode;
 }
 
-/* The pair that the order changes. */
-static struct pair_config *find_pair_or_fail(const struct config_job *change, const struct config *config)
+static struct pair_config *find_pair_or_fail(const struct config_job *change,
+					     const struct config *config)
 {
 	struct pair_config *pair = pair_find_by_volume_id(config, change->id);
 
@@ -105,7 +115,7 @@ static struct pair_config *find_pair_or_fail(const struct config_job *change, co
 }
 
 static struct pair_config *add_pair_to_config(struct config_job *change, struct config *config,
-			       const struct volume_config *volume)
+					      const struct volume_config *volume)
 {
 	struct pair_config *pair = &config->pairs[config->n_pairs];
 
@@ -129,7 +139,7 @@ static _Noreturn void fail_key_rejected(const char *reason)
 
 /* ---- PairStart ---- */
 
-/* A second key makes the first one void. */
+/* A new key invalidates the previous one. */
 static void edit_offer_pair(struct config_job *change, struct config *config)
 {
 	int volume = config_find_volume_by_id(config, change->id);
@@ -138,7 +148,7 @@ static void edit_offer_pair(struct config_job *change, struct config *config)
 
 	if (volume < 0 || (pair && pair->site[0]))
 		fail_exit("paired", "volume %.40s %s", change->object,
-		       pair ? "is paired already" : "is not there any more");
+			  pair ? "is paired already" : "is not there any more");
 	if (!pair)
 		pair = add_pair_to_config(change, config, &config->volumes[volume]);
 	pair->uuid = config_job_string_param(change, "uuid");
@@ -162,15 +172,16 @@ json_t *handle_pair_start(struct request_context *q)
 	if (pair && pair->site[0])
 		fail_already_paired(volume);
 	if (volume->target)
-		fail_exit("not-ready",
-		       "volume %s is a copy of another site. To use it here first: holdfast volume "
-		       "unpair %s",
-		       volume->name, volume->name);
+		fail_exit(
+			"not-ready",
+			"volume %s is a copy of another site. To use it here first: holdfast volume "
+			"unpair %s",
+			volume->name, volume->name);
 	if (config->n_sites == 0 || !config->site.address)
 		fail_exit("not-ready",
-		       "volume %s cannot be paired yet: this cluster is not paired with another "
-		       "one. To do that: holdfast site pair",
-		       volume->name);
+			  "volume %s cannot be paired yet: this cluster is not paired with another "
+			  "one. To do that: holdfast site pair",
+			  volume->name);
 	(void)json_object_set_new(q->parameters, "uuid", json_string(config_job_new_uuid()));
 	config_job_apply(q, &change, edit_offer_pair);
 	return json_pack("{s:O}", "key", param_get(q, "key"));
@@ -185,7 +196,7 @@ static void edit_join_pair(struct config_job *change, struct config *config)
 	const json_t *p = change->q->parameters;
 
 	if (pair && field_equals(p, "uuid", pair->uuid))
-		return; /* by the first try */
+		return; /* already joined by the first attempt */
 	if (volume < 0 || pair)
 		fail_exit("paired", "volume %.40s is paired already", change->object);
 	pair = add_pair_to_config(change, config, &config->volumes[volume]);
@@ -198,8 +209,12 @@ static void edit_join_pair(struct config_job *change, struct config *config)
 	config_job_set_notes(change, &pair->notes);
 }
 
-/* The group that uses the volume now, or NULL: a program must not lose its data under its feet. */
-static const char *find_group_using_volume(const struct request_context *q, const struct volume_config *volume)
+/*
+ * Returns the group that uses the volume now, or NULL. Data must not be overwritten under a running
+ * service.
+ */
+static const char *find_group_using_volume(const struct request_context *q,
+					   const struct volume_config *volume)
 {
 	uint16_t g = volume_owning_group(q->config, (uint8_t)(volume - q->config->volumes));
 
@@ -208,8 +223,9 @@ static const char *find_group_using_volume(const struct request_context *q, cons
 	return q->health->groups[g].current == NODE_NONE ? NULL : q->config->groups[g].name;
 }
 
-static void check_volume_can_join_pair(const struct request_context *q, const struct volume_config *volume,
-		       const struct pair_report *remote)
+static void check_volume_can_join_pair(const struct request_context *q,
+				       const struct volume_config *volume,
+				       const struct pair_report *remote)
 {
 	const char *user = find_group_using_volume(q, volume);
 	char size[SIZE_STRLEN];
@@ -219,21 +235,23 @@ static void check_volume_can_join_pair(const struct request_context *q, const st
 		fail_key_rejected("used");
 	if (remote->bytes > volume->bytes)
 		fail_exit("too-small",
-		       "volume %s is too small: the one at the other site has %s. To enlarge "
-		       "it: holdfast volume resize",
-		       volume->name, format_size(size, remote->bytes));
+			  "volume %s is too small: the one at the other site has %s. To enlarge "
+			  "it: holdfast volume resize",
+			  volume->name, format_size(size, remote->bytes));
 	if (!overwrite && !volume->target)
 		fail_exit("data-loss",
-		       "all data of volume %s will be overwritten by those of volume %s at "
-		       "the other site. If that is right, add --overwrite",
-		       volume->name, remote->name);
+			  "all data of volume %s will be overwritten by those of volume %s at "
+			  "the other site. If that is right, add --overwrite",
+			  volume->name, remote->name);
 	if (user)
-		fail_exit("in-use", "group %s uses volume %s. Stop it first: holdfast group stop %s",
-		       user, volume->name, user);
+		fail_exit("in-use",
+			  "group %s uses volume %s. Stop it first: holdfast group stop %s", user,
+			  volume->name, user);
 }
 
-/* No site has told of the key. */
-static _Noreturn void fail_key_not_announced(const struct request_context *q, const struct pair_key *key)
+/* No site has announced the key in time. */
+static _Noreturn void fail_key_not_announced(const struct request_context *q,
+					     const struct pair_key *key)
 {
 	const struct config *config = q->config;
 	char address[SITE_ENDPOINT_SIZE];
@@ -251,7 +269,7 @@ static _Noreturn void fail_key_not_announced(const struct request_context *q, co
 	fail_key_rejected("used");
 }
 
-/* Refuses for what is wrong with the key itself. */
+/* Fails the request if the key itself is invalid. */
 static struct pair_key get_pairing_key_param(const struct request_context *q)
 {
 	const struct pair_config *pairs = q->config->pairs;
@@ -266,7 +284,7 @@ static struct pair_key get_pairing_key_param(const struct request_context *q)
 	return key;
 }
 
-/* The site that tells of the key: each does every few seconds. */
+/* Returns the site that announces the key. Each site repeats its keys every few seconds. */
 static uint8_t wait_for_key_announcement(struct request_context *q, const struct pair_key *key)
 {
 	ha_time until = ha_time_add(clock_boottime(), OFFER_TIMEOUT_US);
@@ -278,7 +296,7 @@ static uint8_t wait_for_key_announcement(struct request_context *q, const struct
 	fail_key_not_announced(q, key);
 }
 
-/* The key comes first: a wrong one is told whatever volume is named. */
+/* The key is checked first, so that a wrong key is reported regardless of the volume. */
 json_t *handle_pair_complete(struct request_context *q)
 {
 	const struct pair_key key = get_pairing_key_param(q);
@@ -289,7 +307,8 @@ json_t *handle_pair_complete(struct request_context *q)
 	if (pair_find_by_volume_id(q->config, get_volume_param(q)->id))
 		fail_already_paired(get_volume_param(q));
 	site = wait_for_key_announcement(q, &key);
-	if (request_client_disconnected(q)) /* he may have seen that it is the wrong volume */
+	/* the user may have noticed that it is the wrong volume */
+	if (request_client_disconnected(q))
 		fail_exit("failed", "the command was interrupted");
 	remote = site_find_pair_report(&q->shm->sites[site], key.uuid);
 	check_volume_can_join_pair(q, get_volume_param(q), remote);
@@ -333,17 +352,19 @@ json_t *handle_pair_modify(struct request_context *q)
 	const json_t *paused = param_get(q, "paused");
 
 	if (json_is_false(paused) && !pair->paused && status->paused_remotely)
-		fail_exit("elsewhere", "copying of volume %s was paused at site %s. Resume it there",
-		       volume->name, pair->site);
+		fail_exit("elsewhere",
+			  "copying of volume %s was paused at site %s. Resume it there",
+			  volume->name, pair->site);
 	if (json_is_true(paused) && status->state == PAIR_STATE_SPLIT)
 		fail_exit("busy", "volume %s is not copied: it was written at both sites",
-		       volume->name);
+			  volume->name);
 	if (json_is_true(paused) && status->state == PAIR_STATE_SWITCHING)
 		fail_exit("busy", "volume %s is changing to the other site", volume->name);
-	return config_job_apply_and_track(q, config_job_for_volume(volume), edit_modify_pair, JOB_PAIR_MODIFY);
+	return config_job_apply_and_track(q, config_job_for_volume(volume), edit_modify_pair,
+					  JOB_PAIR_MODIFY);
 }
 
-/* The volume here is one of its own from then on, whoever had it in use. */
+/* The local volume becomes independent, regardless of which site was the source. */
 static void edit_remove_pair(struct config_job *change, struct config *config)
 {
 	struct pair_config *pair = pair_find_by_volume_id(config, change->id);
@@ -367,13 +388,15 @@ json_t *handle_pair_remove(struct request_context *q)
 
 	if (!volume->target && !pair_find_by_volume_id(q->config, volume->id))
 		fail_exit("not-paired", "volume %s has no copy at another site", volume->name);
-	return config_job_apply_and_track(q, config_job_for_volume(volume), edit_remove_pair, JOB_PAIR_REMOVE);
+	return config_job_apply_and_track(q, config_job_for_volume(volume), edit_remove_pair,
+					  JOB_PAIR_REMOVE);
 }
 
-/* ---- which site has the volume in use: in good order (Y6), or without the other one (Y7) ---- */
+/* ---- changing the source: gracefully (Y6), or without the other site (Y7) ---- */
 
-/* The way back of pair_written(). */
-static void store_pair_term(struct config *config, struct pair_config *pair, const struct pair_local_state *local)
+/* The inverse of pair_state_from_config(). */
+static void store_pair_term(struct config *config, struct pair_config *pair,
+			    const struct pair_local_state *local)
 {
 	int volume = config_find_object(config, CONFIG_VOLUME, pair->name);
 
@@ -392,8 +415,10 @@ static void store_pair_term(struct config *config, struct pair_config *pair, con
 		config->volumes[volume].target = !pair->source;
 }
 
-/* Begins a switch: at the source the volume is to leave, at the other site it is asked for. `value`
- * is not 0 if this site is to have it. */
+/*
+ * Begins a switch: the source offers the volume, or the other site requests it. `value` is nonzero
+ * if this site should become the source.
+ */
 static void edit_begin_switch(struct config_job *change, struct config *config)
 {
 	struct pair_config *pair = find_pair_or_fail(change, config);
@@ -404,12 +429,15 @@ static void edit_begin_switch(struct config_job *change, struct config *config)
 	pair->accept_loss = param_optional_flag(change->q, "accept_data_loss");
 }
 
-/* Makes this site the source. `term` of the parameters: the newest one that was heard of the other
- * site. With PAIR_HEALS, what that site has written may be thrown away. */
+/*
+ * The parameter "term" is the newest known term of the other site. With PAIR_VALUE_HEAL, the data
+ * that site has written may be discarded.
+ */
 static void edit_become_source(struct config_job *change, struct config *config)
 {
 	struct pair_config *pair = find_pair_or_fail(change, config);
-	const struct pair_remote_state theirs = {.term = {.number = param_optional_number(change->q, "term", 0)}};
+	const struct pair_remote_state theirs = {
+		.term = {.number = param_optional_number(change->q, "term", 0)}};
 	struct pair_local_state local = pair_state_from_config(pair);
 	bool over = change->value == PAIR_VALUE_HEAL;
 
@@ -420,8 +448,8 @@ static void edit_become_source(struct config_job *change, struct config *config)
 	pair->taken = !over;
 }
 
-/* An order about the volume, with this `value`. */
-static struct config_job make_volume_job(const struct request_context *q, uint32_t id, uint64_t value)
+static struct config_job make_volume_job(const struct request_context *q, uint32_t id,
+					 uint64_t value)
 {
 	int i = config_find_volume_by_id(q->config, id);
 	struct config_job change = {.id = id};
@@ -436,43 +464,48 @@ static json_t *start_become_source_job(struct request_context *q, uint32_t id, b
 {
 	(void)json_object_set_new(q->parameters, "term",
 				  json_integer((json_int_t)get_pair_status(q, id)->newest_term));
-	return config_job_apply_and_track(q, make_volume_job(q, id, over ? PAIR_VALUE_HEAL : 1), edit_become_source,
-			 over ? JOB_PAIR_MODIFY : JOB_PAIR_SWITCH);
+	return config_job_apply_and_track(q, make_volume_job(q, id, over ? PAIR_VALUE_HEAL : 1),
+					  edit_become_source,
+					  over ? JOB_PAIR_MODIFY : JOB_PAIR_SWITCH);
 }
 
-/* What the copy lacks, as far as it is known. */
-static _Noreturn void fail_with_data_loss_warning(const struct pair_config *pair, uint64_t complete_us)
+/* Says how much data the replica lacks, if that is known. */
+static _Noreturn void fail_with_data_loss_warning(const struct pair_config *pair,
+						  uint64_t complete_us)
 {
 	uint64_t now = clock_wall_us();
 	char span[DURATION_STRLEN];
 
 	if (complete_us && complete_us < now)
 		fail_exit("data-loss",
-		       "site %s cannot be reached. The copy here lacks what was written there "
-		       "in the last %s. To use it nevertheless: --accept-data-loss",
-		       pair->site, format_time_span(span, now - complete_us));
+			  "site %s cannot be reached. The copy here lacks what was written there "
+			  "in the last %s. To use it nevertheless: --accept-data-loss",
+			  pair->site, format_time_span(span, now - complete_us));
 	fail_exit("data-loss",
-	       "site %s cannot be reached, and it is not known how old the copy here "
-	       "is. To use it nevertheless: --accept-data-loss",
-	       pair->site);
+		  "site %s cannot be reached, and it is not known how old the copy here "
+		  "is. To use it nevertheless: --accept-data-loss",
+		  pair->site);
 }
 
-static json_t *check_and_force_takeover(struct request_context *q, const struct volume_config *volume,
-			 const struct pair_config *pair)
+static json_t *check_and_force_takeover(struct request_context *q,
+					const struct volume_config *volume,
+					const struct pair_config *pair)
 {
 	const struct shm_pair *status = get_pair_status(q, volume->id);
 	const struct pair_report *remote = get_remote_pair_info(q, pair);
 
-	if (remote && remote->serves && is_remote_site_connected(q, pair)) /* then it has to give it away */
-		fail_exit("in-use",
-		       "volume %s is in use at site %s, and the copy here does not have all data "
-		       "yet. Wait until it has ('holdfast volume list'), or stop the volume's "
-		       "group there first. If that site was lost just now, repeat this in 10 s",
-		       volume->name, pair->site);
+	/* then that site must release it */
+	if (remote && remote->serves && is_remote_site_connected(q, pair))
+		fail_exit(
+			"in-use",
+			"volume %s is in use at site %s, and the copy here does not have all data "
+			"yet. Wait until it has ('holdfast volume list'), or stop the volume's "
+			"group there first. If that site was lost just now, repeat this in 10 s",
+			volume->name, pair->site);
 	if (!status->consistent)
 		fail_exit("data-loss",
-		       "the copy of volume %s here is not complete, and cannot be used",
-		       volume->name);
+			  "the copy of volume %s here is not complete, and cannot be used",
+			  volume->name);
 	if (!param_optional_flag(q, "accept_data_loss"))
 		fail_with_data_loss_warning(pair, status->complete_us);
 	return start_become_source_job(q, volume->id, false);
@@ -485,29 +518,32 @@ json_t *handle_pair_switch(struct request_context *q)
 	enum pair_state state = get_pair_status(q, volume->id)->state;
 	bool accept = param_optional_flag(q, "accept_data_loss");
 
-	if (state == PAIR_STATE_ACTIVE && !pair->source && !accept && !is_remote_site_connected(q, pair))
-		state = PAIR_STATE_CUT; /* who accepts a loss has it asked first, if it is there */
+	if (state == PAIR_STATE_ACTIVE && !pair->source && !accept &&
+	    !is_remote_site_connected(q, pair))
+		/* with accept_data_loss, a graceful switch is still tried first */
+		state = PAIR_STATE_CUT;
 	if (state == PAIR_STATE_ACTIVE || (state == PAIR_STATE_SWITCHING && !accept))
-		return config_job_apply_and_track(q, make_volume_job(q, volume->id, !pair->source), edit_begin_switch,
-				 JOB_PAIR_SWITCH);
+		return config_job_apply_and_track(q, make_volume_job(q, volume->id, !pair->source),
+						  edit_begin_switch, JOB_PAIR_SWITCH);
 	if (state == PAIR_STATE_SPLIT)
 		fail_exit("busy",
-		       "volume %s was written at both sites. First decide which data are kept: "
-		       "holdfast volume heal %s --keep SITE",
-		       volume->name, volume->name);
+			  "volume %s was written at both sites. First decide which data are kept: "
+			  "holdfast volume heal %s --keep SITE",
+			  volume->name, volume->name);
 	if (state == PAIR_STATE_IDLE)
-		fail_exit("busy",
-		       "volume %s is copied at snapshots only. First have it copied all the time: "
-		       "holdfast volume pair %s --mode Async",
-		       volume->name, volume->name);
+		fail_exit(
+			"busy",
+			"volume %s is copied at snapshots only. First have it copied all the time: "
+			"holdfast volume pair %s --mode Async",
+			volume->name, volume->name);
 	if (pair->source)
 		fail_exit("target-down",
-		       "site %s does not have all data of volume %s: see 'holdfast volume list'",
-		       pair->site, volume->name);
+			  "site %s does not have all data of volume %s: see 'holdfast volume list'",
+			  pair->site, volume->name);
 	return check_and_force_takeover(q, volume, pair);
 }
 
-/* It may have waited for its turn: what holdfastd has seen has to be so still (rule Y7). */
+/* The job may have been queued, so the conditions that holdfastd saw are checked again (Y7). */
 static void edit_automatic_takeover(struct config_job *change, struct config *config)
 {
 	const struct pair_config *pair = find_pair_or_fail(change, config);
@@ -515,28 +551,31 @@ static void edit_automatic_takeover(struct config_job *change, struct config *co
 
 	if (!pair->source && !status->consistent)
 		fail_exit("data-loss", "volume %s is not taken over: the copy here is not complete",
-		       change->object);
-	if (!pair->source && (pair_state_has_link(status->state) || is_remote_site_connected(change->q, pair)))
+			  change->object);
+	if (!pair->source &&
+	    (pair_state_has_link(status->state) || is_remote_site_connected(change->q, pair)))
 		fail_exit("in-use", "volume %s is not taken over: site %s is back", change->object,
-		       pair->site);
+			  pair->site);
 	edit_become_source(change, config);
 }
 
-/* The same two, as orders of holdfastd. */
+/* The switch and the takeover, as internal jobs of holdfastd. */
 json_t *handle_pair_auto_switch(struct request_context *q)
 {
-	return config_job_apply_and_track(q, make_volume_job(q, q->id, param_optional_flag(q, "here")), edit_begin_switch,
-			 JOB_PAIR_SWITCH);
+	return config_job_apply_and_track(q,
+					  make_volume_job(q, q->id, param_optional_flag(q, "here")),
+					  edit_begin_switch, JOB_PAIR_SWITCH);
 }
 
 json_t *handle_pair_auto_takeover(struct request_context *q)
 {
-	return config_job_apply_and_track(q, make_volume_job(q, q->id, 1), edit_automatic_takeover, JOB_PAIR_SWITCH);
+	return config_job_apply_and_track(q, make_volume_job(q, q->id, 1), edit_automatic_takeover,
+					  JOB_PAIR_SWITCH);
 }
 
-/* ---- after a split ---- */
+/* ---- after a split brain ---- */
 
-/* This site gives up its data of a split; the other site decides when it hears that. */
+/* This site gives up its data. The other site decides when it learns of that. */
 static void edit_discard_local_data(struct config_job *change, struct config *config)
 {
 	struct pair_config *pair = pair_find_by_volume_id(config, change->id);
@@ -545,21 +584,24 @@ static void edit_discard_local_data(struct config_job *change, struct config *co
 		pair->resigns = true;
 }
 
-json_t *pair_resolve_split_brain(struct request_context *q, const struct volume_config *volume, bool ours)
+json_t *pair_resolve_split_brain(struct request_context *q, const struct volume_config *volume,
+				 bool ours)
 {
 	if (get_pair_status(q, volume->id)->state != PAIR_STATE_SPLIT)
 		fail_exit("nothing-to-do", "volume %s was not written at two sites", volume->name);
 	if (ours)
 		return start_become_source_job(q, volume->id, true);
 	if (!volume->thin && !param_optional_flag(q, "accept_data_loss"))
-		fail_exit("data-loss",
-		       "no snapshot can be kept of the data that are overwritten: volume %s is not "
-		       "thin. To accept that: --accept-data-loss",
-		       volume->name);
-	return config_job_apply_and_track(q, make_volume_job(q, volume->id, PAIR_VALUE_HEAL), edit_discard_local_data, JOB_PAIR_MODIFY);
+		fail_exit(
+			"data-loss",
+			"no snapshot can be kept of the data that are overwritten: volume %s is not "
+			"thin. To accept that: --accept-data-loss",
+			volume->name);
+	return config_job_apply_and_track(q, make_volume_job(q, volume->id, PAIR_VALUE_HEAL),
+					  edit_discard_local_data, JOB_PAIR_MODIFY);
 }
 
-/* ---- at snapshots ---- */
+/* ---- replication at snapshots ---- */
 
 static void edit_request_snapshot_sync(struct config_job *change, struct config *config)
 {
@@ -579,7 +621,10 @@ void pair_replicate_snapshot(struct request_context *q, uint32_t id, const char 
 	config_job_apply(q, &(struct config_job){.id = id}, edit_request_snapshot_sync);
 }
 
-/* SnapshotsOnly: the other site has all data of the snapshot `refresh`, and is to keep them. */
+/*
+ * In mode SnapshotsOnly: the other site has all data of the snapshot `refresh`, and should now keep
+ * it.
+ */
 void pair_edit_snapshot_synced(struct config_job *change, struct config *config)
 {
 	struct pair_config *pair = pair_find_by_volume_id(config, change->id);
@@ -590,9 +635,9 @@ void pair_edit_snapshot_synced(struct config_job *change, struct config *config)
 	pair->refresh = NULL;
 }
 
-/* ---- what holdfastd orders when it has heard the other site ---- */
+/* ---- jobs that holdfastd starts in response to the other site ---- */
 
-/* The key of the pair was used: binds the pair to the site that says so first. */
+/* Binds the pair to the first site that reports having used its key. */
 void pair_edit_bind_to_site(struct config_job *change, struct config *config)
 {
 	struct pair_config *pair = pair_find_by_volume_id(config, change->id);
@@ -605,7 +650,10 @@ void pair_edit_bind_to_site(struct config_job *change, struct config *config)
 	pair->remote_id = (uint32_t)field_get_int(p, "id");
 }
 
-/* The volume stays as it is: a copy that nobody asked for stays unused. */
+/*
+ * The volume itself is unchanged, so a replica stays unused until an administrator decides
+ * otherwise.
+ */
 void pair_edit_drop_ended(struct config_job *change, struct config *config)
 {
 	struct pair_config *pair = pair_find_by_volume_id(config, change->id);
@@ -615,7 +663,7 @@ void pair_edit_drop_ended(struct config_job *change, struct config *config)
 	CONFIG_LIST_REMOVE(config->pairs, config->n_pairs, pair);
 }
 
-/* The volume did not change sites in time: the switch is given up. */
+/* The volume did not change sites in time. */
 void pair_edit_abort_switch(struct config_job *change, struct config *config)
 {
 	struct pair_config *pair = pair_find_by_volume_id(config, change->id);
@@ -631,20 +679,23 @@ void pair_edit_advance_switch(struct config_job *change, struct config *config)
 	struct pair_config *pair = pair_find_by_volume_id(config, change->id);
 	const json_t *p = change->q->parameters;
 	struct pair_remote_state theirs = {.term = {.number = (uint64_t)field_get_int(p, "term"),
-					    .source = field_get_bool(p, "source"),
-					    .overrides = field_get_bool(p, "over")}};
+						    .source = field_get_bool(p, "source"),
+						    .overrides = field_get_bool(p, "over")}};
 	enum pair_step step = (enum pair_step)field_get_int(p, "step");
 	struct pair_local_state local;
 
 	if (!pair || pair->term != (uint64_t)field_get_int(p, "from") ||
 	    pair->until_s != (uint64_t)field_get_int(p, "until"))
-		return; /* somebody has decided something else meanwhile */
+		return; /* the pair has changed since the step was computed */
 	local = pair_state_from_config(pair);
 	pair_apply_step(&local, &theirs, step);
 	store_pair_term(config, pair, &local);
 }
 
-/* Both copies are the same again: the marks of a forced takeover or a heal are cleared. */
+/*
+ * The replicas are identical again, so the flags of a forced takeover or a split-brain recovery are
+ * cleared.
+ */
 void pair_edit_clear_recovery_flags(struct config_job *change, struct config *config)
 {
 	struct pair_config *pair = pair_find_by_volume_id(config, change->id);
@@ -665,7 +716,7 @@ void pair_edit_adopt_remote_mode(struct config_job *change, struct config *confi
 	pair->changes = (uint64_t)field_get_int(p, "changes");
 }
 
-/* ---- how it is shown ---- */
+/* ---- status ---- */
 
 static const char *const pair_state_names[PAIR_STATE_COUNT_] = {
 	[PAIR_STATE_NONE] = "cut",
@@ -683,10 +734,10 @@ static const char *const pair_state_names[PAIR_STATE_COUNT_] = {
 	[PAIR_STATE_BROKEN] = "broken",
 };
 
-/* Why the pair is in this state, and what to do; "": nothing. */
+/* Explains the pair's state and what to do about it; "" if there is nothing to say. */
 static void describe_pair_state(const struct pair_config *pair, enum pair_state state,
-		    const struct pair_report *remote, const struct volume_pair_report *report,
-		    char text[static 320])
+				const struct pair_report *remote,
+				const struct volume_pair_report *report, char text[static 320])
 {
 	text[0] = '\0';
 	if (remote && pair_report_is_too_far_ahead(pair, remote))
@@ -748,7 +799,7 @@ json_t *pair_status_json_for_volume(const struct request_context *q, uint8_t vol
 		.message = *message ? message : NULL, .notes = pair->notes ? pair->notes : "");
 }
 
-/* `value` of a PairSwitch is not 0 if this site is to have the volume. */
+/* For PairSwitch, `value` is nonzero if this site should become the source. */
 struct job_progress pair_job_progress(const struct request_context *q, const struct job *job)
 {
 	const struct pair_config *pair = pair_find_by_volume_id(q->config, job->id);
@@ -758,16 +809,18 @@ struct job_progress pair_job_progress(const struct request_context *q, const str
 		return job_progress_failed("the pair was ended meanwhile");
 	if (job->kind == JOB_PAIR_COMPLETE)
 		return job_progress_make((remote && !remote->waiting) ||
-				      clock_wall_us() > job->began_wall_us + BIND_TIMEOUT_US,
-			      0);
+						 clock_wall_us() >
+							 job->began_wall_us + BIND_TIMEOUT_US,
+					 0);
 	if (job->kind == JOB_PAIR_MODIFY)
 		return job_progress_make(job->value != PAIR_VALUE_HEAL ||
-				      get_pair_status(q, job->id)->state != PAIR_STATE_SPLIT,
-			      0);
+						 get_pair_status(q, job->id)->state !=
+							 PAIR_STATE_SPLIT,
+					 0);
 	if (pair->source == (job->value != 0))
 		return job_progress_make(true, 0);
 	if (pair->until_s)
 		return job_progress_make(false, 0);
 	return job_progress_failed("not possible in time. It stays at %s",
-			      pair->source ? "this site" : pair->site);
+				   pair->source ? "this site" : pair->site);
 }

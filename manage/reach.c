@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Whether commands reach the other nodes. Nothing but a command would notice that TCP is closed
- * between two of them, or carries nothing: so holdfastd has the way that commands take
- * (docs/channel.md) tried again and again, and the status tells before one is needed.
+ * Checks that commands can reach the other nodes. Otherwise a blocked TCP connection between two
+ * nodes would be noticed only when a command needs it. holdfastd therefore has that path
+ * (docs/channel.md) tested periodically, and the status shows the result.
  */
 #include "manage/question.h"
 
@@ -11,14 +11,16 @@
 
 #define RETRY_DELAY_S 2
 
-/* Fills in why there is no way to the node of `word`, or "". False: nobody knows, since the channel
- * of this node does not run, which is told elsewhere. */
+/*
+ * Sets msg->text to why the node in `msg` is unreachable, or to "". Returns false if that is
+ * unknown because the local proxy is not running, which is reported elsewhere.
+ */
 static bool probe_proxy_connection(const struct config *config, struct manager_msg *msg)
 {
 	char errmsg[VARLINK_HOST_ERROR_SIZE] = "it gives no answer";
 	struct varlink_client *client = NULL;
-	int r = varlink_client_connect_host(config->socket_path, config->nodes[msg->id].name, errmsg,
-					&client);
+	int r = varlink_client_connect_host(config->socket_path, config->nodes[msg->id].name,
+					    errmsg, &client);
 
 	(void)varlink_client_free(client);
 	(void)snprintf(msg->text, sizeof msg->text, "%.63s", r < 0 ? errmsg : "");
@@ -31,7 +33,7 @@ static void check_and_report_peer(const struct request_context *q, uint8_t node)
 	bool known = probe_proxy_connection(q->config, &msg);
 
 	if (known && *msg.text && !*q->shm->nodes[node].command_error) {
-		(void)sleep(RETRY_DELAY_S); /* one failure may be chance */
+		(void)sleep(RETRY_DELAY_S); /* a single failure may be transient */
 		known = probe_proxy_connection(q->config, &msg);
 	}
 	if (known)

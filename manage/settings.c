@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* GetConfig and GetSettings: what the file says of all and of single objects, with defaults. */
+/*
+ * The methods GetConfig and GetSettings: the whole configuration or single objects, including
+ * defaults.
+ */
 #include "manage/question.h"
 
 #include "report/kind.h"
@@ -7,19 +10,22 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Of one object; NULL: of all. */
-static json_t *config_text_to_json(const struct request_context *q, const struct object_type *kind, const char *object)
+/* Prints one object, or the whole configuration if `object` is NULL. */
+static json_t *config_text_to_json(const struct request_context *q, const struct object_type *kind,
+				   const char *object)
 {
 	struct config_printer printer = {.config = q->config, .hide_secrets = !q->admin};
-	_cleanup_free_ char *text = object ? config_print_with_options(&printer, kind->section, object)
-					   : config_print_with_options(&printer, CONFIG_FILE, q->config);
+	_cleanup_free_ char *text =
+		object ? config_print_with_options(&printer, kind->section, object)
+		       : config_print_with_options(&printer, CONFIG_FILE, q->config);
 
 	return text ? status_string_to_json(text) : NULL;
 }
 
 json_t *handle_get_config(struct request_context *q)
 {
-	return json_pack("{s:b, s:o}", "hidden", !q->admin, "text", config_text_to_json(q, NULL, NULL));
+	return json_pack("{s:b, s:o}", "hidden", !q->admin, "text",
+			 config_text_to_json(q, NULL, NULL));
 }
 
 json_t *handle_get_settings(struct request_context *q)
@@ -30,12 +36,13 @@ json_t *handle_get_settings(struct request_context *q)
 
 	if (!kind)
 		fail_exit_invalid_param("kind");
-	name = kind->error ? name : NULL; /* such a kind has only one object */
+	name = kind->error ? name : NULL; /* such a type has only one object */
 	for (size_t i = 0; (object = config_get_object(q->config, kind->section, i)); i++)
-		if (!name || strcmp(object, name) == 0) /* each begins with its name */
-			(void)json_array_append_new(objects,
-						    json_pack("{s:s, s:o}", "name", object, "text",
-							      config_text_to_json(q, kind, object)));
+		/* each object's struct begins with its name */
+		if (!name || strcmp(object, name) == 0)
+			(void)json_array_append_new(
+				objects, json_pack("{s:s, s:o}", "name", object, "text",
+						   config_text_to_json(q, kind, object)));
 	if (name && json_array_size(objects) == 0)
 		fail_exit_no_such_object(kind->name, name);
 	return json_pack("{s:o}", "objects", objects);

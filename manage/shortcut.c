@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The shortcut to the status (docs/manager.md): a socket of the manager's own, at which holdfastd
- * notices no client. Whoever connects and may view gets the reply of GetStatus; nothing is read
- * from him. In all other cases the connection ends without a whole reply, and the client asks
- * holdfastd.
+ * The status fast path (docs/manager.md): a socket of the manager that serves clients without
+ * involving holdfastd. A client with read access gets the reply of GetStatus as soon as it
+ * connects; nothing is read from it. In any other case the connection closes without a complete
+ * reply, and the client falls back to holdfastd.
  */
 #include "manage/question.h"
 
@@ -14,13 +14,13 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#define PROCESSES_MAX 4 /* at a time; other clients wait to be accepted */
-#define PROCESS_TIMEOUT_S	  1 /* of each: its client has given up by then */
+#define PROCESSES_MAX	  4 /* further clients wait to be accepted */
+#define PROCESS_TIMEOUT_S 1 /* the client has given up by then */
 
 static struct varlink_listener listener = {.fd = -1};
-static bool listen_attempted; /* to listen */
+static bool listen_attempted;
 
-/* Of each process a pipe, which ends with it. */
+/* One pipe per child process, which closes when the child exits. */
 static struct pollfd processes[PROCESSES_MAX];
 static size_t n_processes;
 
@@ -41,11 +41,12 @@ void status_socket_open(const struct request_context *q)
 	listen_attempted = true;
 	r = varlink_status_address(q->config->socket_path, &address);
 	if (r >= 0) {
-		(void)unlink(address.sun_path); /* a former manager may be frozen with it */
+		(void)unlink(address.sun_path); /* a frozen previous manager may still have it */
 		r = varlink_listener_open(&listener, address.sun_path);
 	}
 	if (r < 0)
-		log_notice("cannot listen on %s" VARLINK_STATUS_SUFFIX ": %s. holdfast status still works, "
+		log_notice("cannot listen on %s" VARLINK_STATUS_SUFFIX
+			   ": %s. holdfast status still works, "
 			   "but takes more time of holdfastd",
 			   q->config->socket_path, strerror(-r));
 }
@@ -81,13 +82,14 @@ static void accept_status_client(struct request_context *q)
 	int exit_pipe[2];
 
 	if (client < 0 && errno != EAGAIN && errno != ECONNABORTED && errno != EINTR) {
-		status_socket_close(); /* out of descriptors or memory: poll() would never wait again */
+		/* out of descriptors or memory: poll() would never wait again */
+		status_socket_close();
 		listen_attempted = false;
 	}
 	if (client < 0)
 		return;
-	if (varlink_read_peer_creds(client, state_copy_access_groups(), &peer) >= 0 && peer.access >= VARLINK_ACCESS_VIEW &&
-	    pipe(exit_pipe) == 0) {
+	if (varlink_read_peer_creds(client, state_copy_access_groups(), &peer) >= 0 &&
+	    peer.access >= VARLINK_ACCESS_VIEW && pipe(exit_pipe) == 0) {
 		state_copy_preload_config(q);
 		processes[n_processes++] = (struct pollfd){.fd = exit_pipe[0]};
 		if (fork() == 0)

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Other clusters, as they are written into the configuration and shown (docs/volumes.md, Y1). What
- * needs the cluster key, or the other site, is done in agent/api/site.c. */
+/*
+ * Adds other sites to the configuration, removes them, and shows their status (docs/volumes.md,
+ * Y1). The steps that need the cluster key or the other site are in agent/api/site.c.
+ */
 #include "manage/order.h"
 
 #include "util/clock.h"
@@ -12,7 +14,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* The one that the order is about; NULL: there is none. */
+/* Returns the job's site, or NULL. */
 static struct site_config *find_job_site(const struct config_job *job, struct config *config)
 {
 	int i = site_find_by_id(config, job->id);
@@ -20,7 +22,8 @@ static struct site_config *find_job_site(const struct config_job *job, struct co
 	return i < 0 ? NULL : &config->sites[i];
 }
 
-static unsigned int count_pairs_with_site(const struct config *config, const struct site_config *site)
+static unsigned int count_pairs_with_site(const struct config *config,
+					  const struct site_config *site)
 {
 	unsigned int n = 0;
 
@@ -29,7 +32,7 @@ static unsigned int count_pairs_with_site(const struct config *config, const str
 	return n;
 }
 
-/* The one of the order, or a new one; keys that nobody can use any more give up their places. */
+/* Before adding a site, removes the entries of expired pairing keys. */
 static struct site_config *find_or_add_site(struct config_job *job, struct config *config)
 {
 	int at = site_find_by_id(config, job->id);
@@ -42,19 +45,20 @@ static struct site_config *find_or_add_site(struct config_job *job, struct confi
 			CONFIG_LIST_REMOVE(config->sites, config->n_sites, &config->sites[i]);
 	if (config->n_sites == SITES_MAX)
 		fail_exit("busy",
-		       "another site was paired just now, and the cluster can have no more");
+			  "another site was paired just now, and the cluster can have no more");
 	site = &config->sites[config->n_sites++];
 	*site = (struct site_config){.line = 1, .id = config_job_allocate_id(config)};
 	job->id = site->id;
 	return site;
 }
 
-/* ---- what a site says of itself ---- */
+/* ---- a site's description of itself ---- */
 
-/* False: they are none. */
+/* Returns false if the addresses are missing or invalid. */
 static bool parse_site_addresses(const json_t *msg, struct site_config *site)
 {
-	static char *addresses[SITE_ADDRESSES_MAX + 1]; /* until the order is made into text */
+	/* must live until the configuration is printed */
+	static char *addresses[SITE_ADDRESSES_MAX + 1];
 	const json_t *port = json_object_get(msg, "port"),
 		     *list = json_object_get(msg, "addresses");
 	struct sockaddr_storage place;
@@ -76,16 +80,18 @@ static bool parse_site_addresses(const json_t *msg, struct site_config *site)
 	return true;
 }
 
-/* Name, addresses, port and uuid. */
-static void parse_site_identity(struct config_job *job, const struct config *config, struct site_config *site)
+/* Sets the name, addresses, port and UUID. */
+static void parse_site_identity(struct config_job *job, const struct config *config,
+				struct site_config *site)
 {
 	const json_t *msg = job->q->parameters;
 	const char *name = field_get_string(msg, "name"), *uuid = field_get_string(msg, "uuid");
 	int same;
 
-	if (parse_object_name(name) < 0 || !site_is_valid_uuid(uuid) || !parse_site_addresses(msg, site))
+	if (parse_object_name(name) < 0 || !site_is_valid_uuid(uuid) ||
+	    !parse_site_addresses(msg, site))
 		fail_exit("bad-value", "the answer of the other cluster cannot be read. Do both "
-				    "have the same version of Holdfast?");
+				       "have the same version of Holdfast?");
 	same = config_find_object(config, CONFIG_SITE, name);
 	if (same >= 0 && &config->sites[same] != site)
 		(void)snprintf(site->name, sizeof site->name, "%.20s-%" PRIu32, name, site->id);
@@ -94,14 +100,14 @@ static void parse_site_identity(struct config_job *job, const struct config *con
 	site->cluster_uuid = (char *)(uintptr_t)uuid;
 }
 
-/* The key was used, or the other cluster has moved. */
+/* Applies when the pairing key was used, or the other cluster's addresses have changed. */
 void site_edit_update_identity(struct config_job *job, struct config *config)
 {
 	struct site_config *site = find_job_site(job, config);
 	char *encrypted = config_job_string_param(job, "secret");
 
 	if (!site || (encrypted && site->cluster_uuid))
-		return; /* another node was first */
+		return; /* another node has done it already */
 	if (encrypted) {
 		site->secret = encrypted;
 		site->key_until_s = 0;
@@ -125,29 +131,30 @@ void site_edit_replace_secret(struct config_job *job, struct config *config)
 static void check_pairing_permission(const struct request_context *q)
 {
 	if (!q->admin && !q->config->site.operators_pair)
-		fail_exit("not-ready",
-		       "only an administrator may pair sites, because a paired site can become "
-		       "root here. As root: holdfast site pair. To let operators and storage "
-		       "clients do it, set accept_pairing_by_operators = true in the section site "
-		       "of holdfast.conf");
+		fail_exit(
+			"not-ready",
+			"only an administrator may pair sites, because a paired site can become "
+			"root here. As root: holdfast site pair. To let operators and storage "
+			"clients do it, set accept_pairing_by_operators = true in the section site "
+			"of holdfast.conf");
 }
 
-/* This cluster has an address for sites, and room for one more. */
+/* Fails unless this cluster has a site address and can have one more site. */
 static void check_can_add_site(const struct config *config)
 {
 	unsigned int n = 0;
 
 	if (!config->site.address)
 		fail_exit("not-ready",
-		       "this cluster has no address for other sites. Add to holdfast.conf, and "
-		       "apply it: site = { address = \"ADDRESS\"; };");
+			  "this cluster has no address for other sites. Add to holdfast.conf, and "
+			  "apply it: site = { address = \"ADDRESS\"; };");
 	for (uint8_t i = 0; i < config->n_sites; i++)
 		n += site_is_paired_or_pending(&config->sites[i], clock_wall_us());
 	if (n == SITES_MAX)
 		fail_exit_with_error("TooMany", json_pack("{s:i}", "limit", SITES_MAX));
 }
 
-/* The site is there from now on, and waits for who has the key. */
+/* Adds a site entry that waits for a cluster to use its key. */
 static void edit_offer_site(struct config_job *job, struct config *config)
 {
 	struct site_config *site = find_or_add_site(job, config);
@@ -182,7 +189,10 @@ static _Noreturn void fail_key_rejected(const char *reason)
 	fail_exit_with_error("KeyRefused", json_pack("{s:s}", "reason", reason));
 }
 
-/* As far as that can be known here. Then holdfastd shows the key to the other site. */
+/*
+ * Validates the key as far as that is possible locally. holdfastd then presents it to the other
+ * site.
+ */
 json_t *handle_site_check_key(struct request_context *q)
 {
 	const struct config *config = q->config;
@@ -202,12 +212,12 @@ json_t *handle_site_check_key(struct request_context *q)
 	for (uint8_t i = 0; i < config->n_sites; i++)
 		if (strcmp(config->sites[i].cluster_uuid ?: "", msg.key.cluster) == 0)
 			fail_exit("exists", "this cluster is paired with %s already",
-			       config->sites[i].name);
+				  config->sites[i].name);
 	check_can_add_site(config);
 	agent_conn_return_validated(msg);
 }
 
-/* The other site has not taken the key. */
+/* The other site has not accepted the key. */
 json_t *handle_site_pairing_failed(struct request_context *q)
 {
 	const json_t *talk = param_get(q, "talk");
@@ -218,11 +228,13 @@ json_t *handle_site_pairing_failed(struct request_context *q)
 		fail_key_rejected("used");
 	if (*field_get_string(answer, "reason"))
 		fail_key_rejected(field_get_string(answer, "reason"));
-	fail_exit("target-down", "cannot reach the other site at %s: %s", param_required_string(q, "address"),
-	       *error ? error : "it refuses");
+	fail_exit("target-down", "cannot reach the other site at %s: %s",
+		  param_required_string(q, "address"), *error ? error : "it refuses");
 }
 
-/* The site is paired: here at once, and there with the first word of this cluster. */
+/*
+ * The pairing takes effect here at once, and at the other site with this cluster's first message.
+ */
 static void edit_complete_pairing(struct config_job *job, struct config *config)
 {
 	struct site_config *site = find_or_add_site(job, config);
@@ -236,7 +248,8 @@ static void edit_complete_pairing(struct config_job *job, struct config *config)
 
 json_t *handle_site_complete(struct request_context *q)
 {
-	return config_job_apply_and_track(q, (struct config_job){0}, edit_complete_pairing, JOB_SITE_COMPLETE);
+	return config_job_apply_and_track(q, (struct config_job){0}, edit_complete_pairing,
+					  JOB_SITE_COMPLETE);
 }
 
 static void edit_remove_site(struct config_job *job, struct config *config)
@@ -244,33 +257,36 @@ static void edit_remove_site(struct config_job *job, struct config *config)
 	struct site_config *site = find_job_site(job, config);
 
 	if (!site)
-		return; /* it has gone already */
+		return; /* already removed */
 	if (count_pairs_with_site(config, site) > 0)
 		fail_exit("paired",
-		       "volumes are paired with site %s. To end their pairs: holdfast "
-		       "volume unpair NAME",
-		       site->name);
+			  "volumes are paired with site %s. To end their pairs: holdfast "
+			  "volume unpair NAME",
+			  site->name);
 	memcpy(job->object, site->name, NAME_SIZE);
 	CONFIG_LIST_REMOVE(config->sites, config->n_sites, site);
 }
 
-/* By its name, or its number. */
+/* The site is given by name or by ID. */
 json_t *handle_site_remove(struct request_context *q)
 {
 	const char *name = param_required_string(q, "site");
 	uint64_t id;
-	int i = parse_u64(name, 1, UINT32_MAX, &id) < 0 ? config_find_object(q->config, CONFIG_SITE, name)
-							: site_find_by_id(q->config, (uint32_t)id);
+	int i = parse_u64(name, 1, UINT32_MAX, &id) < 0
+			? config_find_object(q->config, CONFIG_SITE, name)
+			: site_find_by_id(q->config, (uint32_t)id);
 
 	if (i < 0)
 		fail_exit_with_error("NoSuchSite", json_pack("{s:s}", "site", name));
-	return config_job_apply_and_track(q, (struct config_job){.id = q->config->sites[i].id}, edit_remove_site, JOB_SITE_REMOVE);
+	return config_job_apply_and_track(q, (struct config_job){.id = q->config->sites[i].id},
+					  edit_remove_site, JOB_SITE_REMOVE);
 }
 
 /* ---- SiteList ---- */
 
-static const char *describe_site_state(const struct site_config *site, const struct remote_site_state *remote,
-			    ha_time now, char message[static 320])
+static const char *describe_site_state(const struct site_config *site,
+				       const struct remote_site_state *remote, ha_time now,
+				       char message[static 320])
 {
 	message[0] = '\0';
 	if (!site->cluster_uuid) {

@@ -1,17 +1,20 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* VolumeSnapshots: each node tells of its own copies, and is asked for them (docs/volumes.md). */
+/*
+ * The method VolumeSnapshots. Each node knows only the snapshots of its own replicas, so all of
+ * them are queried (docs/volumes.md).
+ */
 #include "manage/question.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define QUERY_TIMEOUT_US (5 * USEC_PER_SEC) /* for what an agent answers from memory */
+#define QUERY_TIMEOUT_US (5 * USEC_PER_SEC) /* the reply comes from the peer's memory */
 
 struct snapshot_listing {
 	const struct config *config;
-	const char *volume; /* NULL: all */
-	json_t *found;	    /* "7/monday": the snapshot, with all nodes that have it */
+	const char *volume; /* NULL: all volumes */
+	json_t *found;	    /* by keys like "7/monday": each snapshot with the nodes that have it */
 	node_mask missing;
 };
 
@@ -24,9 +27,9 @@ static void merge_snapshot(json_t *found, json_t *snapshot)
 	(void)snprintf(key, sizeof key, "%" JSON_INTEGER_FORMAT "/%s",
 		       field_get_int(snapshot, "id"), field_get_string(snapshot, "name"));
 	existing = json_object_get(found, key);
-	if (existing &&
-	    llabs(field_get_int(existing, "created_wall_us") - created) > VOLUME_SNAPSHOT_APART_US) {
-		key[strcspn(key, "/")] = '+'; /* the other one of that name */
+	if (existing && llabs(field_get_int(existing, "created_wall_us") - created) >
+				VOLUME_SNAPSHOT_APART_US) {
+		key[strcspn(key, "/")] = '+'; /* a different snapshot with the same name */
 		existing = NULL;
 	}
 	if (existing)
@@ -36,7 +39,6 @@ static void merge_snapshot(json_t *found, json_t *snapshot)
 		(void)json_object_set(found, key, snapshot);
 }
 
-/* Those of the copies on this node. */
 static json_t *list_local_snapshots(const struct request_context *q)
 {
 	json_t *list = json_array();
@@ -61,7 +63,7 @@ static json_t *list_local_snapshots(const struct request_context *q)
 	return json_pack("{s:o, s:[]}", "snapshots", list, "missing");
 }
 
-/* The same of any node; NULL: it does not answer. */
+/* Returns NULL if the node does not reply. */
 static json_t *fetch_node_snapshots(const struct request_context *q, uint8_t node)
 {
 	char error[VARLINK_HOST_ERROR_SIZE];
@@ -72,21 +74,21 @@ static json_t *fetch_node_snapshots(const struct request_context *q, uint8_t nod
 		return list_local_snapshots(q);
 	if (!q->health->nodes[node].member ||
 	    varlink_client_connect_host(q->config->socket_path, q->config->nodes[node].name, error,
-				    &client) < 0 ||
-	    varlink_client_call(client, "VolumeSnapshots", json_pack("{s:b}", "own", 1), QUERY_TIMEOUT_US,
-			    &reply) < 0)
+					&client) < 0 ||
+	    varlink_client_call(client, "VolumeSnapshots", json_pack("{s:b}", "own", 1),
+				QUERY_TIMEOUT_US, &reply) < 0)
 		reply = NULL;
 	(void)varlink_client_free(client);
 	return reply;
 }
 
-static bool is_volume_requested(const struct snapshot_listing *l, const struct volume_config *volume)
+static bool is_volume_requested(const struct snapshot_listing *l,
+				const struct volume_config *volume)
 {
 	return volume->thin && !volume->purged_s &&
 	       (!l->volume || strcmp(l->volume, volume->name) == 0);
 }
 
-/* Nodes with copies of what was asked for. */
 static node_mask nodes_with_requested_volumes(const struct snapshot_listing *l)
 {
 	node_mask mask = 0;
@@ -109,15 +111,16 @@ static void merge_node_reply(struct snapshot_listing *l, uint8_t node, json_t *r
 			merge_snapshot(l->found, snapshot);
 }
 
-/* Without a copy that was asked, "there are none" would be a guess. */
-static void fail_if_no_replica_replied(const struct snapshot_listing *l, const struct volume_config *volume)
+/* If no replica has replied, an empty list would be a guess. */
+static void fail_if_no_replica_replied(const struct snapshot_listing *l,
+				       const struct volume_config *volume)
 {
 	for (uint8_t k = 0; k < volume->n_nodes; k++)
 		if (!node_mask_has(l->missing, volume->nodes[k]))
 			return;
 	fail_exit("target-down",
-	       "no node with a copy of volume %s can be reached, so its snapshots are not known",
-	       volume->name);
+		  "no node with a copy of volume %s can be reached, so its snapshots are not known",
+		  volume->name);
 }
 
 json_t *handle_volume_snapshots(struct request_context *q)

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* GetStatus and RatioGet. The rows of the status are made in objects.c and volumes.c. */
+/*
+ * The methods GetStatus and RatioGet. The list entries are built in manage/objects.c and
+ * manage/volumes.c.
+ */
 #include "manage/question.h"
 
 #include "util/clock.h"
@@ -39,25 +42,26 @@ static json_t *bpf_status_to_json(const struct shm_bpf *kernel)
 				  (json_int_t)p->verified, "load_us", (json_int_t)p->load_us));
 	}
 	for (uint8_t i = 0; i < kernel->n_problems; i++)
-		(void)json_array_append_new(problems,
-					    json_pack("{s:s, s:o}", "interface",
-						      kernel->problems[i].interface, "reason",
-						      status_string_to_json(kernel->problems[i].text)));
+		(void)json_array_append_new(
+			problems,
+			json_pack("{s:s, s:o}", "interface", kernel->problems[i].interface,
+				  "reason", status_string_to_json(kernel->problems[i].text)));
 	return status_json(kernel,
 			   .state = kernel->on	      ? "on"
 				    : kernel->refused ? "refused"
 						      : "off",
-			   .reason = null_if_empty(kernel->reason), .interfaces = kernel->interfaces,
-			   .unenforced = problems, .lease_valid = kernel->lease_valid,
+			   .reason = null_if_empty(kernel->reason),
+			   .interfaces = kernel->interfaces, .unenforced = problems,
+			   .lease_valid = kernel->lease_valid,
 			   .counters = counters_to_json(&kernel->counts), .programs = programs);
 }
 
 static json_t *watchdog_to_json(const struct shm_watchdog *w)
 {
-	const char *state = !*w->device ? "off"
+	const char *state = !*w->device	  ? "off"
 			    : w->expiring ? "silent"
-			    : w->armed	? "armed"
-					: "refused";
+			    : w->armed	  ? "armed"
+					  : "refused";
 
 	return status_json(watchdog, .state = state, .device = null_if_empty(w->device),
 			   .identity = null_if_empty(w->identity), .timeout_us = w->timeout_us,
@@ -82,8 +86,10 @@ static json_t *warnings_to_json(const struct status_shm *shm, const struct healt
 
 /* ---- the cluster ---- */
 
-/* Normal: all is well; Caution: works, but not as it should; Error: a service is down; Suspend: it
- * may be down, but nothing is done about it. */
+/*
+ * Normal: healthy. Caution: degraded. Error: a service is down. Suspend: maintenance mode, in which
+ * a service may be down without any recovery.
+ */
 static const char *cluster_status_name(enum health_level level, const struct health_input *facts)
 {
 	if (!facts->quorate || !facts->lease_valid)
@@ -117,8 +123,8 @@ static json_t *view_to_json(const struct config *config, const struct view *view
 static json_t *arbiters_to_json(const struct request_context *q)
 {
 	static const char *const state_names[] = {[ARBITER_UNKNOWN] = "Unknown",
-					    [ARBITER_REACHABLE] = "Normal",
-					    [ARBITER_UNREACHABLE] = "Error"};
+						  [ARBITER_REACHABLE] = "Normal",
+						  [ARBITER_UNREACHABLE] = "Error"};
 	json_t *arbiters = json_array();
 	const struct arbiter_info *all = q->shm->arbiters;
 
@@ -132,13 +138,14 @@ static json_t *arbiters_to_json(const struct request_context *q)
 	return arbiters;
 }
 
-/* null: there is none. */
+/* Returns JSON null if there is no quorum disk. */
 static json_t *qdisk_to_json(const struct request_context *q)
 {
-	static const char *const state_names[QDISK_STATE_COUNT_] = {[QDISK_STATE_STARTING] = "Unknown",
-							     [QDISK_STATE_OK] = "Normal",
-							     [QDISK_STATE_LOST] = "Error",
-							     [QDISK_STATE_SLOT_CONFLICT] = "Error"};
+	static const char *const state_names[QDISK_STATE_COUNT_] = {
+		[QDISK_STATE_STARTING] = "Unknown",
+		[QDISK_STATE_OK] = "Normal",
+		[QDISK_STATE_LOST] = "Error",
+		[QDISK_STATE_SLOT_CONFLICT] = "Error"};
 	const struct quorum_disk_config *disk = &q->config->quorum_disk;
 	struct core_disk_info info;
 	node_mask voted_for;
@@ -149,21 +156,24 @@ static json_t *qdisk_to_json(const struct request_context *q)
 	voted_for = info.holders | (info.locked ? node_bit(q->self) : 0);
 	return status_json(
 		quorum_disk, .device = disk->device, .id = disk->id,
-		.status = state_names[q->health->disk.state], .problem = health_qdisk_problem(q->health),
+		.status = state_names[q->health->disk.state],
+		.problem = health_qdisk_problem(q->health),
 		.voted_for = status_node_names_json(q->config, voted_for), .vote = info.locked,
 		.vote_left_us = info.locked ? info.lock_left_us : 0, .timeout_us = disk->timeout_us,
-		.answered_us = info.since_success_us == UINT64_MAX ? STATUS_NONE : info.since_success_us,
+		.answered_us =
+			info.since_success_us == UINT64_MAX ? STATUS_NONE : info.since_success_us,
 		.round_us = info.round_us ? info.round_us : STATUS_NONE);
 }
 
 static uint64_t lease_left_us(const struct core_self_info *self, const struct request_context *q)
 {
-	if (self->lease_until.us == UINT64_MAX) /* alone a quorum: it needs nobody's grant */
+	/* this node alone is a quorum, and needs no grants */
+	if (self->lease_until.us == UINT64_MAX)
 		return q->config->timing.lease_us;
 	return self->lease_valid ? ha_time_since(self->lease_until, q->now) : 0;
 }
 
-/* All but the lists of objects. */
+/* Builds the status without the lists of objects. */
 static json_t *cluster_summary_to_json(const struct request_context *q)
 {
 	const struct config *config = q->config;
@@ -187,22 +197,24 @@ static json_t *cluster_summary_to_json(const struct request_context *q)
 		.mode = cluster.desired.mode == CLUSTER_SUSPENDED ? "suspended" : "running",
 		.verdict = health_to_json(&verdict), .warnings = warnings_to_json(shm, q->health),
 		.view = view_to_json(config, &self.view), .quorate = self.quorate,
-		.votes_total = self.votes_total, .votes_view = self.votes_view, .tie = self.even_split,
-		.lease_by_half = self.lease_by_even_split, .lease_valid = self.lease_valid,
-		.lease_left_us = lease_left_us(&self, q), .warm = self.startup_done,
-		.interval_us = timing->interval_us, .timeout_us = timing->timeout_us,
-		.lease_us = timing->lease_us, .stall_timeout_us = timing->stall_timeout_us,
+		.votes_total = self.votes_total, .votes_view = self.votes_view,
+		.tie = self.even_split, .lease_by_half = self.lease_by_even_split,
+		.lease_valid = self.lease_valid, .lease_left_us = lease_left_us(&self, q),
+		.warm = self.startup_done, .interval_us = timing->interval_us,
+		.timeout_us = timing->timeout_us, .lease_us = timing->lease_us,
+		.stall_timeout_us = timing->stall_timeout_us,
 		.ratio = cluster.desired.ratio > 1 ? cluster.desired.ratio : 1,
 		.ratio_left_us = cluster.ratio_left_us, .timeout_in_force_us = cluster.timeout_us,
 		.lease_in_force_us = cluster.lease_us, .config_hash = hash,
 		.config_generation = cluster.desired.config_generation,
 		.config_applied_wall_us = shm->applied_wall_us,
 		.config_pending = null_if_empty(pending),
-		.config_problem = null_if_empty(shm->config_problem), .store_ok = !self.store_failed,
-		.realtime = shm->realtime, .arbiters = arbiters_to_json(q),
-		.quorum_disk = qdisk_to_json(q), .alone = self.arbiter_quorum,
-		.memory_locked = shm->memory_locked, .fencing = status_fencing_to_json(q),
-		.watchdog = watchdog_to_json(&shm->watchdog), .kernel = bpf_status_to_json(&shm->bpf),
+		.config_problem = null_if_empty(shm->config_problem),
+		.store_ok = !self.store_failed, .realtime = shm->realtime,
+		.arbiters = arbiters_to_json(q), .quorum_disk = qdisk_to_json(q),
+		.alone = self.arbiter_quorum, .memory_locked = shm->memory_locked,
+		.fencing = status_fencing_to_json(q), .watchdog = watchdog_to_json(&shm->watchdog),
+		.kernel = bpf_status_to_json(&shm->bpf),
 		.counters = status_json(counters, .refused = counters_to_json(&shm->dropped),
 					.events_lost = shm->events_lost,
 					.loop_late_us_max = shm->late_us_max));
@@ -233,8 +245,9 @@ json_t *handle_get_status(struct request_context *q)
 		fail_exit_invalid_param("lists");
 	for (size_t i = 0; i < sizeof lists / sizeof *lists; i++)
 		if (!only || string_array_contains(only, lists[i].name))
-			(void)json_object_set_new(status, lists[i].name,
-						  status_list_to_json(q, lists[i].n, lists[i].to_json));
+			(void)json_object_set_new(
+				status, lists[i].name,
+				status_list_to_json(q, lists[i].n, lists[i].to_json));
 	return json_pack("{s:o}", "status", status);
 }
 

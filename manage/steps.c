@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * What several nodes do together about a volume, in an order: snapshots, and the end of a split
- * (docs/volumes.md, U13 and U14). Each step is asked of a node's agent by VolumeStep. Snapshots
- * that follow each other are made at once.
+ * Volume operations that several nodes execute in sequence: snapshots, and split-brain recovery
+ * (docs/volumes.md, U13 and U14). Each step is a VolumeStep call to a node's daemon. Consecutive
+ * snapshot steps run concurrently.
  */
 #include "manage/order.h"
 
@@ -17,8 +17,8 @@
 
 #define STEP_TIMEOUT_US (30 * USEC_PER_SEC)
 
-struct volume_step *volume_steps_add(struct volume_steps *steps, const char *node, enum volume_command_type what,
-		       const char *name)
+struct volume_step *volume_steps_add(struct volume_steps *steps, const char *node,
+				     enum volume_command_type what, const char *name)
 {
 	struct volume_step *step = &steps->list[steps->n++];
 
@@ -28,24 +28,24 @@ struct volume_step *volume_steps_add(struct volume_steps *steps, const char *nod
 	return step;
 }
 
-/* ---- carrying them out ---- */
+/* ---- executing steps ---- */
 
 struct step_run {
 	const char *socket;
 	uint32_t id;
-	char errmsg[256]; /* of the first failure; "": there was none */
+	char errmsg[256]; /* of the first failure; "": none */
 	bool writes_suspended;
-	struct volume_steps rollback;	    /* what takes the snapshots back */
-	json_int_t checked_wall_us; /* the snapshot of the last check was made then; 0: none was */
+	struct volume_steps rollback; /* steps that remove the snapshots again */
+	json_int_t checked_wall_us;   /* creation time of the last checked snapshot; 0: none */
 };
 
-/* A step that is under way. */
 struct running_step {
 	const struct volume_step *step;
-	struct varlink_client *client; /* NULL: it is not */
+	struct varlink_client *client; /* NULL: the step is not running */
 };
 
-static void record_step_failure(struct step_run *run, const struct running_step *b, int r, const char *text)
+static void record_step_failure(struct step_run *run, const struct running_step *b, int r,
+				const char *text)
 {
 	if (r == -EREMOTEIO && b->client)
 		text = field_get_string(varlink_client_error_parameters(b->client), "message");
@@ -61,11 +61,11 @@ static struct running_step start_remote_step(struct step_run *run, const struct 
 	int r = varlink_client_connect_host(run->socket, step->node, error, &b.client);
 
 	if (r >= 0)
-		r = varlink_client_call_more(b.client, "VolumeStep",
-					 json_pack("{s:I, s:s, s:b, s:s*}", "volume",
-						   (json_int_t)run->id, "step",
-						   volume_step_names[step->kind], "force", step->force,
-						   "name", *step->name ? step->name : NULL));
+		r = varlink_client_call_more(
+			b.client, "VolumeStep",
+			json_pack("{s:I, s:s, s:b, s:s*}", "volume", (json_int_t)run->id, "step",
+				  volume_step_names[step->kind], "force", step->force, "name",
+				  *step->name ? step->name : NULL));
 	if (r < 0) {
 		record_step_failure(run, &b, r, error);
 		b.client = varlink_client_free(b.client);
@@ -73,14 +73,14 @@ static struct running_step start_remote_step(struct step_run *run, const struct 
 	return b;
 }
 
-/* Rule U14b: either node may be the one that writes the snapshot back. */
+/* The snapshots must match, because either node may be the one that restores it (U14b). */
 static void compare_snapshot_times(struct step_run *run, const struct running_step *b)
 {
 	json_int_t before = run->checked_wall_us;
 	const json_t *snapshot;
 	json_t *reply = NULL;
 	int r = varlink_client_call(b->client, "VolumeSnapshots", json_pack("{s:b}", "own", 1),
-				STEP_TIMEOUT_US, &reply);
+				    STEP_TIMEOUT_US, &reply);
 
 	if (r < 0)
 		record_step_failure(run, b, r, "");
@@ -89,11 +89,12 @@ static void compare_snapshot_times(struct step_run *run, const struct running_st
 		    field_equals(snapshot, "name", b->step->name))
 			run->checked_wall_us = field_get_int(snapshot, "created_wall_us");
 	if (before && llabs(run->checked_wall_us - before) > VOLUME_SNAPSHOT_APART_US)
-		record_step_failure(run, b, -ENOTUNIQ,
-		     "its snapshot of this name is of another time than that of the other copy");
+		record_step_failure(
+			run, b, -ENOTUNIQ,
+			"its snapshot of this name is of another time than that of the other copy");
 }
 
-/* Waits for the end of a step, if it is under way. */
+/* Does nothing if the step is not running. */
 static void wait_for_step(struct step_run *run, struct running_step *b)
 {
 	json_t *reply = NULL;
@@ -109,18 +110,22 @@ static void wait_for_step(struct step_run *run, struct running_step *b)
 	b->client = varlink_client_free(b->client);
 	run->writes_suspended |= r >= 0 && b->step->kind == VOLUME_SUSPEND_IO;
 	if (r != -EREMOTEIO &&
-	    b->step->kind == VOLUME_SNAPSHOT) /* without an answer it may be made */
-		(void)volume_steps_add(&run->rollback, b->step->node, VOLUME_SNAPSHOT_REMOVE, b->step->name);
+	    b->step->kind == VOLUME_SNAPSHOT) /* without a reply, it may still have been created */
+		(void)volume_steps_add(&run->rollback, b->step->node, VOLUME_SNAPSHOT_REMOVE,
+				       b->step->name);
 }
 
 static void execute_steps(struct step_run *run, const struct volume_steps *steps)
 {
-	struct running_step before = {0}, b; /* the first: a snapshot that is being made */
+	struct running_step before = {0}, b; /* `before`: a snapshot step that is still running */
 
 	for (const struct volume_step *step = steps->list; step < steps->list + steps->n; step++) {
 		if (step->kind == VOLUME_RESUME_IO)
 			wait_for_step(run, &before);
-		/* a volume that is held goes on in any case; nothing else does after a failure */
+		/*
+		 * After a failure the remaining steps are skipped, but suspended writes are always
+		 * resumed.
+		 */
 		if (*run->errmsg && !(step->kind == VOLUME_RESUME_IO && run->writes_suspended) &&
 		    !(step->kind == VOLUME_SNAPSHOT && steps->allow_partial))
 			continue;
@@ -133,15 +138,18 @@ static void execute_steps(struct step_run *run, const struct volume_steps *steps
 		wait_for_step(run, &before);
 	}
 	wait_for_step(run, &before);
-	/* A snapshot that only some copies have, or that is not of one moment, is none: its name
-	 * would be taken, and somebody might rely on it. */
+	/*
+	 * Remove a snapshot that only some replicas have or that is inconsistent. It would occupy
+	 * the name, and an administrator might rely on it.
+	 */
 	while (*run->errmsg && !steps->allow_partial && run->rollback.n > 0) {
 		b = start_remote_step(run, &run->rollback.list[--run->rollback.n]);
 		wait_for_step(run, &b);
 	}
 }
 
-uint64_t volume_steps_run_job(struct request_context *q, const struct volume_steps *steps, uint8_t kind, struct config_job change)
+uint64_t volume_steps_run_job(struct request_context *q, const struct volume_steps *steps,
+			      uint8_t kind, struct config_job change)
 {
 	struct step_run run = {.id = steps->id};
 	uint64_t job = agent_conn_begin_job(kind, change.object, change.id, change.value);
@@ -161,7 +169,7 @@ uint64_t volume_steps_run_job(struct request_context *q, const struct volume_ste
 
 /* ---- snapshots ---- */
 
-/* What can be a name of a snapshot, by the time of day. */
+/* Builds a snapshot name from `prefix` and the current time. */
 static void make_timestamp_name(const char *prefix, char ret[NAME_SIZE])
 {
 	time_t now = (time_t)(clock_wall_us() / USEC_PER_SEC);
@@ -184,14 +192,17 @@ static void check_volume_is_thin(const struct volume_config *volume)
 {
 	if (!volume->thin)
 		fail_exit("not-thin",
-		       "volume %s is not thin, so it cannot have snapshots. They need a volume "
-		       "that was created with --thin",
-		       volume->name);
+			  "volume %s is not thin, so it cannot have snapshots. They need a volume "
+			  "that was created with --thin",
+			  volume->name);
 }
 
-/* A step at each complete copy that can be reached; to remove something, at each copy. */
+/*
+ * Adds a step for each reachable in-sync replica, or for each reachable replica if the step removes
+ * a snapshot.
+ */
 static void add_step_for_replicas(const struct request_context *q, struct volume_steps *steps,
-			  enum volume_command_type kind, const char *name)
+				  enum volume_command_type kind, const char *name)
 {
 	const struct health_volume *fact =
 		&q->health->volumes[config_find_volume_by_id(q->config, steps->id)];
@@ -200,16 +211,17 @@ static void add_step_for_replicas(const struct request_context *q, struct volume
 	node_mask_for_each (n, fact->replicas)
 		if (q->health->nodes[n].member &&
 		    (kind == VOLUME_SNAPSHOT_REMOVE ||
-		     strcmp(health_replica_state_name(q->health, fact, (uint8_t)n), "complete") == 0))
+		     strcmp(health_replica_state_name(q->health, fact, (uint8_t)n), "complete") ==
+			     0))
 			(void)volume_steps_add(steps, q->health->nodes[n].name, kind, name);
 }
 
-/* A snapshot of all complete copies, while whoever writes is held. Returns the job. */
+/* Takes a snapshot of all in-sync replicas while writes are suspended. Returns the job's number. */
 static uint64_t snapshot_all_replicas(struct request_context *q, uint8_t i, const char *name)
 {
 	const struct volume_config *volume = &q->config->volumes[i];
 	uint16_t group = q->health->volumes[i].group;
-	/* what nobody has asked for is not asked for again either */
+	/* An automatic snapshot is not retried, so a partial one is kept. */
 	struct volume_steps steps = {.id = volume->id, .allow_partial = q->internal};
 	const char *writer = NULL;
 
@@ -223,7 +235,7 @@ static uint64_t snapshot_all_replicas(struct request_context *q, uint8_t i, cons
 	return volume_steps_run_job(q, &steps, JOB_VOLUME_SNAPSHOT, config_job_for_volume(volume));
 }
 
-/* At the site that is copied to at snapshots only, when all data have come. */
+/* Runs at the receiving site of a SnapshotsOnly pair, once all data has arrived. */
 json_t *handle_snapshot_received_data(struct request_context *q)
 {
 	const char *name = param_required_string(q, "name");
@@ -242,9 +254,11 @@ static json_t *remove_snapshot(struct request_context *q, const struct volume_co
 
 	if (volume->back && strcmp(volume->back, name) == 0)
 		fail_exit("in-use", "volume %s gets the data of snapshot %s when its group starts",
-		       volume->name, name);
+			  volume->name, name);
 	add_step_for_replicas(q, &steps, VOLUME_SNAPSHOT_REMOVE, name);
-	agent_conn_end_job(volume_steps_run_job(q, &steps, JOB_VOLUME_SNAPSHOT, config_job_for_volume(volume)), "");
+	agent_conn_end_job(
+		volume_steps_run_job(q, &steps, JOB_VOLUME_SNAPSHOT, config_job_for_volume(volume)),
+		"");
 	return NULL;
 }
 
@@ -266,7 +280,7 @@ json_t *handle_volume_snapshot(struct request_context *q)
 		fail_exit("exists", "volume %s has a snapshot %s already", volume->name, name);
 	if (q->shm->volumes[i].n_snapshots == VOLUME_SNAPSHOTS_MAX)
 		fail_exit("too-long", "volume %s has %d snapshots already. Delete one first",
-		       volume->name, VOLUME_SNAPSHOTS_MAX);
+			  volume->name, VOLUME_SNAPSHOTS_MAX);
 	make_timestamp_name("", by_time);
 	agent_conn_end_job(snapshot_all_replicas(q, i, name ?: by_time), "");
 	pair_replicate_snapshot(q, id, name ?: by_time);
@@ -292,25 +306,28 @@ void snapshot_check_can_restore(const struct request_context *q, uint32_t id)
 
 	if (volume->deleted_s)
 		fail_exit("offline", "volume %s is deleted. First: holdfast volume restore %s",
-		       volume->name, volume->name);
+			  volume->name, volume->name);
 	if (config_find_object(q->config, CONFIG_PAIR, volume->name) >= 0 || volume->target)
 		fail_exit("paired",
-		       "volume %s is paired with one at another site. First: holdfast volume "
-		       "unpair %s",
-		       volume->name, volume->name);
+			  "volume %s is paired with one at another site. First: holdfast volume "
+			  "unpair %s",
+			  volume->name, volume->name);
 	if (group && (group->wanted || group->current != NODE_NONE))
 		fail_exit("group-running",
-		       "volume %s is in use. First stop its group: holdfast group stop %s",
-		       volume->name, group->name);
+			  "volume %s is in use. First stop its group: holdfast group stop %s",
+			  volume->name, group->name);
 	if (!fact->up_to_date)
-		fail_exit("target-down", "no complete copy of volume %s can be reached", volume->name);
+		fail_exit("target-down", "no complete copy of volume %s can be reached",
+			  volume->name);
 	check_volume_is_thin(volume);
 }
 
-/* The present data are kept as a snapshot, too. */
-struct volume_steps snapshot_build_restore_steps(const struct request_context *q, uint8_t volume, const char *name)
+/* The current data is saved as a snapshot too. */
+struct volume_steps snapshot_build_restore_steps(const struct request_context *q, uint8_t volume,
+						 const char *name)
 {
-	struct volume_steps steps = {.id = q->config->volumes[volume].id, .check = snapshot_check_can_restore};
+	struct volume_steps steps = {.id = q->config->volumes[volume].id,
+				     .check = snapshot_check_can_restore};
 	char lost[NAME_SIZE];
 
 	snapshot_check_can_restore(q, steps.id);
@@ -320,10 +337,14 @@ struct volume_steps snapshot_build_restore_steps(const struct request_context *q
 	return steps;
 }
 
-/* ---- the end of a split ---- */
+/* ---- split-brain recovery ---- */
 
-/* A node with a copy that is no member: its copy stays cut off (U4). NODE_NONE: there is none. */
-static uint8_t find_non_member_replica(const struct request_context *q, const struct health_volume *fact)
+/*
+ * Returns a node that has a replica but is not a member, or NODE_NONE. Its replica stays
+ * disconnected (U4).
+ */
+static uint8_t find_non_member_replica(const struct request_context *q,
+				       const struct health_volume *fact)
 {
 	unsigned int n;
 
@@ -336,7 +357,8 @@ static uint8_t find_non_member_replica(const struct request_context *q, const st
 
 static void check_split_can_be_healed(const struct request_context *q, uint32_t id)
 {
-	uint8_t index = volume_index_or_fail(q, id), keep = (uint8_t)param_required_object(q, "keep", "server");
+	uint8_t index = volume_index_or_fail(q, id),
+		keep = (uint8_t)param_required_object(q, "keep", "server");
 	const struct volume_config *volume = &q->config->volumes[index];
 	const struct health_volume *fact = &q->health->volumes[index];
 	const char *name = q->config->nodes[keep].name;
@@ -352,26 +374,26 @@ static void check_split_can_be_healed(const struct request_context *q, uint32_t 
 		fail_exit("nothing-to-do", "the copies of volume %s are not split", volume->name);
 	if (out != NODE_NONE)
 		fail_exit("target-down",
-		       "node %s has a copy of volume %s, and is not in the cluster. Repeat "
-		       "this command when it is",
-		       q->config->nodes[out].name, volume->name);
+			  "node %s has a copy of volume %s, and is not in the cluster. Repeat "
+			  "this command when it is",
+			  q->config->nodes[out].name, volume->name);
 	if (!node_mask_has(fact->desired.up_to_date, keep))
 		fail_exit("in-use",
-		       "volume %s works with the data of another node. To use those of %s "
-		       "instead: holdfast group stop %s, then holdfast volume promote %s %s "
-		       "--accept-data-loss, then repeat this command",
-		       volume->name, name,
-		       fact->group < q->health->n_groups ? q->health->groups[fact->group].name
-							: volume->name,
-		       volume->name, name);
+			  "volume %s works with the data of another node. To use those of %s "
+			  "instead: holdfast group stop %s, then holdfast volume promote %s %s "
+			  "--accept-data-loss, then repeat this command",
+			  volume->name, name,
+			  fact->group < q->health->n_groups ? q->health->groups[fact->group].name
+							    : volume->name,
+			  volume->name, name);
 	if (!volume->thin && !param_optional_flag(q, "accept_data_loss"))
 		fail_exit("data-loss",
-		       "no snapshot can be kept of the data that are overwritten: volume %s is "
-		       "not thin. To accept that: --accept-data-loss",
-		       volume->name);
+			  "no snapshot can be kept of the data that are overwritten: volume %s is "
+			  "not thin. To accept that: --accept-data-loss",
+			  volume->name);
 }
 
-/* `keep` names a node, or a site. */
+/* The parameter `keep` names a node or a site. */
 json_t *handle_volume_heal(struct request_context *q)
 {
 	const struct volume_config *volume = param_required_volume(q);
@@ -390,10 +412,12 @@ json_t *handle_volume_heal(struct request_context *q)
 	make_timestamp_name("lost-", lost);
 	for (uint8_t k = 0; k < volume->n_nodes; k++)
 		if (volume->nodes[k] != node)
-			volume_steps_add(&steps, q->config->nodes[volume->nodes[k]].name, VOLUME_DISCARD,
-				  lost)
+			volume_steps_add(&steps, q->config->nodes[volume->nodes[k]].name,
+					 VOLUME_DISCARD, lost)
 				->force = force;
 	(void)volume_steps_add(&steps, keep, VOLUME_KEEP, "");
-	agent_conn_end_job(volume_steps_run_job(q, &steps, JOB_VOLUME_HEAL, config_job_for_volume(volume)), "");
+	agent_conn_end_job(
+		volume_steps_run_job(q, &steps, JOB_VOLUME_HEAL, config_job_for_volume(volume)),
+		"");
 	return NULL;
 }

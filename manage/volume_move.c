@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * A copy of a volume moves to another node (docs/volumes.md, rule U17). Each step is a change of
- * the configuration (enum config_move), ordered by the node that has done its part. So it goes on
- * whoever dies.
+ * Moves a replica of a volume to another node (docs/volumes.md, U17). Each phase is a configuration
+ * change (enum config_move_phase), made by the node that has finished its part. The move therefore
+ * continues even if a node dies.
  */
 #include "manage/order.h"
 
@@ -11,15 +11,17 @@
 
 #include <string.h>
 
-/* For a copy that cannot be made: who waits is told why before the move is given up. */
-#define REPORT_FAILURE_US	    (5 * USEC_PER_SEC)
+/*
+ * If the new replica cannot be created, a waiting client learns why before the move is abandoned.
+ */
+#define REPORT_FAILURE_US (5 * USEC_PER_SEC)
 #define CREATE_TIMEOUT_US (8 * USEC_PER_SEC)
 
-/* ---- what the configuration says ---- */
+/* ---- configuration helpers ---- */
 
-/* Where that node has its copy among those of the volume; -1: it has none. */
+/* Returns the index of the node among the volume's replicas, or -1. */
 static int replica_position(const struct config *config, const struct volume_config *volume,
-		    const char *node)
+			    const char *node)
 {
 	for (int i = 0; i < volume->n_nodes; i++)
 		if (strcmp(config->nodes[volume->nodes[i]].name, node) == 0)
@@ -27,15 +29,15 @@ static int replica_position(const struct config *config, const struct volume_con
 	return -1;
 }
 
-/* The move that is under way is to be taken back. */
-static bool reverses_current_move(const struct volume_config *volume, const char *from, const char *to)
+static bool reverses_current_move(const struct volume_config *volume, const char *from,
+				  const char *to)
 {
 	return volume->from && volume->to && strcmp(volume->from, to) == 0 &&
 	       strcmp(volume->to, from) == 0;
 }
 
-static void replace_replica_node(struct config *config, struct volume_config *volume, const char *from,
-		    const char *to)
+static void replace_replica_node(struct config *config, struct volume_config *volume,
+				 const char *from, const char *to)
 {
 	int position = replica_position(config, volume, from), node = config_find_node(config, to);
 
@@ -43,7 +45,7 @@ static void replace_replica_node(struct config *config, struct volume_config *vo
 		volume->nodes[position] = (uint8_t)node;
 }
 
-/* ---- the order ---- */
+/* ---- starting a move ---- */
 
 static void edit_start_move(struct config_job *change, struct config *config)
 {
@@ -53,35 +55,37 @@ static void edit_start_move(struct config_job *change, struct config *config)
 	enum config_move_phase phase = config_get_move_phase(config, volume);
 
 	if (change->value && volume->moved_s == change->value)
-		return; /* by the first try, though its answer was lost */
+		return; /* started by the first attempt, whose reply was lost */
 	if (volume->deleted_s)
 		fail_exit("offline", "volume %s is deleted", volume->name);
 	if (reverses_current_move(volume, from, to) && phase == CONFIG_MOVE_CREATING)
-		to = NULL; /* nothing has left yet */
+		to = NULL; /* no replica has been replaced yet */
 	else if (reverses_current_move(volume, from, to))
 		replace_replica_node(config, volume, from, to);
 	else if (phase == CONFIG_MOVE_CREATING || phase == CONFIG_MOVE_SYNCING)
-		fail_exit("busy", "a copy of volume %s is moving from %s to %s already", volume->name,
-		       volume->from, volume->to);
-	else if (replica_position(config, volume, from) < 0 || replica_position(config, volume, to) >= 0)
+		fail_exit("busy", "a copy of volume %s is moving from %s to %s already",
+			  volume->name, volume->from, volume->to);
+	else if (replica_position(config, volume, from) < 0 ||
+		 replica_position(config, volume, to) >= 0)
 		fail_exit("bad-target", "volume %s has no copy on %s, or one on %s already",
-		       volume->name, from, to);
+			  volume->name, from, to);
 	volume->from = from;
 	volume->to = to;
-	/* no two moves have the same number */
+	/* moved_s identifies the move, so it must be unique. */
 	change->value = change->wall_s > volume->moved_s ? change->wall_s : volume->moved_s + 1;
 	volume->moved_s = change->value;
 }
 
-/* ---- the steps: nothing is changed if another order came first ---- */
+/* ---- phases; each does nothing if another job came first ---- */
 
 static struct volume_config *find_volume_in_phase(struct config_job *change, struct config *config,
-				     enum config_move_phase phase)
+						  enum config_move_phase phase)
 {
 	struct volume_config *volume = config_job_get_volume(change, config);
 
-	return volume->moved_s == change->value && config_get_move_phase(config, volume) == phase ? volume
-											  : NULL;
+	return volume->moved_s == change->value && config_get_move_phase(config, volume) == phase
+		       ? volume
+		       : NULL;
 }
 
 static void edit_begin_sync(struct config_job *change, struct config *config)
@@ -120,10 +124,11 @@ static void edit_finish_move(struct config_job *change, struct config *config)
 		volume->from = volume->to = NULL;
 }
 
-/* ---- who orders them ---- */
+/* ---- choosing the next phase ---- */
 
-/* That copy has all data, and is in use: so the other one can go. */
-static bool is_replica_active_and_in_sync(const struct request_context *q, uint8_t index, uint8_t node)
+/* If so, the other replica can be removed. */
+static bool is_replica_active_and_in_sync(const struct request_context *q, uint8_t index,
+					  uint8_t node)
 {
 	const struct health_volume *fact = &q->health->volumes[index];
 
@@ -132,9 +137,8 @@ static bool is_replica_active_and_in_sync(const struct request_context *q, uint8
 	       q->health->groups[fact->group].state == GROUP_ONLINE;
 }
 
-/* The node whose copy stays. */
-static uint8_t remaining_replica_node(const struct config *config, const struct volume_config *volume,
-			 const char *leaving)
+static uint8_t remaining_replica_node(const struct config *config,
+				      const struct volume_config *volume, const char *leaving)
 {
 	return volume->nodes[replica_position(config, volume, leaving) == 0];
 }
@@ -144,14 +148,16 @@ static bool is_node_removed(const struct config *config, const char *node)
 	return config_find_node(config, node) < 0;
 }
 
-/* The new copy is there, and the data can come from the copy that stays. */
-static bool is_new_replica_ready(const struct request_context *q, uint8_t index, const struct volume_report *report)
+/* Returns true if the new replica exists and can be synchronized from the remaining one. */
+static bool is_new_replica_ready(const struct request_context *q, uint8_t index,
+				 const struct volume_report *report)
 {
 	const struct config *config = q->config;
 	const struct volume_config *volume = &config->volumes[index];
 
 	return report->replica_state == REPLICA_PARTIAL && report->bytes >= volume->bytes &&
-	       is_replica_active_and_in_sync(q, index, remaining_replica_node(config, volume, volume->from));
+	       is_replica_active_and_in_sync(q, index,
+					     remaining_replica_node(config, volume, volume->from));
 }
 
 static config_edit_fn *next_edit_on_target_node(const struct request_context *q, uint8_t index)
@@ -164,7 +170,8 @@ static config_edit_fn *next_edit_on_target_node(const struct request_context *q,
 		return fact->up_to_date == fact->replicas ? edit_begin_removal : NULL;
 	if (is_new_replica_ready(q, index, report))
 		return edit_begin_sync;
-	return q->shm->volumes[index].create_failed_us >= CREATE_TIMEOUT_US ? edit_abort_move : NULL;
+	return q->shm->volumes[index].create_failed_us >= CREATE_TIMEOUT_US ? edit_abort_move
+									    : NULL;
 }
 
 config_edit_fn *volume_move_next_edit(const struct request_context *q, uint8_t index)
@@ -193,7 +200,7 @@ config_edit_fn *volume_move_next_edit(const struct request_context *q, uint8_t i
 
 /* ---- the method ---- */
 
-/* The volume's group may run on `node`: one that people wrote has its own list of nodes. */
+/* A group that an administrator has defined has its own list of nodes. */
 static bool group_can_run_on(const struct config *config, uint16_t group, uint8_t node)
 {
 	const struct group_config *g = group < config->n_groups ? &config->groups[group] : NULL;
@@ -209,12 +216,13 @@ static void check_move_can_be_reversed(const struct request_context *q, uint8_t 
 	uint8_t stays = remaining_replica_node(config, volume, name);
 
 	if (config_get_move_phase(config, volume) != CONFIG_MOVE_SYNCING ||
-	    !node_mask_has(q->health->volumes[i].up_to_date, from) || is_replica_active_and_in_sync(q, i, stays))
+	    !node_mask_has(q->health->volumes[i].up_to_date, from) ||
+	    is_replica_active_and_in_sync(q, i, stays))
 		return;
 	fail_exit("data-loss",
-	       "the copy of volume %s on %s is complete, and has to stay until the group runs "
-	       "on %s",
-	       volume->name, name, config->nodes[stays].name);
+		  "the copy of volume %s on %s is complete, and has to stay until the group runs "
+		  "on %s",
+		  volume->name, name, config->nodes[stays].name);
 }
 
 static void check_move_target(const struct request_context *q, uint8_t i, uint8_t to)
@@ -227,14 +235,15 @@ static void check_move_target(const struct request_context *q, uint8_t i, uint8_
 	if (config->nodes[to].witness)
 		fail_exit("bad-target", "node %s is a witness, which has no volumes", name);
 	if (memchr(volume->nodes, to, volume->n_nodes))
-		fail_exit("bad-target", "node %s has a copy of volume %s already", name, volume->name);
+		fail_exit("bad-target", "node %s has a copy of volume %s already", name,
+			  volume->name);
 	if (!q->health->nodes[to].member)
 		fail_exit("target-down", "node %s is not in the cluster", name);
 	if (!group_can_run_on(config, group, to))
 		fail_exit("bad-target",
-		       "group %s uses volume %s and cannot run on %s. First add %s to its "
-		       "nodes in holdfast.conf: holdfast config apply",
-		       config->groups[group].name, volume->name, name, name);
+			  "group %s uses volume %s and cannot run on %s. First add %s to its "
+			  "nodes in holdfast.conf: holdfast config apply",
+			  config->groups[group].name, volume->name, name, name);
 }
 
 static void check_move_source(const struct request_context *q, uint8_t i, uint8_t from)
@@ -253,18 +262,18 @@ static void check_move_source(const struct request_context *q, uint8_t i, uint8_
 		if (previous < 0 || !q->health->nodes[previous].member)
 			return;
 		fail_exit("busy", "volume %s is moving already: see holdfast volume list",
-		       volume->name);
+			  volume->name);
 	} else if (!node_mask_has(fact->up_to_date, remaining_replica_node(config, volume, name))) {
 		fail_exit("data-loss",
-		       "the copy of volume %s on %s is not complete, so the one on %s has to "
-		       "stay: see holdfast volume list",
-		       volume->name, stays, name);
+			  "the copy of volume %s on %s is not complete, so the one on %s has to "
+			  "stay: see holdfast volume list",
+			  volume->name, stays, name);
 	} else {
 		fail_exit("in-use",
-		       "the new copy is made from the one on %s, where group %s has to run "
-		       "meanwhile: holdfast group %s %s %s",
-		       stays, group, q->health->groups[fact->group].wanted ? "move" : "start", group,
-		       stays);
+			  "the new copy is made from the one on %s, where group %s has to run "
+			  "meanwhile: holdfast group %s %s %s",
+			  stays, group, q->health->groups[fact->group].wanted ? "move" : "start",
+			  group, stays);
 	}
 }
 
@@ -275,16 +284,18 @@ json_t *handle_volume_move(struct request_context *q)
 	uint8_t to = (uint8_t)param_required_object(q, "to", "server");
 	const struct config *config = q->config;
 
-	if (reverses_current_move(&config->volumes[i], config->nodes[from].name, config->nodes[to].name)) {
+	if (reverses_current_move(&config->volumes[i], config->nodes[from].name,
+				  config->nodes[to].name)) {
 		check_move_can_be_reversed(q, i, from);
 	} else {
 		check_move_source(q, i, from);
 		check_move_target(q, i, to);
 	}
-	return config_job_apply_and_track(q, config_job_for_volume(&config->volumes[i]), edit_start_move, JOB_VOLUME_MOVE);
+	return config_job_apply_and_track(q, config_job_for_volume(&config->volumes[i]),
+					  edit_start_move, JOB_VOLUME_MOVE);
 }
 
-/* ---- how far it is ---- */
+/* ---- progress ---- */
 
 struct job_progress volume_move_job_progress(const struct request_context *q, const struct job *job)
 {
@@ -302,14 +313,14 @@ struct job_progress volume_move_job_progress(const struct request_context *q, co
 		return job_progress_make(true, 0);
 	node = config_find_node(q->config,
 				phase == CONFIG_MOVE_REMOVING ? volume->from : volume->to);
-	if (phase == CONFIG_MOVE_REMOVING) /* whoever is away removes it later */
+	if (phase == CONFIG_MOVE_REMOVING) /* a node that is down removes its replica later */
 		return job_progress_make(node < 0 || !q->health->nodes[node].member, 99);
 	if (node < 0)
 		return job_progress_make(false, 0);
 	if (phase == CONFIG_MOVE_CREATING && fact->problem[node] &&
 	    clock_wall_us() >= job->began_wall_us + REPORT_FAILURE_US)
 		return job_progress_failed("%s: %s", volume->to, fact->problem[node]);
-	/* until DRBD begins it says 100 */
+	/* DRBD reports 100 until the resync begins. */
 	if (phase == CONFIG_MOVE_SYNCING && fact->on[node].replica_state == REPLICA_PARTIAL)
 		return job_progress_make(false, fact->on[node].percent % 100U);
 	return job_progress_make(false, 0);

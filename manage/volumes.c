@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Volumes and databases of the status, and VolumeList. */
+/* The volumes and databases in the status, and the method VolumeList. */
 #include "manage/order.h"
 
 #include "include/copies.h"
@@ -7,9 +7,10 @@
 #include <stdio.h>
 #include <string.h>
 
-/* The copies of a volume or database, in the order of its nodes. */
-static json_t *replicas_to_json(const struct request_context *q, const uint8_t nodes[static VOLUME_REPLICAS],
-			     const struct health_volume *fact)
+/* Lists the replicas of a volume or database, in the order of its nodes. */
+static json_t *replicas_to_json(const struct request_context *q,
+				const uint8_t nodes[static VOLUME_REPLICAS],
+				const struct health_volume *fact)
 {
 	json_t *replicas = json_array();
 
@@ -44,7 +45,10 @@ static json_t *snapshots_to_json(const struct shm_volume *here)
 	return snapshots;
 }
 
-/* A node whose copy has a trouble, perhaps one that leaves it usable (it cannot grow); -1: none. */
+/*
+ * Returns a node whose replica has a problem, or -1. The replica may still be usable, for example
+ * if it cannot grow.
+ */
 static int find_node_with_problem(const struct health_volume *fact)
 {
 	unsigned int n;
@@ -55,11 +59,12 @@ static int find_node_with_problem(const struct health_volume *fact)
 	return -1;
 }
 
-/* What the copy that moves may wait for. */
+/* Describes the condition that a move of a replica may be waiting for. */
 static void describe_pending_move(const struct config *config, const struct volume_config *volume,
-		      char message[HEALTH_TEXT_SIZE])
+				  char message[HEALTH_TEXT_SIZE])
 {
-	for (uint8_t i = 0; config_get_move_phase(config, volume) == CONFIG_MOVE_CREATING && i < 2; i++)
+	for (uint8_t i = 0; config_get_move_phase(config, volume) == CONFIG_MOVE_CREATING && i < 2;
+	     i++)
 		if (strcmp(config->nodes[volume->nodes[i]].name, volume->from) != 0)
 			(void)snprintf(
 				message, HEALTH_TEXT_SIZE,
@@ -69,9 +74,10 @@ static void describe_pending_move(const struct config *config, const struct volu
 				config->nodes[volume->nodes[i]].name);
 }
 
-/* Its state in one of the words of holdfast(8), and why it is not Normal. */
-static const char *evaluate_volume_status(const struct request_context *q, const struct health_volume *fact,
-			 char message[HEALTH_TEXT_SIZE])
+/* Returns the volume's state as named in holdfast(8). `message` says why it is not Normal. */
+static const char *evaluate_volume_status(const struct request_context *q,
+					  const struct health_volume *fact,
+					  char message[HEALTH_TEXT_SIZE])
 {
 	const struct health_input *facts = q->health;
 	struct health_report verdict = {.level = HEALTH_HEALTHY};
@@ -109,7 +115,8 @@ static const char *evaluate_volume_status(const struct request_context *q, const
 			       "group start %s",
 			       fact->restore_snapshot, facts->groups[fact->group].name);
 	if (!*message)
-		describe_pending_move(q->config, &q->config->volumes[fact - facts->volumes], message);
+		describe_pending_move(q->config, &q->config->volumes[fact - facts->volumes],
+				      message);
 	if (verdict.level == HEALTH_DOWN)
 		return "Error";
 	if (fact->group < facts->n_groups && !facts->groups[fact->group].wanted)
@@ -140,15 +147,17 @@ json_t *status_volume_to_json(const struct request_context *q, size_t index)
 		volume, .name = volume->name, .id = volume->id, .status = status,
 		.message = *message ? message : NULL, .bytes = volume->bytes, .device = device,
 		.current = group ? config_node_name(config, group->current) : NULL,
-		.group = group ? group->name : "", .copies = replicas_to_json(q, volume->nodes, fact),
-		.thin = volume->thin, .snapshots = snapshots_to_json(&q->shm->volumes[index]),
+		.group = group ? group->name : "",
+		.copies = replicas_to_json(q, volume->nodes, fact), .thin = volume->thin,
+		.snapshots = snapshots_to_json(&q->shm->volumes[index]),
 		.created_wall_us = seconds_to_status_time(volume->created_s),
 		.deleted_wall_us = seconds_to_status_time(volume->deleted_s),
-		.purged_wall_us = seconds_to_status_time(volume->purged_s), .target = volume->target,
-		.pair = pair_status_json_for_volume(q, (uint8_t)index), .notes = volume->notes ? volume->notes : "");
+		.purged_wall_us = seconds_to_status_time(volume->purged_s),
+		.target = volume->target, .pair = pair_status_json_for_volume(q, (uint8_t)index),
+		.notes = volume->notes ? volume->notes : "");
 }
 
-/* Its copies are judged as those of volumes (docs/postgres.md). */
+/* The replicas of a database are evaluated like those of a volume (docs/postgres.md). */
 json_t *status_database_to_json(const struct request_context *q, size_t index)
 {
 	const struct config *config = q->config;
@@ -167,19 +176,21 @@ json_t *status_database_to_json(const struct request_context *q, size_t index)
 		status = "Offline";
 	else if (verdict.level == HEALTH_DOWN || group->current == NODE_NONE)
 		status = "Error";
-	else if (!fact->on[group->current].in_sync) /* its group is there, but no primary */
+	/* its group is placed, but there is no primary */
+	else if (!fact->on[group->current].in_sync)
 		status = "Offline";
 	else if (verdict.level != HEALTH_HEALTHY || fact->up_to_date != fact->replicas)
 		status = "Caution";
 	return status_json(database, .name = fact->name, .status = status,
 			   .message = verdict.n_reasons ? verdict.reasons[0] : NULL,
-			   .current = config_node_name(config, group->current), .group = group->name,
+			   .current = config_node_name(config, group->current),
+			   .group = group->name,
 			   .copies = replicas_to_json(q, config->groups[fact->group].nodes, fact),
 			   .behind_bytes = behind >= 0 ? (uint64_t)behind : STATUS_NONE,
 			   .created = !health_is_new_database(fact));
 }
 
-/* With the room on this node, as its copies tell it. */
+/* Includes the pool space on this node, as reported by its replicas. */
 json_t *handle_volume_list(struct request_context *q)
 {
 	const struct volume_config *only = param_get(q, "volume") ? param_required_volume(q) : NULL;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* How a check ends, and what the agent and the log are told of it. */
+/* Completes checks, and reports their results to the daemon and their output to the log. */
 #include "monitor/worker.h"
 
 #include "monitor/parse.h"
@@ -15,11 +15,13 @@
 #include <sys/epoll.h>
 #include <sys/socket.h>
 
-/* Lines of all programs together, in LOG_RATELIMIT_INTERVAL_US: the journal limits what a service
- * may say, and events of the agent must not fall victim to that. */
+/*
+ * Limit on the output lines of all programs together per LOG_RATELIMIT_INTERVAL_US. The journal
+ * rate-limits the whole service, and must not drop the daemon's events because of them.
+ */
 #define LINES_MAX 200
 
-/* ---- what drivers call ---- */
+/* ---- functions for drivers ---- */
 
 void check_update_timer(struct monitor *m)
 {
@@ -108,27 +110,27 @@ const char *lowercase_strerror(int error)
 	static char text[EVENT_TEXT_SIZE];
 
 	(void)snprintf(text, sizeof text, "%s", strerror(error));
-	/* not the first letter of an abbreviation */
+	/* Keep the capital letter of an abbreviation. */
 	if (!isupper((unsigned char)text[1]))
 		text[0] = (char)tolower((unsigned char)text[0]);
 	return text;
 }
 
-/* ---- reports: if the agent does not read, newer verdicts replace older ones ---- */
+/* ---- reports: while the daemon does not read, newer results replace older ones ---- */
 
-/* False: no room; goes on when there is some. */
+/* Returns false if the socket is full. Sending resumes when it becomes writable. */
 static bool send_report(struct worker *w, const struct monitor_report *report)
 {
 	if (send(w->socket, report, sizeof *report, MSG_DONTWAIT | MSG_NOSIGNAL) >= 0)
 		return true;
-	/* Any other failure: the agent has gone, and the socket's end says so. */
+	/* Any other error means that the daemon has gone, which EOF on the socket will show. */
 	if ((errno == EAGAIN || errno == ENOBUFS) &&
 	    sd_event_source_set_io_events(w->socket_source, EPOLLIN | EPOLLOUT) >= 0)
 		w->congested = true;
 	return false;
 }
 
-/* Verdicts at once, and figures that have changed when they are asked for. */
+/* Results are sent at once, and changed statistics on request. */
 int check_send_pending_reports(sd_event_source *, void *userdata)
 {
 	static struct monitor_report report;
@@ -160,7 +162,7 @@ int check_send_pending_reports(sd_event_source *, void *userdata)
 	return 0;
 }
 
-/* ---- lines in the log ---- */
+/* ---- logging program output ---- */
 
 void check_log_output_line(struct monitor *m, const char *line)
 {

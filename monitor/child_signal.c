@@ -6,7 +6,7 @@
 
 int child_signal_group(pid_t pid, int number)
 {
-	/* Right after the fork it may not have made its own group yet. */
+	/* Right after the fork, the child may not have created its process group yet. */
 	if (kill(-pid, number) < 0 && kill(pid, number) < 0)
 		return -errno;
 	return 0;

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* disk: space of a file system, a block that can be read, a small file that can be written. All
- * of it in another process: a disk that hangs must not hang the other monitors. */
+/*
+ * The disk monitor checks the free space of a file system, reads a block, or writes a small file.
+ * It runs in a child process, because a hung disk must not block the other monitors.
+ */
 #include "monitor/worker.h"
 
 #include <errno.h>
@@ -10,17 +12,18 @@
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 
-#define BLOCK 4096 /* read or written; a multiple of every sector size in use */
+#define BLOCK 4096 /* size of a read or write; a multiple of every sector size in use */
 
-/* One block for the whole process, which works at one check at a time. */
+/* One buffer is enough, because a child runs one check at a time. */
 static uint8_t block[BLOCK] __attribute__((aligned(BLOCK)));
 
-static int fail_with_errno(const struct monitor *m, struct job_result *ret, const char *what, int error)
+static int fail_with_errno(const struct monitor *m, struct job_result *ret, const char *what,
+			   int error)
 {
 	return job_failed(ret, "%.40s: %s: %s", m->config->path, what, lowercase_strerror(error));
 }
 
-/* As df(1) counts: what only root may use is neither used nor free. */
+/* Counts like df(1): space reserved for root is neither used nor free. */
 static int check_free_space(const struct monitor *m, struct job_result *ret)
 {
 	struct statvfs fs;
@@ -31,7 +34,7 @@ static int check_free_space(const struct monitor *m, struct job_result *ret)
 		return fail_with_errno(m, ret, "cannot tell its free space", errno);
 	used = fs.f_blocks - fs.f_bfree;
 	all = used + fs.f_bavail;
-	if (all == 0) /* proc and such */
+	if (all == 0) /* a pseudo file system such as proc */
 		return fail_with_errno(m, ret, "has no size", ENOTSUP);
 	percent = (unsigned int)((used * 100 + all - 1) / all);
 	if (percent < m->config->limit_percent)
@@ -47,7 +50,7 @@ static int check_block_readable(const struct monitor *m, struct job_result *ret)
 	ssize_t n;
 
 	fd = open(m->config->path, flags | O_DIRECT);
-	if (fd < 0 && errno == EINVAL) /* a file system in memory has nothing to bypass */
+	if (fd < 0 && errno == EINVAL) /* in-memory file systems do not support O_DIRECT */
 		fd = open(m->config->path, flags);
 	if (fd < 0)
 		return fail_with_errno(m, ret, "cannot be opened", errno);
@@ -57,19 +60,22 @@ static int check_block_readable(const struct monitor *m, struct job_result *ret)
 	return n == 0 ? job_failed(ret, "%.60s: empty", m->config->path) : MONITOR_GOOD;
 }
 
-/* Returns what could not be done, with the reason in `errno`, or NULL. */
+/* Returns NULL on success, or a description of the failed step, with the reason in `errno`. */
 static const char *write_test_file(int directory, const char *name)
 {
 	_cleanup_close_ int fd = -1;
 	ssize_t n;
 
-	/* Removes the file of a check that was cut; with O_EXCL nobody's link is followed. */
+	/* Remove the file of an aborted check. O_EXCL ensures that no symbolic link is followed. */
 	if (unlinkat(directory, name, 0) < 0 && errno != ENOENT)
 		return "cannot remove the file of the last check";
 	fd = openat(directory, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	if (fd < 0)
 		return "cannot create a file";
-	/* At once: nothing is left of a check that is cut while the disk makes it wait. */
+	/*
+	 * Unlink at once, so that nothing remains if the check is aborted while it waits for the
+	 * disk.
+	 */
 	if (unlinkat(directory, name, 0) < 0)
 		return "cannot remove a file";
 	n = write(fd, block, BLOCK);
@@ -107,6 +113,7 @@ static void run_disk_check(const struct monitor *m, struct job_result *ret)
 		ret->outcome = check_free_space(m, ret);
 }
 
-static const struct check_job disk_job = {.run = run_disk_check, .timeout_text = "the disk did not answer"};
+static const struct check_job disk_job = {.run = run_disk_check,
+					  .timeout_text = "the disk did not answer"};
 
 const struct monitor_driver monitor_driver_disk = {.job = &disk_job};

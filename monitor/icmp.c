@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* ping: one of some addresses answers ICMP echo. All monitors share a socket for each family. */
+/*
+ * The ping monitor succeeds if one of its addresses replies to an ICMP echo request. All monitors
+ * share one socket for each address family.
+ */
 #include "monitor/worker.h"
 #include "util/echo.h"
 
@@ -9,16 +12,18 @@
 #include <sys/random.h>
 #include <sys/socket.h>
 
-#define PACKETS_MAX 64 /* read in one turn */
+#define PACKETS_MAX 64 /* read in one iteration */
 
 static struct icmp_socket {
 	struct echo_socket echo;
-	sd_event_source *source; /* NULL: it is not open */
+	sd_event_source *source; /* NULL: the socket is not open */
 	struct worker *worker;
 } v4, v6;
 
-/* The last request. Its cookie counts the checks, from somewhere; its lowest 16 bits are left for
- * the index of the monitor, which has the cookie of its check as its `own`. */
+/*
+ * The upper bits of the cookie count the checks, from a random start. The lowest 16 bits are the
+ * index of the monitor, which keeps the cookie of its current check in `priv`.
+ */
 static struct echo last_request;
 
 static int on_icmp_readable(sd_event_source *, int, uint32_t, void *userdata)
@@ -28,8 +33,8 @@ static int on_icmp_readable(sd_event_source *, int, uint32_t, void *userdata)
 	struct echo echo;
 	int r;
 
-	for (int i = 0; i < PACKETS_MAX && (r = echo_receive_reply(&s->echo, &from, &echo)) != -EAGAIN;
-	     i++) {
+	for (int i = 0;
+	     i < PACKETS_MAX && (r = echo_receive_reply(&s->echo, &from, &echo)) != -EAGAIN; i++) {
 		struct monitor *m;
 
 		if (r <= 0 || (s->echo.raw && echo.id != last_request.id) ||
@@ -73,8 +78,9 @@ static void begin_ping_check(struct monitor *m)
 	size_t n = 0, sent = 0;
 	int r = 0;
 
-	/* Other programs ping too: theirs have other numbers. */
-	if (!last_request.cookie && getrandom(&last_request, sizeof last_request, GRND_NONBLOCK) < 0)
+	/* Start at a random value, to tell our replies from those for other programs. */
+	if (!last_request.cookie &&
+	    getrandom(&last_request, sizeof last_request, GRND_NONBLOCK) < 0)
 		last_request.cookie = (uint64_t)getpid() << 32;
 	last_request.sequence++;
 	last_request.cookie = ((last_request.cookie >> 16) + 1) << 16 | m->index;
@@ -87,13 +93,13 @@ static void begin_ping_check(struct monitor *m)
 	}
 	if (sent == 0)
 		check_fail(m, "%.60s: %s", n ? first : "no address",
-			      r == -EINVAL ? "not a numeric address" : lowercase_strerror(-r));
+			   r == -EINVAL ? "not a numeric address" : lowercase_strerror(-r));
 	else if (n == 1)
 		check_set_timeout_text(m, "%.60s: no answer", first);
 	else
 		check_set_timeout_text(m, "%.50s and %zu more: no answer", first, n - 1);
 }
 
-/* An address fails by not answering: that is no time-out. */
+/* A missing reply is how an address fails, so it does not count as a timeout. */
 const struct monitor_driver monitor_driver_ping = {
 	.priv_size = sizeof(uint64_t), .begin = begin_ping_check, .timeout_is_failure = true};

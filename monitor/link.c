@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * link: an interface has carrier. fip: the address of a floating IP is there, and its link is up.
- * What net/ knows of the kernel's interfaces is as new as the check; what changes in between makes
- * one come at once.
+ * The link monitor checks that an interface has carrier. The fip monitor checks that a floating IP
+ * is assigned and that its link is up.
+ *
+ * The cached interface state is refreshed before each check, and a change between checks triggers
+ * one at once.
  */
 #include "monitor/worker.h"
 
@@ -12,7 +14,7 @@
 #include <arpa/inet.h>
 #include <sys/epoll.h>
 
-/* For all monitors of both types; made when the first one needs it. */
+/* Shared by all monitors of both types, and created on first use. */
 static struct net *net;
 static sd_event_source *source;
 
@@ -41,14 +43,15 @@ static int on_netlink_readable(sd_event_source *, int, uint32_t, void *userdata)
 	return 0;
 }
 
-/* False: the check has failed. */
+/* On error, fails the check and returns false. */
 static bool refresh_net_state(struct monitor *m)
 {
 	struct worker *w = m->worker;
 	int r = net ? 0 : net_new(&net);
 
 	if (r >= 0 && !source)
-		r = sd_event_add_io(w->event, &source, net_fd(net), EPOLLIN, on_netlink_readable, w);
+		r = sd_event_add_io(w->event, &source, net_fd(net), EPOLLIN, on_netlink_readable,
+				    w);
 	if (r < 0) {
 		check_fail(m, "cannot ask the kernel: %s", lowercase_strerror(-r));
 		return false;
@@ -87,7 +90,7 @@ static void run_fip_check(struct monitor *m)
 	}
 	if (!net_is_fip_assigned(net, fip, interface, &foreign)) {
 		check_fail(m, "%s is not on %s", text,
-			      fip->interface[0] ? fip->interface : "any interface");
+			   fip->interface[0] ? fip->interface : "any interface");
 		return;
 	}
 	if (foreign)

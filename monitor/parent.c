@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The agent's side of the monitor process: orders, verdicts, and a new one when it dies. */
+/*
+ * The daemon's side of the monitor process: sends it commands, receives its results, and restarts
+ * it when it dies.
+ */
 #include "include/monitor.h"
 
 #include "monitor/worker.h"
@@ -15,16 +18,16 @@
 #include <sys/epoll.h>
 #include <sys/socket.h>
 
-/* How many starts within the window are made at once; further ones wait. */
+/* This many restarts within the window are immediate; further ones are delayed. */
 #define STARTS_MAX	 3
 #define STARTS_WINDOW_US (60 * USEC_PER_SEC)
 #define START_PAUSE_US	 (30 * USEC_PER_SEC)
-/* How often the worker is asked for figures; it must answer within the limit. */
-#define STATS_INTERVAL_US	    (5 * USEC_PER_SEC)
-#define STATS_TIMEOUT_US   (60 * USEC_PER_SEC)
-#define REPORTS_MAX (MONITOR_RESULTS_MAX / MONITOR_REPORT_MAX) /* taken in one turn */
+/* How often statistics are requested, and how soon the process must reply. */
+#define STATS_INTERVAL_US (5 * USEC_PER_SEC)
+#define STATS_TIMEOUT_US  (60 * USEC_PER_SEC)
+#define REPORTS_MAX	  (MONITOR_RESULTS_MAX / MONITOR_REPORT_MAX) /* read in one iteration */
 
-/* What one monitor was ordered; verdicts of earlier turns are stale. */
+/* The current command for one monitor. Results with an earlier sequence number are stale. */
 struct monitor_slot {
 	struct monitor_command cmd;
 	struct monitor_stats stats;
@@ -36,23 +39,23 @@ struct monitors {
 	struct monitor_slot *slots;
 	uint16_t ratio;
 	uint32_t seq;
-	bool unsent; /* something has changed */
-	bool full;   /* the socket has no room */
+	bool unsent; /* the commands have changed */
+	bool full;   /* the socket buffer is full */
 	/* the process */
 	uint32_t job; /* 0: none */
 	int socket;
 	sd_event_source *source;
 	unsigned int starts;
 	ha_time starts_since;
-	ha_time start_at; /* another one; NEVER: it runs */
-	/* figures */
+	ha_time start_at; /* time of the next start; NEVER: it is running */
+	/* statistics */
 	ha_time stats_request_at, stats_reply_by;
-	uint32_t stats_seq; /* turn; 0: answered */
+	uint32_t stats_seq; /* sequence number of the pending request; 0: none */
 };
 
 /* ---- the process ---- */
 
-/* Closes what leads to the process, which ends by itself when its socket is closed. */
+/* Closes the socket, which makes the process exit. */
 static void release_process(struct monitors *m)
 {
 	m->source = sd_event_source_disable_unref(m->source);
@@ -61,7 +64,7 @@ static void release_process(struct monitors *m)
 	m->job = 0;
 }
 
-/* All that is in force has to be said again. */
+/* A new process needs all current commands again. */
 static void mark_commands_unsent(struct monitors *m)
 {
 	for (uint16_t i = 0; i < m->n; i++) {
@@ -74,7 +77,7 @@ static void mark_commands_unsent(struct monitors *m)
 	m->stats_seq = 0;
 }
 
-/* The next one may have to wait: it may die again and again. */
+/* The restart is delayed if the process keeps dying. */
 static void schedule_restart(struct monitors *m, const char *text, ha_time now)
 {
 	uint64_t wait_us;
@@ -96,16 +99,18 @@ static void on_process_exit(uint32_t job, const struct proc_result *end, void *u
 	char text[EVENT_TEXT_SIZE];
 
 	if (job != m->job)
-		return; /* one that was let go */
+		return; /* a process that was already released */
 	(void)snprintf(text, sizeof text, "the monitor process has ended (%.60s)",
 		       end->text[0] ? end->text : "exit status 0");
-	/* Its orders may not have arrived: then first waits are still to come. */
+	/*
+	 * The commands may not have arrived, in which case the initial grace periods still apply.
+	 */
 	m->unsent |= end->outcome == PROC_NOT_RUN;
 	schedule_restart(m, end->outcome == PROC_NOT_RUN ? end->text : text, clock_boottime());
 	m->config.on_batch_end(m->config.userdata);
 }
 
-/* ---- orders ---- */
+/* ---- commands ---- */
 
 static void send_commands(struct monitors *m, bool end)
 {
@@ -119,9 +124,10 @@ static void send_commands(struct monitors *m, bool end)
 	commands.stats_seq = m->stats_seq;
 	for (uint16_t i = 0; i < m->n; i++)
 		commands.entries[i] = m->slots[i].cmd;
-	if (send(m->socket, &commands, MONITOR_COMMANDS_SIZE(m->n), MSG_DONTWAIT | MSG_NOSIGNAL) >= 0)
+	if (send(m->socket, &commands, MONITOR_COMMANDS_SIZE(m->n), MSG_DONTWAIT | MSG_NOSIGNAL) >=
+	    0)
 		m->unsent = false;
-	/* Any other failure: it has died, and the end of the socket says so. */
+	/* Any other error means that the process has died, which EOF on the socket will show. */
 	else if ((errno == EAGAIN || errno == ENOBUFS) &&
 		 sd_event_source_set_io_events(m->source, EPOLLIN | EPOLLOUT) >= 0)
 		m->full = true;
@@ -169,11 +175,12 @@ static void apply_monitor_update(struct monitors *m, struct monitor_update *upda
 
 	o->stats = update->stats;
 	if (!update->has_result || !o->cmd.run || o->cmd.seq != update->seq)
-		return; /* a verdict may have been on its way when the monitor was stopped */
+		return; /* the result may have been in flight when the monitor was stopped */
 	update->text[sizeof update->text - 1] = '\0';
 	if (update->status == MONITOR_NORMAL || update->status == MONITOR_CAUTION ||
 	    update->status == MONITOR_ERROR)
-		m->config.on_result(update->monitor, update->status, update->text, m->config.userdata);
+		m->config.on_result(update->monitor, update->status, update->text,
+				    m->config.userdata);
 }
 
 static int on_process_socket(sd_event_source *source, int fd, uint32_t events, void *userdata)
@@ -193,7 +200,7 @@ static int on_process_socket(sd_event_source *source, int fd, uint32_t events, v
 
 		if (n < 0 && (errno == EAGAIN || errno == EINTR))
 			break;
-		if (n <= 0) { /* on_end() follows */
+		if (n <= 0) { /* on_process_exit() follows */
 			(void)sd_event_source_set_enabled(source, SD_EVENT_OFF);
 			break;
 		}
@@ -209,7 +216,7 @@ static int on_process_socket(sd_event_source *source, int fd, uint32_t events, v
 	return 0;
 }
 
-/* ---- figures, which also show that the process does not hang ---- */
+/* ---- statistics, which also show that the process is not hung ---- */
 
 void monitor_get_stats(const struct monitors *monitors, uint16_t monitor, struct monitor_stats *ret)
 {
@@ -237,9 +244,9 @@ void monitor_stats_refresh(struct monitors *monitors)
 		request_stats(monitors, clock_boottime());
 }
 
-/* ---- life ---- */
+/* ---- life cycle ---- */
 
-/* Returns the number of the job. */
+/* Returns the job ID, or -errno. */
 static int spawn_monitor_job(struct monitors *m)
 {
 	_cleanup_close_ int text = -1, child_fd = -1;
@@ -247,7 +254,8 @@ static int spawn_monitor_job(struct monitors *m)
 	struct proc_program program = {.name = "monitor",
 				       .argv = argv,
 				       .env = environ,
-				       .survives_shutdown = true}; /* to stop a watchdog in good order */
+				       /* so that it can stop a watchdog gracefully */
+				       .survives_shutdown = true};
 	int fds[2];
 
 	(void)snprintf(hash, sizeof hash, "%" PRIx64, m->config.config->objects_hash);
@@ -269,7 +277,8 @@ static int start_monitor_process(struct monitors *m, ha_time now)
 
 	if (r >= 0) {
 		m->job = (uint32_t)r;
-		r = sd_event_add_io(m->config.event, &m->source, m->socket, EPOLLIN, on_process_socket, m);
+		r = sd_event_add_io(m->config.event, &m->source, m->socket, EPOLLIN,
+				    on_process_socket, m);
 	}
 	if (r >= 0)
 		r = sd_event_source_set_priority(m->source, m->config.priority);
@@ -283,7 +292,10 @@ static int start_monitor_process(struct monitors *m, ha_time now)
 	return 0;
 }
 
-/* If there is something to check. After a failure the loop tries again, and says why not. */
+/*
+ * Starts the process if there is anything to check. After a failure, monitor_run_timers() retries
+ * and reports the reason.
+ */
 static void start_process_if_needed(struct monitors *m)
 {
 	const struct config *config = m->config.config;
@@ -300,7 +312,8 @@ ha_time monitor_deadline(const struct monitors *m)
 {
 	if (!m->job)
 		return m->start_at;
-	return m->stats_seq ? ha_time_min(m->stats_request_at, m->stats_reply_by) : m->stats_request_at;
+	return m->stats_seq ? ha_time_min(m->stats_request_at, m->stats_reply_by)
+			    : m->stats_request_at;
 }
 
 void monitor_run_timers(struct monitors *m, ha_time now)
@@ -343,9 +356,9 @@ static void stop_monitor_process(struct monitors *m)
 	bool unsent = m->unsent;
 
 	m->full = false;
-	/* Without room for this order the process ends with its socket, but less politely. */
+	/* If the socket is full, the process still exits at EOF, but not gracefully. */
 	send_commands(m, true);
-	m->unsent = unsent; /* that was no order for any monitor */
+	m->unsent = unsent; /* that message carried no command for a monitor */
 	release_process(m);
 }
 
@@ -359,14 +372,17 @@ struct monitors *monitor_free(struct monitors *monitors)
 	return NULL;
 }
 
-/* What was ordered before of check `i`; NULL: nothing, it is new. */
-static const struct monitor_slot *find_previous_slot(const struct monitors *m, const struct config *config,
-					  uint16_t i)
+/*
+ * Returns the slot that check `i` of the new configuration had in the old one, or NULL if it is
+ * new.
+ */
+static const struct monitor_slot *find_previous_slot(const struct monitors *m,
+						     const struct config *config, uint16_t i)
 {
 	const struct config *old = m->config.config;
 	bool builtin = i >= config->n_monitors;
 	int k = builtin ? config_find_resource(old, config->resources[i - config->n_monitors].name)
-		    : config_find_monitor(old, config->monitors[i].name);
+			: config_find_monitor(old, config->monitors[i].name);
 
 	return k < 0 ? NULL : &m->slots[builtin ? monitor_index_of_resource(old, (uint16_t)k) : k];
 }

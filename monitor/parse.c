@@ -17,7 +17,7 @@ int http_url_parse(const char *text, struct http_url *ret)
 	uint64_t port;
 	int n = 0, digits = 0;
 
-	for (const char *c = text; *c; c++) /* nothing that could end the request line */
+	for (const char *c = text; *c; c++) /* reject characters that could end the request line */
 		if (*c <= ' ' || *c == 0x7f || *c == '#')
 			return -EINVAL;
 	(void)sscanf(text, "http://[%63[^]]]%n", url.host, &n);
@@ -39,7 +39,7 @@ static bool is_digit(char c)
 	return c >= '0' && c <= '9';
 }
 
-/* "HTTP/1.x NNN", and a space or nothing. */
+/* Expects "HTTP/1.x NNN", followed by a space or nothing. */
 static int parse_status_line(struct http_reply *reply)
 {
 	static const char version[] = "HTTP/1.";
@@ -55,7 +55,7 @@ static int parse_status_line(struct http_reply *reply)
 	return 0;
 }
 
-/* One line without its end. 1: the header is complete. */
+/* Processes one line without its terminator. Returns 1 if the header is complete. */
 static int parse_header_line(struct http_reply *reply)
 {
 	bool empty = reply->line_n == 0;
@@ -67,7 +67,7 @@ static int parse_header_line(struct http_reply *reply)
 	if (!empty)
 		return 0;
 	reply->in_header = false;
-	/* 100 Continue and such only announce the reply. */
+	/* Interim replies such as 100 Continue precede the final one. */
 	return reply->status < 200 && reply->status != 101 ? 0 : 1;
 }
 
@@ -93,7 +93,7 @@ int http_reply_feed(struct http_reply *reply, const char *data, size_t n)
 
 /* ---- processes ---- */
 
-/* The first line is a number and nothing else. */
+/* The first line must contain only a number. */
 int pid_file_parse(const char *text, size_t n, int32_t *ret_pid)
 {
 	char line[64], token[16], more;
@@ -107,7 +107,7 @@ int pid_file_parse(const char *text, size_t n, int32_t *ret_pid)
 	return 0;
 }
 
-/* The name may hold anything. Behind it stand fields 3 to 22 of proc(5). */
+/* The process name may contain any character. It is followed by fields 3 to 22 of proc(5). */
 int proc_stat_parse(const char *text, size_t n, struct proc_stat *ret)
 {
 	char line[PROC_STAT_SIZE + 1], number[16], ticks[24];
@@ -155,7 +155,8 @@ size_t line_buffer_feed(struct line_buffer *lines, const char *data, size_t n, b
 	size_t all = end ? (size_t)(end - data) : n, space = sizeof lines->current - 1 - lines->n;
 
 	for (size_t i = 0; i < all && i < space; i++)
-		lines->current[lines->n++] = data[i] ? data[i] : '?'; /* it is text from here on */
+		/* replace NUL, since the line becomes a string */
+		lines->current[lines->n++] = data[i] ? data[i] : '?';
 	*ret_line = end && line_buffer_flush(lines);
 	return end ? all + 1 : all;
 }

@@ -1,18 +1,20 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 #include "monitor/plan.h"
 
-/* Below this lateness a check counts as on time; a tenth of its interval if that is more. */
+/* A check counts as on time if it is less late than this, or than a tenth of its interval. */
 #define LATE_MIN_US (50 * USEC_PER_MSEC)
-/* Bits of a duration that its place in the histogram keeps: eight steps an octave. */
+/* Significant bits of a duration in the histogram: eight buckets for each power of two. */
 #define STEP_BITS 3
 #define STEPS	  (1U << STEP_BITS)
-/* The histogram forgets: when it holds so many, all its counts are halved. */
+/* When the histogram holds this many samples, all counts are halved, so that old samples fade. */
 #define KEEP_MAX 8192
 
 /* ---- schedule ---- */
 
-/* The bits of `place` in reverse order: however many monitors there are, their places in the
- * interval are spread evenly. In 1/65536. */
+/*
+ * Reverses the bits of `slot`, which spreads any number of monitors evenly over the interval. The
+ * result is in units of 1/65536.
+ */
 static uint32_t slot_to_offset(uint16_t slot)
 {
 	uint32_t r = 0;
@@ -102,15 +104,17 @@ uint64_t monitor_plan_begin_check(struct monitor_plan *plan, ha_time now)
 	return late_us;
 }
 
-/* From start to start, by the schedule, so that lateness does not add up; a start that was missed
- * is not made up for. */
+/*
+ * The interval runs between scheduled starts, so that lateness does not accumulate. Missed checks
+ * are not made up for.
+ */
 static void schedule_next_check(struct monitor_plan *plan, ha_time now)
 {
 	plan->phase = MONITOR_WAITING;
 	plan->due = ha_time_max(ha_time_add(plan->due, plan->config.interval_us), now);
 }
 
-/* ---- verdict ---- */
+/* ---- results ---- */
 
 static bool update_status(struct monitor_plan *plan, enum monitor_status status, bool force)
 {
@@ -120,7 +124,9 @@ static bool update_status(struct monitor_plan *plan, enum monitor_status status,
 	return must_report;
 }
 
-/* The service may still be starting (M3): a failed check does not count, and is repeated soon. */
+/*
+ * While the service may still be starting, a failed check does not count and is repeated soon (M3).
+ */
 static bool is_in_grace_period(const struct monitor_plan *plan, ha_time now)
 {
 	return plan->status == MONITOR_OFFLINE && ha_time_before(now, plan->grace_until);
@@ -133,7 +139,10 @@ static void schedule_startup_recheck(struct monitor_plan *plan, ha_time now)
 	plan->due = ha_time_min(plan->due, soon);
 }
 
-/* A failed check: another one of this round, or its end. */
+/*
+ * Counts a failure, and raises an error once the retries are used up. Returns whether to report the
+ * status.
+ */
 static bool record_failed_check(struct monitor_plan *plan, enum monitor_outcome outcome)
 {
 	bool timed_out = outcome == MONITOR_TIMED_OUT;
@@ -143,7 +152,7 @@ static bool record_failed_check(struct monitor_plan *plan, enum monitor_outcome 
 	plan->failures++;
 	plan->good = 0;
 	if (!at_once && plan->failures <= plan->config.retries)
-		/* An error stays one until a check is good. */
+		/* An error persists until a check succeeds. */
 		return plan->status != MONITOR_ERROR && update_status(plan, MONITOR_CAUTION, false);
 	plan->failures = 0;
 	if (timed_out && !plan->config.recover_on_timeout)
@@ -155,7 +164,8 @@ static bool record_failed_check(struct monitor_plan *plan, enum monitor_outcome 
 bool monitor_plan_end_check(struct monitor_plan *plan, enum monitor_outcome outcome, ha_time now)
 {
 	schedule_next_check(plan, now);
-	if (outcome != MONITOR_GOOD && outcome != MONITOR_IMPOSSIBLE && is_in_grace_period(plan, now)) {
+	if (outcome != MONITOR_GOOD && outcome != MONITOR_IMPOSSIBLE &&
+	    is_in_grace_period(plan, now)) {
 		schedule_startup_recheck(plan, now);
 		return false;
 	}
@@ -169,9 +179,9 @@ bool monitor_plan_end_check(struct monitor_plan *plan, enum monitor_outcome outc
 	return update_status(plan, MONITOR_NORMAL, false);
 }
 
-/* ---- figures ---- */
+/* ---- statistics ---- */
 
-/* 0 to 7 as they are, then eight steps for each power of two. */
+/* Values 0 to 7 have their own buckets; above that, each power of two has eight. */
 static unsigned int duration_to_bucket(uint64_t us)
 {
 	unsigned int bits, bucket;
@@ -180,11 +190,10 @@ static unsigned int duration_to_bucket(uint64_t us)
 		return (unsigned int)us;
 	bits = 63 - (unsigned int)__builtin_clzll(us);
 	bucket = (bits - STEP_BITS + 1) * STEPS +
-		((unsigned int)(us >> (bits - STEP_BITS)) & (STEPS - 1));
+		 ((unsigned int)(us >> (bits - STEP_BITS)) & (STEPS - 1));
 	return bucket < MONITOR_DURATIONS ? bucket : MONITOR_DURATIONS - 1;
 }
 
-/* The largest duration of a place. */
 static uint64_t bucket_upper_bound(unsigned int bucket)
 {
 	unsigned int octave = bucket / STEPS;
@@ -232,7 +241,7 @@ void monitor_stats_add_lateness(struct monitor_durations *d, uint64_t late_us, u
 
 static uint64_t compute_p99(const struct monitor_durations *d)
 {
-	uint32_t above = d->n / 100; /* so many are longer */
+	uint32_t above = d->n / 100; /* number of samples above the percentile */
 	uint32_t seen = 0;
 
 	for (unsigned int i = MONITOR_DURATIONS; i-- > 0;) {

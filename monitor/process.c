@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The monitors of processes, by what /proc shows: `process` and `pid`. */
+/* The `process` and `pid` monitors, which inspect /proc. */
 #include "monitor/worker.h"
 
 #include "monitor/parse.h"
@@ -17,15 +17,16 @@
 #include <sys/pidfd.h>
 #include <sys/stat.h>
 
-#define COMM_SIZE     16 /* the kernel keeps that much of a name, with its NUL */
+#define COMM_SIZE     16 /* the kernel's limit on a process name, including the NUL */
 #define PROCESSES_MAX (1U << 20)
 #define PID_FILE_SIZE 64
-#define SCAN_MAX_AGE_US   USEC_PER_SEC /* oldest look that a check may use; a part of its interval */
-#define SCAN_AGE_DIVISOR    4
+/* maximum age of a scan; also limited to a part of the interval */
+#define SCAN_MAX_AGE_US	 USEC_PER_SEC
+#define SCAN_AGE_DIVISOR 4
 
 /* ---- /proc ---- */
 
-/* Reads a small file of a process. Returns its length, -errno. */
+/* Reads /proc/PID/NAME. Returns its length or -errno. */
 static ssize_t read_proc_file(int32_t pid, const char *name, char *ret, size_t size)
 {
 	_cleanup_close_ int fd = -1;
@@ -38,7 +39,7 @@ static ssize_t read_proc_file(int32_t pid, const char *name, char *ret, size_t s
 	return n < 0 ? -errno : n;
 }
 
-/* False: there is no such process. */
+/* Returns false if there is no such process. */
 static bool read_proc_stat(int32_t pid, struct proc_stat *ret)
 {
 	char text[PROC_STAT_SIZE];
@@ -47,13 +48,13 @@ static bool read_proc_stat(int32_t pid, struct proc_stat *ret)
 	return n >= 0 && proc_stat_parse(text, (size_t)n, ret) >= 0;
 }
 
-/* A zombie does nothing any more. */
+/* A zombie does not count as alive. */
 static bool is_process_alive(int32_t pid, struct proc_stat *ret)
 {
 	return read_proc_stat(pid, ret) && !strchr("ZXx", ret->state);
 }
 
-/* The next process of /proc; 0: there is none. */
+/* Returns 0 at the end of the directory. */
 static int32_t read_next_pid(DIR *proc)
 {
 	const struct dirent *entry;
@@ -65,11 +66,11 @@ static int32_t read_next_pid(DIR *proc)
 	return 0;
 }
 
-/* ---- process: enough processes of a name live ---- */
+/* ---- process: enough processes with a given name are running ---- */
 
-/* One look at /proc serves all monitors that check within a moment. */
+/* One scan of /proc serves all monitors that check at about the same time. */
 static struct {
-	ha_time at; /* ZERO: there was none */
+	ha_time at; /* time of the scan; ZERO: none */
 	size_t n, size;
 	char (*names)[COMM_SIZE];
 } process_cache;
@@ -78,8 +79,9 @@ static bool cache_process_name(const char *name)
 {
 	if (process_cache.n == process_cache.size) {
 		size_t size = process_cache.size ? 2 * process_cache.size : 512;
-		void *names =
-			size <= PROCESSES_MAX ? reallocarray(process_cache.names, size, COMM_SIZE) : NULL;
+		void *names = size <= PROCESSES_MAX
+				      ? reallocarray(process_cache.names, size, COMM_SIZE)
+				      : NULL;
 
 		if (!names)
 			return false;
@@ -97,7 +99,8 @@ static int refresh_process_cache(const struct monitor *m)
 	bool fits = true;
 	DIR *proc;
 
-	if (process_cache.at.us && age_us < SCAN_MAX_AGE_US && age_us < m->config->interval_us / SCAN_AGE_DIVISOR)
+	if (process_cache.at.us && age_us < SCAN_MAX_AGE_US &&
+	    age_us < m->config->interval_us / SCAN_AGE_DIVISOR)
 		return 0;
 	proc = opendir("/proc");
 	if (!proc)
@@ -105,7 +108,7 @@ static int refresh_process_cache(const struct monitor *m)
 	process_cache.n = 0;
 	for (int32_t pid; fits && (pid = read_next_pid(proc));)
 		fits = !is_process_alive(pid, &stat) || cache_process_name(stat.name);
-	(void)closedir(proc); /* was only read */
+	(void)closedir(proc); /* it was only read */
 	process_cache.at = fits ? clock_boottime() : HA_TIME_ZERO;
 	return fits ? 0 : -ENOMEM;
 }
@@ -120,7 +123,7 @@ static void evaluate_process_count(struct monitor *m, uint64_t count)
 		check_fail(m, "no process %.60s is running", m->config->process);
 	else
 		check_fail(m, "%llu processes %.40s are running, at least %u should",
-			      (unsigned long long)count, m->config->process, minimum);
+			   (unsigned long long)count, m->config->process, minimum);
 }
 
 static void check_process_by_name(struct monitor *m)
@@ -137,13 +140,13 @@ static void check_process_by_name(struct monitor *m)
 	evaluate_process_count(m, count);
 }
 
-/* ---- or of a whole path, in a child: to read the arguments of a process may hang ---- */
+/* ---- by full path: in a child, because reading a process's arguments may hang ---- */
 
-/* The program that is looked for. A link may lead to it, as /bin does on many systems. */
+/* The program to look for. Its path may contain symbolic links, such as /bin on many systems. */
 struct program {
-	const char *path;	  /* as configured */
-	char in_real_dir[PATH_MAX]; /* the same name in the folder that its path leads to */
-	char target[PATH_MAX];	  /* what its path leads to */
+	const char *path;	    /* as configured */
+	char in_real_dir[PATH_MAX]; /* with the directory resolved, but not the file name */
+	char target[PATH_MAX];	    /* fully resolved */
 };
 
 static void resolve_program_path(const char *path, struct program *ret)
@@ -177,18 +180,20 @@ static bool process_runs_program(int32_t pid, const struct program *program)
 	(void)snprintf(path, sizeof path, "/proc/%d/exe", pid);
 	n = readlink(path, file, sizeof file - 1);
 	file[n > 0 ? n : 0] = '\0';
-	/* Replaced on disk by an update, it still is that program. */
+	/* A program that an update has replaced on disk still counts. */
 	if (n >= (ssize_t)sizeof deleted && strcmp(file + n - (sizeof deleted - 1), deleted) == 0)
 		file[n - (ssize_t)(sizeof deleted - 1)] = '\0';
-	if (file[0] && (strcmp(file, program->path) == 0 || strcmp(file, program->in_real_dir) == 0))
+	if (file[0] &&
+	    (strcmp(file, program->path) == 0 || strcmp(file, program->in_real_dir) == 0))
 		return true;
 	n = read_proc_file(pid, "cmdline", called, sizeof called - 1);
 	if (n <= 0)
 		return false;
 	called[n] = '\0';
-	/* One file may be many programs, by the name that it is called. */
+	/* One executable may be several programs, depending on the name by which it is called. */
 	return strcmp(called, program->path) == 0 ||
-	       (file[0] && strcmp(file, program->target) == 0 && has_same_basename(called, program->path));
+	       (file[0] && strcmp(file, program->target) == 0 &&
+		has_same_basename(called, program->path));
 }
 
 static void count_program_processes(const struct monitor *m, struct job_result *ret)
@@ -203,8 +208,9 @@ static void count_program_processes(const struct monitor *m, struct job_result *
 	}
 	resolve_program_path(m->config->process, &program);
 	for (int32_t pid; (pid = read_next_pid(directory));)
-		ret->value[0] += process_runs_program(pid, &program) && is_process_alive(pid, &stat);
-	(void)closedir(directory); /* was only read */
+		ret->value[0] +=
+			process_runs_program(pid, &program) && is_process_alive(pid, &stat);
+	(void)closedir(directory); /* it was only read */
 }
 
 static void on_processes_counted(struct monitor *m, const struct job_result *result)
@@ -212,8 +218,9 @@ static void on_processes_counted(struct monitor *m, const struct job_result *res
 	evaluate_process_count(m, result->value[0]);
 }
 
-static const struct check_job count_job = {
-	.run = count_program_processes, .done = on_processes_counted, .timeout_text = "not finished"};
+static const struct check_job count_job = {.run = count_program_processes,
+					   .done = on_processes_counted,
+					   .timeout_text = "not finished"};
 
 static void begin_process_check(struct monitor *m)
 {
@@ -225,27 +232,28 @@ static void begin_process_check(struct monitor *m)
 
 const struct monitor_driver monitor_driver_process = {.begin = begin_process_check};
 
-/* ---- pid: the process that a pid file names lives ---- */
+/* ---- pid: the process named in a PID file is running ---- */
 
-/* What a pid file said, and which file it was. */
+/* The content and identity of a PID file. */
 struct pid_file {
 	int32_t pid;
 	uint64_t inode, changed_ns;
 };
 
 /*
- * The process that was taken for the one that the file means. A pidfd is held, so its end is
- * noticed at once. A number that the kernel has given to another process meanwhile is told by its
- * start time: with the file unchanged, it must be the one that was there before.
+ * The process that the PID file refers to. A pidfd reports its exit at once. PID reuse is detected
+ * by the start time, which must stay the same as long as the file is unchanged.
  */
 struct watched_process {
 	struct pid_file file;
 	uint64_t start_ticks;
-	sd_event_source *source; /* closes the pidfd; NULL: it has ended, or is not watched */
+	sd_event_source *source; /* owns the pidfd; NULL: exited, or not watched */
 };
 
-/* What is known of the process stays: after the next start, another process that has got its number
- * is still recognized. */
+/*
+ * Keeps the identity of the process, so that reuse of its PID is still detected after the next
+ * start.
+ */
 static void unwatch_process(struct monitor *m)
 {
 	struct watched_process *watched = m->priv;
@@ -274,7 +282,7 @@ static bool is_same_pid_file(const struct pid_file *a, const struct pid_file *b)
 	return a->pid == b->pid && a->inode == b->inode && a->changed_ns == b->changed_ns;
 }
 
-/* Takes the process that the file names. A text says why not. */
+/* Returns NULL on success, or the reason for the failure. */
 static const char *watch_pid_file_process(struct monitor *m, const struct pid_file *file)
 {
 	struct watched_process *watched = m->priv;
@@ -283,8 +291,9 @@ static const char *watch_pid_file_process(struct monitor *m, const struct pid_fi
 	int r;
 
 	if (pidfd < 0)
-		return errno == ESRCH || errno == EINVAL ? "is not running" : lowercase_strerror(errno);
-	/* The descriptor says that the number meant the same process until after the reading. */
+		return errno == ESRCH || errno == EINVAL ? "is not running"
+							 : lowercase_strerror(errno);
+	/* If the pidfd shows no exit after the read, the data belong to the same process. */
 	if (!read_proc_stat(file->pid, &stat) || has_process_exited(pidfd))
 		return "is not running";
 	if (watched->start_ticks && is_same_pid_file(&watched->file, file) &&
@@ -308,7 +317,7 @@ static void evaluate_pid_file(struct monitor *m, const struct job_result *result
 
 	if (watched->source && watched->file.pid == file->pid &&
 	    !has_process_exited(sd_event_source_get_io_fd(watched->source)))
-		watched->file = *file; /* perhaps written anew */
+		watched->file = *file; /* the file may have been rewritten */
 	else
 		fault = watch_pid_file_process(m, file);
 	if (fault)
@@ -317,7 +326,7 @@ static void evaluate_pid_file(struct monitor *m, const struct job_result *result
 		check_succeed(m);
 }
 
-/* In another process. */
+/* Runs in a child process. */
 static void read_pid_file(const struct monitor *m, struct job_result *ret)
 {
 	const char *path = m->config->pid_file;
@@ -338,8 +347,9 @@ static void read_pid_file(const struct monitor *m, struct job_result *ret)
 	ret->value[2] = (uint64_t)st.st_mtim.tv_sec * 1000000000ULL + (uint64_t)st.st_mtim.tv_nsec;
 }
 
-static const struct check_job read_job = {
-	.run = read_pid_file, .done = evaluate_pid_file, .timeout_text = "the pid file could not be read"};
+static const struct check_job read_job = {.run = read_pid_file,
+					  .done = evaluate_pid_file,
+					  .timeout_text = "the pid file could not be read"};
 
 const struct monitor_driver monitor_driver_pid = {
 	.priv_size = sizeof(struct watched_process), .job = &read_job, .stop = unwatch_process};

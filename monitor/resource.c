@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The own check of a resource whose end no driver hears of: its type asks a program, an OCF agent,
- * as often as that advises. What it advises is asked first, at each start.
+ * The built-in check of a resource whose driver is not notified of failures. It runs a program,
+ * such as an OCF agent, at the intervals that the program advises. Those are queried at each start.
  *
- * A deeper look that was never good says nothing: it is left out until the next start. An answer
- * that it does not run counts at once, none within the time limit the second time; who does not
- * know, or was not asked for want of a process, leaves all as it is.
+ * A deeper check that has never succeeded is meaningless, and is skipped until the next start. "Not
+ * running" counts as a failure at once, and a timeout the second time. An inconclusive check, or
+ * one for which no process was free, changes nothing.
  */
 #include "include/resource.h"
 #include "monitor/worker.h"
@@ -14,16 +14,16 @@
 #include <stdio.h>
 #include <string.h>
 
-#define STARTUP_GRACE_US (10 * USEC_PER_SEC) /* an agent may say too early that it has started */
+#define STARTUP_GRACE_US (10 * USEC_PER_SEC) /* an agent may report a successful start too early */
 
 struct check_schedule {
-	unsigned int n;	  /* 0: its agent has not said yet how to look */
-	unsigned int current; /* which one is in progress */
+	unsigned int n;	      /* 0: the advised checks are not known yet */
+	unsigned int current; /* index of the running check */
 	struct resource_check checks[RESOURCE_CHECKS_MAX];
 	ha_time due[RESOURCE_CHECKS_MAX];
-	bool good[RESOURCE_CHECKS_MAX]; /* once, since the start */
-	bool agent_ran;		       /* the last check asked the agent; else it does not count */
-	uint16_t failures;	       /* the count of the plan before that check */
+	bool good[RESOURCE_CHECKS_MAX]; /* has succeeded at least once since the start */
+	bool agent_ran;	   /* the last check ran the agent; otherwise it does not count */
+	uint16_t failures; /* the plan's failure count before that check */
 };
 
 static const struct resource_config *get_monitored_resource(const struct monitor *m)
@@ -31,7 +31,7 @@ static const struct resource_config *get_monitored_resource(const struct monitor
 	return &m->worker->config->resources[m->config->resource];
 }
 
-/* ---- in a process for jobs ---- */
+/* ---- in a child process ---- */
 
 static void run_resource_check(const struct monitor *m, struct job_result *ret)
 {
@@ -101,9 +101,9 @@ static void on_check_job_done(struct monitor *m, const struct job_result *result
 }
 
 /*
- * Groups start together, and to ask all their agents at the same moment again and again would be a
- * load. So the first interval of each is shorter by another part; in multiples of the golden ratio,
- * which come close together never.
+ * Groups start together, and running all their agents at the same moment in every interval would
+ * cause load peaks. The first interval of each is therefore shortened by a different fraction.
+ * Multiples of the golden ratio keep these fractions apart.
  */
 static ha_time stagger_first_interval(const struct monitor *m, ha_time now)
 {
@@ -136,12 +136,16 @@ static void on_advised_checks(struct monitor *m, const struct job_result *result
 	begin_resource_check(m);
 }
 
-static const struct check_job metadata_job = {
-	.run = query_advised_checks, .done = on_advised_checks, .timeout_text = "its resource agent gives no metadata"};
-static const struct check_job check_job = {
-	.run = run_resource_check, .done = on_check_job_done, .begun = on_check_job_started, .timeout_text = "no answer"};
+static const struct check_job metadata_job = {.run = query_advised_checks,
+					      .done = on_advised_checks,
+					      .timeout_text =
+						      "its resource agent gives no metadata"};
+static const struct check_job check_job = {.run = run_resource_check,
+					   .done = on_check_job_done,
+					   .begun = on_check_job_started,
+					   .timeout_text = "no answer"};
 
-/* The deepest one that is due, which looks at all that the others do. */
+/* Runs the deepest check that is due, which includes all shallower ones. */
 static void begin_resource_check(struct monitor *m)
 {
 	struct check_schedule *schedule = m->priv;
@@ -174,5 +178,6 @@ static void reset_resource_monitor(struct monitor *m)
 	m->plan.config.timeout_us = m->config->timeout_us;
 }
 
-const struct monitor_driver monitor_driver_resource = {
-	.priv_size = sizeof(struct check_schedule), .begin = begin_resource_check, .stop = reset_resource_monitor};
+const struct monitor_driver monitor_driver_resource = {.priv_size = sizeof(struct check_schedule),
+						       .begin = begin_resource_check,
+						       .stop = reset_resource_monitor};

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* script: a program that says by its exit code whether all is well. What it prints goes to the log,
- * so many lines at most; the last one is the reason of a failure. Resources are asked likewise. */
+/*
+ * The script monitor runs a program and evaluates its exit code. A limited number of its output
+ * lines is logged, and the last line is the reason for a failure. The checks of resources run their
+ * programs in the same way.
+ */
 #include "monitor/worker.h"
 
 #include "monitor/parse.h"
@@ -14,19 +17,19 @@
 
 #define PATH_VARIABLE "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
-/* Lines of one run that are handed on; of the others only the last one counts. */
+/* Number of lines of one run that are logged. Of the rest, only the last one is used. */
 #define LINES_OF_RUN 10
 
 struct program_run {
 	struct line_buffer lines;
 	const char *mark;
 	char *reason;
-	unsigned int n_lines; /* lines */
+	unsigned int n_lines; /* output lines so far */
 };
 
 static volatile sig_atomic_t terminated;
 
-/* The whole group got the signal: the program may clean up, its parent waits for that. */
+/* The whole process group received the signal. This process waits while the program cleans up. */
 static void on_sigterm(int)
 {
 	terminated = 1;
@@ -56,7 +59,10 @@ static void on_program_output(const char *data, size_t n, void *userdata)
 	}
 }
 
-/* Orphans of the program came to us. True: some go on, so this process has to go with them. */
+/*
+ * Reaps the program's orphans. Returns true if some are still running; this process must then exit,
+ * so that they are killed with it.
+ */
 static bool reap_and_check_orphans(void)
 {
 	siginfo_t si;
@@ -80,7 +86,8 @@ void job_run_program(struct proc_program *program, const char *mark, struct proc
 	ret_reason[0] = '\0';
 	(void)prctl(PR_SET_CHILD_SUBREAPER, 1);
 	(void)sigaction(SIGTERM, &(struct sigaction){.sa_handler = on_sigterm}, NULL);
-	*ret = proc_run_and_wait(program, &(struct proc_output){.on_data = on_program_output, .userdata = &run});
+	*ret = proc_run_and_wait(
+		program, &(struct proc_output){.on_data = on_program_output, .userdata = &run});
 	if (line_buffer_flush(&run.lines))
 		process_output_line(&run);
 	if (terminated)
@@ -115,6 +122,7 @@ static void run_script_check(const struct monitor *m, struct job_result *ret)
 		ret->outcome = MONITOR_IMPOSSIBLE;
 }
 
-static const struct check_job script_job = {.run = run_script_check, .timeout_text = "not finished"};
+static const struct check_job script_job = {.run = run_script_check,
+					    .timeout_text = "not finished"};
 
 const struct monitor_driver monitor_driver_script = {.job = &script_job};

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* tcp: a connection is accepted. http: a web server answers, and with the right status. */
+/*
+ * The tcp monitor checks that a connection is accepted. The http monitor checks that a web server
+ * replies with the expected status.
+ */
 #include "monitor/parse.h"
 #include "monitor/worker.h"
 #include "util/address.h"
@@ -16,11 +19,11 @@
 
 /* One connection. */
 struct tcp_check {
-	sd_event_source *source;      /* closes its socket */
+	sd_event_source *source;      /* owns the socket */
 	char endpoint[ENDPOINT_SIZE]; /* "10.0.0.9:80" */
 	bool connected;
-	/* http */
-	char request[REQUEST_SIZE]; /* "": tcp */
+	/* http only */
+	char request[REQUEST_SIZE]; /* empty for tcp */
 	size_t request_n, sent;
 	struct http_reply reply;
 };
@@ -58,7 +61,7 @@ static void read_http_reply(struct monitor *m, int fd)
 		fail_endpoint(m, "closed before its answer was complete");
 	else if (r < 0)
 		fail_endpoint(m, r == -EMSGSIZE ? "the header of its answer is too long"
-				       : "its answer is not HTTP");
+						: "its answer is not HTTP");
 	else if (r > 0)
 		evaluate_http_status(m, tcp->reply.status);
 }
@@ -83,7 +86,7 @@ static void send_http_request(struct monitor *m, int fd)
 
 /* ---- connections ---- */
 
-/* A port of our own range that nobody listens on may connect to itself. */
+/* A connection to an unused local port in the ephemeral range may connect to itself. */
 static bool is_self_connection(int fd)
 {
 	struct sockaddr_storage here = {0}, there = {0};
@@ -143,8 +146,9 @@ static int start_connect(struct monitor *m, const struct sockaddr_storage *to)
 	return r;
 }
 
-/* `path`: what a web server is asked for; NULL: nothing is sent. */
-static void begin_connection_check(struct monitor *m, const char *host, const char *port, const char *path)
+/* `path` is the path of the HTTP request. If it is NULL, nothing is sent. */
+static void begin_connection_check(struct monitor *m, const char *host, const char *port,
+				   const char *path)
 {
 	struct tcp_check *tcp = m->priv;
 	struct sockaddr_storage to;
@@ -194,7 +198,9 @@ static void close_check_connection(struct monitor *m)
 	*tcp = (struct tcp_check){0};
 }
 
-const struct monitor_driver monitor_driver_tcp = {
-	.priv_size = sizeof(struct tcp_check), .begin = begin_tcp_check, .end = close_check_connection};
-const struct monitor_driver monitor_driver_http = {
-	.priv_size = sizeof(struct tcp_check), .begin = begin_http_check, .end = close_check_connection};
+const struct monitor_driver monitor_driver_tcp = {.priv_size = sizeof(struct tcp_check),
+						  .begin = begin_tcp_check,
+						  .end = close_check_connection};
+const struct monitor_driver monitor_driver_http = {.priv_size = sizeof(struct tcp_check),
+						   .begin = begin_http_check,
+						   .end = close_check_connection};

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* systemd: a unit is active, by the word of systemd over the system bus. */
+/* The systemd monitor asks systemd over the system bus whether a unit is active. */
 #include "monitor/worker.h"
 
 #include <stdio.h>
@@ -33,7 +33,7 @@ static int query_unit_state(const char *name, struct unit_query *unit)
 								"LoadState"};
 	int r = sd_bus_open_system(&unit->bus);
 
-	if (r >= 0) /* the check has its own time limit */
+	if (r >= 0) /* the check has its own timeout */
 		r = sd_bus_set_method_call_timeout(unit->bus, UINT64_MAX);
 	if (r >= 0)
 		r = sd_bus_path_encode(OBJECT, name, &unit->path);
@@ -64,11 +64,12 @@ static void check_unit_active(const struct monitor *m, struct job_result *ret)
 	else if (sd_bus_error_is_set(&unit.error) && unit.error.message)
 		job_failed(ret, "%.30s: %.60s", name, unit.error.message);
 	else
-		job_failed(ret, "%.40s: no connection to systemd: %s", name, lowercase_strerror(-r));
+		job_failed(ret, "%.40s: no connection to systemd: %s", name,
+			   lowercase_strerror(-r));
 }
 
 static const struct check_job unit_job = {.run = check_unit_active,
-				    .subject_offset = offsetof(struct monitor_config, unit),
-				    .timeout_text = "no answer from systemd"};
+					  .subject_offset = offsetof(struct monitor_config, unit),
+					  .timeout_text = "no answer from systemd"};
 
 const struct monitor_driver monitor_driver_systemd = {.job = &unit_job};

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * userspace: the node can still start programs. A child forks, uses memory, writes a file and reads
- * it back, and only then a watchdog is fed: if that takes longer than the time limit since the last
- * time, the device resets the machine, whatever the monitor process can still do.
+ * The userspace monitor checks that the node can still run programs. A child forks, uses memory,
+ * and writes and reads a file; only then is a watchdog fed. If that does not happen within the
+ * timeout, the watchdog resets the machine, regardless of the state of the monitor process.
  */
 #include "util/watchdog.h"
 #include "monitor/worker.h"
@@ -17,19 +17,21 @@
 
 #define MEMORY_BYTES (1024 * 1024)
 #define MARK_SIZE    64
-/* A device that somebody else feeds is tried again for a moment: it may be the monitor process of
- * the former configuration, which is just ending. */
+/*
+ * A busy watchdog device is retried briefly. It may be held by the monitor process of the previous
+ * configuration, which is just exiting.
+ */
 #define BUSY_WAIT_US  (2 * USEC_PER_SEC)
 #define BUSY_PAUSE_US (100 * USEC_PER_MSEC)
 
 struct userspace_check {
 	struct watchdog watchdog;
 	bool open;
-	sd_event_source *retry; /* of opening it */
+	sd_event_source *retry; /* timer for the next attempt to open the watchdog */
 	ha_time busy_since;
 };
 
-/* ---- in another process; each returns what could not be done, with the reason in `errno` ---- */
+/* ---- in a child process; each returns NULL, or the failed step with `errno` set ---- */
 
 static const char *test_memory_allocation(void)
 {
@@ -55,7 +57,6 @@ static const char *test_fork(void)
 	return waitpid(pid, NULL, 0) < 0 ? "cannot wait for a process" : NULL;
 }
 
-/* Writes and reads back. */
 static const char *test_write_and_read_back(int fd)
 {
 	char mark[MARK_SIZE] = "", back[MARK_SIZE] = "";
@@ -81,7 +82,7 @@ static const char *test_run_directory_file(const struct monitor *m)
 	if (directory < 0)
 		return "cannot open the run directory";
 	(void)snprintf(name, sizeof name, "%s.check", m->config->name);
-	(void)unlinkat(directory, name, 0); /* of a check that was cut; else the next line fails */
+	(void)unlinkat(directory, name, 0); /* left by an aborted check; O_EXCL would fail */
 	fd = openat(directory, name, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	if (fd < 0)
 		return "cannot create a file in the run directory";
@@ -109,12 +110,12 @@ static unsigned int to_watchdog_seconds(uint64_t us)
 {
 	uint64_t s = us / USEC_PER_SEC + (us % USEC_PER_SEC != 0);
 
-	return s > 65535 ? 65535 : (unsigned int)s; /* what drivers count in */
+	return s > 65535 ? 65535 : (unsigned int)s; /* the range of watchdog drivers */
 }
 
 static struct watchdog_times get_watchdog_times(const struct monitor *m)
 {
-	/* Two good checks are an interval apart, and a second or so. */
+	/* Two successful checks are one interval apart, plus about a second. */
 	return (struct watchdog_times){
 		.timeout_s = to_watchdog_seconds(monitor_plan_timeout_us(&m->plan)),
 		.min_s = to_watchdog_seconds(m->config->interval_us) + 1,
@@ -162,13 +163,14 @@ static void on_userspace_tests_passed(struct monitor *m, const struct job_result
 
 	if (r < 0)
 		check_fail(m, "cannot reset the timer of %.50s: %s", m->config->watchdog,
-			      lowercase_strerror(-r));
+			   lowercase_strerror(-r));
 	else
 		check_succeed(m);
 }
 
-static const struct check_job user_job = {
-	.run = run_userspace_tests, .done = on_userspace_tests_passed, .timeout_text = "programs made no progress"};
+static const struct check_job user_job = {.run = run_userspace_tests,
+					  .done = on_userspace_tests_passed,
+					  .timeout_text = "programs made no progress"};
 
 static void open_watchdog_and_check(struct monitor *m);
 
@@ -181,7 +183,7 @@ static int on_watchdog_retry(sd_event_source *, uint64_t, void *userdata)
 	return 0;
 }
 
-/* True: it is tried again in a moment. */
+/* Returns true if a retry is scheduled. */
 static bool schedule_watchdog_retry(struct monitor *m)
 {
 	struct userspace_check *user = m->priv;
@@ -236,7 +238,7 @@ static void stop_userspace_monitor(struct monitor *m)
 	*user = (struct userspace_check){0};
 }
 
-/* A dummy failure is for the recovery, not for the watchdog, which goes on being fed. */
+/* An injected failure tests the recovery, not the watchdog, which is still fed. */
 const struct monitor_driver monitor_driver_userspace = {.priv_size = sizeof(struct userspace_check),
 							.begin = begin_userspace_check,
 							.end = cancel_watchdog_retry,

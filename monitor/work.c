@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Work of checks that may hang in the kernel is done in a child: one at a time for each monitor,
- * whatever it does. A few processes wait for jobs, for to make one costs more than most checks: the
- * pages of this process are copied one by one when it goes on. Each has a session and process group
- * of its own and a socket for messages. One that hangs is killed, and has ended when nothing of its
- * group is left.
+ * A pool of child processes for the parts of checks that may hang in the kernel. A monitor has at
+ * most one child at a time.
+ *
+ * A few idle children are kept, because a fork costs more than most checks: it causes copy-on-write
+ * faults in this process. Each child has its own session and process group, and a socket for
+ * messages. A hung child is killed, and counts as gone once its process group is empty.
  */
 #include "include/proc.h"
 #include "monitor/parse.h"
@@ -22,52 +23,56 @@
 #include <sys/wait.h>
 
 #define IDLE_MAX 16
-/* A monitor has a child with two descriptors, or a socket. */
+/* A monitor needs a child with two descriptors, or a socket. */
 #define DESCRIPTORS_NEEDED (3 * MONITORS_MAX)
-/* So many may be busy and not yet slow before another one is made: more would not be faster. Then
- * a check waits for one to become free, or to turn out to be slow. */
+/*
+ * No further child is forked while this many are busy and not yet slow, because more would not be
+ * faster. A check then waits until a child becomes free or turns out to be slow.
+ */
 #define QUICK_MAX     8
 #define SLOW_US	      (100 * USEC_PER_MSEC)
 #define QUEUE_POLL_US (20 * USEC_PER_MSEC)
-/* How often it is looked whether a group is gone whose leader has ended; and later. */
+/* Poll interval for a process group whose leader has exited, before and after it is abandoned. */
 #define REMAINS_US	(20 * USEC_PER_MSEC)
 #define REMAINS_LONG_US (500 * USEC_PER_MSEC)
 
 /*
- *   running --child_end--> terminating --grace--> killed --grace--> given up
- *      |                       |                     |                 |
- *      +-- leader ended -------+---------------------+-----------------+--> others of its group
- *                                                         gone: ended  <--  left? --> given up
+ * The phases of a child:
+ *
+ *   running --terminate--> terminating --grace--> killed --grace--> given up
+ *
+ * The leader may exit in any phase. The child is freed once its process group is empty,
+ * and is given up if members of the group outlast the grace period.
  */
 enum child_phase { CHILD_RUNNING, CHILD_TERMINATING, CHILD_KILLED, CHILD_GIVEN_UP };
 
-/* A process for jobs. */
+/* A process of the pool. */
 struct child {
 	struct worker *worker;
 	LIST_ENTRY(child) link;
-	struct monitor *m; /* whose job it does; NULL: none */
+	struct monitor *m; /* the monitor whose job it runs; NULL: none */
 	ha_time since;	   /* when it began that job */
-	bool idle;	   /* waits for the next one */
+	bool idle;	   /* waiting for the next job */
 	enum child_phase phase;
-	bool remains;	  /* the leader was reaped, its group is not empty */
+	bool remains;	  /* the leader was reaped, but its group is not empty */
 	ha_time killed;	  /* when its leader was reaped */
-	int code, status; /* how the leader ended, as of waitid(2) */
-	pid_t pid;	  /* also its group */
+	int code, status; /* how the leader ended, from waitid(2) */
+	pid_t pid;	  /* also the ID of its process group */
 	int fd;
-	sd_event_source *source; /* of `fd` */
-	sd_event_source *timer;	 /* of the phase */
+	sd_event_source *source; /* watches `fd` */
+	sd_event_source *timer;	 /* timeout of the phase */
 };
 
-/* What a child is told. It is a copy of this process, so a pointer means the same there. */
+/* The message to a child. The child is a fork of this process, so pointers are valid there. */
 struct task {
 	const struct monitor *m;
 	const struct check_job *job;
 	struct resource_check check;
 };
 
-/* What a child says. */
+/* The message from a child. */
 struct message {
-	bool is_line; /* else the result */
+	bool is_line; /* an output line rather than the result */
 	struct job_result result;
 	char line[LINE_MAX_BYTES];
 };
@@ -75,9 +80,12 @@ struct message {
 static void dispatch_or_enqueue_job(struct monitor *m);
 static void dispatch_queued_jobs(struct worker *w);
 
-/* ---- ends ---- */
+/* ---- termination ---- */
 
-/* The monitor's child has ended, or is free again. Returns whether that is the end of a check. */
+/*
+ * Called when the monitor's child has exited or become idle. Returns whether that ends the current
+ * check.
+ */
 static bool detach_child_from_monitor(struct monitor *m)
 {
 	bool mine = m->child_is_current;
@@ -100,7 +108,7 @@ static void free_child(struct child *child)
 	free(child);
 }
 
-/* Nothing is left of it. */
+/* Frees a child whose process group is empty, and fails its check if that is still running. */
 static void on_child_group_gone(struct child *child)
 {
 	struct monitor *m = child->m;
@@ -136,7 +144,7 @@ static void abandon_stuck_child(struct child *child)
 
 static int on_child_timer(sd_event_source *source, uint64_t usec, void *userdata);
 
-/* Without memory for a timer there is no grace. */
+/* Returns false if memory is short; the caller then skips the grace period. */
 static bool set_child_timer(struct child *child, uint64_t us)
 {
 	child->timer = sd_event_source_disable_unref(child->timer);
@@ -144,7 +152,7 @@ static bool set_child_timer(struct child *child, uint64_t us)
 					  USEC_PER_MSEC, on_child_timer, child) >= 0;
 }
 
-/* The leader is gone. What was killed with it may take a moment, or hang. */
+/* The leader has exited. The other killed members of its group may take a moment, or hang. */
 static void poll_remaining_group(struct child *child)
 {
 	ha_time now = clock_boottime();
@@ -193,7 +201,7 @@ void child_pool_terminate(struct child *child)
 
 /* ---- messages ---- */
 
-/* It waits for the next job; if enough do so already it ends. */
+/* Keeps the child for the next job, or terminates it if enough are idle already. */
 static void return_child_to_pool(struct child *child)
 {
 	const struct child *other;
@@ -225,7 +233,7 @@ static void handle_child_result(struct child *child, struct job_result *result)
 
 	result->text[sizeof result->text - 1] = '\0';
 	if (result->must_exit)
-		child->m = NULL; /* it ends by itself */
+		child->m = NULL; /* it exits by itself */
 	else
 		return_child_to_pool(child);
 	if (detach_child_from_monitor(m))
@@ -233,7 +241,7 @@ static void handle_child_result(struct child *child, struct job_result *result)
 	dispatch_queued_jobs(child->worker);
 }
 
-/* False: there is no message; errno is 0 if the child has closed its socket. */
+/* Returns false if there is no message. errno is then 0 if the child has closed its socket. */
 static bool receive_child_message(struct child *child)
 {
 	struct message message;
@@ -241,7 +249,7 @@ static bool receive_child_message(struct child *child)
 
 	if (n == 0)
 		errno = 0;
-	/* A message of a check that was cut means nothing: the process is being ended. */
+	/* Ignore messages from an aborted check, whose process is being terminated. */
 	if (!child->m || child->phase != CHILD_RUNNING || n != (ssize_t)sizeof message)
 		return n > 0;
 	message.line[sizeof message.line - 1] = '\0';
@@ -256,7 +264,7 @@ static int on_child_socket(sd_event_source *source, int, uint32_t, void *userdat
 {
 	if (!receive_child_message(userdata) && errno != EAGAIN && errno != EINTR)
 		(void)sd_event_source_set_enabled(source,
-						  SD_EVENT_OFF); /* a signal tells its end */
+						  SD_EVENT_OFF); /* SIGCHLD reports its exit */
 	return 0;
 }
 
@@ -267,20 +275,23 @@ static void reap_child(struct worker *w, const siginfo_t *si)
 
 	while (child && (child->remains || child->pid != si->si_pid))
 		child = LIST_NEXT(child, link);
-	/* Still a zombie, so its number means its group: nothing of a check outlives it. */
+	/*
+	 * Kill the group while the leader is a zombie and its ID cannot be reused. Nothing may
+	 * outlive a check.
+	 */
 	if (child)
 		(void)child_signal_group(child->pid, SIGKILL);
 	(void)waitid(P_PID, (id_t)si->si_pid, &reaped, WEXITED | WNOHANG);
 	if (!child)
-		return; /* an orphan of one, or of a start that failed half way */
+		return; /* an orphan of a child, or a child whose setup failed */
 	child->code = si->si_code;
 	child->status = si->si_status;
 	while (receive_child_message(child))
-		; /* its last words may come after the signal */
+		; /* its last messages may arrive after the signal */
 	poll_remaining_group(child);
 }
 
-/* One signal may stand for many ends. */
+/* One signal may stand for several exits. */
 static int on_sigchld(sd_event_source *, const struct signalfd_siginfo *, void *userdata)
 {
 	for (;;) {
@@ -292,11 +303,14 @@ static int on_sigchld(sd_event_source *, const struct signalfd_siginfo *, void *
 	}
 }
 
-/* ---- the other process ---- */
+/* ---- in the child ---- */
 
-static int socket_fd; /* in a helper */
+static int socket_fd; /* set only in a child */
 
-/* The limit of descriptors that this process was started with, which its programs get back. */
+/*
+ * The descriptor limit with which this process started. It is restored for the programs that it
+ * runs.
+ */
 static struct rlimit original_nofile_limit;
 
 static void raise_descriptor_limit(void)
@@ -326,14 +340,15 @@ void job_log_line(const char *line)
 	struct message message = {.is_line = true};
 
 	(void)snprintf(message.line, sizeof message.line, "%s", line);
-	(void)send_to_parent(&message); /* a failure ends the process with its next message */
+	(void)send_to_parent(&message); /* after a failure, the process exits at its next message */
 }
 
 static _Noreturn void run_child_job_loop(int fd, void *)
 {
 	socket_fd = fd;
 	if (original_nofile_limit.rlim_cur)
-		(void)setrlimit(RLIMIT_NOFILE, &original_nofile_limit); /* lower than now: always allowed */
+		/* lowering the limit is always allowed */
+		(void)setrlimit(RLIMIT_NOFILE, &original_nofile_limit);
 	for (;;) {
 		struct message message = {.result.outcome = MONITOR_GOOD};
 		struct task task;
@@ -342,7 +357,7 @@ static _Noreturn void run_child_job_loop(int fd, void *)
 		if (n < 0 && errno == EINTR)
 			continue;
 		if (n != (ssize_t)sizeof task)
-			_exit(0); /* the monitor process has no use for it any more */
+			_exit(0); /* the monitor process no longer needs this child */
 		message.result.checks[0] = task.check;
 		task.job->run(task.m, &message.result);
 		if (!send_to_parent(&message) || message.result.must_exit)
@@ -350,7 +365,7 @@ static _Noreturn void run_child_job_loop(int fd, void *)
 	}
 }
 
-/* ---- processes for jobs ---- */
+/* ---- the pool ---- */
 
 static int fork_child(struct worker *w, struct child **ret)
 {
@@ -362,7 +377,9 @@ static int fork_child(struct worker *w, struct child **ret)
 	child->worker = w;
 	child->fd = -1;
 	LIST_INSERT_HEAD(&w->children, child, link);
-	r = proc_fork_helper(&(struct proc_child){.run = run_child_job_loop, .dies_with_parent = true}, &child->fd);
+	r = proc_fork_helper(
+		&(struct proc_child){.run = run_child_job_loop, .dies_with_parent = true},
+		&child->fd);
 	if (r >= 0) {
 		child->pid = r;
 		r = sd_event_add_io(w->event, &child->source, child->fd, EPOLLIN, on_child_socket,
@@ -378,7 +395,7 @@ static int fork_child(struct worker *w, struct child **ret)
 	return 0;
 }
 
-/* -EAGAIN: enough are busy. */
+/* Returns an idle or new child, or -EAGAIN if enough children are busy. */
 static int acquire_child(struct worker *w, struct child **ret)
 {
 	ha_time now = clock_boottime();
@@ -418,12 +435,14 @@ void child_pool_dequeue(struct monitor *m)
 	m->queued = false;
 }
 
-/* -EAGAIN: it has to wait. Else its check goes on, or has failed. */
+/* Returns -EAGAIN if the job must wait. Otherwise the check is running or has failed. */
 static int try_dispatch_job(struct monitor *m)
 {
 	const struct task task = {.m = m, .job = m->job, .check = m->resource_check};
 	const char *subject =
-		m->job->subject_offset ? *(char *const *)((const char *)m->config + m->job->subject_offset) : "";
+		m->job->subject_offset
+			? *(char *const *)((const char *)m->config + m->job->subject_offset)
+			: "";
 	struct child *child = NULL;
 	int r = acquire_child(m->worker, &child);
 
@@ -440,7 +459,7 @@ static int try_dispatch_job(struct monitor *m)
 	if (r >= 0 && m->job->begun)
 		m->job->begun(m);
 	check_set_timeout_text(m, "%.50s%s%s", subject, *subject ? ": " : "", m->job->timeout_text);
-	if (r < 0) /* one that has just died is taken down by the end of the check */
+	if (r < 0) /* a child that has just died is cleaned up when the check ends */
 		check_fail(m, "cannot start a process: %s", lowercase_strerror(-r));
 	return 0;
 }
@@ -474,13 +493,13 @@ static void dispatch_or_enqueue_job(struct monitor *m)
 	m->queued = true;
 }
 
-/* ---- for the worker ---- */
+/* ---- interface ---- */
 
 int child_pool_init(struct worker *w)
 {
 	raise_descriptor_limit();
 	TAILQ_INIT(&w->queue);
-	/* Orphans of a group come to us: reaped, they no longer count as left. */
+	/* Adopt orphans and reap them, so that zombies do not keep a process group alive. */
 	(void)prctl(PR_SET_CHILD_SUBREAPER, 1);
 	return sd_event_add_signal(w->event, NULL, SIGCHLD, on_sigchld, w);
 }
@@ -500,11 +519,11 @@ void child_pool_start_job(struct monitor *m, const struct check_job *job)
 		dispatch_or_enqueue_job(m);
 		return;
 	}
-	if (job->begun) /* counts as begun: the child of the last check still hangs */
+	if (job->begun) /* counts as begun, since the previous check's child still hangs */
 		job->begun(m);
 	if (m->child->phase == CHILD_GIVEN_UP) {
 		check_time_out(m, "process %d of an earlier check hangs and cannot be killed",
-				 (int)m->child->pid);
+			       (int)m->child->pid);
 	} else {
 		m->waits_for_old_child = true;
 		check_set_timeout_text(m, "an earlier check did not end");

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The loop of the monitor process: orders in, checks when they are due. Ends with the agent. */
+/*
+ * The event loop of the monitor process: it receives commands and runs checks when they are due. It
+ * exits with the daemon.
+ */
 #include "monitor/worker.h"
 
 #include "include/proc.h"
@@ -17,10 +20,11 @@
 #include <sys/stat.h>
 
 #define TIMER_ACCURACY_US USEC_PER_MSEC
-#define COMMAND_PRIORITY	  (-10)
-#define BUILTIN_CHECK_US	  (60 * USEC_PER_SEC) /* until its agent has said how often */
+#define COMMAND_PRIORITY  (-10)
+/* until the resource agent has advised an interval */
+#define BUILTIN_CHECK_US (60 * USEC_PER_SEC)
 
-/* The types: a file each, and a row. */
+/* Each monitor type has a driver and an entry here. */
 static const struct monitor_driver *const drivers[MONITOR_TYPE_COUNT_] = {
 	[MONITOR_FIP] = &monitor_driver_fip,
 	[MONITOR_PING] = &monitor_driver_ping,
@@ -35,7 +39,7 @@ static const struct monitor_driver *const drivers[MONITOR_TYPE_COUNT_] = {
 	[MONITOR_DISK] = &monitor_driver_disk,
 };
 
-/* ---- time ---- */
+/* ---- timers ---- */
 
 static void begin_check(struct monitor *m, ha_time now)
 {
@@ -52,14 +56,13 @@ static void begin_check(struct monitor *m, ha_time now)
 		child_pool_start_job(m, m->driver->job);
 }
 
-/* The time limit has passed. */
 static void time_out_check(struct monitor *m)
 {
 	char limit[DURATION_STRLEN];
 
 	(void)format_duration(limit, monitor_plan_timeout_us(&m->plan));
 	check_finish(m, m->driver->timeout_is_failure ? MONITOR_FAILED : MONITOR_TIMED_OUT,
-		   "%.70s within %s", m->timeout_text, limit);
+		     "%.70s within %s", m->timeout_text, limit);
 }
 
 static int on_monitor_timer(sd_event_source *, uint64_t, void *userdata)
@@ -76,7 +79,7 @@ static int on_monitor_timer(sd_event_source *, uint64_t, void *userdata)
 	return 0;
 }
 
-/* ---- orders ---- */
+/* ---- commands ---- */
 
 static void stop_monitor(struct monitor *m)
 {
@@ -90,7 +93,10 @@ static void stop_monitor(struct monitor *m)
 static void apply_monitor_command(struct monitor *m, const struct monitor_command *cmd)
 {
 	m->failing = cmd->failing;
-	/* Another turn: it was stopped, and perhaps run again, in between. */
+	/*
+	 * A new sequence number means that the monitor was stopped, and perhaps restarted, in
+	 * between.
+	 */
 	if (m->plan.phase != MONITOR_STOPPED && (!cmd->run || cmd->seq != m->seq)) {
 		m->update.has_result = false;
 		stop_monitor(m);
@@ -111,8 +117,10 @@ static void set_timeout_ratio(struct worker *w, uint16_t ratio)
 	}
 }
 
-/* Nothing of a check goes on without this process; what else is open ends with it. If the agent has
- * died, whoever feeds a watchdog does not say good-bye to it. */
+/*
+ * Kills all checks and exits. If the daemon has died, the monitors are not stopped, so a watchdog
+ * stays armed.
+ */
 static _Noreturn void exit_monitor_process(struct worker *w, bool graceful)
 {
 	for (uint16_t i = 0; graceful && i < w->n; i++)
@@ -142,7 +150,7 @@ static int on_daemon_socket(sd_event_source *, int fd, uint32_t events, void *us
 		return 0;
 	if (commands.shutdown)
 		exit_monitor_process(w, true);
-	if (commands.ratio != w->ratio) /* first: no check begins with the wrong time limit */
+	if (commands.ratio != w->ratio) /* first, so that no check begins with the old timeout */
 		set_timeout_ratio(w, commands.ratio);
 	for (uint16_t i = 0; i < w->n; i++)
 		apply_monitor_command(&w->monitors[i], &commands.entries[i]);
@@ -151,10 +159,13 @@ static int on_daemon_socket(sd_event_source *, int fd, uint32_t events, void *us
 	return 0;
 }
 
-/* ---- start ---- */
+/* ---- start-up ---- */
 
-/* The monitor that a resource has by itself, without a word in the file. NULL: no memory. */
-static const struct monitor_config *new_builtin_monitor_config(const struct worker *w, unsigned int resource)
+/*
+ * Creates the configuration of the implicit monitor of a resource. Returns NULL if memory is short.
+ */
+static const struct monitor_config *new_builtin_monitor_config(const struct worker *w,
+							       unsigned int resource)
 {
 	struct monitor_config *config = calloc(1, sizeof *config);
 
@@ -173,7 +184,8 @@ static int init_monitor(struct worker *w, uint16_t index)
 {
 	bool builtin = index >= w->config->n_monitors;
 	const struct monitor_config *config =
-		builtin ? new_builtin_monitor_config(w, index - w->config->n_monitors) : &w->config->monitors[index];
+		builtin ? new_builtin_monitor_config(w, index - w->config->n_monitors)
+			: &w->config->monitors[index];
 	struct monitor *m = &w->monitors[index];
 	struct monitor_plan_config plan;
 	int r;
@@ -219,7 +231,8 @@ static int init_worker(struct worker *w)
 	for (uint16_t i = 0; r >= 0 && i < w->n; i++)
 		r = init_monitor(w, i);
 	if (r >= 0)
-		r = sd_event_add_io(w->event, &w->socket_source, w->socket, EPOLLIN, on_daemon_socket, w);
+		r = sd_event_add_io(w->event, &w->socket_source, w->socket, EPOLLIN,
+				    on_daemon_socket, w);
 	if (r >= 0)
 		r = sd_event_source_set_priority(w->socket_source, COMMAND_PRIORITY);
 	if (r >= 0)
@@ -238,16 +251,23 @@ int monitor_run_event_loop(const struct config *config)
 	(void)sigaddset(&set, SIGCHLD);
 	(void)sigprocmask(SIG_SETMASK, &set, NULL);
 	worker.config = config;
-	/* Children keep the standard descriptors, and the agent would not see the socket end. */
+	/*
+	 * Move the socket off standard output. Children would inherit it there, and the daemon
+	 * would not see EOF.
+	 */
 	worker.socket = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 0);
-	r = worker.socket < 0 || dup2(STDERR_FILENO, STDOUT_FILENO) < 0 ? -errno : init_worker(&worker);
+	r = worker.socket < 0 || dup2(STDERR_FILENO, STDOUT_FILENO) < 0 ? -errno
+									: init_worker(&worker);
 	if (r >= 0)
 		r = sd_event_loop(worker.event);
 	log_err("the monitor process cannot continue: %s", strerror(-r));
 	return EXIT_FAILURE;
 }
 
-/* argv[1]: the agent's objects_hash. With another one, numbers would mean other monitors here. */
+/*
+ * argv[1] is the daemon's objects_hash. If ours differs, monitor indexes would mean other monitors
+ * here.
+ */
 int monitor_process_main(int argc, char **argv)
 {
 	struct config_report *report = calloc(1, sizeof *report);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* All addresses of this node, for processes that have no struct net. */
+/* Lists all addresses of this node, for processes that have no struct net. */
 #include "net/netlink.h"
 
 #include <arpa/inet.h>

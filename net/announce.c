@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Announcements and probes of one floating IP: what is due is sent. */
+/* Sends the announcements and duplicate address probes of floating IPs when they are due. */
 #include "net/internal.h"
 
 #include <errno.h>
@@ -20,9 +20,10 @@ static const uint16_t series_ms[] = {
 	8000, 16000, 32000,
 };
 /* clang-format on */
-#define SERIES_STEPS	  (sizeof(series_ms) / sizeof(series_ms[0]))
-#define EARLY_STEPS	  5	       /* up to 3 s */
-#define ANNOUNCE_RETRY_US USEC_PER_SEC /* after the series, while none could be sent */
+#define SERIES_STEPS (sizeof(series_ms) / sizeof(series_ms[0]))
+#define EARLY_STEPS  5 /* up to 3 s */
+/* Retry interval after the series, if no announcement could be sent. */
+#define ANNOUNCE_RETRY_US USEC_PER_SEC
 
 /* One rate limit for all addresses: 500 packets a second, after a burst that is large enough to
  * announce each address once. The first announcement of a newly added address is exempt. */
@@ -30,8 +31,8 @@ static const uint16_t series_ms[] = {
 #define BURST_US  (PACKET_US * 2 * NET_FIPS_MAX)
 
 /* Unicast copies in one round, shared by all addresses. Each address gets the minimum. */
-#define UNICAST_MAX 32
-#define UNICAST_MIN 2
+#define UNICAST_MAX	 32
+#define UNICAST_MIN	 2
 #define STEP_PACKETS_MAX (3 + UNICAST_MAX)
 
 /* How long a copy of the kernel's neighbour table is used, early and later in a series. */
@@ -47,7 +48,7 @@ static struct sock *socket_for_fip(struct net *net, const struct fip *f)
 }
 
 static struct sock_packet init_multicast_packet(const struct net *net, const struct fip *f,
-				     const struct net_link *link)
+						const struct net_link *link)
 {
 	struct sock_packet pkt = {.link = link->index, .fip = (uint16_t)(f - net->fips)};
 
@@ -57,7 +58,7 @@ static struct sock_packet init_multicast_packet(const struct net *net, const str
 }
 
 static struct sock_packet make_arp_packet(const struct net *net, const struct fip *f,
-				     const struct net_link *link, enum packet_arp_form form)
+					  const struct net_link *link, enum packet_arp_form form)
 {
 	struct sock_packet pkt = init_multicast_packet(net, f, link);
 
@@ -66,9 +67,12 @@ static struct sock_packet make_arp_packet(const struct net *net, const struct fi
 	return pkt;
 }
 
-/* Some hosts learn from the one form of ARP, some from the other. Returns how many there are. */
-static size_t build_announcement_packets(const struct net *net, const struct fip *f, const struct net_link *link,
-			    struct sock_packet ret[2])
+/*
+ * Builds both forms of gratuitous ARP, because hosts differ in which one they accept, or one IPv6
+ * advertisement. Returns the number of packets.
+ */
+static size_t build_announcement_packets(const struct net *net, const struct fip *f,
+					 const struct net_link *link, struct sock_packet ret[2])
 {
 	if (f->address.ip.family == AF_INET) {
 		ret[0] = make_arp_packet(net, f, link, PACKET_ARP_ANNOUNCE_REQUEST);
@@ -92,7 +96,10 @@ int announce_send_now(struct net *net, const struct fip *f, const struct net_lin
 	return packets[0].sent || packets[1].sent ? 0 : -EAGAIN;
 }
 
-/* Sends what waits, and notes who is announced. */
+/*
+ * Sends the queued packets, and emits an event for each address that is announced for the first
+ * time.
+ */
 static void flush_socket_queue(struct net *net, struct sock *s)
 {
 	char ip[NET_IP_STRLEN];
@@ -154,7 +161,7 @@ static void refresh_neighbour_cache(struct net *net, const struct fip *f, ha_tim
 	uint64_t valid_us =
 		f->announce_step < EARLY_STEPS ? NEIGHBOURS_EARLY_US : NEIGHBOURS_LATER_US;
 
-	/* An older copy than the address would lack the neighbours of its interface. */
+	/* A cache that predates the address would lack the neighbours on its interface. */
 	if (ha_time_since(now, net->neighbours_at) < valid_us &&
 	    ha_time_before(f->added_at, net->neighbours_at))
 		return;
@@ -168,8 +175,8 @@ static void refresh_neighbour_cache(struct net *net, const struct fip *f, ha_tim
  * VXLAN port, but forwards them to a known unicast address. The gateway gets a copy in each round;
  * the other neighbours take turns. Returns the number of copies.
  */
-static size_t build_unicast_copies(const struct net *net, struct fip *f, const struct sock_packet *template_pkt,
-			    struct sock_packet *ret)
+static size_t build_unicast_copies(const struct net *net, struct fip *f,
+				   const struct sock_packet *template_pkt, struct sock_packet *ret)
 {
 	const uint8_t *gateway = gateway_get_mac(net, f);
 	size_t share = UNICAST_MAX / (count_held_fips_on_link(net, template_pkt->link) ?: 1), n = 0;
@@ -199,9 +206,10 @@ static size_t build_unicast_copies(const struct net *net, struct fip *f, const s
  * to. IPv6 has no equivalent. Returns the number of packets.
  */
 static size_t build_plain_arp_reply(const struct net *net, const struct fip *f,
-				const struct net_link *link, struct sock_packet *ret)
+				    const struct net_link *link, struct sock_packet *ret)
 {
-	const struct net_address *own = table_find_subnet_address(&net->table, link->index, &f->address.ip);
+	const struct net_address *own =
+		table_find_subnet_address(&net->table, link->index, &f->address.ip);
 
 	if (f->address.ip.family != AF_INET || !own)
 		return 0;
@@ -226,8 +234,8 @@ static size_t queue_step_packets(struct net *net, struct fip *f, const struct ne
 	if (f->announce_step == 0 && f->address.ip.family == AF_INET) {
 		f->second_arp_pending = !f->second_arp_pending;
 		packets[0] = make_arp_packet(net, f, link,
-					f->second_arp_pending ? PACKET_ARP_ANNOUNCE_REQUEST
-						: PACKET_ARP_ANNOUNCE_REPLY);
+					     f->second_arp_pending ? PACKET_ARP_ANNOUNCE_REQUEST
+								   : PACKET_ARP_ANNOUNCE_REPLY);
 		n = 1;
 	} else {
 		n = build_announcement_packets(net, f, link, packets);
@@ -243,7 +251,8 @@ static size_t queue_step_packets(struct net *net, struct fip *f, const struct ne
 /* Counts packets against the rate limit. */
 static void charge_rate_limit(struct net *net, size_t packets, ha_time now)
 {
-	net->announce_budget_at = ha_time_add(ha_time_max(net->announce_budget_at, now), packets * PACKET_US);
+	net->announce_budget_at =
+		ha_time_add(ha_time_max(net->announce_budget_at, now), packets * PACKET_US);
 }
 
 /*
@@ -255,7 +264,8 @@ static bool reserve_rate_limit_slot(struct net *net, struct fip *f, ha_time now)
 {
 	uint64_t debt_us = ha_time_since(net->announce_budget_at, now);
 
-	if (f->announce_reserved > 0 || f->second_arp_pending || (f->announce_step == 0 && f->announce_urgent))
+	if (f->announce_reserved > 0 || f->second_arp_pending ||
+	    (f->announce_step == 0 && f->announce_urgent))
 		return true;
 	f->announce_reserved = f->announce_step > 0 ? f->announce_packets : 2;
 	charge_rate_limit(net, f->announce_reserved, now);
@@ -265,7 +275,7 @@ static bool reserve_rate_limit_slot(struct net *net, struct fip *f, ha_time now)
 	return false;
 }
 
-/* Charges what a step has sent beyond its reservation. */
+/* Counts the packets that a step has sent beyond its reservation against the rate limit. */
 static void charge_excess_packets(struct net *net, struct fip *f, size_t packets, ha_time now)
 {
 	size_t reserved = f->announce_reserved;
@@ -282,7 +292,7 @@ static void start_announcement_series(struct fip *f, bool check_gateway, ha_time
 	f->second_arp_pending = false;
 	f->announce_step = 0;
 	f->check_gateway = check_gateway;
-	if (f->announce_reserved == 0) /* else it keeps its place in the queue */
+	if (f->announce_reserved == 0) /* Otherwise it keeps its reserved time. */
 		f->announce_at = now;
 }
 
@@ -373,8 +383,8 @@ int dad_send_probe(struct net *net, const struct fip *f, const struct net_link *
 	return dad_send_probe_to(net, f, link, claims, NULL);
 }
 
-int dad_send_probe_to(struct net *net, const struct fip *f, const struct net_link *link, bool claims,
-		  const uint8_t *mac)
+int dad_send_probe_to(struct net *net, const struct fip *f, const struct net_link *link,
+		      bool claims, const uint8_t *mac)
 {
 	const struct net_ip *target = &f->address.ip, *source = NULL;
 	uint8_t packet[PACKET_ND_SIZE], group[NET_MAC_SIZE];
@@ -388,7 +398,9 @@ int dad_send_probe_to(struct net *net, const struct fip *f, const struct net_lin
 				 PACKET_ARP_SIZE);
 	}
 	local = claims ? NULL : table_find_link_local(&net->table, link->index);
-	/* From :: a holder would answer to all nodes, and turn our clients to it. */
+	/*
+	 * If we probed from ::, the other holder would reply to all nodes and attract our clients.
+	 */
 	if (!local && f->state == FIP_HELD)
 		return -EADDRNOTAVAIL;
 	if (local)
@@ -409,12 +421,13 @@ void dad_send_due_probe(struct net *net, struct fip *f, ha_time now)
 		f->probes_left = 0;
 		return;
 	}
-	(void)!dad_send_probe(net, f, link, f->state != FIP_HELD); /* one of several probes */
+	/* A failure is tolerable, because several probes are sent. */
+	(void)!dad_send_probe(net, f, link, f->state != FIP_HELD);
 	f->probes_left--;
 	f->probe_at = ha_time_add(now, f->config.check_ms * USEC_PER_MSEC / PROBES);
 }
 
-/* ---- clients are answered at once when a link is back ---- */
+/* ---- avoiding delays for clients after a link recovers ---- */
 
 #define UNANSWERED_MAX 64
 
@@ -442,8 +455,10 @@ void neighbours_flush_unresolved(struct net *net)
 	struct unanswered u = {.link = net->recovered_link};
 
 	net->recovered_link = 0;
-	if (count_held_fips_on_link(net, u.link) == 0 || netlink_dump_neighbours(&net->netlink, collect_unresolved_neighbour, &u) < 0)
+	if (count_held_fips_on_link(net, u.link) == 0 ||
+	    netlink_dump_neighbours(&net->netlink, collect_unresolved_neighbour, &u) < 0)
 		return;
-	for (size_t i = 0; i < u.n; i++) /* one that was answered meanwhile is asked again, too */
+	/* An entry that was resolved meanwhile is simply resolved again. */
+	for (size_t i = 0; i < u.n; i++)
 		(void)!netlink_neighbour_delete(&net->netlink, u.link, &u.ip[i]);
 }

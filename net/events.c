@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Events that wait for the caller of net_next_event(). */
+/* The queue of events that net_next_event() returns. */
 #include "net/internal.h"
 
 #include <assert.h>
@@ -7,13 +7,14 @@
 
 bool net_event_queue_has_space(const struct net *net)
 {
-	/* What is to be added tells of its start and of its announcement. */
+	/* Each address that is about to be added produces two events: started and announced. */
 	size_t to_come = 2 * net->n_adding + net->arp.n_queued + net->nd.n_queued;
 
 	return net->events_n + to_come + FIP_EVENTS_MAX <= EVENTS_SIZE;
 }
 
-static struct net_event *append_event(struct net *net, const struct fip *f, enum net_event_type type)
+static struct net_event *append_event(struct net *net, const struct fip *f,
+				      enum net_event_type type)
 {
 	size_t at = (net->events_at + net->events_n) % EVENTS_SIZE;
 	struct net_event *e = &net->events[at];
@@ -33,7 +34,8 @@ char *net_queue_event(struct net *net, const struct fip *f, enum net_event_type 
 	return e->text;
 }
 
-void net_queue_query_result(struct net *net, const struct fip *f, enum net_query_result result, const char *text)
+void net_queue_query_result(struct net *net, const struct fip *f, enum net_query_result result,
+			    const char *text)
 {
 	struct net_event *e = append_event(net, f, NET_EVENT_QUERY_DONE);
 
@@ -48,7 +50,8 @@ int net_next_event(struct net *net, struct net_event *ret)
 
 		net->events_at = (at + 1) % EVENTS_SIZE;
 		if (--net->events_n == 0)
-			net->events_at = 0; /* so that few pages are ever touched */
+			/* Restart at the front, so that few pages are ever touched. */
+			net->events_at = 0;
 		if (net->dropped[at])
 			continue;
 		*ret = net->events[at];

@@ -4,7 +4,10 @@
 #include <assert.h>
 #include <netinet/in.h>
 
-/* Jumps reach 255 instructions: after so many comparisons comes a "let through" of their own. */
+/*
+ * A jump spans at most 255 instructions, so each block of comparisons has its own accept
+ * instruction.
+ */
 #define BLOCK_SIZE 200
 #define ACCEPT	   0xffff
 
@@ -24,9 +27,11 @@ static void emit_instruction(struct filter *f, struct sock_filter instruction)
 	f->code[f->n++] = instruction;
 }
 
-static void emit_jump_if_equal(struct filter *f, uint32_t value, uint8_t if_equal, uint8_t otherwise)
+static void emit_jump_if_equal(struct filter *f, uint32_t value, uint8_t if_equal,
+			       uint8_t otherwise)
 {
-	emit_instruction(f, (struct sock_filter)BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, value, if_equal, otherwise));
+	emit_instruction(f, (struct sock_filter)BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, value, if_equal,
+							 otherwise));
 }
 
 static void emit_load(struct filter *f, uint16_t width, uint32_t at)
@@ -54,10 +59,10 @@ static void emit_address_comparisons(struct filter *f, const uint32_t *tails, si
 	}
 }
 
-/* Solicitations only from ::, which is a probe: others come from clients. */
+/* Accepts solicitations only from ::, which are probes. All others come from clients. */
 static void emit_nd_prologue(struct filter *f)
 {
-	const uint8_t source_size = 4 * 3; /* instructions, below */
+	const uint8_t source_size = 4 * 3; /* Length of the loop below, in instructions. */
 
 	emit_load(f, BPF_B, IPV6_NEXT_AT);
 	emit_jump_if_equal(f, IPV6_NEXT_ICMP, 1, 0);
@@ -80,7 +85,8 @@ void filter_build_arp_nd(struct filter *ret, int family, const uint32_t *tails, 
 	ret->n = 0;
 	if (n > 0 && family == AF_INET) {
 		emit_load(ret, BPF_W, ARP_SENDER_AT);
-		emit_jump_if_equal(ret, 0, 0, 1); /* no sender address: a probe, look at its target */
+		/* Without a sender address it is a probe, so match its target. */
+		emit_jump_if_equal(ret, 0, 0, 1);
 		emit_load(ret, BPF_W, ARP_TARGET_AT);
 	} else if (n > 0) {
 		emit_nd_prologue(ret);

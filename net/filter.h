@@ -3,10 +3,10 @@
 #define HF_NET_FILTER_H
 
 /*
- * Socket filters (classic BPF) that let through only messages which claim or probe one of our
- * addresses, so that the ordinary ARP and ND traffic of a large network, and that of clients who
- * look for our addresses, does not wake the agent.
- * They compare the last 32 bits of an address; the reader compares all of it. Pure.
+ * Builds classic BPF socket filters that accept only messages which claim or probe one of our
+ * addresses. Ordinary ARP and ND traffic, including clients that resolve our addresses, then does
+ * not wake the agent. The filters compare only the last 32 bits of an address; the receiver
+ * compares all of it. Pure.
  */
 
 #include "include/net.h"
@@ -15,7 +15,7 @@
 #include <stddef.h>
 
 #define FILTER_ADDRESSES_MAX (NET_FIPS_MAX + NET_GATEWAYS_MAX)
-/* One comparison per address, and two instructions per block and around them. */
+/* One comparison per address, two instructions per block, and a fixed overhead. */
 #define FILTER_SIZE (FILTER_ADDRESSES_MAX + 2 * (FILTER_ADDRESSES_MAX / 200 + 1) + 32)
 
 struct filter {
@@ -23,9 +23,11 @@ struct filter {
 	unsigned short n;
 };
 
-/* `family` AF_INET: ARP; AF_INET6: neighbour solicitations and advertisements. `tails` are the
- * last 32 bits (net_ip_tail) of at most FILTER_ADDRESSES_MAX addresses; with none, nothing gets
- * through. */
+/*
+ * Builds a filter for ARP (AF_INET) or for neighbour solicitations and advertisements (AF_INET6).
+ * `tails` are the last 32 bits (net_ip_last_32_bits()) of at most FILTER_ADDRESSES_MAX addresses.
+ * With no address, the filter rejects everything.
+ */
 void filter_build_arp_nd(struct filter *ret, int family, const uint32_t *tails, size_t n);
 
 #endif

@@ -1,14 +1,18 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The life of one floating IP on this node; the diagram of its states is in net/internal.h.
- *  1. Where it belongs: on which link, with which prefix.
- *  2. net_fip_stop() removes it at once, and verifies that.
- *  3. net_fip_start() asks whether another host has it, unless the core has a proof, and queues it.
- *  4. net_add() adds and announces all that are queued, when the agent's step is over.
- *  5. fip_step() keeps it where it belongs, or away with its cause: interface, subnet, or somebody
- *     who removes it. It is put back the moment that the cause is gone (rule G26).
- *  6. fip_claims() hears other hosts that claim it.
- * The caller learns what came of it from events (events.c); netlink.c speaks to the kernel.
+ * The life cycle of one floating IP on this node; net/internal.h lists its states.
+ *
+ * 1. Choosing its interface and prefix.
+ * 2. Stopping: it is removed synchronously, and the removal is verified.
+ * 3. Starting: unless the core knows that the address is free, we probe for another host
+ *    that has it. Then the address is queued.
+ * 4. Adding: after the agent's step, all queued addresses are added and announced.
+ * 5. Maintenance: the address stays on its interface, or is marked absent because of the
+ *    interface, the subnet or a program that removes it. It is restored as soon as the
+ *    cause is gone (rule G26).
+ * 6. Claims: other hosts that use the address are detected.
+ *
+ * Results are reported as events (events.c). netlink.c talks to the kernel.
  */
 #include "net/internal.h"
 #include "util/backoff.h"
@@ -18,21 +22,26 @@
 #include <net/if.h>
 #include <stdio.h>
 
-#define REFRESH_MAX_S 86400
-#define CHECK_MAX_MS  60000
-#define BATCH_WINDOW_US   USEC_PER_MSEC
-#define CLAIMS_MAX    64 /* read at once; the rest waits for the next dispatch */
-#define ROUNDS_MAX    8	 /* of a removal: the same address can be on a link with several prefixes */
+#define REFRESH_MAX_S	86400
+#define CHECK_MAX_MS	60000
+#define BATCH_WINDOW_US USEC_PER_MSEC
+#define CLAIMS_MAX	64 /* Per dispatch; the rest waits for the next one. */
+/* Removal attempts; a link can have the same address with several prefixes. */
+#define ROUNDS_MAX 8
 
-/* ---- 1. which link it belongs to, and why to none at the moment ---- */
+/* ---- 1. choosing the interface ---- */
 
-/* The prefix that a floating IP is to have on the link that it has (rule G27, source.c). */
+/* Returns the prefix length for a floating IP on its chosen link (rule G27, net/source.c). */
 uint8_t fip_choose_prefix(const struct net_table *t, const struct fip *f)
 {
-	const struct net_address *own = table_find_subnet_address(t, f->address.link, &f->address.ip);
+	const struct net_address *own =
+		table_find_subnet_address(t, f->address.link, &f->address.ip);
 	const uint8_t bits = net_ip_bits(f->address.ip.family), configured = f->config.prefix;
 
-	/* A prefix of another length would be a subnet of its own, with a route; /32 has none. */
+	/*
+	 * A different prefix length would create a separate subnet with its own route. A /32
+	 * creates no route.
+	 */
 	if (own && (!configured || (f->address.ip.family == AF_INET && configured != bits)))
 		return own->prefix;
 	if (configured)
@@ -42,7 +51,7 @@ uint8_t fip_choose_prefix(const struct net_table *t, const struct fip *f)
 
 /* The link that has the subnet of the floating IP; `current` is preferred. */
 static struct net_link *find_link_by_subnet(const struct net *net, const struct fip *f,
-				    const struct net_link *current)
+					    const struct net_link *current)
 {
 	const struct net_address *subnet = NULL;
 
@@ -54,15 +63,16 @@ static struct net_link *find_link_by_subnet(const struct net *net, const struct 
 }
 
 /*
- * What became a port of a bridge or bond has no addresses any more: they are where the subnet is
- * now. An interface that was only renamed, or has lost its own addresses, keeps the floating IP.
+ * An interface that became a port of a bridge or bond has no addresses, so the floating IP follows
+ * its subnet. An interface that was only renamed, or lost its own addresses, keeps the floating IP.
  */
 static int find_target_link(const struct net *net, const struct fip *f, struct net_link **ret_link,
-		     char ret_text[NET_TEXT_SIZE])
+			    char ret_text[NET_TEXT_SIZE])
 {
 	struct net_link *current = table_find_link(&net->table, f->address.link);
 	const char *configured = f->config.interface;
-	struct net_link *named = configured[0] ? table_find_link_by_name(&net->table, configured) : NULL;
+	struct net_link *named =
+		configured[0] ? table_find_link_by_name(&net->table, configured) : NULL;
 	bool port = named && named->port;
 	char ip[NET_IP_STRLEN];
 
@@ -93,14 +103,17 @@ static int find_target_link(const struct net *net, const struct fip *f, struct n
 	return -ENODEV;
 }
 
-/* Names the link as the configuration does, so that whoever reads a text finds it there. */
+/*
+ * Prefers the name used in the configuration, so that the administrator recognizes it in messages.
+ */
 static void set_link_display_name(const struct net *net, struct fip *f, const struct net_link *link)
 {
 	const char *configured = f->config.interface;
-	bool fits =
-		strlen(configured) < sizeof(f->name) && link == table_find_link_by_name(&net->table, configured);
+	bool fits = strlen(configured) < sizeof(f->name) &&
+		    link == table_find_link_by_name(&net->table, configured);
 
-	snprintf(f->name, sizeof(f->name), "%.*s", FIP_NAME_SIZE - 1, fits ? configured : link->name);
+	snprintf(f->name, sizeof(f->name), "%.*s", FIP_NAME_SIZE - 1,
+		 fits ? configured : link->name);
 }
 
 int fip_choose_link(const struct net *net, struct fip *f, char ret_text[NET_TEXT_SIZE])
@@ -123,7 +136,7 @@ int fip_choose_link(const struct net *net, struct fip *f, char ret_text[NET_TEXT
 }
 
 bool fip_is_ignored_on_link(const struct net *net, const struct net_fip_config *config,
-		    const struct net_link *link)
+			    const struct net_link *link)
 {
 	struct fip f = {.config = *config,
 			.address = {.ip = net_ip_from(config->family, &config->address)}};
@@ -133,13 +146,12 @@ bool fip_is_ignored_on_link(const struct net *net, const struct net_fip_config *
 	       (fip_choose_link(net, &f, text) < 0 || f.address.link != link->index);
 }
 
-/* ---- 2. stop: removal, verified, and without harm to other addresses ---- */
+/* ---- 2. stopping: verified removal that does not affect other addresses ---- */
 
 /*
- * Without promote_secondaries the kernel removes the other addresses of the subnet together with
- * the primary one. Ours is primary where there is no other, or for a moment when somebody removes
- * and re-adds the node's own address, so its removal must not take that along: meanwhile promotion
- * is switched on.
+ * Without promote_secondaries, removing a primary address also removes the other addresses of its
+ * subnet. Ours can be primary, for example after the node's own address was removed and added
+ * again. Promotion is therefore enabled during the removal.
  */
 int fip_remove_address_entry(struct net *net, const struct net_address *entry, bool current)
 {
@@ -150,7 +162,8 @@ int fip_remove_address_entry(struct net *net, const struct net_address *entry, b
 	int r;
 
 	if (promote)
-		promote = netlink_link_get(&net->netlink, entry->link, &link) >= 0 && !link.promote &&
+		promote = netlink_link_get(&net->netlink, entry->link, &link) >= 0 &&
+			  !link.promote &&
 			  netlink_link_set_promote(&net->netlink, entry->link, true) >= 0;
 	foreign_routes_save(net, &entry->ip, &routes);
 	r = netlink_address_delete(&net->netlink, entry);
@@ -158,7 +171,8 @@ int fip_remove_address_entry(struct net *net, const struct net_address *entry, b
 	if (promote) {
 		int restored = netlink_link_set_promote(&net->netlink, entry->link, false);
 
-		(void)restored; /* left on it lets more addresses survive: harmless */
+		/* If it stays enabled, more addresses survive, which is harmless. */
+		(void)restored;
 	}
 	return r;
 }
@@ -206,10 +220,11 @@ int fip_remove_address_verified(struct net *net, int link, const struct net_ip *
 	const struct net_address *known = table_find_address(&net->table, link, ip);
 	int r;
 
-	if (known) /* saves one dump; what counts is the one after it */
+	if (known) /* This saves one dump. The dump below verifies the result. */
 		(void)fip_remove_address_entry(net, known, current);
 	for (int i = 0; i < ROUNDS_MAX; i++) {
-		r = netlink_dump_addresses(&net->netlink, ip->family, link, match_dumped_address, &search);
+		r = netlink_dump_addresses(&net->netlink, ip->family, link, match_dumped_address,
+					   &search);
 		if (r < 0 && r != -ENODEV)
 			return r;
 		if (r == -ENODEV || !search.found) {
@@ -223,7 +238,7 @@ int fip_remove_address_verified(struct net *net, int link, const struct net_ip *
 	return -EBUSY;
 }
 
-/* The floating IP is stopped before it was added. */
+/* For a floating IP that is stopped before it was added. */
 static void remove_from_add_queue(struct net *net, const struct fip *f)
 {
 	size_t kept = 0, n = net->n_adding;
@@ -247,11 +262,11 @@ int net_fip_stop(struct net *net, uint16_t fip)
 	fip_query_finish(net, f, NET_QUERY_UNCONFIRMED, "");
 	if (f->state == FIP_ADDING)
 		remove_from_add_queue(net, f);
-	f->state = FIP_STOPPING; /* no repair from here on, whatever comes of it */
+	f->state = FIP_STOPPING; /* Never restore it from now on, even if the removal fails. */
 	f->dirty = false;
 	net->filters_stale = true;
 	routes_remove_all(net, f);
-	/* 0: it is away, or never got as far as a link */
+	/* The link is 0 if the address is absent or no interface was ever chosen. */
 	r = f->address.link ? fip_remove_address_verified(net, f->address.link, &f->address.ip) : 0;
 	if (r < 0)
 		return r;
@@ -259,7 +274,7 @@ int net_fip_stop(struct net *net, uint16_t fip)
 		snprintf(net_queue_event(net, f, NET_EVENT_ROUTE_RESTORED, 0), NET_TEXT_SIZE,
 			 "restored %u of the node's routes, which had this address as their source",
 			 net->routes_restored - restored);
-		net->unfinished = true; /* so that the event is fetched */
+		net->unfinished = true; /* Make the caller fetch the event. */
 	}
 	*f = (struct fip){.state = FIP_IDLE};
 	return 0;
@@ -275,15 +290,14 @@ static void set_fip_state(struct net *net, struct fip *f, enum fip_state state)
 	net->filters_stale = true;
 }
 
-/* Ends a start. */
 static void fail_fip_start(struct net *net, struct fip *f, int error, const char *text)
 {
 	set_fip_state(net, f, FIP_IDLE);
-	f->address.link = 0; /* nothing is there, so that a stop has nothing to do */
+	f->address.link = 0; /* Nothing was assigned, so a stop has nothing to remove. */
 	snprintf(net_queue_event(net, f, NET_EVENT_FAILED, error), NET_TEXT_SIZE, "%s", text);
 }
 
-/* Nothing is in the way of the address: it waits for net_add(). */
+/* The address is ready, and waits for net_add_pending_fips(). */
 static void enqueue_for_adding(struct net *net, struct fip *f)
 {
 	set_fip_state(net, f, FIP_ADDING);
@@ -291,7 +305,8 @@ static void enqueue_for_adding(struct net *net, struct fip *f)
 }
 
 /* Removes the same address from other links of this node. */
-static int remove_from_other_links(struct net *net, const struct fip *f, char ret_text[NET_TEXT_SIZE])
+static int remove_from_other_links(struct net *net, const struct fip *f,
+				   char ret_text[NET_TEXT_SIZE])
 {
 	const struct net_address *entry;
 	const struct net_link *link;
@@ -318,7 +333,6 @@ static int remove_from_other_links(struct net *net, const struct fip *f, char re
 	return r;
 }
 
-/* Whether the link lets us ask if another host has the address. */
 static bool can_probe_on_link(const struct net *net, const struct fip *f)
 {
 	const struct net_link *link = table_find_link(&net->table, f->address.link);
@@ -326,7 +340,10 @@ static bool can_probe_on_link(const struct net *net, const struct fip *f)
 	return link && net_link_is_running(link) && net_link_uses_arp(link);
 }
 
-/* Of many that start together only the first reads the news: what comes is about the others. */
+/*
+ * When many addresses start together, only the first drains the netlink socket. Later messages
+ * concern only the other addresses of the batch.
+ */
 static void drain_netlink_once_per_batch(struct net *net, ha_time now)
 {
 	if (ha_time_since(now, net->started_at) >= BATCH_WINDOW_US)
@@ -351,7 +368,7 @@ static void begin_fip_start(struct net *net, struct fip *f, bool known_free, ha_
 		return;
 	}
 	set_fip_state(net, f, FIP_CHECKING);
-	r = net_update_socket_filters(net); /* before the answers come */
+	r = net_update_socket_filters(net); /* Update the filters before replies can arrive. */
 	if (r < 0) {
 		snprintf(text, sizeof(text), "listening on %s: %s", f->name, strerrordesc_np(-r));
 		fail_fip_start(net, f, r, text);
@@ -397,8 +414,8 @@ int fip_check_start(const struct net *net, uint16_t fip, const struct net_fip_co
 	return net_event_queue_has_space(net) ? 0 : -EBUSY;
 }
 
-int net_fip_start(struct net *net, uint16_t fip, const struct net_fip_config *config, bool known_free,
-		  ha_time now)
+int net_fip_start(struct net *net, uint16_t fip, const struct net_fip_config *config,
+		  bool known_free, ha_time now)
 {
 	struct net_ip ip;
 	struct fip *f;
@@ -434,16 +451,19 @@ int net_fip_start(struct net *net, uint16_t fip, const struct net_fip_config *co
 
 /* ---- 4. adding ---- */
 
-/* `again_at`: HA_TIME_ZERO as soon as something changes. */
+/* `again_at` is the time of the next attempt; HA_TIME_ZERO means as soon as anything changes. */
 static void mark_fip_absent(struct fip *f, int error, const char *text, ha_time again_at)
 {
 	f->absent_error = error;
-	f->running = false; /* as far as is known: its return is announced */
+	f->running = false; /* This causes an announcement when the address returns. */
 	f->readd_at = again_at;
 	snprintf(f->absent_reason, sizeof(f->absent_reason), "%s", text);
 }
 
-/* 1: its place is there; 0: it is away, and `why`; -errno: it can never be there. */
+/*
+ * Returns 1 if an interface was chosen, 0 if the address is absent for now, or -errno if there can
+ * never be an interface.
+ */
 static int choose_link_or_mark_absent(struct net *net, struct fip *f)
 {
 	char text[NET_TEXT_SIZE];
@@ -461,7 +481,7 @@ static bool address_is_usable(const struct net_address *entry)
 	return !(entry->flags & (IFA_F_TENTATIVE | IFA_F_DADFAILED));
 }
 
-/* The address is on the link already: left by a crash or set up by hand. Makes it ours. */
+/* Takes over an address that is already on the link, left by a crash or added manually. */
 static int adopt_existing_address(struct net *net, const struct fip *f)
 {
 	const struct net_address *entry;
@@ -474,7 +494,7 @@ static int adopt_existing_address(struct net *net, const struct fip *f)
 	return r < 0 ? r : netlink_address_add(&net->netlink, &f->address, false);
 }
 
-/* Known without waiting for the kernel's message, which only completes the flags. */
+/* Updates the table without waiting for the kernel's notification, which only adds the flags. */
 static void record_address_added(struct net *net, struct fip *f, ha_time now)
 {
 	const struct net_link *link = table_find_link(&net->table, f->address.link);
@@ -489,10 +509,10 @@ static void record_address_added(struct net *net, struct fip *f, ha_time now)
 	f->running = net_link_is_running(link);
 	memcpy(f->mac, link->mac, sizeof(f->mac));
 	announce_new_address(f, now);
-	dad_restart_probes(f, now); /* a watch, for whoever shows up late */
+	dad_restart_probes(f, now); /* Keep probing, to detect a duplicate that appears late. */
 }
 
-/* `r`: what the kernel answered when the address was added. */
+/* `r` is the kernel's reply to the request that added the address. */
 static int handle_add_result(struct net *net, struct fip *f, int r, ha_time now)
 {
 	if (r == -EEXIST)
@@ -500,13 +520,14 @@ static int handle_add_result(struct net *net, struct fip *f, int r, ha_time now)
 	if (r >= 0)
 		record_address_added(net, f, now);
 	else if (fip_remove_address_verified(net, f->address.link, &f->address.ip) >=
-		 0) /* after a time-out it may be there */
+		 0) /* After a timeout the address may have been added anyway. */
 		f->address.link = 0;
 	return r;
 }
 
-/* Adds many addresses at once. Their guards come first: no address is ever unguarded. */
-static void add_address_batch(struct net *net, struct fip *const *fips, size_t n, int *ret, ha_time now)
+/* Adds a batch of addresses. The guard is called first, so that no address is ever unguarded. */
+static void add_address_batch(struct net *net, struct fip *const *fips, size_t n, int *ret,
+			      ha_time now)
 {
 	const struct net_address *addresses[NETLINK_BATCH_MAX] = {NULL};
 	struct net_guard_request guarded[NETLINK_BATCH_MAX];
@@ -515,7 +536,7 @@ static void add_address_batch(struct net *net, struct fip *const *fips, size_t n
 
 	for (size_t i = 0; i < n; i++)
 		guarded[i] = (struct net_guard_request){.config = &fips[i]->config,
-						  .link = fips[i]->address.link};
+							.link = fips[i]->address.link};
 	if (net->guard)
 		net->guard(guarded, n, net->guard_userdata);
 	for (size_t i = 0; i < n; i++) {
@@ -536,8 +557,9 @@ static int add_routes_or_roll_back(struct net *net, struct fip *f, int r)
 	char ip[NET_IP_STRLEN];
 
 	if (r < 0) {
-		snprintf(f->absent_reason, sizeof(f->absent_reason), "%s: cannot be added to %s: %s",
-			 net_ip_format(ip, &f->address.ip), f->name, strerrordesc_np(-r));
+		snprintf(f->absent_reason, sizeof(f->absent_reason),
+			 "%s: cannot be added to %s: %s", net_ip_format(ip, &f->address.ip),
+			 f->name, strerrordesc_np(-r));
 		return r;
 	}
 	r = routes_install_all(net, f, f->absent_reason);
@@ -546,7 +568,10 @@ static int add_routes_or_roll_back(struct net *net, struct fip *f, int r)
 	return r;
 }
 
-/* The address is ours from now on, be it there or away; unless `r` < 0: the start has failed. */
+/*
+ * Queues the event that ends a start. Unless `r` is negative, we now hold the address, even if it
+ * is absent.
+ */
 static void report_start_result(struct net *net, struct fip *f, int r, ha_time now)
 {
 	char ip[NET_IP_STRLEN];
@@ -554,11 +579,12 @@ static void report_start_result(struct net *net, struct fip *f, int r, ha_time n
 
 	if (r < 0) {
 		fail_fip_start(net, f, r, f->absent_reason);
-		f->address.link = left; /* for a stop */
+		f->address.link = left; /* A later stop must still remove it. */
 		return;
 	}
 	if (f->absent_error) {
-		snprintf(net_queue_event(net, f, NET_EVENT_STARTED, 0), NET_TEXT_SIZE, "%s", f->absent_reason);
+		snprintf(net_queue_event(net, f, NET_EVENT_STARTED, 0), NET_TEXT_SIZE, "%s",
+			 f->absent_reason);
 		return;
 	}
 	snprintf(net_queue_event(net, f, NET_EVENT_STARTED, 0), NET_TEXT_SIZE, "%s/%u added to %s",
@@ -566,7 +592,7 @@ static void report_start_result(struct net *net, struct fip *f, int r, ha_time n
 	announce_queue_due(net, f, now);
 }
 
-/* Adds up to NETLINK_TOGETHER of those that wait. */
+/* Adds up to NETLINK_BATCH_MAX queued addresses. */
 bool net_add_pending_fips(struct net *net, ha_time now)
 {
 	size_t n = net->n_adding < NETLINK_BATCH_MAX ? net->n_adding : NETLINK_BATCH_MAX, k = 0;
@@ -598,20 +624,28 @@ bool net_add_pending_fips(struct net *net, ha_time now)
 	return net->n_adding > 0;
 }
 
-/* ---- 5. keeping it there ---- */
+/* ---- 5. maintenance ---- */
 
-/* What is removed again so soon is removed by the same command, or by one that does nothing else:
- * then it is put back later and later. */
-#define REPEAT_REMOVAL_US	      (100 * USEC_PER_MSEC)
-#define BACKOFF_MIN_US (10 * USEC_PER_MSEC)
-#define BACKOFF_MAX_US  (60 * USEC_PER_SEC)
-/* Longest wait after the kernel refused it. NetworkManager switches IPv6 off for some 100 ms. */
+/*
+ * A removal this soon after the address was added comes from the same command or from a loop, so
+ * the address is restored with exponential backoff.
+ */
+#define REPEAT_REMOVAL_US (100 * USEC_PER_MSEC)
+#define BACKOFF_MIN_US	  (10 * USEC_PER_MSEC)
+#define BACKOFF_MAX_US	  (60 * USEC_PER_SEC)
+/*
+ * Maximum backoff after the kernel refused the address. NetworkManager disables IPv6 for some
+ * hundred milliseconds.
+ */
 #define REFUSED_BACKOFF_MAX_US USEC_PER_SEC
-/* Somebody who removes it more often than this, each within QUIET_US, is told of no more. */
+/* After this many removals, each within QUIET_US of the last, further ones are not reported. */
 #define REMOVALS_REPORTED 5
-#define QUIET_US      (60 * USEC_PER_SEC)
+#define QUIET_US	  (60 * USEC_PER_SEC)
 
-/* Adds the address where `to` says. The guard comes first: the address is never unguarded. */
+/*
+ * Adds the address on the link chosen in `to`. The guard is called first, so that the address is
+ * never unguarded.
+ */
 static int add_guarded_address(struct net *net, struct fip *f, const struct fip *to, ha_time now)
 {
 	struct net_guard_request one = {.config = &f->config, .link = to->address.link};
@@ -623,10 +657,11 @@ static int add_guarded_address(struct net *net, struct fip *f, const struct fip 
 	f->address = to->address;
 	f->address.lifetime_s = one.result > 0 ? 0 : f->config.lifetime_s;
 	memcpy(f->name, to->name, sizeof(f->name));
-	return handle_add_result(net, f, netlink_address_add(&net->netlink, &f->address, false), now);
+	return handle_add_result(net, f, netlink_address_add(&net->netlink, &f->address, false),
+				 now);
 }
 
-/* Somebody has removed it: when it is put back, and whether that is told. */
+/* Another program removed the address. Decides when to restore it and whether to report that. */
 static void record_external_removal(struct fip *f, ha_time now)
 {
 	uint64_t assigned_us = ha_time_since(now, f->added_at);
@@ -657,8 +692,10 @@ static void report_fip_restored(struct net *net, struct fip *f, int was_away)
 		 f->name, removed && f->removals == REMOVALS_REPORTED ? " again and again" : "");
 }
 
-/* Takes it off an interface that is not its place any more. Verified, before it is added
- * elsewhere. */
+/*
+ * Removes the address from an interface that is no longer the right one. The removal is verified
+ * before the address is added elsewhere.
+ */
 static bool remove_from_old_link(struct net *net, struct fip *f, ha_time now)
 {
 	char ip[NET_IP_STRLEN], text[NET_TEXT_SIZE];
@@ -668,7 +705,7 @@ static bool remove_from_old_link(struct net *net, struct fip *f, ha_time now)
 	r = fip_remove_address_verified(net, f->address.link, &f->address.ip);
 	if (r >= 0) {
 		f->address.link = 0;
-		f->absent_error = -ENODEV; /* nobody has removed it */
+		f->absent_error = -ENODEV; /* Do not count this as a removal by another program. */
 		f->readd_at = HA_TIME_ZERO;
 		return true;
 	}
@@ -678,7 +715,10 @@ static bool remove_from_old_link(struct net *net, struct fip *f, ha_time now)
 	return false;
 }
 
-/* The kernel tells about lost IPv6 addresses before it tells that the link went down. */
+/*
+ * Queries the kernel, because it reports lost IPv6 addresses before it reports that the link went
+ * down.
+ */
 static bool is_link_going_down(struct net *net, int index)
 {
 	struct net_link link;
@@ -687,12 +727,13 @@ static bool is_link_going_down(struct net *net, int index)
 	return r == -ENODEV || (r >= 0 && !(link.flags & IFF_UP));
 }
 
-static bool restore_missing_address(struct net *net, struct fip *f, const struct fip *to, ha_time now)
+static bool restore_missing_address(struct net *net, struct fip *f, const struct fip *to,
+				    ha_time now)
 {
 	char ip[NET_IP_STRLEN], text[NET_TEXT_SIZE];
 	int r, away;
 
-	if (is_link_going_down(net, to->address.link)) { /* word of it is under way */
+	if (is_link_going_down(net, to->address.link)) { /* The notification has not arrived yet. */
 		snprintf(text, sizeof(text), "%s: interface %s is down",
 			 net_ip_format(ip, &f->address.ip), to->name);
 		mark_fip_absent(f, -ENETDOWN, text, HA_TIME_ZERO);
@@ -710,12 +751,13 @@ static bool restore_missing_address(struct net *net, struct fip *f, const struct
 	}
 	snprintf(text, sizeof(text), "%s: cannot be added to %s: %s",
 		 net_ip_format(ip, &f->address.ip), to->name, strerrordesc_np(-r));
-	f->backoff_us = backoff_next_us(away == r ? f->backoff_us : 0, BACKOFF_MIN_US, REFUSED_BACKOFF_MAX_US);
+	f->backoff_us = backoff_next_us(away == r ? f->backoff_us : 0, BACKOFF_MIN_US,
+					REFUSED_BACKOFF_MAX_US);
 	mark_fip_absent(f, r, text, ha_time_add(now, f->backoff_us));
 	return false;
 }
 
-/* Puts a floating IP where it belongs now, if it can be. True: it is there. */
+/* Moves or restores the address as needed. Returns true if it is now on the right interface. */
 static bool reconcile_fip_address(struct net *net, struct fip *f, ha_time now)
 {
 	const struct net_link *link = table_find_link(&net->table, f->address.link);
@@ -747,7 +789,7 @@ static void maintain_held_fip(struct net *net, struct fip *f, ha_time now)
 	link = table_find_link(&net->table, f->address.link);
 	running = net_link_is_running(link);
 	if (running && (!f->running || memcmp(f->mac, link->mac, sizeof(f->mac)) != 0)) {
-		/* Behind a link that was away, anything may have happened. */
+		/* While the link was down, anything may have changed on the network. */
 		memcpy(f->mac, link->mac, sizeof(f->mac));
 		announce_restart_series(f, now);
 		dad_restart_probes(f, now);
@@ -780,7 +822,7 @@ void fip_run_state_machine(struct net *net, struct fip *f, ha_time now)
 	}
 }
 
-/* The guard of the address says that it still ends in time. */
+/* Returns true if the guard confirms that the kernel still enforces the lease for this address. */
 static bool is_lease_enforced_by_guard(const struct net *net, const struct fip *f)
 {
 	struct net_guard_request one = {.config = &f->config, .link = f->address.link};
@@ -790,7 +832,7 @@ static bool is_lease_enforced_by_guard(const struct net *net, const struct fip *
 	return one.result > 0;
 }
 
-/* A failure is seen as the loss of the address, when its time is over. */
+/* A failed renewal shows up later, as the loss of the address when its lifetime ends. */
 void fip_renew_lifetime(struct net *net, struct fip *f, ha_time now)
 {
 	uint64_t third_us = f->config.lifetime_s * USEC_PER_SEC / 3;
@@ -798,7 +840,7 @@ void fip_renew_lifetime(struct net *net, struct fip *f, ha_time now)
 	if (f->state != FIP_HELD || !f->config.lifetime_s ||
 	    ha_time_since(now, f->renewed_at) < third_us ||
 	    !table_find_address(&net->table, f->address.link, &f->address.ip))
-		return; /* one that is not there is repaired, and told */
+		return; /* A missing address is restored and reported elsewhere. */
 	if (is_lease_enforced_by_guard(net, f)) {
 		f->renewed_at = now;
 		return;
@@ -820,7 +862,7 @@ static ha_time fip_state_deadline(const struct fip *f)
 		at = ha_time_min(at, f->probe_at);
 	if (f->state == FIP_CHECKING)
 		return ha_time_min(at, f->check_end);
-	if (f->absent_error) /* whatever else could bring it back sets `dirty` */
+	if (f->absent_error) /* Any other change that could restore it sets `dirty`. */
 		return f->readd_at.us ? f->readd_at : HA_TIME_NEVER;
 	if (f->remote_dup.interval_us)
 		at = ha_time_min(at, f->remote_dup.at);
@@ -838,7 +880,8 @@ ha_time fip_deadline(const struct fip *f)
 
 /* ---- 6. claims of other hosts ---- */
 
-static void handle_address_claim(struct net *net, struct fip *f, const struct packet_claim *claim, ha_time now)
+static void handle_address_claim(struct net *net, struct fip *f, const struct packet_claim *claim,
+				 ha_time now)
 {
 	const struct net_link *link = table_find_link(&net->table, f->address.link);
 	char ip[NET_IP_STRLEN], mac[NET_MAC_STRLEN], text[NET_TEXT_SIZE];
@@ -846,7 +889,7 @@ static void handle_address_claim(struct net *net, struct fip *f, const struct pa
 
 	if (f->state == FIP_HELD && !claim->probe)
 		is_new = remote_dup_record_claim(f, claim, now);
-	if (f->query.active) { /* who asked decides what follows */
+	if (f->query.active) { /* The caller of the query decides how to react. */
 		fip_query_handle_claim(net, f, claim);
 		return;
 	}
@@ -864,7 +907,8 @@ static void handle_address_claim(struct net *net, struct fip *f, const struct pa
 		return;
 	f->quiet_until = ha_time_add(now, DEFEND_INTERVAL_US);
 	if (link && announce_send_now(net, f, link) < 0)
-		announce_restart_series(f, now); /* the defence counts: again, as soon as it can */
+		/* The defence is important, so retry as soon as possible. */
+		announce_restart_series(f, now);
 	if (!is_new)
 		return;
 	f->remote_dup.reported = true;
@@ -875,7 +919,7 @@ static void handle_address_claim(struct net *net, struct fip *f, const struct pa
 static void dispatch_claim(struct net *net, const struct packet_claim *claim, int link, ha_time now)
 {
 	if (table_is_local_mac(&net->table, claim->mac))
-		return; /* another link of ours on the same wire */
+		return; /* It came from another of our interfaces on the same network. */
 	if (gateway_handle_reply(net, claim, link, now))
 		announce_restart_on_link(net, link, now);
 	for (size_t i = 0; i < net->fips_used; i++) {

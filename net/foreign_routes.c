@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Routes that Holdfast did not add (rule G36): they survive the removal of a floating IP that they
- * name as their source, and they are the model for the routes of the key `source`.
+ * Routes that Holdfast did not add (rule G36). They must survive the removal of a floating IP that
+ * they use as their source, and they serve as templates for the routes of the key `source`.
  */
 #include "net/internal.h"
 
@@ -22,8 +22,9 @@ static unsigned int hash_source_address(const uint8_t address[4])
 	return (address[3] + 31U * address[2] + 127U * address[1]) % (64 * SOURCE_WORDS);
 }
 
-/* Whether the message is a route of others with an IPv4 source address. */
-static bool is_foreign_route_with_source(const struct nlmsghdr *message, struct net_kernel_route *ret)
+/* Returns true if the message is a foreign route with an IPv4 source address. */
+static bool is_foreign_route_with_source(const struct nlmsghdr *message,
+					 struct net_kernel_route *ret)
 {
 	return netlink_parse_kernel_route(message, ret) >= 0 && ret->protocol != NET_ROUTE_PROTO &&
 	       ret->route.from.family == AF_INET;
@@ -59,16 +60,16 @@ void foreign_routes_save(struct net *net, const struct net_ip *ip, struct saved_
 	const ha_time began = clock_boottime();
 
 	*ret = (struct saved_routes){.address = *ip};
-	/* Of an IPv6 route the kernel only clears the source. */
+	/* For IPv6 routes the kernel only clears the source, so nothing needs saving. */
 	if (ip->family != AF_INET || (ha_time_before(began, net->route_sources_until) &&
 				      !(net->route_sources[class / 64] >> class % 64 & 1)))
 		return;
-	/* After a failure the address is removed all the same: two owners would be worse. */
+	/* If the scan fails, the address is removed anyway: two nodes holding it would be worse. */
 	if (netlink_scan_routes(AF_INET, 0, save_route_using_source, ret) < NETLINK_SCAN_SMALL)
 		return;
 	memcpy(net->route_sources, ret->sources, sizeof ret->sources);
-	net->route_sources_until =
-		ha_time_add(clock_boottime(), REUSE_FACTOR * ha_time_since(clock_boottime(), began));
+	net->route_sources_until = ha_time_add(
+		clock_boottime(), REUSE_FACTOR * ha_time_since(clock_boottime(), began));
 }
 
 static int drop_surviving_route(const struct nlmsghdr *message, void *arg)
@@ -82,10 +83,13 @@ static int drop_surviving_route(const struct nlmsghdr *message, void *arg)
 	return 0;
 }
 
-/* A route that the kernel made for a subnet belongs to the node's own address there, and goes if
- * there is none. Any other route leaves the choice of the source to the kernel. */
+/*
+ * A subnet route created by the kernel gets the node's own address in that subnet as its source,
+ * and is dropped if there is none. Other routes let the kernel choose the source.
+ */
 static void restore_foreign_route(struct net *net, const struct nlmsghdr *message,
-		    const struct net_kernel_route *route, const struct net_ip *removed)
+				  const struct net_kernel_route *route,
+				  const struct net_ip *removed)
 {
 	const struct net_ip subnet = net_ip_from(AF_INET, route->route.to.bytes);
 	const struct net_address *own = NULL;
@@ -104,15 +108,22 @@ void foreign_routes_restore(struct net *net, struct saved_routes *saved)
 {
 	struct net_kernel_route route;
 
-	/* Routes stay in tables other than the interface's, and while the node has the address with
-	 * another prefix. If the scan fails, a duplicate is better than a missing route. */
+	/*
+	 * Routes survive in tables other than the interface's, and if the node still has the
+	 * address with another prefix. If the scan fails, a duplicate is better than a missing
+	 * route.
+	 */
 	if (saved->n > 0)
 		(void)netlink_scan_routes(AF_INET, 0, drop_surviving_route, saved);
-	/* A gateway must be reachable before its route is added. Each route is put in front of its
-	 * equals, so the reverse order keeps their sequence. */
+	/*
+	 * On-link routes come first, because a gateway must be reachable before its route is added.
+	 * The kernel inserts each route before equal ones, so adding in reverse preserves their
+	 * order.
+	 */
 	for (int on_link = 1; on_link >= 0; on_link--)
 		for (size_t i = saved->n; i-- > 0;)
-			if (saved->list[i] && is_foreign_route_with_source(saved->list[i], &route) &&
+			if (saved->list[i] &&
+			    is_foreign_route_with_source(saved->list[i], &route) &&
 			    route.on_link == on_link)
 				restore_foreign_route(net, saved->list[i], &route, &saved->address);
 	for (size_t i = 0; i < saved->n; i++)
@@ -124,7 +135,7 @@ void foreign_routes_restore(struct net *net, struct saved_routes *saved)
 
 struct template_routes {
 	const struct fip *fip;
-	struct net_kernel_route subnet, default_route; /* without a family: there is none */
+	struct net_kernel_route subnet, default_route; /* Family 0 if there is no such route. */
 };
 
 static int choose_template_route(const struct nlmsghdr *message, void *arg)
@@ -159,12 +170,17 @@ int foreign_routes_derive_source(const struct fip *f, struct net_route ret[stati
 	const struct net_kernel_route *const all[SOURCE_ROUTES] = {&templates.subnet,
 								   &templates.default_route};
 	const bool v6 = f->address.ip.family == AF_INET6;
-	int r = netlink_scan_routes(f->address.ip.family, RT_TABLE_MAIN, choose_template_route, &templates), n = 0;
+	int r = netlink_scan_routes(f->address.ip.family, RT_TABLE_MAIN, choose_template_route,
+				    &templates),
+	    n = 0;
 
 	for (size_t i = 0; r >= 0 && i < SOURCE_ROUTES; i++) {
 		const struct net_route *model = &all[i]->route;
 
-		/* An IPv4 route goes before one of equal metric; IPv6 needs a better metric. */
+		/*
+		 * A new IPv4 route takes precedence over one of equal metric; IPv6 needs a lower
+		 * metric.
+		 */
 		if (!model->to.family || all[i]->link != f->address.link ||
 		    (v6 && model->metric < 2))
 			continue;

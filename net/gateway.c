@@ -1,16 +1,17 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * An announcement is not acknowledged, and a carrier does not show that the switch forwards. The
- * gateway's answer to ARP or to a neighbour solicitation does, however long the network was down
- * (docs/networks.md). The answer decides only when to announce, never which node owns an address.
+ * Probes the default gateway to learn whether announcements got through. Announcements are not
+ * acknowledged, and a carrier does not show that the switch forwards. A reply to ARP or to a
+ * neighbour solicitation does, however long the network was down (docs/networks.md). The reply only
+ * decides when to announce, never which node owns an address.
  */
 #include "net/internal.h"
 
 #include <stdio.h>
 
-#define PROBE_US  (500 * USEC_PER_MSEC)
+#define PROBE_US	(500 * USEC_PER_MSEC)
 #define UNRESPONSIVE_US (2 * USEC_PER_SEC)
-#define LOOKUP_US USEC_PER_SEC /* addresses that are announced together share one route lookup */
+#define LOOKUP_US	USEC_PER_SEC /* addresses that are announced together share one route lookup */
 
 static bool gateway_serves_fip(const struct gateway *g, const struct fip *f)
 {
@@ -49,13 +50,14 @@ static struct net_ip find_default_gateway(struct net *net, const struct net_addr
 	const struct net_ip remote = net_ip_from(family, family == AF_INET ? remote4 : remote6);
 	struct net_next_hop hop;
 
-	if (netlink_next_hop_get(&net->netlink, &remote, from, &hop) < 0 || hop.link != from->link ||
-	    net_ip_equal(&hop.address, &remote))
+	if (netlink_next_hop_get(&net->netlink, &remote, from, &hop) < 0 ||
+	    hop.link != from->link || net_ip_equal(&hop.address, &remote))
 		return (struct net_ip){.family = AF_UNSPEC};
 	return hop.address;
 }
 
-static void refresh_gateway_address(struct net *net, struct gateway *g, const struct fip *f, ha_time now)
+static void refresh_gateway_address(struct net *net, struct gateway *g, const struct fip *f,
+				    ha_time now)
 {
 	const struct net_ip ip = find_default_gateway(net, &f->address);
 
@@ -96,7 +98,7 @@ static const struct fip *find_fip_on_gateway_link(const struct net *net, const s
  * because a router that ignores gratuitous ARP still learns from a request for its own address.
  */
 static const struct net_ip *choose_probe_source(const struct net *net, const struct gateway *g,
-					  const struct fip *f)
+						const struct fip *f)
 {
 	const struct net_address *own;
 
@@ -109,8 +111,8 @@ static const struct net_ip *choose_probe_source(const struct net *net, const str
 	return own ? &own->ip : &f->address.ip;
 }
 
-static void send_gateway_probe(struct net *net, const struct gateway *g, const struct net_link *link,
-		       const struct net_ip *sender)
+static void send_gateway_probe(struct net *net, const struct gateway *g,
+			       const struct net_link *link, const struct net_ip *sender)
 {
 	uint8_t packet[PACKET_ND_SIZE], to[NET_MAC_SIZE];
 	size_t size = PACKET_ARP_SIZE;
@@ -151,7 +153,8 @@ static void probe_gateway(struct net *net, struct gateway *g, ha_time now)
 
 void gateway_send_due_probes(struct net *net, ha_time now)
 {
-	if (net->filters_stale) /* the answer would be dropped; the next dispatch updates them */
+	/* The reply would be dropped; the next dispatch updates the filters. */
+	if (net->filters_stale)
 		return;
 	for (struct gateway *g = net->gateways; g < net->gateways + NET_GATEWAYS_MAX; g++)
 		if (g->waiting && ha_time_reached(g->probe_at, now))
@@ -162,7 +165,7 @@ ha_time gateway_deadline(const struct net *net)
 {
 	ha_time at = HA_TIME_NEVER;
 
-	if (net->filters_stale) /* their update has its own deadline */
+	if (net->filters_stale) /* The filter update has its own deadline. */
 		return at;
 	for (const struct gateway *g = net->gateways; g < net->gateways + NET_GATEWAYS_MAX; g++)
 		if (g->waiting)
@@ -205,8 +208,8 @@ const uint8_t *gateway_get_mac(const struct net *net, const struct fip *f)
 	return NULL;
 }
 
-static void fill_gateway_info(const struct net *net, const struct gateway *g, uint64_t unanswered_us,
-		     struct net_gateway *ret)
+static void fill_gateway_info(const struct net *net, const struct gateway *g,
+			      uint64_t unanswered_us, struct net_gateway *ret)
 {
 	const struct net_link *link = table_find_link(&net->table, g->link);
 

@@ -9,59 +9,65 @@
 /* DEFEND_INTERVAL of RFC 5227: at most one conflict event and one defence in this time. */
 #define DEFEND_INTERVAL_US (10 * USEC_PER_SEC)
 #define PROBES		   3
-/* Gaps between questions to a rival, another host that has the address too: they grow. */
-#define REMOTE_DUP_MIN_US	(5 * USEC_PER_MSEC)
-#define REMOTE_DUP_MAX_US	USEC_PER_SEC
+/*
+ * Bounds of the growing interval between probes for a remote duplicate, which is another host that
+ * also has the address.
+ */
+#define REMOTE_DUP_MIN_US   (5 * USEC_PER_MSEC)
+#define REMOTE_DUP_MAX_US   USEC_PER_SEC
 #define REMOTE_DUP_REPLY_US (20 * USEC_PER_MSEC)
 
 /*
- *               somebody has it, or the kernel refuses it
- *        +-------------------+
- *        v                   |   nobody answers, or can be asked
- *      IDLE --start--> CHECKING -------------> ADDING --net_add()--> HELD --stop--> IDLE
- *        |                                                      ^               ^
- *        +---start, proven--------------------------------------+    ENDING ----+
+ * The states of a floating IP:
  *
- * Held, it is where it belongs, or away with its cause.
+ *     IDLE -> CHECKING      start
+ *     IDLE -> ADDING        start, if the address is known to be free or cannot be probed
+ *     CHECKING -> ADDING    no host replied, or probing became impossible
+ *     CHECKING -> IDLE      another host has the address
+ *     ADDING -> HELD        net_add_pending_fips(); back to IDLE if the kernel refuses the address
+ *     HELD -> IDLE          stop; the state is STOPPING until the removal succeeds
+ *
+ * A held address is either on its interface, or absent for a recorded reason.
  */
 enum fip_state {
 	FIP_IDLE,
-	FIP_CHECKING, /* probes are out, the address is not there yet */
-	FIP_ADDING,   /* not there yet, but nothing is in the way: it is added with others */
+	FIP_CHECKING, /* Probes have been sent; the address is not assigned yet. */
+	FIP_ADDING,   /* Ready; the next net_add_pending_fips() adds it in a batch. */
 	FIP_HELD,
-	FIP_STOPPING, /* it could not be removed: that is for the next net_fip_stop() */
+	FIP_STOPPING, /* The removal failed; the next net_fip_stop() tries again. */
 };
 
-/* What a text has room for beside an IPv6 address. */
+/* The space that a message has for an interface name next to an IPv6 address. */
 #define FIP_NAME_SIZE 32
 
-/* A question of net_fip_ask(), in whatever state the floating IP is. */
+/* A running query of net_fip_start_query(). It is independent of the floating IP's state. */
 struct query_state {
 	bool active;
-	bool claims;	   /* by probes */
-	bool disturbed;	   /* something has happened to the link: answers may be lost */
-	unsigned int probes_left; /* questions still to be sent */
+	bool claims;	/* Send RFC 5227 probes instead of neutral requests. */
+	bool disturbed; /* The link changed, so replies may have been lost. */
+	unsigned int probes_left;
 	uint64_t gap_us;
-	ha_time at;			/* of the next question, or of the end */
-	char contender[NET_MAC_STRLEN]; /* who probes it too */
-	char foreign[NET_MAC_STRLEN];	/* who has replied, other than `peer` */
+	ha_time at;			/* Time of the next probe, or of the end of the query. */
+	char contender[NET_MAC_STRLEN]; /* A host that is also probing for the address. */
+	char foreign[NET_MAC_STRLEN];	/* A host other than `peer` that has replied. */
 	struct mac_list peer;
 	uint16_t peer_index;
 };
 
-/* Another host that has the floating IP too (rival.c). */
+/* Another host that also has the floating IP (net/rival.c). */
 struct remote_dup_state {
-	uint64_t interval_us; /* between questions to it; 0: there is none */
+	uint64_t interval_us; /* Interval between probes; 0 if there is no duplicate. */
 	ha_time at;
 	bool probed, replied;
-	ha_time rate_limit_until; /* runs ahead with each announcement against it, to slow them down */
-	ha_time last_seen; /* heard; ZERO: never */
+	/* Advances with each defending announcement, to limit their rate. */
+	ha_time rate_limit_until;
+	ha_time last_seen; /* HA_TIME_ZERO if never. */
 	uint8_t mac[NET_MAC_SIZE];
-	bool reported;    /* it has had its event */
-	bool watched; /* the address is asked for now and then, to find a rival */
+	bool reported; /* NET_EVENT_CONFLICT has been sent. */
+	bool watched;  /* The address is probed periodically to detect duplicates. */
 };
 
-/* An address that somebody else had put here, and that was taken away. */
+/* A local duplicate that we removed. */
 struct removal {
 	struct net_ip ip;
 	ha_time at;
@@ -70,21 +76,23 @@ struct removal {
 
 struct fip {
 	enum fip_state state;
-	bool dirty; /* the table changed: look at it whatever the time */
+	bool dirty; /* The table changed, so process this floating IP immediately. */
 	struct net_fip_config config;
-	struct net_address address; /* .link is 0 while none was chosen */
-	char name[FIP_NAME_SIZE];   /* of the link, for texts, also after its end */
-	int absent_error;		    /* -errno: it is held, but not there; 0: it is there */
-	char absent_reason[NET_TEXT_SIZE];    /* why it is away */
-	uint8_t mac[NET_MAC_SIZE];  /* as announced */
+	struct net_address address; /* .link is 0 until an interface has been chosen. */
+	/* Interface name for messages; kept after the interface is gone. */
+	char name[FIP_NAME_SIZE];
+	int absent_error; /* -errno if it is held but not assigned; 0 if it is assigned. */
+	char absent_reason[NET_TEXT_SIZE];
+	uint8_t mac[NET_MAC_SIZE]; /* The MAC address that was announced. */
 
-	bool running;	/* the link, when last looked */
-	bool announced; /* at least once since the last doubt */
-	bool second_arp_pending;	/* announced in one of the two forms of ARP; the other follows at once */
-	bool suppress_event;	/* its next return is not told */
+	bool running;	/* State of the link when it was last examined. */
+	bool announced; /* At least one announcement of the current series was sent. */
+	/* One of the two forms of ARP was sent; the other follows immediately. */
+	bool second_arp_pending;
+	bool suppress_event; /* Emit no event when it is next restored. */
 	unsigned int announce_step;
 	bool announce_urgent;	     /* just added: the first announcement is not rate-limited */
-	bool check_gateway;	     /* this series asks whether the gateway answers */
+	bool check_gateway;	     /* This series also probes the gateway. */
 	uint8_t announce_packets;    /* sent in the previous step */
 	uint8_t announce_reserved;   /* packets that are already counted against the rate limit */
 	unsigned int next_neighbour; /* the next one to get a unicast copy */
@@ -92,36 +100,39 @@ struct fip {
 	ha_time announce_at;
 	ha_time probe_at;
 	ha_time check_end;
-	ha_time renewed_at;     /* its lifetime began then */
-	ha_time quiet_until;   /* no conflict event before */
-	ha_time added_at;	       /* last */
-	ha_time readd_at;	       /* away: not before; HA_TIME_ZERO: as soon as its place is there */
-	uint64_t backoff_us;      /* the wait before `put_at`; grows while it is removed or refused */
-	unsigned int removals; /* by others, since it was left alone for a while */
+	ha_time renewed_at;  /* When its lifetime was last renewed. */
+	ha_time quiet_until; /* No conflict event is sent before this time. */
+	ha_time added_at;
+	/* While absent: the earliest time to add it again; HA_TIME_ZERO for as soon as possible. */
+	ha_time readd_at;
+	/* The delay before `readd_at`; grows while it keeps being removed or refused. */
+	uint64_t backoff_us;
+	unsigned int removals; /* Removals by other programs since the last quiet period. */
 	struct query_state query;
 	struct remote_dup_state remote_dup;
 
-	bool routes_due; /* look whether all of its routes are there, at `routes_at` */
+	bool routes_due; /* Verify its routes at `routes_at`. */
 	bool routes_renew;
-	char routes_errmsg[NET_TEXT_SIZE]; /* which one is missing, and why; "": none */
+	char routes_errmsg[NET_TEXT_SIZE]; /* Describes a missing route, or is "". */
 	ha_time routes_at;
 	ha_time source_at; /* the routes of the key `source` are derived again then */
 };
 
-/* A fip_step() or a claim gives at most this many events. */
+/* One fip_run_state_machine() or one received claim produces at most this many events. */
 #define FIP_EVENTS_MAX 5
 #define EVENTS_SIZE    ((size_t)FIP_EVENTS_MAX * NET_FIPS_MAX)
 
-/* The routes and rules that are there while a floating IP is. */
+/* The routes and rules that are installed together with a floating IP. */
 struct routes {
 	struct net_route *list;
 	uint8_t n;
-	uint8_t configured; /* the routes of the key `source` follow; `list` has room for them */
+	/* Number of configured routes. Those of the key `source` follow them in `list`. */
+	uint8_t configured;
 };
 #define SOURCE_ROUTES 2 /* to the subnet, and the default route */
 #define SOURCE_WORDS  8
 
-/* A host that the kernel has talked to on the interface of a floating IP. */
+/* A host in the kernel's neighbour table on the interface of a floating IP. */
 struct neighbour {
 	int link;
 	uint8_t mac[NET_MAC_SIZE];
@@ -134,10 +145,10 @@ struct gateway {
 	uint8_t family;
 	struct net_ip ip; /* family 0: there is no gateway */
 	ha_time looked_up;
-	bool waiting;	     /* for an answer */
+	bool waiting;	     /* A reply is outstanding. */
 	unsigned int probes; /* sent since `since` */
 	ha_time since, probe_at;
-	uint64_t recovered_us; /* it answered after so long, and that is not reported yet; or 0 */
+	uint64_t recovered_us; /* Delay of a late reply that has not been reported yet, or 0. */
 	bool has_mac;
 	uint8_t mac[NET_MAC_SIZE];
 };
@@ -152,64 +163,70 @@ struct net {
 	net_lease_fn *has_lease; /* may be NULL */
 	void *lease_userdata;
 	struct net_table table;
-	bool table_stale;   /* netlink messages were lost: take a dump */
-	bool filters_stale; /* the set of addresses changed */
-	bool sources_stale; /* the order of addresses may have changed */
-	ha_time sources_at; /* not looked at before */
-	ha_time retry_at;   /* when to try a failed dump or change of filters again */
-	bool unfinished;    /* the last dispatch left work */
-	bool claims_pending;   /* messages of other hosts are among that work */
-	bool addresses_changed, links_changed; /* events to be given */
+	bool table_stale;    /* Netlink messages were lost, so a new dump is needed. */
+	bool filters_stale;  /* the set of addresses changed */
+	bool sources_stale;  /* the order of addresses may have changed */
+	ha_time sources_at;  /* The order of addresses is not checked before this time. */
+	ha_time retry_at;    /* When to retry a failed dump or filter update. */
+	bool unfinished;     /* The last dispatch left work undone. */
+	bool claims_pending; /* That work includes unread ARP or ND messages. */
+	bool addresses_changed, links_changed; /* Pending events. */
 	int recovered_link; /* the link that has just got its carrier back; 0: none */
 
-	ha_time started_at;		       /* when a floating IP was last started */
-	ha_time watch_at;		       /* next round of questions for rivals */
-	size_t watch_next;		       /* who is first in it */
-	struct removal removals[REMOVALS_MAX]; /* a ring; `n_removals` counts all of them */
+	ha_time started_at; /* when a floating IP was last started */
+	ha_time watch_at;   /* Time of the next round of probes for remote duplicates. */
+	size_t watch_next;  /* The floating IP with which that round starts. */
+	struct removal removals[REMOVALS_MAX]; /* A ring buffer; `n_removals` is the total count. */
 	size_t n_removals;
 
-	ha_time announce_budget_at; /* the packets so far use up the rate limit until then */
+	/* The packets sent so far use up the rate limit until this time. */
+	ha_time announce_budget_at;
 	struct neighbour neighbours[NEIGHBOURS_MAX];
 	size_t n_neighbours;
 	ha_time neighbours_at; /* when they were read */
 	struct gateway gateways[NET_GATEWAYS_MAX];
 
 	struct fip fips[NET_FIPS_MAX];
-	size_t fips_used;	       /* all beyond are idle */
-	uint16_t adding[NET_FIPS_MAX]; /* the floating IPs in FIP_ADDING, in their order */
+	size_t fips_used;	       /* All entries from this index on are idle. */
+	uint16_t adding[NET_FIPS_MAX]; /* The floating IPs in FIP_ADDING, in start order. */
 	size_t n_adding;
 	struct routes routes[NET_FIPS_MAX];
-	/* Of a large routing table: a bit for the hash of each source address in its routes. */
+	/*
+	 * For large routing tables: one bit per hash value of the source addresses in their routes.
+	 */
 	uint64_t route_sources[SOURCE_WORDS];
 	ha_time route_sources_until;
 	unsigned int routes_restored; /* by foreign_routes_restore(), in total */
 	struct net_event events[EVENTS_SIZE];
-	bool dropped[EVENTS_SIZE]; /* taken back by a stop */
+	bool dropped[EVENTS_SIZE]; /* The event was cancelled by a stop. */
 	size_t events_at, events_n;
 };
 
-/* Asked immediately before each send, because a netlink request may have blocked. */
+/* Call this immediately before each send, because a netlink request may have blocked. */
 static inline bool net_has_lease(const struct net *net)
 {
 	return !net->has_lease || net->has_lease(net->lease_userdata);
 }
 
-/* events.c: they wait for the caller of net_next_event() */
+/* net/events.c: the event queue that net_next_event() reads */
 bool net_event_queue_has_space(const struct net *net);
-/* Queues an event and returns where its text goes, NET_TEXT_SIZE bytes. */
+/* Queues an event and returns its text buffer of NET_TEXT_SIZE bytes. */
 char *net_queue_event(struct net *net, const struct fip *f, enum net_event_type type, int error);
-void net_queue_query_result(struct net *net, const struct fip *f, enum net_query_result result, const char *text);
-/* Takes back the events of a floating IP that has stopped. */
+void net_queue_query_result(struct net *net, const struct fip *f, enum net_query_result result,
+			    const char *text);
+/* Cancels the queued events of a floating IP that was stopped. */
 void net_cancel_fip_events(struct net *net, uint16_t fip);
 
-/* monitor.c: keeps the table. Returns false if more is waiting. */
+/*
+ * net/monitor.c: applies pending netlink messages to the table. Returns false if more are waiting.
+ */
 bool net_drain_notifications(struct net *net);
 _must_check_ int net_resync_table(struct net *net);
-/* Adds all addresses that there are to an empty table. */
+/* Fills an empty table with all current addresses. */
 _must_check_ int net_dump_addresses_to_table(struct net *net, struct net_table *table);
 _must_check_ int net_update_socket_filters(struct net *net);
 
-/* source.c: puts floating IPs behind the node's own addresses. */
+/* net/source.c: reorders floating IPs after the node's own addresses. */
 void net_fix_address_order(struct net *net, ha_time now);
 
 /* announce.c */
@@ -220,19 +237,23 @@ void announce_new_address(struct fip *f, ha_time now);
 /* Begins a series for each address on `link`, without events and without a gateway check. */
 void announce_restart_on_link(struct net *net, int link, ha_time now);
 /* Sends one announcement now. */
-_must_check_ int announce_send_now(struct net *net, const struct fip *f, const struct net_link *link);
-/* What is due goes with that of others, at the latest with announce_flush(). */
+_must_check_ int announce_send_now(struct net *net, const struct fip *f,
+				   const struct net_link *link);
+/* Queues the packets that are due. They are sent in a batch, at the latest by announce_flush(). */
 void announce_queue_due(struct net *net, struct fip *f, ha_time now);
 void announce_flush(struct net *net);
-/* Asks who has the address. `claims`: as who is about to take it. */
+/* Probes for the address. With `claims`, the probe signals that we are about to take it. */
 _must_check_ int dad_send_probe(struct net *net, const struct fip *f, const struct net_link *link,
-			    bool claims);
-/* The same probe, to one hardware address; NULL: to all hosts. */
-_must_check_ int dad_send_probe_to(struct net *net, const struct fip *f, const struct net_link *link,
-			       bool claims, const uint8_t *mac);
+				bool claims);
+/* Like dad_send_probe(), but to one hardware address, or to all hosts if `mac` is NULL. */
+_must_check_ int dad_send_probe_to(struct net *net, const struct fip *f,
+				   const struct net_link *link, bool claims, const uint8_t *mac);
 void dad_restart_probes(struct fip *f, ha_time now);
 void dad_send_due_probe(struct net *net, struct fip *f, ha_time now);
-/* Clients are to be answered at once: after link_back. */
+/*
+ * After a link has recovered, deletes its unresolved neighbour entries, so that replies to clients
+ * are not delayed.
+ */
 void neighbours_flush_unresolved(struct net *net);
 
 /* gateway.c */
@@ -242,40 +263,53 @@ void gateway_send_due_probes(struct net *net, ha_time now);
 ha_time gateway_deadline(const struct net *net);
 /* Returns true if the packet is a late answer: announcements on `link` may have been lost. */
 bool gateway_handle_reply(struct net *net, const struct packet_claim *claim, int link, ha_time now);
-/* Writes net_ip_tail() of each gateway whose answer is awaited, and returns their number. */
-size_t gateway_list_address_tails(const struct net *net, int family, uint32_t ret[NET_GATEWAYS_MAX]);
-/* NULL if it has not answered yet. */
+/*
+ * Writes net_ip_last_32_bits() of each gateway whose answer is awaited, and returns their number.
+ */
+size_t gateway_list_address_tails(const struct net *net, int family,
+				  uint32_t ret[NET_GATEWAYS_MAX]);
+/* Returns the gateway's MAC address, or NULL if it has not answered yet. */
 const uint8_t *gateway_get_mac(const struct net *net, const struct fip *f);
 
-/* rival.c: other hosts that have what is held here: clients may go there. True: it is news. */
+/*
+ * net/rival.c: other hosts that have an address we hold, and may attract its clients. Returns true
+ * if the duplicate has not been reported yet.
+ */
 bool remote_dup_record_claim(struct fip *f, const struct packet_claim *claim, ha_time now);
-void remote_dup_probe_and_defend(struct net *net, struct fip *f, const struct net_link *link, ha_time now);
+void remote_dup_probe_and_defend(struct net *net, struct fip *f, const struct net_link *link,
+				 ha_time now);
 bool remote_dup_is_watched(const struct fip *f);
-/* Asks for some of the addresses that are watched, if it is time. */
+/* Probes for some of the watched addresses if a round is due. */
 void remote_dup_probe_round(struct net *net, ha_time now);
 
-/* rival.c: questions of net_fip_ask() */
-void fip_query_start(struct net *net, struct fip *f, const struct net_query *query,
-		    ha_time now);
+/* net/rival.c: queries of net_fip_start_query() */
+void fip_query_start(struct net *net, struct fip *f, const struct net_query *query, ha_time now);
 void fip_query_advance(struct net *net, struct fip *f, ha_time now);
 ha_time fip_query_deadline(const struct fip *f);
 void fip_query_handle_claim(struct net *net, struct fip *f, const struct packet_claim *claim);
-/* With its one event; nothing if there is no question. */
-void fip_query_finish(struct net *net, struct fip *f, enum net_query_result result, const char *text);
+/* Ends the query and queues its event. Does nothing if no query is active. */
+void fip_query_finish(struct net *net, struct fip *f, enum net_query_result result,
+		      const char *text);
 
 /* route.c */
-/* Keeps a copy of the routes of `config`, instead of the former ones. */
+/* Replaces the stored routes with a copy of those in `config`. */
 _must_check_ int routes_copy_from_config(struct net *net, const struct fip *f,
-			     const struct net_fip_config *config);
-/* Adds all routes and rules, or none: then -errno and *ret_text. */
+					 const struct net_fip_config *config);
+/* Installs all routes and rules. On failure installs none, and returns -errno with a message. */
 _must_check_ int routes_install_all(struct net *net, struct fip *f, char ret_text[NET_TEXT_SIZE]);
 void routes_remove_all(struct net *net, struct fip *f);
-/* The address was away, so its routes are gone or lack their source: all are to be put anew. */
+/*
+ * Schedules all routes for reinstallation. While the address was absent, they were deleted or lost
+ * their source.
+ */
 void routes_schedule_reinstall(struct fip *f);
-/* Something has changed: routes may be gone; with `only_missing`, missing ones could come back. */
+/*
+ * Schedules a check of the routes after a change. With `only_missing`, only retries routes that are
+ * known to be missing.
+ */
 void routes_schedule_check(struct net *net, bool only_missing);
 void routes_repair_if_due(struct net *net, struct fip *f, ha_time now);
-/* Removes all routes and rules of ours that no floating IP that is held here has. */
+/* Removes all our routes and rules that no held floating IP uses. */
 _must_check_ int routes_remove_orphans(struct net *net);
 
 /* foreign_routes.c */
@@ -285,34 +319,49 @@ struct saved_routes {
 	size_t n;
 	uint64_t sources[SOURCE_WORDS];
 };
-/* Before `ip` is removed: saves the routes of others that have it as their source. */
+/* Call before removing `ip`: saves the foreign routes that have it as their source. */
 void foreign_routes_save(struct net *net, const struct net_ip *ip, struct saved_routes *ret);
-/* Afterwards: adds those that the kernel has deleted, without that source, and frees the list. */
+/*
+ * Call after the removal: restores the routes that the kernel deleted, without that source, and
+ * frees the list.
+ */
 void foreign_routes_restore(struct net *net, struct saved_routes *saved);
 /* The routes that make `f` the source address. Returns their number, or -errno. */
 int foreign_routes_derive_source(const struct fip *f, struct net_route ret[static SOURCE_ROUTES]);
 
 /* fip.c */
 /*
- * Fills address.link, address.prefix and name. On failure *ret_text and -ENODEV,
- * -ENETDOWN: there is no place for it now; -EINVAL: there cannot be one.
+ * Chooses the interface, and sets address.link, address.prefix and name. Returns -ENODEV or
+ * -ENETDOWN if there is none at the moment, or -EINVAL if there can never be one, with a message in
+ * *ret_text.
  */
-_must_check_ int fip_choose_link(const struct net *net, struct fip *f, char ret_text[NET_TEXT_SIZE]);
-/* This floating IP on that link (or NULL) is somebody else's, and does no harm: the link is quiet
- * (net_link_is_quiet()), and ours would not go there. */
+_must_check_ int fip_choose_link(const struct net *net, struct fip *f,
+				 char ret_text[NET_TEXT_SIZE]);
+/*
+ * Returns true if the floating IP on `link` (which may be NULL) belongs to another program and is
+ * harmless: the link has no ARP (net_link_is_noarp()), and we would not choose it.
+ */
 bool fip_is_ignored_on_link(const struct net *net, const struct net_fip_config *config,
-		    const struct net_link *link);
+			    const struct net_link *link);
 uint8_t fip_choose_prefix(const struct net_table *t, const struct fip *f);
-/* Removes this address and no other. `current`: the table has seen all messages of the kernel. */
+/*
+ * Removes exactly this address entry, without affecting others. `current` means that the table
+ * reflects all messages from the kernel.
+ */
 int fip_remove_address_entry(struct net *net, const struct net_address *entry, bool current);
-/* Takes one address off one link, whatever its prefix, and verifies it. 0, -errno. */
+/*
+ * Removes an address from a link, with any prefix, and verifies the removal. Returns 0 or -errno.
+ */
 _must_check_ int fip_remove_address_verified(struct net *net, int link, const struct net_ip *ip);
-/* Whether `config` makes sense; and whether it can be started as number `fip`, too. 0, -errno. */
+/*
+ * Check that `config` is valid and, in the second case, that it can be started as number `fip`.
+ * Return 0 or -errno.
+ */
 _must_check_ int fip_check_config(const struct net_fip_config *config, struct net_ip *ret_ip);
 _must_check_ int fip_check_start(const struct net *net, uint16_t fip,
 				 const struct net_fip_config *config, struct net_ip *ret_ip);
 void fip_run_state_machine(struct net *net, struct fip *f, ha_time now);
-/* Reads claims of other hosts. Returns false if more is waiting. */
+/* Reads ARP or ND messages from other hosts. Returns false if more are waiting. */
 bool fip_receive_claims(struct net *net, struct sock *s, ha_time now);
 ha_time fip_deadline(const struct fip *f);
 void fip_renew_lifetime(struct net *net, struct fip *f, ha_time now);

@@ -9,13 +9,13 @@
 #include <stdint.h>
 #include <string.h>
 
-/* Eight groups of four digits: INET6_ADDRSTRLEN has room for a form that nobody writes. */
+/* Eight groups of four digits. INET6_ADDRSTRLEN also allows for a notation that is never used. */
 #define NET_IP_STRLEN  40
 #define NET_MAC_SIZE   6
 #define NET_MAC_STRLEN 18
 
 struct net_ip {
-	uint8_t family; /* AF_INET: the first 4 bytes count; AF_INET6: all; 0: none */
+	uint8_t family; /* AF_INET uses the first 4 bytes, AF_INET6 all 16; 0 means no address. */
 	uint8_t bytes[16];
 };
 
@@ -39,17 +39,23 @@ static inline struct net_ip net_ip_from(int family, const void *bytes)
 
 static inline bool net_ip_equal(const struct net_ip *a, const struct net_ip *b)
 {
-	/* sizes that the compiler knows: hundreds of addresses are compared with each other */
+	/*
+	 * Constant sizes let the compiler inline memcmp(), which matters with hundreds of
+	 * addresses.
+	 */
 	return a->family == b->family && (a->family == AF_INET ? !memcmp(a->bytes, b->bytes, 4)
 							       : !memcmp(a->bytes, b->bytes, 16));
 }
 
-/* The last 32 bits as a number: what the socket filter tells addresses apart by. */
+/* Returns the last 32 bits, which the socket filters use to match addresses. */
 uint32_t net_ip_last_32_bits(const struct net_ip *ip);
-/* The first `prefix` bits of both are the same. */
+/* Returns true if the first `prefix` bits of both addresses are equal. */
 bool net_ip_same_subnet(const struct net_ip *a, const struct net_ip *b, uint8_t prefix);
 bool net_ip_is_link_local(const struct net_ip *ip);
-/* Loopback, multicast, broadcast and "any" cannot be a floating IP. */
+/*
+ * Returns false for loopback, multicast, broadcast and unspecified addresses, which cannot be
+ * floating IPs.
+ */
 bool net_ip_is_host(const struct net_ip *ip);
 /* Both return `buf`. */
 char *net_ip_format(char buf[NET_IP_STRLEN], const struct net_ip *ip);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What the kernel tells: netlink messages keep the table. */
+/* Keeps the table of links and addresses up to date from netlink notifications. */
 #include "net/filter.h"
 #include "net/internal.h"
 
@@ -9,7 +9,7 @@
 /* How many messages are read at once; the rest waits for the next dispatch. */
 #define DRAIN_MAX 64
 
-/* Marks the floating IPs that are on this link, or could be now. */
+/* Marks the floating IPs that are on this link, or could now be added to it. */
 static void mark_fips_dirty_on_link(struct net *net, int link, bool named)
 {
 	for (size_t i = 0; i < net->fips_used; i++) {
@@ -17,12 +17,15 @@ static void mark_fips_dirty_on_link(struct net *net, int link, bool named)
 
 		if (f->address.link == link)
 			f->query.disturbed = true;
-		f->dirty |= f->address.link == link || f->absent_error || (named && *f->config.interface);
+		f->dirty |= f->address.link == link || f->absent_error ||
+			    (named && *f->config.interface);
 	}
 }
 
-/* Marks floating IPs with this address, or of its subnet. The order of addresses counts only beside
- * one of ours. */
+/*
+ * Marks the floating IPs with this address or in its subnet. The order of addresses matters only on
+ * a link that has one of ours.
+ */
 static void mark_fips_dirty_in_subnet(struct net *net, const struct net_address *address)
 {
 	for (size_t i = 0; i < net->fips_used; i++) {
@@ -53,7 +56,7 @@ static int store_link_aliases(struct net_table *table, const struct nlmsghdr *me
 static int apply_link_message(struct net *net, const struct nlmsghdr *message)
 {
 	struct net_link link, *was;
-	bool named = false; /* it has a name that it had not */
+	bool named = false; /* The link has gained a name. */
 	int r = netlink_parse_link(message, &link);
 
 	if (r < 0)
@@ -92,7 +95,7 @@ static int apply_address_message(struct net *net, const struct nlmsghdr *message
 		net->addresses_changed = true;
 	} else {
 		r = table_put_address(&net->table, &address);
-		if (r > 0) /* not merely a lifetime renewed */
+		if (r > 0) /* It is new, not just a renewed lifetime. */
 			net->addresses_changed = true;
 	}
 	mark_fips_dirty_in_subnet(net, &address);
@@ -126,8 +129,12 @@ static int apply_netlink_message(const struct nlmsghdr *message, void *arg)
 	else if (message->nlmsg_type == RTM_NEWNETCONF)
 		r = apply_forwarding_message(net, message);
 	if (r < 0 && r != -ENOMSG)
-		net->table_stale = true; /* not understood or no memory: a dump tells anew */
-	/* The kernel removes routes with a link or an address, and does not always tell. */
+		/* After a parse error or an allocation failure, resynchronize with a dump. */
+		net->table_stale = true;
+	/*
+	 * The kernel removes routes together with a link or an address, and does not always report
+	 * it.
+	 */
 	if (r != -ENOMSG)
 		routes_schedule_check(net, message->nlmsg_type == RTM_NEWADDR);
 	return 0;
@@ -187,8 +194,11 @@ int net_resync_table(struct net *net)
 	struct net_table old;
 	int r;
 
-	/* What waits is older than the dump. What comes meanwhile is read later, and does no harm:
-	 * a repair finds the address there, and the last word is right. */
+	/*
+	 * Pending messages are older than the dump, so process them first. Messages that arrive
+	 * during the dump are applied later, which is harmless: a repair finds the address already
+	 * present, and the last message is correct.
+	 */
 	(void)net_drain_notifications(net);
 	r = netlink_dump_links(&net->netlink, collect_dumped_link, &dumped);
 	if (r >= 0)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * All floating IPs of this node together (include/net.h): the sockets, the turn in which each
- * address is looked after, and questions about them. The life of a single one is in fip.c.
+ * The set of all floating IPs on this node (include/net.h): sockets, the dispatch loop and queries.
+ * net/fip.c has the life cycle of a single address.
  */
 #include "net/internal.h"
 
@@ -12,7 +12,7 @@
 #include <string.h>
 #include <sys/epoll.h>
 
-#define STEPS_MAX 64 /* floating IPs looked after in one dispatch */
+#define STEPS_MAX 64 /* Floating IPs processed per dispatch. */
 #define RETRY_US  (100 * USEC_PER_MSEC)
 
 static int add_fd_to_epoll(int epoll, int fd)
@@ -155,7 +155,7 @@ void net_dispatch(struct net *net, ha_time now)
 }
 
 int net_fip_start_query(struct net *net, uint16_t fip, const struct net_fip_config *config,
-		const struct net_query *query, ha_time now)
+			const struct net_query *query, ha_time now)
 {
 	struct net_ip ip;
 	struct fip *f;
@@ -179,7 +179,7 @@ int net_fip_start_query(struct net *net, uint16_t fip, const struct net_fip_conf
 
 /* The floating IP that is held with this address and this configured interface. */
 static const struct fip *find_held_fip(const struct net *net, const struct net_ip *ip,
-				   const char *interface)
+				       const char *interface)
 {
 	for (size_t i = 0; i < net->fips_used; i++) {
 		const struct fip *f = &net->fips[i];
@@ -191,11 +191,13 @@ static const struct fip *find_held_fip(const struct net *net, const struct net_i
 	return NULL;
 }
 
-int net_fip_locate(const struct net *net, const struct net_fip_config *config, struct net_fip_location *ret)
+int net_fip_locate(const struct net *net, const struct net_fip_config *config,
+		   struct net_fip_location *ret)
 {
 	struct fip f = {.config = *config};
 	int r = fip_check_config(config, &f.address.ip);
-	const struct fip *held = r < 0 ? NULL : find_held_fip(net, &f.address.ip, config->interface);
+	const struct fip *held =
+		r < 0 ? NULL : find_held_fip(net, &f.address.ip, config->interface);
 
 	*ret = (struct net_fip_location){};
 	if (held)
@@ -247,7 +249,7 @@ bool net_is_local_address(const struct net *net, const struct net_fip_config *co
 }
 
 bool net_is_fip_assigned(const struct net *net, const struct net_fip_config *config,
-		     char ret_interface[NET_IFNAME_MAX], bool *ret_foreign)
+			 char ret_interface[NET_IFNAME_MAX], bool *ret_foreign)
 {
 	const struct net_ip ip = net_ip_from(config->family, &config->address);
 	const char *name = config->interface;

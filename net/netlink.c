@@ -15,12 +15,12 @@
 #include <netlink/socket.h>
 #include <sys/socket.h>
 
-/* The kernel makes datagrams of at most 32 KiB; a longer one counts as lost. */
+/* The kernel sends datagrams of at most 32 KiB. One that does not fit counts as lost. */
 #define BUFFER_SIZE	    65536
 #define MONITOR_BUFFER_SIZE (1 << 20)
-/* The kernel answers while it takes the request. This bounds what must not happen. */
+/* The kernel replies during emit_heartbeat(), so this timeout is only a safeguard. */
 #define REPLY_TIMEOUT_S 2
-/* A dump during which the table changed is taken again. */
+/* A dump is repeated if the table changed while it ran. */
 #define DUMP_TRIES 8
 
 static void msg_freep(struct nl_msg **msg)
@@ -57,7 +57,9 @@ static int open_request_socket(struct nl_sock **ret)
 	fd = nl_socket_get_fd(*ret);
 	if (setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof(limit)) < 0)
 		return -errno;
-	/* Filters in dumps and short error messages; kernels without them are fine, too. */
+	/*
+	 * Enable filtered dumps and short error messages. Kernels without these options also work.
+	 */
 	(void)setsockopt(fd, SOL_NETLINK, NETLINK_GET_STRICT_CHK, &one, sizeof(one));
 	(void)setsockopt(fd, SOL_NETLINK, NETLINK_CAP_ACK, &one, sizeof(one));
 	return 0;
@@ -74,7 +76,8 @@ static int open_notification_socket(struct nl_sock **ret)
 	(void)setsockopt(nl_socket_get_fd(*ret), SOL_SOCKET, SO_RCVBUFFORCE, &size, sizeof(size));
 	if (nl_socket_set_nonblocking(*ret) < 0)
 		return -EIO;
-	r = netlink_attach_route_filter(nl_socket_get_fd(*ret)); /* first: there may be very many */
+	/* Attach the filter before subscribing: there may be very many route notifications. */
+	r = netlink_attach_route_filter(nl_socket_get_fd(*ret));
 	if (r < 0)
 		return r;
 	errno = 0;
@@ -128,8 +131,11 @@ int netlink_monitor_fd(const struct netlink *n)
 struct reply_state {
 	netlink_fn fn; /* may be NULL */
 	void *arg;
-	int result; /* first failure; reading goes on to the end, as a dump in progress blocks
-		     * the next one */
+	/*
+	 * The first error. Reading continues to the end, because an unfinished dump blocks the next
+	 * one.
+	 */
+	int result;
 	bool done;
 };
 
@@ -151,7 +157,7 @@ static void process_reply_message(struct reply_state *reply, const struct nlmsgh
 		reply->result = r;
 }
 
-/* One datagram of answers into the buffer. Returns its size. */
+/* Reads one datagram into the buffer. Returns its size or -errno. */
 static int receive_reply_datagram(struct netlink *n)
 {
 	ssize_t got;
@@ -164,7 +170,7 @@ static int receive_reply_datagram(struct netlink *n)
 	return got > BUFFER_SIZE ? -EMSGSIZE : (int)got;
 }
 
-/* Sends `msg` and takes the whole answer. */
+/* Sends `msg` and processes the complete reply. */
 static int netlink_request(struct netlink *n, struct nl_msg *msg, netlink_fn fn, void *arg)
 {
 	struct reply_state reply = {.fn = fn, .arg = arg};
@@ -181,7 +187,8 @@ static int netlink_request(struct netlink *n, struct nl_msg *msg, netlink_fn fn,
 			return size;
 		h = (struct nlmsghdr *)n->buffer;
 		for (; nlmsg_ok(h, size); h = nlmsg_next(h, &size))
-			if (h->nlmsg_seq == n->sequence) /* else to a request given up */
+			/* Other messages belong to an abandoned request. */
+			if (h->nlmsg_seq == n->sequence)
 				process_reply_message(&reply, h);
 	}
 	return reply.result;
@@ -199,7 +206,7 @@ static int netlink_dump(struct netlink *n, struct nl_msg *msg, netlink_fn fn, vo
 	return r;
 }
 
-/* With the head of its family. NULL: no memory. */
+/* Allocates a message with its family-specific header. Returns NULL if out of memory. */
 static struct nl_msg *alloc_message(int type, int flags, void *header, size_t size)
 {
 	_cleanup_msg_ struct nl_msg *msg = nlmsg_alloc_simple(type, flags);
@@ -207,7 +214,7 @@ static struct nl_msg *alloc_message(int type, int flags, void *header, size_t si
 	return msg && nlmsg_append(msg, header, size, NLMSG_ALIGNTO) >= 0 ? TAKE_PTR(msg) : NULL;
 }
 
-/* Sends what has no answer but whether it is done, and frees it. NULL: there was no memory. */
+/* Sends a request that is only acknowledged, and frees it. A NULL message yields -ENOMEM. */
 static int send_request_and_free(struct netlink *n, struct nl_msg *msg)
 {
 	int r = msg ? netlink_request(n, msg, NULL, NULL) : -ENOMEM;
@@ -233,14 +240,18 @@ static int put_broadcast_attribute(struct nl_msg *msg, const struct net_address 
 	return put_attribute(msg, IFA_BROADCAST, &ip, sizeof(ip));
 }
 
-/* Without IFA_ADDRESS the kernel would remove the first with this address, whatever its prefix. */
+/*
+ * Without IFA_ADDRESS, the kernel would delete the first entry with this address, regardless of its
+ * prefix.
+ */
 static struct nl_msg *build_address_message(int type, int flags, const struct net_address *a)
 {
 	struct ifaddrmsg body = {.ifa_family = a->ip.family,
 				 .ifa_prefixlen = a->prefix,
 				 .ifa_flags = a->lifetime_s ? 0 : IFA_F_PERMANENT,
 				 .ifa_index = (unsigned int)a->link};
-	_cleanup_msg_ struct nl_msg *msg = alloc_message(type, flags | NLM_F_ACK, &body, sizeof body);
+	_cleanup_msg_ struct nl_msg *msg =
+		alloc_message(type, flags | NLM_F_ACK, &body, sizeof body);
 
 	if (!msg || put_attribute(msg, IFA_LOCAL, a->ip.bytes, net_ip_size(a->ip.family)) < 0 ||
 	    put_attribute(msg, IFA_ADDRESS, a->subnet.bytes, net_ip_size(a->ip.family)) < 0)
@@ -274,9 +285,12 @@ int netlink_address_add(struct netlink *n, const struct net_address *a, bool rep
 	return send_request_and_free(n, build_add_address_message(a, replace));
 }
 
-/* Writes the requests behind each other into the buffer. Only the last asks for an answer: of the
- * others the kernel tells only what it refuses. Returns the size. */
-static int serialize_add_batch(struct netlink *n, const struct net_address *const *addresses, size_t count)
+/*
+ * Concatenates the requests in the buffer and returns their size. Only the last one asks for an
+ * acknowledgement; for the others the kernel reports only errors.
+ */
+static int serialize_add_batch(struct netlink *n, const struct net_address *const *addresses,
+			       size_t count)
 {
 	size_t size = 0;
 
@@ -296,7 +310,7 @@ static int serialize_add_batch(struct netlink *n, const struct net_address *cons
 	return (int)size;
 }
 
-/* The kernel works on all of them before send() returns, and answers in their order. */
+/* The kernel processes all requests before emit_heartbeat() returns, and replies in order. */
 static int send_batch_request(struct netlink *n, size_t size, size_t count, int *ret)
 {
 	const uint32_t first = n->sequence + 1;
@@ -316,7 +330,7 @@ static int send_batch_request(struct netlink *n, size_t size, size_t count, int 
 
 			if (i >= count || h->nlmsg_type != NLMSG_ERROR ||
 			    nlmsg_datalen(h) < (int)sizeof(*ret))
-				continue; /* to a request given up */
+				continue; /* It belongs to an abandoned request. */
 			memcpy(&ret[i], nlmsg_data(h), sizeof(*ret));
 			done |= i + 1 == count;
 		}
@@ -325,14 +339,17 @@ static int send_batch_request(struct netlink *n, size_t size, size_t count, int 
 }
 
 void netlink_address_add_batch(struct netlink *n, const struct net_address *const *addresses,
-			     size_t count, int *ret)
+			       size_t count, int *ret)
 {
 	int size = count > 1 ? serialize_add_batch(n, addresses, count) : -EINVAL;
 
 	memset(ret, 0, count * sizeof(*ret));
 	if (size >= 0 && send_batch_request(n, (size_t)size, count, ret) >= 0)
 		return;
-	/* One by one; if answers were lost, an address that is there by now gives -EEXIST. */
+	/*
+	 * Fall back to single requests. If replies were lost, addresses that were added yield
+	 * -EEXIST.
+	 */
 	for (size_t i = 0; i < count; i++)
 		ret[i] = netlink_address_add(n, addresses[i], false);
 }
@@ -345,7 +362,8 @@ int netlink_address_delete(struct netlink *n, const struct net_address *a)
 int netlink_dump_addresses(struct netlink *n, int family, int link, netlink_fn fn, void *arg)
 {
 	struct ifaddrmsg body = {.ifa_family = (uint8_t)family, .ifa_index = (unsigned int)link};
-	_cleanup_msg_ struct nl_msg *msg = alloc_message(RTM_GETADDR, NLM_F_DUMP, &body, sizeof body);
+	_cleanup_msg_ struct nl_msg *msg =
+		alloc_message(RTM_GETADDR, NLM_F_DUMP, &body, sizeof body);
 
 	return msg ? netlink_dump(n, msg, fn, arg) : -ENOMEM;
 }
@@ -379,7 +397,8 @@ int netlink_dump_neighbours(struct netlink *n, netlink_fn fn, void *arg)
 int netlink_neighbour_delete(struct netlink *n, int link, const struct net_ip *ip)
 {
 	struct ndmsg body = {.ndm_family = ip->family, .ndm_ifindex = link};
-	_cleanup_msg_ struct nl_msg *msg = alloc_message(RTM_DELNEIGH, NLM_F_ACK, &body, sizeof body);
+	_cleanup_msg_ struct nl_msg *msg =
+		alloc_message(RTM_DELNEIGH, NLM_F_ACK, &body, sizeof body);
 
 	if (!msg || put_attribute(msg, NDA_DST, ip->bytes, net_ip_size(ip->family)) < 0)
 		return -ENOMEM;
@@ -398,7 +417,8 @@ int netlink_next_hop_get(struct netlink *n, const struct net_ip *destination,
 	struct rtmsg body = {.rtm_family = destination->family,
 			     .rtm_dst_len = net_ip_bits(destination->family),
 			     .rtm_src_len = from ? net_ip_bits(destination->family) : 0};
-	_cleanup_msg_ struct nl_msg *msg = alloc_message(RTM_GETROUTE, NLM_F_ACK, &body, sizeof body);
+	_cleanup_msg_ struct nl_msg *msg =
+		alloc_message(RTM_GETROUTE, NLM_F_ACK, &body, sizeof body);
 	int r;
 
 	if (!msg || put_attribute(msg, RTA_DST, destination->bytes, size) < 0)
@@ -446,7 +466,8 @@ int netlink_link_set_promote(struct netlink *n, int index, bool on)
 		family = nla_nest_start(msg, AF_INET);
 	if (family)
 		conf = nla_nest_start(msg, IFLA_INET_CONF);
-	if (!conf || put_attribute(msg, IPV4_DEVCONF_PROMOTE_SECONDARIES, &value, sizeof(value)) < 0)
+	if (!conf ||
+	    put_attribute(msg, IPV4_DEVCONF_PROMOTE_SECONDARIES, &value, sizeof(value)) < 0)
 		return -ENOMEM;
 	nla_nest_end(msg, conf);
 	nla_nest_end(msg, family);
@@ -479,7 +500,7 @@ int netlink_monitor_read(struct netlink *n, netlink_fn fn, void *arg)
 	return 1;
 }
 
-/* ---- routes and rules: a rule has the same head as a route, and most attributes ---- */
+/* ---- routes and rules, which share their header and most attributes ---- */
 
 _Static_assert(sizeof(struct rtmsg) == sizeof(struct fib_rule_hdr) &&
 		       (int)RTA_DST == (int)FRA_DST && (int)RTA_TABLE == (int)FRA_TABLE &&
@@ -492,7 +513,7 @@ static int put_u32_if_set(struct nl_msg *msg, int type, uint32_t value)
 	return value ? nla_put(msg, type, sizeof value, &value) : 0;
 }
 
-/* Nothing if it has no bits. */
+/* Adds nothing for a prefix of length 0. */
 static int put_prefix_attribute(struct nl_msg *msg, int type, const struct net_prefix *prefix)
 {
 	return prefix->length ? nla_put(msg, type, (int)net_ip_size(prefix->family), prefix->bytes)
@@ -541,7 +562,8 @@ static struct nl_msg *build_route_message(int type, int flags, const struct net_
 				     r->rule || r->via.family ? RT_SCOPE_UNIVERSE : RT_SCOPE_LINK,
 			     .rtm_type = RTN_UNICAST,
 			     .rtm_flags = r->onlink ? RTNH_F_ONLINK : 0};
-	_cleanup_msg_ struct nl_msg *msg = alloc_message(type, flags | NLM_F_ACK, &body, sizeof body);
+	_cleanup_msg_ struct nl_msg *msg =
+		alloc_message(type, flags | NLM_F_ACK, &body, sizeof body);
 	int k;
 
 	if (!msg)
@@ -555,13 +577,15 @@ static struct nl_msg *build_route_message(int type, int flags, const struct net_
 
 int netlink_route_add(struct netlink *n, const struct net_route *route, int link, int flags)
 {
-	return send_request_and_free(n, build_route_message(route->rule ? RTM_NEWRULE : RTM_NEWROUTE,
-				      NLM_F_CREATE | flags, route, link));
+	return send_request_and_free(n,
+				     build_route_message(route->rule ? RTM_NEWRULE : RTM_NEWROUTE,
+							 NLM_F_CREATE | flags, route, link));
 }
 
 int netlink_route_delete(struct netlink *n, const struct net_route *route)
 {
-	return send_request_and_free(n, build_route_message(route->rule ? RTM_DELRULE : RTM_DELROUTE, 0, route, 0));
+	return send_request_and_free(
+		n, build_route_message(route->rule ? RTM_DELRULE : RTM_DELROUTE, 0, route, 0));
 }
 
 int netlink_dump_routes(struct netlink *n, const struct net_route *like, netlink_fn fn, void *arg)
@@ -569,13 +593,13 @@ int netlink_dump_routes(struct netlink *n, const struct net_route *like, netlink
 	struct rtmsg body = {.rtm_family = like->to.family,
 			     .rtm_protocol = like->rule ? 0 : NET_ROUTE_PROTO};
 	_cleanup_msg_ struct nl_msg *msg = alloc_message(like->rule ? RTM_GETRULE : RTM_GETROUTE,
-						       NLM_F_DUMP, &body, sizeof body);
+							 NLM_F_DUMP, &body, sizeof body);
 	int r;
 
 	if (!msg || (!like->rule && put_u32_if_set(msg, RTA_TABLE, like->table) < 0))
 		return -ENOMEM;
 	r = netlink_dump(n, msg, fn, arg);
-	/* There is no such table; or no such family, as with ipv6.disable=1. */
+	/* The table does not exist, or the family does not, as with ipv6.disable=1. */
 	return r == -ENOENT || r == -EAFNOSUPPORT ? 0 : r;
 }
 
@@ -587,7 +611,8 @@ int netlink_scan_routes(int family, uint32_t table, netlink_fn fn, void *arg)
 		alloc_message(RTM_GETROUTE, NLM_F_REQUEST | NLM_F_DUMP, &body, sizeof body);
 	_cleanup_(netlink_close) struct netlink n = {0};
 	struct reply_state reply = {.fn = fn, .arg = arg};
-	int r = msg && put_u32_if_set(msg, RTA_TABLE, table) >= 0 ? netlink_open_requests(&n) : -ENOMEM;
+	int r = msg && put_u32_if_set(msg, RTA_TABLE, table) >= 0 ? netlink_open_requests(&n)
+								  : -ENOMEM;
 	int count = 0;
 
 	if (r < 0)
@@ -659,7 +684,7 @@ int netlink_route_copy(struct netlink *n, const struct nlmsghdr *message,
 int netlink_attach_route_filter(int fd)
 {
 	enum { DROP = 0, ALL = UINT32_MAX };
-	/* Loads take what they read for big-endian, which the type of a message is not. */
+	/* BPF loads are big-endian, but the message type is in host byte order. */
 	struct sock_filter code[] = {
 		BPF_STMT(BPF_LD | BPF_H | BPF_ABS, offsetof(struct nlmsghdr, nlmsg_type)),
 		BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, htons(RTM_NEWROUTE), 5, 0),

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The pure half of net/netlink.h: what a message of the kernel says. */
+/* Parsers for netlink messages from the kernel (net/netlink.h). Pure. */
 #include "net/netlink.h"
 #include "util/address.h"
 
@@ -16,17 +16,24 @@
 /* IPV6 "forwarding" is the first value of IFLA_INET6_CONF (DEVCONF_FORWARDING; its header cannot
  * be included beside that of libc). */
 #define INET6_CONF_FORWARDING 0
-/* From <linux/if_bonding.h>, which conflicts with libc as well. Higher: waiting for updelay. */
+/*
+ * From <linux/if_bonding.h>, which also conflicts with libc. Higher values mean waiting for
+ * updelay.
+ */
 #define BOND_LINK_DOWN 2
 
-/* libnl's readers take pointers to what they do not change. */
+/* The parsers of libnl take non-const pointers although they do not modify the message. */
 static struct nlmsghdr *unconst_message(const struct nlmsghdr *message)
 {
 	return (struct nlmsghdr *)message;
 }
 
-/* The head of a message, and its attributes up to type `max`. False: it is broken. */
-static bool parse_header_and_attrs(const struct nlmsghdr *message, void *header, int size, struct nlattr **tb, int max)
+/*
+ * Extracts the header and the attributes up to type `max`. Returns false if the message is
+ * malformed.
+ */
+static bool parse_header_and_attrs(const struct nlmsghdr *message, void *header, int size,
+				   struct nlattr **tb, int max)
 {
 	if (!nlmsg_valid_hdr(message, size) ||
 	    nlmsg_parse(unconst_message(message), size, tb, max, NULL) < 0)
@@ -110,7 +117,8 @@ static void read_link_kind(struct nlattr *info, int type, char ret[TABLE_NAME_SI
 
 static void read_link_master(struct nlattr *const tb[], struct net_link *link)
 {
-	struct nlattr *data = find_nested_attribute(tb[IFLA_LINKINFO], IFLA_INFO_SLAVE_DATA), *state;
+	struct nlattr *data = find_nested_attribute(tb[IFLA_LINKINFO], IFLA_INFO_SLAVE_DATA),
+		      *state;
 	char kind[TABLE_NAME_SIZE];
 	uint32_t master;
 
@@ -118,7 +126,8 @@ static void read_link_master(struct nlattr *const tb[], struct net_link *link)
 	link->port = interface_is_port(kind);
 	if (read_u32_attribute(tb[IFLA_MASTER], &master))
 		link->master = (int)master;
-	state = strcmp(kind, "bond") == 0 ? find_nested_attribute(data, IFLA_BOND_SLAVE_MII_STATUS) : NULL;
+	state = strcmp(kind, "bond") == 0 ? find_nested_attribute(data, IFLA_BOND_SLAVE_MII_STATUS)
+					  : NULL;
 	link->port_failed = state && nla_len(state) > 0 && nla_get_u8(state) >= BOND_LINK_DOWN;
 }
 
@@ -136,8 +145,8 @@ static void read_link_parent(struct nlattr *const tb[], struct net_link *link)
 	else if (strcmp(kind, "veth") == 0 || strcmp(kind, "netkit") == 0)
 		return; /* IFLA_LINK is the peer */
 	else if (strcmp(kind, "vxlan") == 0)
-		parent = find_nested_attribute(find_nested_attribute(tb[IFLA_LINKINFO], IFLA_INFO_DATA),
-				     IFLA_VXLAN_LINK);
+		parent = find_nested_attribute(
+			find_nested_attribute(tb[IFLA_LINKINFO], IFLA_INFO_DATA), IFLA_VXLAN_LINK);
 	if (read_u32_attribute(parent, &value))
 		link->parent = (int)value;
 	if (read_u32_attribute(tb[IFLA_LINK_NETNSID], &value))
@@ -153,7 +162,8 @@ int netlink_parse_link(const struct nlmsghdr *message, struct net_link *ret)
 	if (!parse_header_and_attrs(message, &body, sizeof body, tb, IFLA_LINK_NETNSID))
 		return -EBADMSG;
 	if (body.ifi_family != AF_UNSPEC)
-		return -ENOMSG; /* a bridge port came or went, not the link */
+		/* This reports a change of a bridge port, not of the link itself. */
+		return -ENOMSG;
 	name = tb[IFLA_IFNAME];
 	if (!name || body.ifi_index <= 0 || nla_len(name) < 2 || nla_len(name) > TABLE_NAME_SIZE)
 		return -EBADMSG;
@@ -171,10 +181,10 @@ int netlink_parse_link(const struct nlmsghdr *message, struct net_link *ret)
 	}
 	read_link_master(tb, &link);
 	read_link_parent(tb, &link);
-	link.router =
-		read_devconf_value(tb[IFLA_AF_SPEC], AF_INET6, IFLA_INET6_CONF, INET6_CONF_FORWARDING) != 0;
+	link.router = read_devconf_value(tb[IFLA_AF_SPEC], AF_INET6, IFLA_INET6_CONF,
+					 INET6_CONF_FORWARDING) != 0;
 	link.promote = read_devconf_value(tb[IFLA_AF_SPEC], AF_INET, IFLA_INET_CONF,
-				 IPV4_DEVCONF_PROMOTE_SECONDARIES - 1) != 0;
+					  IPV4_DEVCONF_PROMOTE_SECONDARIES - 1) != 0;
 	*ret = link;
 	return 0;
 }
@@ -185,7 +195,8 @@ const char *netlink_parse_alias(const struct nlmsghdr *message, unsigned int nth
 	int rest;
 
 	if (nlmsg_valid_hdr(message, sizeof(struct ifinfomsg)))
-		list = nlmsg_find_attr(unconst_message(message), sizeof(struct ifinfomsg), IFLA_PROP_LIST);
+		list = nlmsg_find_attr(unconst_message(message), sizeof(struct ifinfomsg),
+				       IFLA_PROP_LIST);
 	if (!list)
 		return NULL;
 	nla_for_each_nested(a, list, rest)
@@ -250,9 +261,10 @@ int netlink_parse_next_hop(const struct nlmsghdr *message, struct net_next_hop *
 	if (!parse_header_and_attrs(message, &body, sizeof body, tb, RTA_VIA))
 		return -EBADMSG;
 	if ((body.rtm_family != AF_INET && body.rtm_family != AF_INET6) ||
-	    body.rtm_type != RTN_UNICAST || tb[RTA_VIA] || !read_u32_attribute(tb[RTA_OIF], &link) ||
-	    (int)link <= 0 ||
-	    !read_ip_attribute(tb[tb[RTA_GATEWAY] ? RTA_GATEWAY : RTA_DST], body.rtm_family, &hop.address))
+	    body.rtm_type != RTN_UNICAST || tb[RTA_VIA] ||
+	    !read_u32_attribute(tb[RTA_OIF], &link) || (int)link <= 0 ||
+	    !read_ip_attribute(tb[tb[RTA_GATEWAY] ? RTA_GATEWAY : RTA_DST], body.rtm_family,
+			       &hop.address))
 		return -ENOMSG;
 	if (!read_ip_attribute(tb[RTA_PREFSRC], body.rtm_family, &hop.source))
 		hop.source = (struct net_ip){.family = AF_UNSPEC};
@@ -270,14 +282,16 @@ int netlink_parse_unresolved(const struct nlmsghdr *message, int *ret_link, stru
 	if (!parse_header_and_attrs(message, &body, sizeof body, tb, NDA_DST))
 		return -EBADMSG;
 	if ((body.ndm_family != AF_INET && body.ndm_family != AF_INET6) ||
-	    body.ndm_state != NUD_INCOMPLETE || !read_ip_attribute(tb[NDA_DST], body.ndm_family, &ip))
+	    body.ndm_state != NUD_INCOMPLETE ||
+	    !read_ip_attribute(tb[NDA_DST], body.ndm_family, &ip))
 		return -ENOMSG;
 	*ret_link = body.ndm_ifindex;
 	*ret_ip = ip;
 	return 0;
 }
 
-static struct net_prefix read_prefix_attribute(const struct nlattr *attribute, int family, uint8_t length)
+static struct net_prefix read_prefix_attribute(const struct nlattr *attribute, int family,
+					       uint8_t length)
 {
 	struct net_prefix prefix = {.family = (uint8_t)family, .length = length};
 
@@ -291,12 +305,14 @@ static uint32_t read_route_mtu(struct nlattr *metrics)
 	uint32_t mtu = 0;
 
 	if (metrics)
-		(void)read_u32_attribute(nla_find(nla_data(metrics), nla_len(metrics), RTAX_MTU), &mtu);
+		(void)read_u32_attribute(nla_find(nla_data(metrics), nla_len(metrics), RTAX_MTU),
+					 &mtu);
 	return mtu;
 }
 
 /* A rule has most attributes of a route (netlink.c). */
-static void read_rule_attributes(struct nlattr *const tb[], const struct rtmsg *body, struct net_route *r)
+static void read_rule_attributes(struct nlattr *const tb[], const struct rtmsg *body,
+				 struct net_route *r)
 {
 	const struct nlattr *name = tb[FRA_IIFNAME];
 	uint32_t suppress;
@@ -311,7 +327,8 @@ static void read_rule_attributes(struct nlattr *const tb[], const struct rtmsg *
 		memcpy(r->interface, nla_data(name), (size_t)nla_len(name) - 1);
 }
 
-static void read_route_attributes(struct nlattr *const tb[], const struct rtmsg *body, struct net_route *r)
+static void read_route_attributes(struct nlattr *const tb[], const struct rtmsg *body,
+				  struct net_route *r)
 {
 	const uint8_t bits = net_ip_bits(body->rtm_family);
 

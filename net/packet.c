@@ -30,16 +30,16 @@ static const uint8_t ip6_any[16];
 static const uint8_t ip6_all_nodes[16] = {0xff, 0x02, [15] = 1};
 static const uint8_t ip6_solicited[13] = {0xff, 0x02, [11] = 1, 0xff};
 
-/* A question is a probe that has the sender's hardware address as the target's too. All hosts
- * answer it, since they ignore that field; our nodes do not take it for a claim. */
+/*
+ * A query is a probe whose target hardware address equals the sender's. Hosts ignore that field and
+ * reply as usual, while our nodes recognize that it is not a claim.
+ */
 void packet_build_arp(uint8_t ret[PACKET_ARP_SIZE], enum packet_arp_form form,
 		      const struct net_ip *ip, const uint8_t mac[NET_MAC_SIZE])
 {
 	struct codec w = codec_writer(ret, PACKET_ARP_SIZE);
 	bool reply = form == PACKET_ARP_ANNOUNCE_REPLY;
-	const uint8_t *target = form == PACKET_ARP_QUERY ? mac
-				: reply			    ? mac_broadcast
-							    : mac_zero;
+	const uint8_t *target = form == PACKET_ARP_QUERY ? mac : reply ? mac_broadcast : mac_zero;
 
 	codec_put_u16(&w, ARP_HARDWARE_ETHERNET);
 	codec_put_u16(&w, ARP_PROTOCOL_IPV4);
@@ -64,8 +64,10 @@ void packet_build_arp_request(uint8_t ret[PACKET_ARP_SIZE], const struct net_ip 
 	memcpy(ret + ARP_SENDER_IP_AT, source->bytes, 4);
 }
 
-/* Ones' complement sum of the ICMPv6 message and its pseudo header: 0 if the checksum in it is
- * right; with a zero in its place, the checksum. */
+/*
+ * Ones' complement sum of the ICMPv6 message and its pseudo header. It is 0 if the message has a
+ * correct checksum, and is the checksum if that field is zero.
+ */
 static uint16_t nd_checksum(const uint8_t *packet, size_t size)
 {
 	uint32_t sum = (uint32_t)(size - IPV6_HEADER_SIZE) + IPV6_NEXT_ICMP;
@@ -181,7 +183,10 @@ int packet_parse_arp(const uint8_t *data, size_t size, struct packet_claim *ret)
 	return 0;
 }
 
-/* Looks for a link address option of `type`. -EBADMSG if the options do not add up. */
+/*
+ * Looks for a link address option of `type`. Returns -EBADMSG if the option lengths are
+ * inconsistent.
+ */
 static int parse_nd_options(struct codec *r, uint8_t type, struct packet_claim *claim)
 {
 	while (codec_bytes_left(r) > 0) {
@@ -209,7 +214,7 @@ static int parse_nd_body(struct codec *r, const uint8_t source[16], const uint8_
 	uint32_t flags;
 	int result;
 
-	(void)codec_get_u16(r); /* checksum: verified over the whole */
+	(void)codec_get_u16(r); /* The checksum, which the caller has verified. */
 	flags = codec_get_u32(r);
 	codec_bytes(r, target, 16);
 	if (r->failed || code != 0 || target[0] == 0xff)
@@ -227,7 +232,7 @@ static int parse_nd_body(struct codec *r, const uint8_t source[16], const uint8_
 	if (result < 0)
 		return result;
 	if (memcmp(source, ip6_any, 16) != 0)
-		return -ENOMSG; /* somebody resolves the address: the usual case */
+		return -ENOMSG; /* Ordinary address resolution, not a probe. */
 	if (claim->has_mac || memcmp(dest, ip6_solicited, sizeof(ip6_solicited)) != 0)
 		return -EBADMSG;
 	claim->probe = true;
@@ -247,10 +252,10 @@ int packet_parse_nd(const uint8_t *data, size_t size, struct packet_claim *ret)
 	hops = codec_get_u8(&r);
 	codec_bytes(&r, source, 16);
 	codec_bytes(&r, dest, 16);
-	body = codec_slice(&r, length); /* what follows is padding of the link */
+	body = codec_slice(&r, length); /* Any remaining bytes are link-layer padding. */
 	if (r.failed || version != 6)
 		return -EBADMSG;
-	if (next != IPV6_NEXT_ICMP) /* extension headers have no place in these messages */
+	if (next != IPV6_NEXT_ICMP) /* These messages never have extension headers. */
 		return -ENOMSG;
 	if (hops != ND_HOP_LIMIT || nd_checksum(data, IPV6_HEADER_SIZE + length) != 0)
 		return -EBADMSG;

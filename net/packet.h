@@ -3,8 +3,8 @@
 #define HF_NET_PACKET_H
 
 /*
- * ARP (RFC 826, use of RFC 5227) and neighbour discovery (RFC 4861) messages as far as floating
- * IPs need them, from the network layer up: the kernel writes and strips the link header. Pure.
+ * Builds and parses the ARP (RFC 826, RFC 5227) and neighbour discovery (RFC 4861) messages that
+ * floating IPs need. The kernel adds and strips the link-layer header. Pure.
  */
 
 #include "net/ip.h"
@@ -16,17 +16,18 @@
 #define PACKET_ND_SIZE	72 /* IPv6 header, solicitation or advertisement, one option */
 
 enum packet_arp_form {
-	PACKET_ARP_PROBE,	     /* "who has it?": it is about to be claimed */
-	PACKET_ARP_QUERY,	     /* the same, and nobody is about to */
-	PACKET_ARP_ANNOUNCE_REQUEST, /* gratuitous, both forms: some hosts heed only one */
+	PACKET_ARP_PROBE, /* Asks for the owner of an address that we are about to claim. */
+	PACKET_ARP_QUERY, /* Asks for the owner without claiming the address. */
+	/* Gratuitous ARP; some hosts accept only one of the two forms. */
+	PACKET_ARP_ANNOUNCE_REQUEST,
 	PACKET_ARP_ANNOUNCE_REPLY,
 };
 
-/* What a message from another host says about an address. */
+/* A claim of or a probe for an address, received from another host. */
 struct packet_claim {
 	struct net_ip ip;
-	bool probe;   /* it asks whether the address is free; else it says that it holds it */
-	bool has_mac; /* else the sender's link address has to do */
+	bool probe;   /* True if the host asks whether the address is free, false if it holds it. */
+	bool has_mac; /* If false, use the source address of the frame. */
 	uint8_t mac[NET_MAC_SIZE];
 };
 
@@ -47,7 +48,9 @@ void packet_build_advertisement(uint8_t ret[PACKET_ND_SIZE], const struct net_ip
 /* Link address of the multicast group that a solicitation for `target` goes to. */
 void packet_solicited_mac(uint8_t ret[NET_MAC_SIZE], const struct net_ip *target);
 
-/* -EBADMSG: broken; -ENOMSG: well-formed, but neither a claim nor a probe. */
+/*
+ * Return -EBADMSG for a malformed packet, and -ENOMSG for one that is neither a claim nor a probe.
+ */
 _must_check_ int packet_parse_arp(const uint8_t *data, size_t size, struct packet_claim *ret);
 _must_check_ int packet_parse_nd(const uint8_t *data, size_t size, struct packet_claim *ret);
 

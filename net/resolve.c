@@ -11,7 +11,8 @@
 
 #include <errno.h>
 
-static int send_next_hop_arp(struct net *net, const struct net_link *link, const struct net_next_hop *hop)
+static int send_next_hop_arp(struct net *net, const struct net_link *link,
+			     const struct net_next_hop *hop)
 {
 	static const uint8_t broadcast[NET_MAC_SIZE] = {0xff, 0xff, 0xff, 0xff, 0xff, 0xff};
 	uint8_t packet[PACKET_ARP_SIZE];
@@ -20,7 +21,8 @@ static int send_next_hop_arp(struct net *net, const struct net_link *link, const
 	return sock_send(&net->arp, link->index, broadcast, packet, sizeof packet);
 }
 
-static int send_next_hop_solicitation(struct net *net, const struct net_link *link, const struct net_next_hop *hop)
+static int send_next_hop_solicitation(struct net *net, const struct net_link *link,
+				      const struct net_next_hop *hop)
 {
 	const struct net_address *local = table_find_link_local(&net->table, link->index);
 	const struct net_ip *source = &hop->source;
@@ -51,5 +53,6 @@ int net_resolve_next_hop(struct net *net, const struct net_fip_config *destinati
 		return -ENETDOWN;
 	if (!net_link_uses_arp(link))
 		return -EOPNOTSUPP;
-	return ip.family == AF_INET ? send_next_hop_arp(net, link, &hop) : send_next_hop_solicitation(net, link, &hop);
+	return ip.family == AF_INET ? send_next_hop_arp(net, link, &hop)
+				    : send_next_hop_solicitation(net, link, &hop);
 }

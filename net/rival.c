@@ -1,21 +1,24 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Other hosts that have a floating IP which is held here (rule G24). One that only answers is heard
- * only if it is asked: those that are held are asked for in turn. While there is one it is asked
- * more often, so that clients come back as soon as it has let go.
+ * Remote duplicates: other hosts that have a floating IP which we hold (rule G24). A host that
+ * never announces the address can only be found by probing, so the held addresses are probed in
+ * rotation. A known duplicate is probed more often, so that we can win clients back as soon as it
+ * releases the address. This file also implements net_fip_start_query().
  */
 #include "net/internal.h"
 
 #include <stdio.h>
 
-/* A round of questions, and how many are in it: some bytes for each host of the network. */
+/* Interval and size of a round of probes. This costs each host on the network only a few bytes. */
 #define WATCH_US  (500 * USEC_PER_MSEC)
 #define WATCH_MAX 10
-/* Anybody can claim the address without end: our answers are this far apart, but for the first
- * ones, since each claim turns clients away from here until it is answered. */
-#define DEFEND_GAP_US (250 * USEC_PER_MSEC)
+/*
+ * Any host can claim the address endlessly, so our defending announcements are rate-limited. An
+ * initial burst is allowed, because each claim diverts clients until we respond.
+ */
+#define DEFEND_GAP_US	(250 * USEC_PER_MSEC)
 #define DEFEND_BURST_US (8 * DEFEND_GAP_US)
-/* How long a rival counts after it was last heard. */
+/* How long a duplicate is reported after it was last seen. */
 #define REMEMBER_US (5 * USEC_PER_SEC)
 
 static bool has_recent_remote_dup(const struct fip *f, ha_time now)
@@ -34,8 +37,10 @@ bool remote_dup_record_claim(struct fip *f, const struct packet_claim *claim, ha
 	memcpy(r->mac, claim->mac, sizeof(r->mac));
 	r->replied = true;
 	r->reported = r->reported && known;
-	if (!r->interval_us || !r->probed) { /* it has announced itself anew: clients go there again */
-		ha_time at = ha_time_add(now, ahead > DEFEND_BURST_US ? ahead - DEFEND_BURST_US : REMOTE_DUP_MIN_US);
+	/* It announced itself again, which diverts clients to it. */
+	if (!r->interval_us || !r->probed) {
+		ha_time at = ha_time_add(now, ahead > DEFEND_BURST_US ? ahead - DEFEND_BURST_US
+								      : REMOTE_DUP_MIN_US);
 
 		r->at = r->interval_us ? ha_time_min(at, r->at) : at;
 		r->interval_us = REMOTE_DUP_MIN_US;
@@ -43,20 +48,21 @@ bool remote_dup_record_claim(struct fip *f, const struct packet_claim *claim, ha
 	return !r->reported;
 }
 
-static void probe_remote_dup(struct net *net, struct fip *f, const struct net_link *link, ha_time now)
+static void probe_remote_dup(struct net *net, struct fip *f, const struct net_link *link,
+			     ha_time now)
 {
 	f->remote_dup.replied = dad_send_probe(net, f, link, false) < 0;
 	f->remote_dup.probed = true;
 	f->remote_dup.at = ha_time_add(now, REMOTE_DUP_REPLY_US);
 }
 
-/* Whatever the rival announced last, clients come back as soon as it has let go. */
-void remote_dup_probe_and_defend(struct net *net, struct fip *f, const struct net_link *link, ha_time now)
+/* Announces the address as soon as the duplicate stops replying, to win its clients back. */
+void remote_dup_probe_and_defend(struct net *net, struct fip *f, const struct net_link *link,
+				 ha_time now)
 {
 	struct remote_dup_state *r = &f->remote_dup;
 
-	r->watched =
-		f->config.check_ms && net_link_is_running(link) && net_link_uses_arp(link);
+	r->watched = f->config.check_ms && net_link_is_running(link) && net_link_uses_arp(link);
 	if (!r->interval_us || !ha_time_reached(r->at, now))
 		return;
 	if (!r->probed) {
@@ -65,7 +71,8 @@ void remote_dup_probe_and_defend(struct net *net, struct fip *f, const struct ne
 	}
 	r->probed = false;
 	if (r->replied || announce_send_now(net, f, link) < 0) {
-		r->interval_us = r->interval_us < REMOTE_DUP_MAX_US / 2 ? 2 * r->interval_us : REMOTE_DUP_MAX_US;
+		r->interval_us = r->interval_us < REMOTE_DUP_MAX_US / 2 ? 2 * r->interval_us
+									: REMOTE_DUP_MAX_US;
 		r->at = ha_time_add(now, r->interval_us);
 		return;
 	}
@@ -73,7 +80,7 @@ void remote_dup_probe_and_defend(struct net *net, struct fip *f, const struct ne
 	r->rate_limit_until = ha_time_add(ha_time_max(r->rate_limit_until, now), DEFEND_GAP_US);
 }
 
-/* Addresses that have a rival are asked for anyway. */
+/* Addresses with a known duplicate are probed separately. */
 bool remote_dup_is_watched(const struct fip *f)
 {
 	return f->state == FIP_HELD && f->remote_dup.watched && !f->remote_dup.interval_us;
@@ -92,13 +99,14 @@ void remote_dup_probe_round(struct net *net, ha_time now)
 
 		if (!link || !remote_dup_is_watched(f))
 			continue;
-		(void)!dad_send_probe(net, f, link, false); /* one of many questions */
+		/* A failure is tolerable, because the probe is repeated. */
+		(void)!dad_send_probe(net, f, link, false);
 		probed++;
 	}
 }
 
 bool net_find_remote_dup(const struct net *net, const struct net_fip_config *config, ha_time now,
-		    struct net_remote_dup *ret)
+			 struct net_remote_dup *ret)
 {
 	const struct net_ip ip = net_ip_from(config->family, &config->address);
 
@@ -113,7 +121,7 @@ bool net_find_remote_dup(const struct net *net, const struct net_fip_config *con
 	return false;
 }
 
-/* ---- who it is ---- */
+/* ---- identifying the other host ---- */
 
 struct search {
 	const char *mac;
@@ -136,17 +144,18 @@ static int match_neighbour_by_mac(const struct nlmsghdr *message, void *arg)
 }
 
 void net_identify_remote_dup(struct net *net, const struct net_remote_dup *dup, net_host_fn match,
-		   void *userdata)
+			     void *userdata)
 {
 	struct search s = {.mac = dup->mac, .match = match, .userdata = userdata};
 	int r = netlink_dump_neighbours(&net->netlink, match_neighbour_by_mac, &s);
 
-	(void)r; /* nobody is known then */
+	(void)r; /* On failure the host simply remains unknown. */
 }
 
-/* ---- whether another host has an address, be it here or not ---- */
+/* ---- queries: does another host have this address? ---- */
 
-void fip_query_finish(struct net *net, struct fip *f, enum net_query_result result, const char *text)
+void fip_query_finish(struct net *net, struct fip *f, enum net_query_result result,
+		      const char *text)
 {
 	if (!f->query.active)
 		return;
@@ -175,23 +184,23 @@ static void probe_all_peer_macs(struct net *net, const struct fip *f)
 		(void)!dad_send_probe_to(net, f, link, false, f->query.peer.mac[i]);
 }
 
-void fip_query_start(struct net *net, struct fip *f, const struct net_query *query,
-		    ha_time now)
+void fip_query_start(struct net *net, struct fip *f, const struct net_query *query, ha_time now)
 {
 	unsigned int n = query->claim ? PROBES : 1;
 	char text[NET_TEXT_SIZE];
 
 	(void)net_drain_notifications(net);
 	f->query = (struct query_state){.active = true,
-			      .claims = query->claim,
-			      .probes_left = query->listen ? 0 : n,
-			      .gap_us = query->wait_us / n,
-			      .at = ha_time_add(now, query->listen ? query->wait_us : 0),
-			      .peer = query->peer,
-			      .peer_index = query->peer_index};
+					.claims = query->claim,
+					.probes_left = query->listen ? 0 : n,
+					.gap_us = query->wait_us / n,
+					.at = ha_time_add(now, query->listen ? query->wait_us : 0),
+					.peer = query->peer,
+					.peer_index = query->peer_index};
 	if (f->state == FIP_IDLE && fip_choose_link(net, f, text) < 0)
 		fip_query_finish(net, f, NET_QUERY_UNCONFIRMED, text);
-	else if (net_update_socket_filters(net) < 0) /* before the answers come */
+	/* Update the filters before replies can arrive. */
+	else if (net_update_socket_filters(net) < 0)
 		fail_query(net, f, "answers cannot be received");
 	else if (query->listen && query->unicast)
 		probe_all_peer_macs(net, f);
@@ -199,7 +208,7 @@ void fip_query_start(struct net *net, struct fip *f, const struct net_query *que
 		fip_query_advance(net, f, now);
 }
 
-/* Nobody has it if each question was sent, and the answers to the last one had their time too. */
+/* The address is free only if all probes were sent and the wait after the last one has passed. */
 void fip_query_advance(struct net *net, struct fip *f, ha_time now)
 {
 	const struct net_link *link = table_find_link(&net->table, f->address.link);
@@ -216,9 +225,12 @@ void fip_query_advance(struct net *net, struct fip *f, ha_time now)
 	else if (query->probes_left > 0 && dad_send_probe(net, f, link, query->claims) < 0)
 		fail_query(net, f, "the question could not be sent");
 	else if (query->probes_left > 0) {
-		if (query->peer.n > 0) /* in addition to the broadcast, so it may fail */
-			(void)!dad_send_probe_to(net, f, link, query->claims,
-					     query->peer.mac[(query->peer_index + query->probes_left) % query->peer.n]);
+		/* This only supplements the broadcast, so a failure is tolerable. */
+		if (query->peer.n > 0)
+			(void)!dad_send_probe_to(
+				net, f, link, query->claims,
+				query->peer.mac[(query->peer_index + query->probes_left) %
+						query->peer.n]);
 		query->probes_left--;
 		query->at = ha_time_add(now, query->gap_us);
 	} else if (net->claims_pending)
@@ -227,7 +239,7 @@ void fip_query_advance(struct net *net, struct fip *f, ha_time now)
 		fip_query_finish(net, f, NET_QUERY_FOREIGN, query->foreign);
 	else
 		fip_query_finish(net, f, query->contender[0] ? NET_QUERY_CLAIMED : NET_QUERY_FREE,
-			     query->contender);
+				 query->contender);
 }
 
 ha_time fip_query_deadline(const struct fip *f)
@@ -242,7 +254,7 @@ void fip_query_handle_claim(struct net *net, struct fip *f, const struct packet_
 	char mac[NET_MAC_STRLEN];
 
 	net_mac_format(mac, claim->mac);
-	if (claim->probe) /* who holds it may still answer */
+	if (claim->probe) /* The current holder may still reply, so keep waiting. */
 		memcpy(f->query.contender, mac, sizeof(mac));
 	else if (f->query.peer.n > 0 && !mac_list_has(&f->query.peer, claim->mac))
 		memcpy(f->query.foreign, mac, sizeof(mac));
@@ -252,7 +264,7 @@ void fip_query_handle_claim(struct net *net, struct fip *f, const struct packet_
 
 /* The link where this floating IP is or would go, if that link uses ARP or ND. */
 static const struct net_link *find_probeable_link(const struct net *net,
-						   const struct net_fip_config *config)
+						  const struct net_fip_config *config)
 {
 	struct fip f = {.config = *config,
 			.address = {.ip = net_ip_from(config->family, &config->address)}};
@@ -277,7 +289,7 @@ bool net_fip_can_probe(const struct net *net, const struct net_fip_config *confi
 }
 
 bool net_fip_collect_mac(const struct net *net, const struct net_fip_config *config,
-		     struct mac_list *list)
+			 struct mac_list *list)
 {
 	const struct net_link *link = find_probeable_link(net, config);
 

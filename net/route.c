@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Routes and rules that go with a floating IP. To add one that is there does nothing, so to look
- * after them means to add them again when something has happened.
+ * Routes and rules that accompany a floating IP. Adding an existing route has no effect, so they
+ * are repaired by adding them again after any change.
  *
- * Those of others are never changed. Of IPv4 the kernel keeps several routes to one destination:
- * ours goes before the others, which count again when it is gone. Of IPv6 it keeps one for each
- * metric, so ours has one of its own.
+ * Foreign routes are never modified. For IPv4 the kernel keeps several routes to one destination:
+ * ours takes precedence, and the others apply again when it is gone. For IPv6 it keeps one route
+ * per metric, so ours uses a metric of its own.
  */
 #include "net/internal.h"
 
@@ -13,13 +13,15 @@
 #include <linux/rtnetlink.h>
 #include <stdio.h>
 
-#define METRIC_V6     128	   /* better than what the kernel and others add by themselves */
-#define RULE_PRIORITY 30000	   /* before the main table */
-#define REPAIR_INTERVAL_US	      USEC_PER_SEC /* who keeps removing one keeps us no busier than that */
-#define SOURCE_REFRESH_US     (5 * USEC_PER_SEC) /* changes of the routes of others are not reported */
-#define TEXT_SHOWN    50
+#define METRIC_V6     128 /* Lower than the default metrics of the kernel and of other programs. */
+#define RULE_PRIORITY 30000 /* before the main table */
+/* Limits the work caused by a program that keeps removing a route. */
+#define REPAIR_INTERVAL_US USEC_PER_SEC
+/* We get no notifications about foreign routes, so poll them. */
+#define SOURCE_REFRESH_US (5 * USEC_PER_SEC)
+#define TEXT_SHOWN	  50
 
-/* ---- what the kernel is told ---- */
+/* ---- routes in the form that the kernel needs ---- */
 
 static struct net_prefix host_prefix_from_ip(const struct net_ip *ip)
 {
@@ -29,9 +31,9 @@ static struct net_prefix host_prefix_from_ip(const struct net_ip *ip)
 	return prefix;
 }
 
-/* The route, with all filled in that the configuration leaves out. */
+/* Returns the route with defaults for all values that the configuration omits. */
 static struct net_route fill_route_defaults(const struct net *net, const struct fip *f,
-				 const struct net_route *route)
+					    const struct net_route *route)
 {
 	const bool v6 = f->address.ip.family == AF_INET6;
 	const struct net_link *link = table_find_link_by_name(&net->table, route->interface);
@@ -45,12 +47,12 @@ static struct net_route fill_route_defaults(const struct net *net, const struct 
 		r.table = RT_TABLE_MAIN;
 	if (!r.metric && v6)
 		r.metric = METRIC_V6;
-	if (r.rule && link) /* rules do not know alternative names */
+	if (r.rule && link) /* Rules do not support alternative interface names. */
 		(void)snprintf(r.interface, sizeof r.interface, "%s", link->name);
 	return r;
 }
 
-/* The interface that it leads through; 0: the kernel finds it by the gateway. */
+/* Returns the output interface, 0 to let the kernel derive it from the gateway, or -ENODEV. */
 static int route_output_link(const struct net *net, const struct fip *f, const struct net_route *r)
 {
 	const struct net_ip gateway = net_ip_from(r->to.family, r->via.bytes);
@@ -74,7 +76,7 @@ static bool prefixes_equal(const struct net_prefix *a, const struct net_prefix *
 	       memcmp(a->bytes, b->bytes, sizeof a->bytes) == 0;
 }
 
-/* The kernel takes both for the same one. */
+/* Returns true if the kernel treats the two as the same route. */
 static bool is_same_kernel_route(const struct net_route *a, const struct net_route *b)
 {
 	if (a->rule != b->rule || a->table != b->table || a->metric != b->metric ||
@@ -107,8 +109,9 @@ static bool fip_has_route(const struct net *net, const struct fip *f, const stru
 	return false;
 }
 
-/* Another floating IP that is held here has it too. */
-static struct fip *find_fip_sharing_route(struct net *net, const struct fip *f, const struct net_route *r)
+/* Finds another held floating IP that has the same route. */
+static struct fip *find_fip_sharing_route(struct net *net, const struct fip *f,
+					  const struct net_route *r)
 {
 	for (size_t i = 0; i < net->fips_used; i++)
 		if (&net->fips[i] != f && net->fips[i].state == FIP_HELD &&
@@ -134,19 +137,26 @@ static int match_dumped_route(const struct nlmsghdr *message, void *arg)
 	return 0;
 }
 
-/* The kernel has this route with our mark: a former agent has left it, or it has lost its source
- * together with the address. */
+/*
+ * Returns true if the kernel has this route with our protocol. It was left by a previous agent, or
+ * lost its source when the address was removed.
+ */
 static bool kernel_has_our_route(struct net *net, const struct net_route *r)
 {
 	struct search search = {.like = *r};
 
-	return netlink_dump_routes(&net->netlink, r, match_dumped_route, &search) >= 0 && search.found;
+	return netlink_dump_routes(&net->netlink, r, match_dumped_route, &search) >= 0 &&
+	       search.found;
 }
 
 /* ---- one route or rule ---- */
 
-/* 1: it was not there; 0: it was. `renew`: it may be there in another form. */
-static int install_route(struct net *net, const struct fip *f, const struct net_route *route, bool renew)
+/*
+ * Returns 1 if the route was added, 0 if it existed, or -errno. With `renew`, an outdated version
+ * of the route is replaced.
+ */
+static int install_route(struct net *net, const struct fip *f, const struct net_route *route,
+			 bool renew)
 {
 	const struct net_route r = fill_route_defaults(net, f, route);
 	const bool first = !r.rule && r.to.family == AF_INET;
@@ -159,11 +169,13 @@ static int install_route(struct net *net, const struct fip *f, const struct net_
 		return k < 0 ? k : 1;
 	if (first || r.rule || !renew || find_fip_sharing_route(net, f, &r))
 		return 0;
-	return kernel_has_our_route(net, &r) ? netlink_route_add(&net->netlink, &r, link, NLM_F_REPLACE)
-				: -EEXIST;
+	return kernel_has_our_route(net, &r)
+		       ? netlink_route_add(&net->netlink, &r, link, NLM_F_REPLACE)
+		       : -EEXIST;
 }
 
-static void remove_route_unless_shared(struct net *net, const struct fip *f, const struct net_route *route)
+static void remove_route_unless_shared(struct net *net, const struct fip *f,
+				       const struct net_route *route)
 {
 	const struct net_route r = fill_route_defaults(net, f, route);
 	struct fip *other_fip = find_fip_sharing_route(net, f, &r);
@@ -174,12 +186,16 @@ static void remove_route_unless_shared(struct net *net, const struct fip *f, con
 		return;
 	}
 	k = netlink_route_delete(&net->netlink, &r);
-	(void)k; /* Mostly it has gone already. What is left is of no use without the address, and
-		  * goes with net_clean(). */
+	/*
+	 * Usually the route is already gone. If it remains, it is useless without the address, and
+	 * net_remove_orphans() removes it.
+	 */
+	(void)k;
 }
 
-/* "route 10.9.0.0/16 via 10.0.0.9" and what there is to say. Returns `ret_text`. */
-static char *format_route_message(const struct net_route *route, const char *suffix, char ret_text[NET_TEXT_SIZE])
+/* Formats "route 10.9.0.0/16 via 10.0.0.9" followed by `suffix`. Returns `ret_text`. */
+static char *format_route_message(const struct net_route *route, const char *suffix,
+				  char ret_text[NET_TEXT_SIZE])
 {
 	char text[NET_ROUTE_STRLEN];
 
@@ -188,7 +204,8 @@ static char *format_route_message(const struct net_route *route, const char *suf
 	return ret_text;
 }
 
-static void format_route_error(const struct net_route *route, int error, char ret_text[NET_TEXT_SIZE])
+static void format_route_error(const struct net_route *route, int error,
+			       char ret_text[NET_TEXT_SIZE])
 {
 	size_t n = strlen(format_route_message(route, ": ", ret_text));
 
@@ -197,9 +214,10 @@ static void format_route_error(const struct net_route *route, int error, char re
 					: strerrordesc_np(-error));
 }
 
-/* ---- all of a floating IP ---- */
+/* ---- all routes of a floating IP ---- */
 
-int routes_copy_from_config(struct net *net, const struct fip *f, const struct net_fip_config *config)
+int routes_copy_from_config(struct net *net, const struct fip *f,
+			    const struct net_fip_config *config)
 {
 	struct routes *routes = &net->routes[f - net->fips];
 	struct net_route *list = NULL;
@@ -243,8 +261,9 @@ static bool update_source_routes(struct net *net, struct fip *f)
 	routes->n = (uint8_t)(routes->configured + n);
 	for (int i = 0; i < n_old; i++) {
 		const struct net_route route = fill_route_defaults(net, f, &old[i]);
-		/* is_same() ignores the gateway of an IPv6 route */
-		bool moved = !prefixes_equal(&old[i].via, &routes->list[routes->configured + i].via);
+		/* is_same_kernel_route() ignores the gateway of an IPv6 route */
+		bool moved =
+			!prefixes_equal(&old[i].via, &routes->list[routes->configured + i].via);
 
 		if (moved || !fip_has_route(net, f, &route))
 			remove_route_unless_shared(net, f, &old[i]);
@@ -310,7 +329,8 @@ void routes_repair_if_due(struct net *net, struct fip *f, ha_time now)
 	}
 	if (!f->routes_due || !ha_time_reached(f->routes_at, now))
 		return;
-	known = f->routes_renew && !f->routes_errmsg[0]; /* the address had its event */
+	/* The event for the restored address covers its routes. */
+	known = f->routes_renew && !f->routes_errmsg[0];
 	for_each_route(r, net, f)
 	{
 		int k = install_route(net, f, r, f->routes_renew);
@@ -324,7 +344,8 @@ void routes_repair_if_due(struct net *net, struct fip *f, ha_time now)
 		memcpy(net_queue_event(net, f, NET_EVENT_ROUTE_MISSING, error), f->routes_errmsg,
 		       sizeof f->routes_errmsg);
 	} else if (back && !missing && !known) {
-		format_route_message(back, " was gone, put back", net_queue_event(net, f, NET_EVENT_ROUTE_RESTORED, 0));
+		format_route_message(back, " was gone, put back",
+				     net_queue_event(net, f, NET_EVENT_ROUTE_RESTORED, 0));
 	}
 	if (missing || (back && !known))
 		f->routes_at = ha_time_add(now, REPAIR_INTERVAL_US);
@@ -354,11 +375,11 @@ static int replace_fip_routes(struct net *net, uint16_t fip, const struct net_fi
 		return k;
 	}
 	f->config.source = config->source;
-	if (f->state == FIP_HELD) { /* the new ones first, so that none is missing in between */
+	if (f->state == FIP_HELD) { /* Add the new routes first, so that there is no gap. */
 		(void)update_source_routes(net, f);
 		routes_schedule_reinstall(f);
 		for_each_route(r, net, f) if (install_route(net, f, r, true) < 0) f->routes_due =
-			true; /* and told, when it is tried again */
+			true; /* The retry reports the error. */
 		for (uint8_t i = 0; i < old.n; i++) {
 			const struct net_route was = fill_route_defaults(net, f, &old.list[i]);
 
@@ -370,13 +391,14 @@ static int replace_fip_routes(struct net *net, uint16_t fip, const struct net_fi
 	return 0;
 }
 
-int net_fip_reconfigure(struct net *net, uint16_t fip, const struct net_fip_config *config, ha_time now)
+int net_fip_reconfigure(struct net *net, uint16_t fip, const struct net_fip_config *config,
+			ha_time now)
 {
 	struct fip *f = &net->fips[fip];
 	bool other = f->config.refresh_s != config->refresh_s;
 
 	if (f->state == FIP_IDLE || f->state == FIP_STOPPING)
-		return 0; /* the next start has it */
+		return 0; /* The next start uses the new configuration. */
 	f->config.check_ms = config->check_ms;
 	f->config.refresh_s = config->refresh_s;
 	if (other && f->state == FIP_HELD)
@@ -384,7 +406,7 @@ int net_fip_reconfigure(struct net *net, uint16_t fip, const struct net_fip_conf
 	return replace_fip_routes(net, fip, config);
 }
 
-/* ---- what a former agent left ---- */
+/* ---- routes left by a previous agent ---- */
 
 struct orphan_routes {
 	struct net *net;
@@ -399,7 +421,8 @@ static int collect_orphan_route(const struct nlmsghdr *message, void *arg)
 
 	if (!message)
 		left->n = 0;
-	if (!message || netlink_parse_route(message, &r) < 0 || find_fip_sharing_route(left->net, NULL, &r))
+	if (!message || netlink_parse_route(message, &r) < 0 ||
+	    find_fip_sharing_route(left->net, NULL, &r))
 		return 0;
 	more = reallocarray(left->list, left->n + 1, sizeof *more);
 	if (!more)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Routes and rules as people write them, in the words of ip-route(8) and ip-rule(8). Pure. */
+/* Parses and formats routes and rules in the syntax of ip-route(8) and ip-rule(8). Pure. */
 #include "include/net.h"
 #include "net/ip.h"
 #include "util/parse.h"
@@ -10,7 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define WORD_SIZE   (NET_IFNAME_MAX + 1) /* no valid one is as long */
+#define WORD_SIZE   (NET_IFNAME_MAX + 1) /* Longer than any valid token. */
 #define TABLE_MAIN  254
 #define TABLE_LOCAL 255
 
@@ -38,7 +38,8 @@ static char *format_prefix(char buf[static NET_IP_STRLEN + 4], const struct net_
 	return buf;
 }
 
-static int parse_prefix(const char *text, struct net_prefix *ret, char errmsg[static NET_ROUTE_ERRMSG_SIZE])
+static int parse_prefix(const char *text, struct net_prefix *ret,
+			char errmsg[static NET_ROUTE_ERRMSG_SIZE])
 {
 	struct net_prefix p = {.family = strchr(text, ':') ? AF_INET6 : AF_INET}, net;
 	char host[WORD_SIZE], corrected[NET_IP_STRLEN + 4];
@@ -48,57 +49,66 @@ static int parse_prefix(const char *text, struct net_prefix *ret, char errmsg[st
 	(void)snprintf(host, sizeof host, "%.*s", (int)n, text);
 	if (inet_pton(p.family, host, p.bytes) != 1 ||
 	    (text[n] && parse_u64(text + n + 1, 0, length, &length) < 0))
-		return reject_route(errmsg, "\"%s\" is not an IPv4 or IPv6 address with or without prefix",
-			      text);
+		return reject_route(errmsg,
+				    "\"%s\" is not an IPv4 or IPv6 address with or without prefix",
+				    text);
 	p.length = (uint8_t)length;
 	net = mask_host_bits(&p);
 	if (memcmp(net.bytes, p.bytes, sizeof p.bytes) != 0)
 		return reject_route(errmsg, "%s is an address within a network. Write %s", text,
-			      format_prefix(corrected, &net));
+				    format_prefix(corrected, &net));
 	*ret = p;
 	return 0;
 }
 
-static int parse_plain_address(const char *text, struct net_prefix *ret, char errmsg[static NET_ROUTE_ERRMSG_SIZE])
+static int parse_plain_address(const char *text, struct net_prefix *ret,
+			       char errmsg[static NET_ROUTE_ERRMSG_SIZE])
 {
-	return strchr(text, '/') ? reject_route(errmsg, "%s must be an address without a prefix", text)
-				 : parse_prefix(text, ret, errmsg);
+	return strchr(text, '/')
+		       ? reject_route(errmsg, "%s must be an address without a prefix", text)
+		       : parse_prefix(text, ret, errmsg);
 }
 
 static int parse_ranged_number(const char *text, uint32_t min, uint32_t max, uint32_t *ret,
-		       char errmsg[static NET_ROUTE_ERRMSG_SIZE])
+			       char errmsg[static NET_ROUTE_ERRMSG_SIZE])
 {
 	uint64_t n;
 
 	if (parse_u64(text, min, max, &n) < 0)
-		return reject_route(errmsg, "\"%s\" must be a number from %u to %u", text, min, max);
+		return reject_route(errmsg, "\"%s\" must be a number from %u to %u", text, min,
+				    max);
 	*ret = (uint32_t)n;
 	return 0;
 }
 
-static int parse_via_option(const char *text, struct net_route *r, char errmsg[static NET_ROUTE_ERRMSG_SIZE])
+static int parse_via_option(const char *text, struct net_route *r,
+			    char errmsg[static NET_ROUTE_ERRMSG_SIZE])
 {
 	return parse_plain_address(text, &r->via, errmsg);
 }
 
-static int parse_src_option(const char *text, struct net_route *r, char errmsg[static NET_ROUTE_ERRMSG_SIZE])
+static int parse_src_option(const char *text, struct net_route *r,
+			    char errmsg[static NET_ROUTE_ERRMSG_SIZE])
 {
 	r->any_source = strcmp(text, "none") == 0;
 	return r->any_source ? 0 : parse_plain_address(text, &r->from, errmsg);
 }
 
-static int parse_from_option(const char *text, struct net_route *r, char errmsg[static NET_ROUTE_ERRMSG_SIZE])
+static int parse_from_option(const char *text, struct net_route *r,
+			     char errmsg[static NET_ROUTE_ERRMSG_SIZE])
 {
 	r->any_source = strcmp(text, "all") == 0;
 	return r->any_source ? 0 : parse_prefix(text, &r->from, errmsg);
 }
 
-static int parse_to_option(const char *text, struct net_route *r, char errmsg[static NET_ROUTE_ERRMSG_SIZE])
+static int parse_to_option(const char *text, struct net_route *r,
+			   char errmsg[static NET_ROUTE_ERRMSG_SIZE])
 {
 	return parse_prefix(text, &r->to, errmsg);
 }
 
-static int parse_interface_option(const char *text, struct net_route *r, char errmsg[static NET_ROUTE_ERRMSG_SIZE])
+static int parse_interface_option(const char *text, struct net_route *r,
+				  char errmsg[static NET_ROUTE_ERRMSG_SIZE])
 {
 	if (strlen(text) >= sizeof r->interface || strchr(text, '/'))
 		return reject_route(errmsg, "\"%s\" is not a valid name of an interface", text);
@@ -106,27 +116,32 @@ static int parse_interface_option(const char *text, struct net_route *r, char er
 	return 0;
 }
 
-static int parse_table_option(const char *text, struct net_route *r, char errmsg[static NET_ROUTE_ERRMSG_SIZE])
+static int parse_table_option(const char *text, struct net_route *r,
+			      char errmsg[static NET_ROUTE_ERRMSG_SIZE])
 {
 	int k = 0;
 
 	r->table = TABLE_MAIN;
 	if (strcmp(text, "main") != 0)
 		k = parse_ranged_number(text, 1, UINT32_MAX, &r->table, errmsg);
-	return r->table == TABLE_LOCAL ? reject_route(errmsg, "table 255 belongs to the kernel") : k;
+	return r->table == TABLE_LOCAL ? reject_route(errmsg, "table 255 belongs to the kernel")
+				       : k;
 }
 
-static int parse_metric_option(const char *text, struct net_route *r, char errmsg[static NET_ROUTE_ERRMSG_SIZE])
+static int parse_metric_option(const char *text, struct net_route *r,
+			       char errmsg[static NET_ROUTE_ERRMSG_SIZE])
 {
 	return parse_ranged_number(text, 1, UINT32_MAX, &r->metric, errmsg);
 }
 
-static int parse_mtu_option(const char *text, struct net_route *r, char errmsg[static NET_ROUTE_ERRMSG_SIZE])
+static int parse_mtu_option(const char *text, struct net_route *r,
+			    char errmsg[static NET_ROUTE_ERRMSG_SIZE])
 {
 	return parse_ranged_number(text, 68, 65535, &r->mtu, errmsg);
 }
 
-static int parse_suppress_option(const char *text, struct net_route *r, char errmsg[static NET_ROUTE_ERRMSG_SIZE])
+static int parse_suppress_option(const char *text, struct net_route *r,
+				 char errmsg[static NET_ROUTE_ERRMSG_SIZE])
 {
 	uint32_t length = 0;
 	int k = parse_ranged_number(text, 0, 128, &length, errmsg);
@@ -136,7 +151,8 @@ static int parse_suppress_option(const char *text, struct net_route *r, char err
 }
 
 /* "1", "0x10" or "0x10/0xf0" */
-static int parse_fwmark_option(const char *text, struct net_route *r, char errmsg[static NET_ROUTE_ERRMSG_SIZE])
+static int parse_fwmark_option(const char *text, struct net_route *r,
+			       char errmsg[static NET_ROUTE_ERRMSG_SIZE])
 {
 	char *end;
 	unsigned long mark = strtoul(text, &end, 0), mask = UINT32_MAX;
@@ -156,19 +172,26 @@ enum { ROUTE = 1, RULE = 2 };
 static const struct keyword {
 	const char *name;
 	unsigned int applies_to;
-	int (*read)(const char *text, struct net_route *r, char errmsg[static NET_ROUTE_ERRMSG_SIZE]);
+	int (*read)(const char *text, struct net_route *r,
+		    char errmsg[static NET_ROUTE_ERRMSG_SIZE]);
 } keywords[] = {
-	{"via", ROUTE, parse_via_option},	 {"src", ROUTE, parse_src_option},
-	{"dev", ROUTE, parse_interface_option},	 {"metric", ROUTE, parse_metric_option},
-	{"mtu", ROUTE, parse_mtu_option},	 {"from", RULE, parse_from_option},
-	{"to", RULE, parse_to_option},		 {"iif", RULE, parse_interface_option},
-	{"fwmark", RULE, parse_fwmark_option},	 {"suppress_prefixlength", RULE, parse_suppress_option},
-	{"priority", RULE, parse_metric_option}, {"table", ROUTE | RULE, parse_table_option},
+	{"via", ROUTE, parse_via_option},
+	{"src", ROUTE, parse_src_option},
+	{"dev", ROUTE, parse_interface_option},
+	{"metric", ROUTE, parse_metric_option},
+	{"mtu", ROUTE, parse_mtu_option},
+	{"from", RULE, parse_from_option},
+	{"to", RULE, parse_to_option},
+	{"iif", RULE, parse_interface_option},
+	{"fwmark", RULE, parse_fwmark_option},
+	{"suppress_prefixlength", RULE, parse_suppress_option},
+	{"priority", RULE, parse_metric_option},
+	{"table", ROUTE | RULE, parse_table_option},
 	{"lookup", RULE, parse_table_option}, /* as `ip rule` shows it */
 };
 #define KEYWORD_COUNT (sizeof keywords / sizeof *keywords)
 
-/* The next word of a text, "" at its end. */
+/* Extracts the next token, or "" at the end of the text. */
 static const char *next_token(const char **text, char ret[static WORD_SIZE])
 {
 	size_t n;
@@ -180,22 +203,24 @@ static const char *next_token(const char **text, char ret[static WORD_SIZE])
 	return ret;
 }
 
-static int reject_unknown_keyword(const char *name, unsigned int of, char errmsg[static NET_ROUTE_ERRMSG_SIZE])
+static int reject_unknown_keyword(const char *name, unsigned int of,
+				  char errmsg[static NET_ROUTE_ERRMSG_SIZE])
 {
-	int n = snprintf(errmsg, NET_ROUTE_ERRMSG_SIZE, "\"%s\" is not known here. There are", name);
+	int n = snprintf(errmsg, NET_ROUTE_ERRMSG_SIZE, "\"%s\" is not known here. There are",
+			 name);
 
 	for (size_t i = 0; i < KEYWORD_COUNT && n < NET_ROUTE_ERRMSG_SIZE; i++)
 		if (keywords[i].applies_to & of && keywords[i].read != parse_table_option)
-			n += snprintf(errmsg + n, NET_ROUTE_ERRMSG_SIZE - (size_t)n, " %s,", keywords[i].name);
+			n += snprintf(errmsg + n, NET_ROUTE_ERRMSG_SIZE - (size_t)n, " %s,",
+				      keywords[i].name);
 	if (n < NET_ROUTE_ERRMSG_SIZE)
 		(void)snprintf(errmsg + n, NET_ROUTE_ERRMSG_SIZE - (size_t)n, " table%s",
 			       of == ROUTE ? ", onlink" : "");
 	return -EINVAL;
 }
 
-/* One word and its value. */
-static int parse_keyword_and_value(const char *name, const char **text, struct net_route *r, unsigned int *seen,
-		     char errmsg[static NET_ROUTE_ERRMSG_SIZE])
+static int parse_keyword_and_value(const char *name, const char **text, struct net_route *r,
+				   unsigned int *seen, char errmsg[static NET_ROUTE_ERRMSG_SIZE])
 {
 	unsigned int of = r->rule ? RULE : ROUTE;
 	char value[WORD_SIZE];
@@ -205,7 +230,8 @@ static int parse_keyword_and_value(const char *name, const char **text, struct n
 		r->onlink = true;
 		return 0;
 	}
-	while (i < KEYWORD_COUNT && (!(keywords[i].applies_to & of) || strcmp(keywords[i].name, name) != 0))
+	while (i < KEYWORD_COUNT &&
+	       (!(keywords[i].applies_to & of) || strcmp(keywords[i].name, name) != 0))
 		i++;
 	if (i == KEYWORD_COUNT)
 		return reject_unknown_keyword(name, of, errmsg);
@@ -230,10 +256,12 @@ int net_route_family(const struct net_route *r)
 	return family;
 }
 
-static int check_route_consistency(const struct net_route *r, char errmsg[static NET_ROUTE_ERRMSG_SIZE])
+static int check_route_consistency(const struct net_route *r,
+				   char errmsg[static NET_ROUTE_ERRMSG_SIZE])
 {
 	if (net_route_family(r) < 0)
-		return reject_route(errmsg, "IPv4 and IPv6 addresses cannot be in one route or rule");
+		return reject_route(errmsg,
+				    "IPv4 and IPv6 addresses cannot be in one route or rule");
 	if (r->rule && !r->table)
 		return reject_route(errmsg, "a rule needs a table, such as \"table 100\"");
 	if (r->onlink && !r->via.family)
@@ -253,7 +281,7 @@ int net_route_parse(const char *text, bool rule, struct net_route *ret,
 		k = strpbrk(word, ".:")
 			    ? parse_prefix(word, &r.to, ret_errmsg)
 			    : reject_route(ret_errmsg, "must begin with its destination, such as "
-					      "default or 10.9.0.0/16");
+						       "default or 10.9.0.0/16");
 	while (k >= 0 && *next_token(&text, word))
 		k = parse_keyword_and_value(word, &text, &r, &seen, ret_errmsg);
 	if (k >= 0)
@@ -265,10 +293,11 @@ int net_route_parse(const char *text, bool rule, struct net_route *ret,
 
 /* ---- writing ---- */
 
-#define append_text(buf, ...) (void)snprintf(strchr(buf, 0), NET_ROUTE_STRLEN - strlen(buf), __VA_ARGS__)
+#define append_text(buf, ...) \
+	(void)snprintf(strchr(buf, 0), NET_ROUTE_STRLEN - strlen(buf), __VA_ARGS__)
 
 static void append_prefix_option(char buf[static NET_ROUTE_STRLEN], const char *word,
-		       const struct net_prefix *prefix)
+				 const struct net_prefix *prefix)
 {
 	char text[NET_IP_STRLEN + 4];
 

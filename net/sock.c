@@ -8,7 +8,7 @@
 #include <linux/pkt_sched.h>
 #include <sys/socket.h>
 
-/* More than any message that packet_parse_nd() has a use for. */
+/* Larger than any message that packet_parse_nd() needs. */
 #define RECEIVE_SIZE 2048
 
 static uint16_t socket_ethertype(const struct sock *s)
@@ -28,7 +28,10 @@ static int attach_address_filter(int fd, int family, const uint32_t *tails, size
 		return 0;
 	if (errno != ENOMEM)
 		return -errno;
-	/* Over net.core.optmem_max: rather wake up too often than be deaf. */
+	/*
+	 * The filter exceeds net.core.optmem_max. Waking up too often is better than missing
+	 * packets.
+	 */
 	(void)setsockopt(fd, SOL_SOCKET, SO_DETACH_FILTER, &none, sizeof(none));
 	return 0;
 }
@@ -71,7 +74,7 @@ int sock_listen_for_addresses(struct sock *s, const uint32_t *tails, size_t n)
 }
 
 static struct sockaddr_ll make_link_sockaddr(const struct sock *s, int link,
-				     const uint8_t mac[NET_MAC_SIZE])
+					     const uint8_t mac[NET_MAC_SIZE])
 {
 	struct sockaddr_ll a = {.sll_family = AF_PACKET,
 				.sll_protocol = socket_ethertype(s),
@@ -111,7 +114,7 @@ void sock_send_batch(struct sock *s, struct sock_packet *packets, size_t n)
 
 		for (int k = 0; k < sent; k++)
 			packets[i++].sent = true;
-		if (sent <= 0) /* only this letter fails; the others may have another link */
+		if (sent <= 0) /* Skip only this packet; the others may use a different link. */
 			packets[i++].sent = false;
 	}
 }
@@ -131,10 +134,13 @@ int sock_receive_claim(struct sock *s, struct packet_claim *ret_claim, int *ret_
 	if (got < 0 && errno != ENETDOWN && errno != EINTR)
 		return 0;
 	*ret_link = 0;
-	if (got < 0) /* a link went down, told once; netlink tells it as well */
+	/* ENETDOWN is reported once when a link goes down; netlink reports that too. */
+	if (got < 0)
 		return 1;
-	/* To another host (only seen in promiscuous mode) includes frames of VLANs that are not
-	 * set up here, where somebody else may rightly have the same address. */
+	/*
+	 * PACKET_OTHERHOST (seen only in promiscuous mode) includes frames of VLANs that are not
+	 * configured here, where another host may legitimately use the same address.
+	 */
 	if (from.sll_pkttype == PACKET_OUTGOING || from.sll_pkttype == PACKET_OTHERHOST)
 		return 1;
 	if (s->family == AF_INET)

@@ -1,20 +1,23 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The node's own addresses stay the source of its connections (rule G27). Of IPv4 the kernel takes
- * the first address of an interface, or of the subnet that a packet goes to. So floating IPs stand
- * behind the node's own, as secondary ones of its subnet: then they bring no route either, and take
- * nobody along when they go. Who removes own addresses and adds them again puts them behind ours.
+ * Keeps the node's own addresses as the source of its connections (rule G27). For IPv4, the kernel
+ * uses the first address of the interface or of the destination's subnet. Floating IPs must
+ * therefore come after the node's own addresses, as secondaries. As such they also create no route,
+ * and their removal affects no other address. The order needs repair when a program removes the
+ * node's addresses and adds them again.
  */
 #include "net/internal.h"
 
 #include <linux/if_addr.h>
 
-/* How many addresses are moved at once; then no more for a while: the loop has other work, and
- * another program may want to be last, too. */
+/*
+ * After this many moves we pause: the event loop has other work, and another program may be
+ * competing for the last position.
+ */
 #define MOVES_MAX 16
-#define PAUSE_US	  (20 * USEC_PER_MSEC)
+#define PAUSE_US  (20 * USEC_PER_MSEC)
 
-/* Kernels before 5.18 do not keep the mark of ours. */
+/* Kernels before 5.18 do not store IFA_PROTO, so set the mark ourselves. */
 static void mark_our_addresses(const struct net *net, struct net_table *t)
 {
 	for (size_t i = 0; i < t->n_addresses; i++)
@@ -25,9 +28,12 @@ static void mark_our_addresses(const struct net *net, struct net_table *t)
 				t->addresses[i].proto = NET_ADDRESS_PROTO;
 }
 
-/* Whether `row` stands before the node's first own address of its subnet (`in_subnet`), or else
- * before the first own primary address of its link. */
-static bool precedes_node_address(const struct net_table *t, const struct net_address *entry, bool in_subnet)
+/*
+ * Returns true if `entry` precedes the node's first own address in its subnet (`in_subnet`), or
+ * else the first own primary address on its link.
+ */
+static bool precedes_node_address(const struct net_table *t, const struct net_address *entry,
+				  bool in_subnet)
 {
 	bool passed = false;
 
@@ -51,8 +57,12 @@ static bool is_misordered(const struct net_table *t, const struct net_address *e
 	       (!(entry->flags & IFA_F_SECONDARY) && precedes_node_address(t, entry, false));
 }
 
-/* What is added goes to the end. Meanwhile the same address with another prefix stands in. */
-static void move_address_to_end(struct net *net, const struct fip *f, const struct net_address *entry)
+/*
+ * Removes the address and adds it again, which puts it last. The same address with another prefix
+ * serves as a placeholder in between.
+ */
+static void move_address_to_end(struct net *net, const struct fip *f,
+				const struct net_address *entry)
 {
 	struct net_address placeholder = f->address;
 
@@ -63,10 +73,11 @@ static void move_address_to_end(struct net *net, const struct fip *f, const stru
 	if (fip_remove_address_entry(net, entry, entry->flags & IFA_F_SECONDARY) < 0 ||
 	    netlink_address_add(&net->netlink, &f->address, false) >= 0)
 		(void)fip_remove_address_entry(net, &placeholder, true);
-	/* else the twin stays for the next look */
+	/* Otherwise the placeholder stays until the next check. */
 }
 
-static const struct net_address *find_fip_entry(const struct net_table *t, const struct fip *f, bool same_prefix)
+static const struct net_address *find_fip_entry(const struct net_table *t, const struct fip *f,
+						bool same_prefix)
 {
 	for (size_t i = 0; i < t->n_addresses; i++) {
 		const struct net_address *a = &t->addresses[i];
@@ -79,7 +90,8 @@ static const struct net_address *find_fip_entry(const struct net_table *t, const
 }
 
 /* Returns whether something was changed. */
-static bool fix_fip_order_and_prefix(struct net *net, struct fip *f, const struct net_table *t, bool secondary)
+static bool fix_fip_order_and_prefix(struct net *net, struct fip *f, const struct net_table *t,
+				     bool secondary)
 {
 	const struct net_address *entry, *other;
 
@@ -110,8 +122,10 @@ void net_fix_address_order(struct net *net, ha_time now)
 		return;
 	}
 	mark_our_addresses(net, &t);
-	/* Secondary addresses first: when a primary one goes, the next of its subnet takes its
-	 * place, and by then that is none of ours. */
+	/*
+	 * Handle secondary addresses first: removing a primary promotes the next address of its
+	 * subnet, which by then is not one of ours.
+	 */
 	for (int pass = 0; pass < 2; pass++)
 		for (size_t i = 0; i < net->fips_used && left > 0; i++)
 			if (net->fips[i].state == FIP_HELD &&

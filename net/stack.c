@@ -69,7 +69,8 @@ bool net_find_shared_device(const struct net *net, int a, int b, char ret[static
 	return false;
 }
 
-static void count_bond_ports(const struct net_table *t, const struct net_link *bond, struct net_bond *ret)
+static void count_bond_ports(const struct net_table *t, const struct net_link *bond,
+			     struct net_bond *ret)
 {
 	*ret = (struct net_bond){0};
 	copy_device_name(ret->name, bond->name);

@@ -1,19 +1,19 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Floating IPs on this node that net_fip_start() has not put here (rule G24): those that a former
- * agent has left, and those that other programs add.
+ * Local duplicates: floating IPs on this node that net_fip_start() did not add (rule G24). They
+ * were left by a previous agent or added by other programs.
  */
 #include "net/internal.h"
 
 #include <linux/if_addr.h>
 #include <stdio.h>
 
-/* ---- left by a former agent ---- */
+/* ---- left by a previous agent ---- */
 
 /* The only address of an interface that the configuration does not name may be the node's own,
  * configured by mistake (rule G24). */
 static bool may_be_orphan(const struct net *net, const struct net_table *now,
-			const struct net_address *entry, const struct net_fip_config *config)
+			  const struct net_address *entry, const struct net_fip_config *config)
 {
 	const struct net_link *link = table_find_link(&net->table, entry->link);
 
@@ -23,7 +23,8 @@ static bool may_be_orphan(const struct net *net, const struct net_table *now,
 }
 
 static bool is_configured_orphan(const struct net *net, const struct net_table *now,
-		       const struct net_address *entry, const struct net_fip_config *list, size_t n)
+				 const struct net_address *entry, const struct net_fip_config *list,
+				 size_t n)
 {
 	for (size_t i = 0; i < n; i++) {
 		struct net_ip ip;
@@ -56,7 +57,8 @@ bool net_kernel_has_ifa_proto(struct net *net)
 	if (net_dump_addresses_to_table(net, &now) < 0)
 		return false;
 	for (size_t i = 0; i < now.n_addresses; i++)
-		if (now.addresses[i].proto) /* that of loopback has one of the kernel itself */
+		/* If supported, the kernel sets it at least on the loopback address. */
+		if (now.addresses[i].proto)
 			return true;
 	return false;
 }
@@ -72,13 +74,14 @@ int net_remove_orphans(struct net *net, const struct net_fip_config *list, size_
 	for (size_t i = 0; i < now.n_addresses; i++) {
 		const struct net_address *entry = &now.addresses[i];
 
-		if (entry->proto != NET_ADDRESS_PROTO && !is_configured_orphan(net, &now, entry, list, n))
+		if (entry->proto != NET_ADDRESS_PROTO &&
+		    !is_configured_orphan(net, &now, entry, list, n))
 			continue;
 		if (belongs_to_active_fip(net, entry))
 			continue;
 		r = fip_remove_address_verified(net, entry->link, &entry->ip);
 		if (r < 0)
-			failed = r; /* the others go nevertheless */
+			failed = r; /* Still remove the others. */
 		else
 			removed++;
 	}
@@ -87,10 +90,12 @@ int net_remove_orphans(struct net *net, const struct net_fip_config *list, size_
 
 /* ---- added by other programs ---- */
 
-/* How often an address is taken away, then it stays: two programs that never give in help
- * nobody. */
+/*
+ * After this many removals within the window, the address is left alone: an endless fight between
+ * two programs is pointless.
+ */
 #define REMOVAL_WINDOW_US (3600 * USEC_PER_SEC)
-#define REMOVAL_LIMIT	 5
+#define REMOVAL_LIMIT	  5
 
 static bool is_started_fip(const struct net *net, const struct net_ip *ip)
 {
@@ -101,7 +106,7 @@ static bool is_started_fip(const struct net *net, const struct net_ip *ip)
 }
 
 static enum net_local_dup classify_local_dup(const struct net *net, const struct net_address *entry,
-			    const struct net_fip_config *config)
+					     const struct net_fip_config *config)
 {
 	const struct net_link *link = table_find_link(&net->table, entry->link);
 	const struct net_link *configured = table_find_link_by_name(&net->table, config->interface);
@@ -114,20 +119,23 @@ static enum net_local_dup classify_local_dup(const struct net *net, const struct
 		return NET_LOCAL_DUP_NONE; /* each link may have the same link-local address */
 	if (fip_is_ignored_on_link(net, config, link))
 		return NET_LOCAL_DUP_NOARP;
-	return table_is_sole_address(&net->table, entry) ? NET_LOCAL_DUP_SOLE_ADDRESS : NET_LOCAL_DUP_REMOVABLE;
+	return table_is_sole_address(&net->table, entry) ? NET_LOCAL_DUP_SOLE_ADDRESS
+							 : NET_LOCAL_DUP_REMOVABLE;
 }
 
-/* The worst, of several interfaces. */
-static enum net_local_dup find_worst_local_dup(const struct net *net, const struct net_fip_config *config,
-			   const struct net_address **ret)
+/* Returns the most severe case among all interfaces. */
+static enum net_local_dup find_worst_local_dup(const struct net *net,
+					       const struct net_fip_config *config,
+					       const struct net_address **ret)
 {
 	const struct net_ip ip = net_ip_from(config->family, &config->address);
 	enum net_local_dup worst = NET_LOCAL_DUP_NONE;
 
 	for (size_t i = 0; i < net->table.n_addresses; i++) {
 		const struct net_address *entry = &net->table.addresses[i];
-		enum net_local_dup dup =
-			net_ip_equal(&entry->ip, &ip) ? classify_local_dup(net, entry, config) : NET_LOCAL_DUP_NONE;
+		enum net_local_dup dup = net_ip_equal(&entry->ip, &ip)
+						 ? classify_local_dup(net, entry, config)
+						 : NET_LOCAL_DUP_NONE;
 
 		if (dup <= worst)
 			continue;
@@ -137,7 +145,8 @@ static enum net_local_dup find_worst_local_dup(const struct net *net, const stru
 	return worst;
 }
 
-static unsigned int count_recent_removals(const struct net *net, const struct net_ip *ip, ha_time now)
+static unsigned int count_recent_removals(const struct net *net, const struct net_ip *ip,
+					  ha_time now)
 {
 	unsigned int n = 0;
 
@@ -147,7 +156,8 @@ static unsigned int count_recent_removals(const struct net *net, const struct ne
 	return n;
 }
 
-bool net_is_address_contended(const struct net *net, const struct net_fip_config *config, ha_time now)
+bool net_is_address_contended(const struct net *net, const struct net_fip_config *config,
+			      ha_time now)
 {
 	const struct net_ip ip = net_ip_from(config->family, &config->address);
 
@@ -156,14 +166,15 @@ bool net_is_address_contended(const struct net *net, const struct net_fip_config
 	for (size_t i = 0; i < net->table.n_addresses; i++) {
 		const struct net_address *entry = &net->table.addresses[i];
 
-		if (net_ip_equal(&entry->ip, &ip) && classify_local_dup(net, entry, config) == NET_LOCAL_DUP_NOARP)
+		if (net_ip_equal(&entry->ip, &ip) &&
+		    classify_local_dup(net, entry, config) == NET_LOCAL_DUP_NOARP)
 			return false;
 	}
 	return true;
 }
 
 enum net_local_dup net_find_local_dup(const struct net *net, const struct net_fip_config *config,
-			      ha_time now, char ret_interface[NET_IFNAME_MAX])
+				      ha_time now, char ret_interface[NET_IFNAME_MAX])
 {
 	const struct net_address *entry = NULL;
 	enum net_local_dup dup = find_worst_local_dup(net, config, &entry);
@@ -172,8 +183,10 @@ enum net_local_dup net_find_local_dup(const struct net *net, const struct net_fi
 		return NET_LOCAL_DUP_NONE;
 	if (dup != NET_LOCAL_DUP_NOARP && is_started_fip(net, &entry->ip))
 		return NET_LOCAL_DUP_NONE;
-	snprintf(ret_interface, NET_IFNAME_MAX, "%s", table_find_link(&net->table, entry->link)->name);
-	return dup == NET_LOCAL_DUP_REMOVABLE && count_recent_removals(net, &entry->ip, now) >= REMOVAL_LIMIT
+	snprintf(ret_interface, NET_IFNAME_MAX, "%s",
+		 table_find_link(&net->table, entry->link)->name);
+	return dup == NET_LOCAL_DUP_REMOVABLE &&
+			       count_recent_removals(net, &entry->ip, now) >= REMOVAL_LIMIT
 		       ? NET_LOCAL_DUP_RECURRING
 		       : dup;
 }
@@ -182,7 +195,7 @@ int net_remove_local_dup(struct net *net, const struct net_fip_config *config, h
 {
 	const struct net_address *entry = NULL;
 
-	(void)net_drain_notifications(net); /* one may have come a moment ago */
+	(void)net_drain_notifications(net); /* An address may have been added just now. */
 	while (find_worst_local_dup(net, config, &entry) == NET_LOCAL_DUP_REMOVABLE) {
 		struct removal removal = {.ip = entry->ip, .at = now};
 		int r = fip_remove_address_verified(net, entry->link, &removal.ip);

@@ -19,7 +19,10 @@ void table_free_entries(struct net_table *t)
 	*t = (struct net_table){0};
 }
 
-/* Makes room for one more item. Returns the array, moved or not, or NULL: it is as it was. */
+/*
+ * Ensures space for one more item. Returns the possibly moved array, or NULL with the array
+ * unchanged.
+ */
 static void *grow_array(void *array, size_t n, size_t *size, size_t item)
 {
 	size_t new_size = *size ? *size * 2 : 32;
@@ -101,7 +104,8 @@ size_t table_drop_aliases(struct net_table *t, int link)
 }
 
 /* The same address may be on one link twice, with different prefixes. */
-static struct net_address *find_exact_address(const struct net_table *t, const struct net_address *entry)
+static struct net_address *find_exact_address(const struct net_table *t,
+					      const struct net_address *entry)
 {
 	for (size_t i = 0; i < t->n_addresses; i++) {
 		struct net_address *a = &t->addresses[i];
@@ -161,7 +165,7 @@ void table_drop_link(struct net_table *t, int index)
 }
 
 const struct net_address *table_find_address(const struct net_table *t, int link,
-					const struct net_ip *ip)
+					     const struct net_ip *ip)
 {
 	for (size_t i = 0; i < t->n_addresses; i++)
 		if (t->addresses[i].link == link && net_ip_equal(&t->addresses[i].ip, ip))
@@ -170,7 +174,7 @@ const struct net_address *table_find_address(const struct net_table *t, int link
 }
 
 const struct net_address *table_find_on_other_link(const struct net_table *t, int link,
-						  const struct net_ip *ip)
+						   const struct net_ip *ip)
 {
 	for (size_t i = 0; i < t->n_addresses; i++) {
 		const struct net_address *a = &t->addresses[i];
@@ -185,11 +189,12 @@ const struct net_address *table_find_on_other_link(const struct net_table *t, in
 	return NULL;
 }
 
-/* `a` is a better home than `b`; both contain the address. */
+/* Returns true if `a` is a better match than `b`. Both subnets contain the address. */
 static bool is_better_subnet_match(const struct net_table *t, const struct net_address *a,
-			     const struct net_address *b)
+				   const struct net_address *b)
 {
-	const struct net_link *link_a = table_find_link(t, a->link), *link_b = table_find_link(t, b->link);
+	const struct net_link *link_a = table_find_link(t, a->link),
+			      *link_b = table_find_link(t, b->link);
 	bool runs_a = link_a && net_link_is_running(link_a);
 	bool runs_b = link_b && net_link_is_running(link_b);
 
@@ -200,7 +205,8 @@ static bool is_better_subnet_match(const struct net_table *t, const struct net_a
 	return a->link < b->link;
 }
 
-const struct net_address *table_find_subnet_address(const struct net_table *t, int link, const struct net_ip *ip)
+const struct net_address *table_find_subnet_address(const struct net_table *t, int link,
+						    const struct net_ip *ip)
 {
 	const struct net_address *best = NULL;
 

@@ -3,8 +3,8 @@
 #define HF_NET_TABLE_H
 
 /*
- * What the kernel told about links and addresses of this network namespace. As large as the
- * kernel's own table, which only the administrator can fill. No I/O.
+ * A cache of the links and addresses in this network namespace. It grows as large as the kernel's
+ * table, which only the administrator can fill. No I/O.
  */
 
 #include "net/ip.h"
@@ -14,7 +14,7 @@
 
 #define TABLE_NAME_SIZE	 16
 #define TABLE_ALIAS_SIZE 128
-/* Of link flags. <net/if.h> lacks it, and <linux/if.h> cannot be included beside it. */
+/* IFF_LOWER_UP. <net/if.h> lacks it, and <linux/if.h> cannot be included together with it. */
 #define LOWER_UP (1U << 16)
 
 enum link_kind {
@@ -30,9 +30,9 @@ struct net_link {
 	char name[TABLE_NAME_SIZE];
 	uint8_t mac[NET_MAC_SIZE];
 	bool has_mac;
-	bool port;    /* of a bridge or bond, which has the addresses */
+	bool port;    /* It is a port of a bridge or bond, which owns the addresses. */
 	bool router;  /* forwards IPv6 */
-	bool promote; /* promote_secondaries, as of when it was read: there are no events */
+	bool promote; /* promote_secondaries when the link was read; changes are not notified. */
 
 	uint8_t kind;	  /* enum link_kind */
 	bool port_failed; /* the bond does not use this port, whatever its carrier */
@@ -46,9 +46,9 @@ struct net_address {
 	struct net_ip ip;
 	struct net_ip subnet; /* any address of the subnet; the peer of a point-to-point link */
 	uint8_t prefix;
-	uint8_t proto;	     /* IFA_PROTO; 0 where the kernel does not know it */
+	uint8_t proto;	     /* IFA_PROTO; 0 if the kernel does not support it. */
 	uint32_t flags;	     /* IFA_F_... */
-	uint32_t lifetime_s; /* of ours, when added; 0: for ever */
+	uint32_t lifetime_s; /* The lifetime with which we add it; 0 for permanent. */
 };
 
 /* An alternative name. */
@@ -66,50 +66,61 @@ struct net_table {
 	size_t n_addresses, addresses_size;
 };
 
-/* Frees what it holds; an all-zero table is an empty one. */
+/* Frees the table's arrays. A zero-initialized table is empty. */
 void table_free_entries(struct net_table *t);
 
-/* Add (result 1) or replace (0). -ENOMEM. */
+/* Return 1 if the entry was added, 0 if it was replaced, or -ENOMEM. */
 _must_check_ int table_put_link(struct net_table *t, const struct net_link *link);
 _must_check_ int table_put_address(struct net_table *t, const struct net_address *address);
-/* Add what is known not to be there. 0 or -ENOMEM. */
+/* Append an entry that is known to be new. Return 0 or -ENOMEM. */
 _must_check_ int table_append_link(struct net_table *t, const struct net_link *link);
 _must_check_ int table_append_address(struct net_table *t, const struct net_address *address);
 _must_check_ int table_append_alias(struct net_table *t, int link, const char *name);
-/* Returns how many there were. */
+/* Returns the number of aliases removed. */
 size_t table_drop_aliases(struct net_table *t, int link);
-/* A link takes its addresses and names with it. */
+/* Also drops the link's addresses and aliases. */
 void table_drop_link(struct net_table *t, int index);
 void table_drop_address(struct net_table *t, const struct net_address *address);
 
 /* The results are valid until the table changes. */
 struct net_link *table_find_link(const struct net_table *t, int index);
-/* By any of its names. */
+/* Matches the primary name and all alternative names. */
 struct net_link *table_find_link_by_name(const struct net_table *t, const char *name);
 const struct net_address *table_find_address(const struct net_table *t, int link,
-					const struct net_ip *ip);
-/* The same address on any link but `link`, or NULL. One of somebody else on a quiet link does not
- * count (net_link_is_quiet()). */
+					     const struct net_ip *ip);
+/*
+ * Finds the same address on any link except `link`, or returns NULL. Foreign addresses on links
+ * without ARP are ignored (net_link_is_noarp()).
+ */
 const struct net_address *table_find_on_other_link(const struct net_table *t, int link,
-						  const struct net_ip *ip);
-/* The address of somebody else (neither `ip` itself nor marked as ours) whose subnet contains
- * `ip`, on `link` (0: on any link that is up and no port): longest prefix, then a running link,
- * then the lowest index. NULL if there is none. */
+						   const struct net_ip *ip);
+/*
+ * Finds an address of the node (neither `ip` itself nor marked as ours) whose subnet contains `ip`,
+ * or returns NULL. If `link` is 0, all links that are up and not ports are searched. Prefers the
+ * longest prefix, then a running link, then the lowest index.
+ */
 const struct net_address *table_find_subnet_address(const struct net_table *t, int link,
-				       const struct net_ip *ip);
+						    const struct net_ip *ip);
 const struct net_address *table_find_link_local(const struct net_table *t, int link);
 bool table_is_local_mac(const struct net_table *t, const uint8_t mac[NET_MAC_SIZE]);
-/* The link of this address has no other one of this family, but for link-local ones and ours: it is
- * the node's own, in all likelihood. */
+/*
+ * Returns true if the link has no other address of this family, apart from link-local ones and
+ * ours. The address is then most likely the node's own.
+ */
 bool table_is_sole_address(const struct net_table *t, const struct net_address *address);
-/* Other IPv4 addresses hang on this one: without promotion the kernel removes them with it. */
+/*
+ * Returns true if this is a primary IPv4 address with secondaries, which the kernel removes with it
+ * unless promotion is enabled.
+ */
 bool table_has_secondaries(const struct net_table *t, const struct net_address *address);
 
 bool net_link_is_running(const struct net_link *link);
-/* Has neighbours that ARP or ND can reach: Ethernet and what looks like it. */
+/* Returns true if the link uses ARP and ND, as Ethernet and similar links do. */
 bool net_link_uses_arp(const struct net_link *link);
-/* Answers nobody for its addresses: loopback, dummy interfaces, tunnels. Servers behind a load
- * balancer (LVS, direct routing) have the address that it serves there. */
+/*
+ * Returns true if the link does not answer ARP or ND: loopback, dummy interfaces and tunnels.
+ * Servers behind a load balancer (LVS, direct routing) have the service address on such a link.
+ */
 bool net_link_is_noarp(const struct net_link *link);
 
 #endif

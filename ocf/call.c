@@ -23,11 +23,14 @@ static const struct option attrd_updater_options[] = {
 
 struct parse_state {
 	struct attr_call call;
-	const char *scope; /* the word of --lifetime or --type */
+	const char *scope; /* the argument of --lifetime or --type */
 	bool score;
 };
 
-/* The option of crm_attribute that means the same; 'V': none, and it does not matter. */
+/*
+ * Maps an option of attrd_updater to that of crm_attribute. 'V' stands for options that can be
+ * ignored.
+ */
 static int map_updater_option(int option)
 {
 	if (option == 'U' || option == 'B')
@@ -46,7 +49,9 @@ static bool apply_option(struct parse_state *r, int option)
 	if (option == 'v')
 		r->call.value = optarg;
 	if (option == 'v' || option == 'D' || option == 'G')
-		r->call.action = option == 'v' ? CALL_SET : option == 'D' ? CALL_DELETE : CALL_QUERY;
+		r->call.action = option == 'v'	 ? CALL_SET
+				 : option == 'D' ? CALL_DELETE
+						 : CALL_QUERY;
 	if (option == 'l' || option == 't')
 		r->scope = optarg;
 	if (option == 'd')
@@ -67,8 +72,8 @@ static bool equals_either(const char *text, const char *one, const char *other)
 static bool resolve_scope(struct parse_state *r, enum attr_tool tool)
 {
 	const char *default_scope = tool == TOOL_ATTRD_UPDATER || r->score ? "reboot"
-			    : r->call.node		     ? "forever"
-							     : "crm_config";
+				    : r->call.node			   ? "forever"
+									   : "crm_config";
 	const char *scope = r->scope ? r->scope : default_scope;
 	bool cluster = strcmp(scope, "crm_config") == 0;
 
@@ -95,10 +100,11 @@ int attr_args_parse(enum attr_tool tool, int argc, char **argv, struct attr_call
 	int option;
 
 	optind = opterr = 0;
-	while ((option = getopt_long(argc, argv, letters, updater ? attrd_updater_options : crm_attribute_options,
+	while ((option = getopt_long(argc, argv, letters,
+				     updater ? attrd_updater_options : crm_attribute_options,
 				     NULL)) > 0) {
 		if (option == 'p' && !updater && !optarg && optind < argc && *argv[optind] != '-')
-			optarg = argv[optind++]; /* as GLib reads an optional argument */
+			optarg = argv[optind++]; /* this is how GLib parses an optional argument */
 		if (!apply_option(&r, updater ? map_updater_option(option) : option))
 			return -EINVAL;
 	}

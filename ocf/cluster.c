@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The values on this node and on all members (rules G71 to G74). */
+/*
+ * Stores the attributes of a resource on this node, and replicates them to all members (G71 to
+ * G74).
+ */
 #include "include/ctl.h"
 #include "ocf/ocf.h"
 #include "util/clock.h"
@@ -13,7 +16,7 @@
 #include <string.h>
 #include <sys/file.h>
 
-#define STATUS_US   (2 * USEC_PER_SEC) /* a demotion may wait for it */
+#define STATUS_US   (2 * USEC_PER_SEC) /* short, because a demotion may wait for it */
 #define EXCHANGE_US (12 * USEC_PER_SEC)
 
 int ocf_set_error(struct ocf *o, int result, const char *format, ...)
@@ -32,9 +35,12 @@ static void replace_json(json_t **slot, json_t *value)
 	*slot = value;
 }
 
-/* `node` NULL: this one. NULL: it does not answer. */
-static json_t *call_daemon(const struct ocf *o, const char *node, const char *method, json_t *parameters,
-		   uint64_t limit_us)
+/*
+ * Calls a method of holdfastd on `node`, or on this node if that is NULL. Takes ownership of
+ * `parameters`. Returns NULL if there is no reply.
+ */
+static json_t *call_daemon(const struct ocf *o, const char *node, const char *method,
+			   json_t *parameters, uint64_t limit_us)
 {
 	char error[VARLINK_HOST_ERROR_SIZE];
 	struct varlink_client *client = NULL;
@@ -52,22 +58,24 @@ static json_t *call_daemon(const struct ocf *o, const char *node, const char *me
 
 void ocf_refresh_status(struct ocf *o)
 {
-	_cleanup_json_ json_t *reply =
-		call_daemon(o, NULL, "OcfLook", json_pack("{s:s}", "resource", o->resource), STATUS_US);
+	_cleanup_json_ json_t *reply = call_daemon(
+		o, NULL, "OcfLook", json_pack("{s:s}", "resource", o->resource), STATUS_US);
 
 	replace_json(&o->status, json_incref(json_object_get(reply, "scene")));
 }
 
 /* ---- files ---- */
 
-static void format_state_file_path(const struct ocf *o, const char *suffix, char ret[static PATH_MAX])
+static void format_state_file_path(const struct ocf *o, const char *suffix,
+				   char ret[static PATH_MAX])
 {
 	(void)snprintf(ret, PATH_MAX, "%s/ocf-%s.%s",
 		       strcmp(suffix, "forever") == 0 ? o->state_directory : o->run_directory,
 		       o->resource, suffix);
 }
 
-static const char *const lifetime_suffixes[] = {[LIFETIME_REBOOT] = "reboot", [LIFETIME_FOREVER] = "forever"};
+static const char *const lifetime_suffixes[] = {
+	[LIFETIME_REBOOT] = "reboot", [LIFETIME_FOREVER] = "forever"};
 
 void attr_sync_load_local(struct ocf *o)
 {
@@ -97,21 +105,28 @@ static int write_state_file(struct ocf *o, const char *suffix, const json_t *con
 	return r < 0 ? ocf_set_error(o, r, "cannot write %s: %s", path, strerror(-r)) : 0;
 }
 
-/* A full disk must not keep an agent from giving up its score. */
-static int save_lifetime_if_changed(struct ocf *o, const json_t *before, enum attr_lifetime lifetime)
+/*
+ * Writes only the file that has changed: a full disk must not keep an agent from giving up its
+ * score.
+ */
+static int save_lifetime_if_changed(struct ocf *o, const json_t *before,
+				    enum attr_lifetime lifetime)
 {
 	_cleanup_json_ json_t *old_part = attrs_filter_by_lifetime(before, lifetime);
 	_cleanup_json_ json_t *new_part = attrs_filter_by_lifetime(o->values, lifetime);
 
-	return json_equal(old_part, new_part) ? 0 : write_state_file(o, lifetime_suffixes[lifetime], new_part);
+	return json_equal(old_part, new_part)
+		       ? 0
+		       : write_state_file(o, lifetime_suffixes[lifetime], new_part);
 }
 
 static int check_attrs_size(struct ocf *o)
 {
 	size_t n = json_dumpb(o->values, NULL, 0, JSON_COMPACT);
 
-	return n && n <= OCF_VALUES_MAX ? 0
-					: ocf_set_error(o, -E2BIG, "its agent keeps too many values");
+	return n && n <= OCF_VALUES_MAX
+		       ? 0
+		       : ocf_set_error(o, -E2BIG, "its agent keeps too many values");
 }
 
 int attr_sync_update_local(struct ocf *o, change_fn *change, const void *arg)
@@ -164,9 +179,12 @@ int ocf_save_step_state(struct ocf *o)
 	return write_state_file(o, "memory", o->step_state);
 }
 
-/* ---- all members ---- */
+/* ---- replication ---- */
 
-/* Gives values to a node, and returns all that it has then. NULL: o->why. */
+/*
+ * Sends attributes to a node, which merges them, and returns all that it has afterwards. On
+ * failure, returns NULL and sets o->errmsg.
+ */
 static json_t *exchange_attrs_with_node(struct ocf *o, const char *node, const json_t *values)
 {
 	bool here = strcmp(node, o->self) == 0;
@@ -183,8 +201,10 @@ static json_t *exchange_attrs_with_node(struct ocf *o, const char *node, const j
 		return local.values;
 	}
 	reply = call_daemon(o, here ? NULL : node, "OcfExchange",
-		    json_pack("{s:s, s:s}", "resource", o->resource, "values", text), EXCHANGE_US);
-	has = attrs_parse(field_get_string(reply, "values"), strlen(field_get_string(reply, "values")));
+			    json_pack("{s:s, s:s}", "resource", o->resource, "values", text),
+			    EXCHANGE_US);
+	has = attrs_parse(field_get_string(reply, "values"),
+			  strlen(field_get_string(reply, "values")));
 	if (!has)
 		(void)ocf_set_error(o, 0, "values of its agent cannot be stored on node %s", node);
 	return has;
@@ -203,21 +223,21 @@ static int fail_with_stale_attrs(struct ocf *o)
 			absent = name;
 	}
 	return ocf_set_error(o, -ESTALE, "waits for node %s, which may know of newer data",
-			absent ? absent : "?");
+			     absent ? absent : "?");
 }
 
-/* Who claims a quorum disk skips epochs. */
+/* A node that claims the quorum disk skips epochs, so the disk's epoch is needed as well. */
 static void fetch_qdisk_epoch(struct ocf *o, const json_t *empty)
 {
 	_cleanup_free_ char *text = attrs_to_string(empty);
-	_cleanup_json_ json_t *reply =
-		call_daemon(o, NULL, "OcfExchange",
-		    json_pack("{s:s, s:s}", "resource", o->resource, "values", text), EXCHANGE_US);
+	_cleanup_json_ json_t *reply = call_daemon(
+		o, NULL, "OcfExchange",
+		json_pack("{s:s, s:s}", "resource", o->resource, "values", text), EXCHANGE_US);
 
 	(void)json_object_set(o->status, "disk_epoch", json_object_get(reply, "disk_epoch"));
 }
 
-/* `copies`: gets what each member has, by its name. */
+/* Merges the attributes of all members. `copies` receives those of each member, by node name. */
 static int gather_member_attrs(struct ocf *o, json_t *copies)
 {
 	_cleanup_json_ json_t *empty = attrs_new(), *informed = json_array();
@@ -238,9 +258,12 @@ static int gather_member_attrs(struct ocf *o, json_t *copies)
 			(void)json_array_append_new(informed, json_string(name));
 		(void)json_object_set_new(copies, name, copy);
 	}
-	if (field_get_bool(o->status, "has_disk") && !ocf_attrs_are_current(OCF_CONTEXT(o), informed))
+	if (field_get_bool(o->status, "has_disk") &&
+	    !ocf_attrs_are_current(OCF_CONTEXT(o), informed))
 		fetch_qdisk_epoch(o, empty);
-	return !o->promotable || ocf_attrs_are_current(OCF_CONTEXT(o), informed) ? 0 : fail_with_stale_attrs(o);
+	return !o->promotable || ocf_attrs_are_current(OCF_CONTEXT(o), informed)
+		       ? 0
+		       : fail_with_stale_attrs(o);
 }
 
 int attr_sync_gather(struct ocf *o)
@@ -250,7 +273,10 @@ int attr_sync_gather(struct ocf *o)
 	return gather_member_attrs(o, copies);
 }
 
-/* They are current in this view, and who is not in it has been away. */
+/*
+ * Records that the attributes are current in this view, and deletes the transient attributes of
+ * non-members.
+ */
 static void record_current_view(struct ocf *o)
 {
 	json_int_t epoch = ocf_view_epoch(OCF_CONTEXT(o));
@@ -279,7 +305,10 @@ static int push_attrs_to_node(struct ocf *o, const char *node, const json_t *cop
 	return has ? 0 : -EIO;
 }
 
-/* A later view may have asked its members before they had it. */
+/*
+ * Writes the local copy last, and only if the view is unchanged: a later view may have gathered the
+ * attributes before the members had the change.
+ */
 static int push_attrs_to_members(struct ocf *o, json_t *copies)
 {
 	json_int_t epoch = ocf_view_epoch(OCF_CONTEXT(o));
@@ -295,7 +324,7 @@ static int push_attrs_to_members(struct ocf *o, json_t *copies)
 	return push_attrs_to_node(o, o->self, json_object_get(copies, o->self));
 }
 
-/* Later than any other, also one of nodes that are away. */
+/* The era is based on the wall clock, so that it also exceeds the eras of absent nodes. */
 static void start_new_era(struct ocf *o)
 {
 	json_int_t next = field_get_int(o->values, "era") + 1;
@@ -309,10 +338,10 @@ static int replicate_change(struct ocf *o, bool force, change_fn *change, const 
 	_cleanup_json_ json_t *copies = json_object();
 	int r = gather_member_attrs(o, copies);
 
-	if (r >= 0 &&
-	    field_get_int(field_get_object(o->values, "known"), "epoch") > ocf_view_epoch(OCF_CONTEXT(o)))
+	if (r >= 0 && field_get_int(field_get_object(o->values, "known"), "epoch") >
+			      ocf_view_epoch(OCF_CONTEXT(o)))
 		r = ocf_set_error(o, force ? -ESTALE : -EAGAIN,
-			     "the members of the cluster are changing");
+				  "the members of the cluster are changing");
 	if (r < 0 && !(r == -ESTALE && force))
 		return r;
 	if (r < 0)

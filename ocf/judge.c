@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define SCORE_MAX 1000000 /* INFINITY */
+#define SCORE_MAX 1000000 /* the value of INFINITY */
 
 /* ---- the status ---- */
 
@@ -22,17 +22,21 @@ json_int_t ocf_view_epoch(const struct ocf_context *s)
 
 bool ocf_is_member(const struct ocf_context *s, const char *node)
 {
-	return string_array_contains(field_get_array(field_get_object(s->status, "view"), "members"), node);
+	return string_array_contains(
+		field_get_array(field_get_object(s->status, "view"), "members"), node);
 }
 
 const json_t *ocf_group_status(const struct ocf_context *s)
 {
-	return field_find_by_name(s->status, "groups", field_get_string(get_resource_status(s), "group"));
+	return field_find_by_name(s->status, "groups",
+				  field_get_string(get_resource_status(s), "group"));
 }
 
 const char *ocf_promoted_node(const struct ocf_context *s)
 {
-	return field_equals(get_resource_status(s), "status", "Online") ? field_get_string(get_resource_status(s), "current") : "";
+	return field_equals(get_resource_status(s), "status", "Online")
+		       ? field_get_string(get_resource_status(s), "current")
+		       : "";
 }
 
 bool ocf_is_demoting(const struct ocf_context *s, const char *node)
@@ -44,18 +48,22 @@ bool ocf_is_demoting(const struct ocf_context *s, const char *node)
 bool ocf_is_instance_active(const struct ocf_context *s, const char *node)
 {
 	const json_t *entry = get_resource_status(s);
-	bool has_group =
-		field_equals(entry, "current", node) &&
-		(field_equals(entry, "status", "Online") || field_equals(entry, "status", "Online Pending") ||
-		 field_equals(entry, "status", "Offline Pending"));
+	bool has_group = field_equals(entry, "current", node) &&
+			 (field_equals(entry, "status", "Online") ||
+			  field_equals(entry, "status", "Online Pending") ||
+			  field_equals(entry, "status", "Offline Pending"));
 
 	return ocf_is_member(s, node) &&
 	       (has_group || string_array_contains(field_get_array(entry, "standby"), node));
 }
 
-/* ---- rule G72 ---- */
+/* ---- are the attributes current? (G72) ---- */
 
-/* With an arbiter both nodes can have a view of their own, each with the next epoch. */
+/*
+ * Whether the node has not restarted since the last view with current attributes, and no other view
+ * can have come between. The next epoch does not show that under arbiter quorum: both nodes can
+ * then form a view with that epoch.
+ */
 static bool has_no_intervening_view(const struct ocf_context *s, const json_t *server)
 {
 	const json_t *known = field_get_object(s->values, "known");
@@ -71,13 +79,16 @@ static bool has_no_intervening_view(const struct ocf_context *s, const json_t *s
 
 bool ocf_attrs_are_current(const struct ocf_context *s, const json_t *informed)
 {
-	const json_t *incarnations = field_get_object(field_get_object(s->values, "known"), "lives"), *server;
+	const json_t *incarnations =
+			     field_get_object(field_get_object(s->values, "known"), "lives"),
+		     *server;
 	json_int_t votes = 0, total = 0;
 	bool all = true, last = true, direct = false, any = false;
 
 	field_each (server, s->status, "servers") {
 		const char *name = field_get_string(server, "name");
-		bool member = ocf_is_member(s, name), knows = member && string_array_contains(informed, name);
+		bool member = ocf_is_member(s, name),
+		     knows = member && string_array_contains(informed, name);
 		bool was_there = json_object_get(incarnations, name);
 
 		total += field_get_int(server, "votes");
@@ -95,7 +106,7 @@ bool ocf_attrs_still_current(const struct ocf_context *s)
 	const json_t *known = field_get_object(s->values, "known"), *server;
 	bool same = ocf_view_epoch(s) && ocf_view_epoch(s) == field_get_int(known, "epoch");
 
-	/* two halves that never met may have used the same number */
+	/* Two partitions may have used the same epoch, so compare the members too. */
 	field_each (server, s->status, "servers") {
 		const char *name = field_get_string(server, "name");
 
@@ -105,9 +116,9 @@ bool ocf_attrs_still_current(const struct ocf_context *s)
 	return same;
 }
 
-/* ---- rules G76 and G77 ---- */
+/* ---- which node may be promoted? (G76, G77) ---- */
 
-/* False: it has none. What is no number counts as 0. */
+/* Returns false if the node has no score. A value that is not a number counts as 0. */
 static bool get_promotion_score(const struct ocf_context *s, const char *node, long *ret)
 {
 	char name[ATTR_NAME_MAX];
@@ -154,23 +165,27 @@ static bool has_unmet_prerequisite(const struct ocf_context *s, const char *node
 
 	field_each (obstacle, ocf_group_status(s), "obstacles")
 		if (field_equals(obstacle, "server", node) &&
-		    (field_equals(obstacle, "what", "missing") || field_equals(obstacle, "what", "gate")))
+		    (field_equals(obstacle, "what", "missing") ||
+		     field_equals(obstacle, "what", "gate")))
 			return true;
 	return false;
 }
 
-/* To wait for one that the cluster would not choose were to wait for ever. */
-static bool is_promotion_candidate(const struct ocf_context *s, const char *node, bool include_blocked)
+/* Only nodes that the scheduler could choose count. Waiting for any other node would never end. */
+static bool is_promotion_candidate(const struct ocf_context *s, const char *node,
+				   bool include_blocked)
 {
 	const json_t *server = field_find_by_name(s->status, "servers", node);
 
 	return ocf_is_instance_active(s, node) && field_equals(server, "mode", "online") &&
 	       !field_get_bool(server, "unfit") &&
 	       !string_array_contains(field_get_array(ocf_group_status(s), "failed_on"), node) &&
-	       (include_blocked || !has_unmet_prerequisite(s, node)) && ocf_check_promotability(s, node) == PROMOTABLE;
+	       (include_blocked || !has_unmet_prerequisite(s, node)) &&
+	       ocf_check_promotability(s, node) == PROMOTABLE;
 }
 
-const char *ocf_find_better_candidate(const struct ocf_context *s, const char *node, bool failed, bool include_blocked)
+const char *ocf_find_better_candidate(const struct ocf_context *s, const char *node, bool failed,
+				      bool include_blocked)
 {
 	const char *best = NULL;
 	const json_t *name;
@@ -184,7 +199,8 @@ const char *ocf_find_better_candidate(const struct ocf_context *s, const char *n
 		const char *other = json_string_value(name);
 		long score = 0;
 
-		if (other && strcmp(other, node) != 0 && is_promotion_candidate(s, other, include_blocked) &&
+		if (other && strcmp(other, node) != 0 &&
+		    is_promotion_candidate(s, other, include_blocked) &&
 		    get_promotion_score(s, other, &score) && score > best_score) {
 			best = other;
 			best_score = score;

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* holdfast-ocf: for holdfastd (include/ocf_roles.h), for agents by the names of Pacemaker's tools,
- * and for people. */
+/*
+ * holdfast-ocf has three kinds of callers: holdfastd (include/ocf_roles.h), resource agents, which
+ * call it by the names of Pacemaker's tools, and administrators.
+ */
 #include "ocf/ocf.h"
 
 #include "include/ctl.h"
@@ -11,7 +13,7 @@
 #include <string.h>
 #include <sysexits.h>
 
-/* ---- holdfast-ocf(8): the commands for people ---- */
+/* ---- commands for administrators: holdfast-ocf(8) ---- */
 
 #define USAGE                                                                                  \
 	"Usage: holdfast-ocf [--socket PATH] COMMAND\n"                                        \
@@ -38,7 +40,7 @@ static int show_attributes(struct ocf *o)
 	return r;
 }
 
-/* Rule G78. */
+/* Records that the administrator allows the promotion of this node in the present view (G78). */
 static int record_admin_override(struct ocf *o, const void *)
 {
 	json_int_t epoch = ocf_view_epoch(OCF_CONTEXT(o));
@@ -46,7 +48,7 @@ static int record_admin_override(struct ocf *o, const void *)
 
 	if (*ocf_promoted_node(OCF_CONTEXT(o)))
 		return ocf_set_error(o, -EBUSY, "it is promoted on %s. Stop its group first",
-				ocf_promoted_node(OCF_CONTEXT(o)));
+				     ocf_promoted_node(OCF_CONTEXT(o)));
 	(void)snprintf(text, sizeof text, "%" JSON_INTEGER_FORMAT, epoch);
 	attrs_set(o->values, PERMANENT_ATTR(o->self, ATTR_OVERRIDE), text, epoch);
 	return 0;
@@ -59,14 +61,16 @@ static int force_promotion(struct ocf *o)
 	if (r >= 0)
 		(void)printf("resource %s may be promoted on %s now. If its group has failed "
 			     "meanwhile: holdfast group start %s\n",
-			     o->resource, o->self, field_get_string(ocf_group_status(OCF_CONTEXT(o)), "name"));
+			     o->resource, o->self,
+			     field_get_string(ocf_group_status(OCF_CONTEXT(o)), "name"));
 	return r;
 }
 
 static int unban_local_node(struct ocf *o)
 {
-	return attr_sync_replicate(o, attr_change_set,
-			     &(struct attr_setting){{LIFETIME_FOREVER, o->self, ATTR_BANNED}, NULL});
+	return attr_sync_replicate(
+		o, attr_change_set,
+		&(struct attr_setting){{LIFETIME_FOREVER, o->self, ATTR_BANNED}, NULL});
 }
 
 static int run_admin_command(struct ocf *o, int (*command)(struct ocf *o))
@@ -83,7 +87,9 @@ static int run_admin_command(struct ocf *o, int (*command)(struct ocf *o))
 	o->self = self = strdup(field_get_string(o->status, "self"));
 	if (!self)
 		return ocf_set_error(o, -ENOMEM, "no memory");
-	if (command != show_attributes && !string_array_contains(field_get_array(ocf_group_status(OCF_CONTEXT(o)), "servers"), self))
+	if (command != show_attributes &&
+	    !string_array_contains(field_get_array(ocf_group_status(OCF_CONTEXT(o)), "servers"),
+				   self))
 		return ocf_set_error(o, -EINVAL, "its group does not run on %s", self);
 	o->promotable = true;
 	return command(o);
@@ -119,7 +125,7 @@ static int parse_and_run_admin_command(struct ocf *o, int argc, char **argv)
 	return EXIT_FAILURE;
 }
 
-/* ---- the program ---- */
+/* ---- entry point ---- */
 
 static json_t *split_at_spaces(const char *text)
 {
@@ -144,7 +150,8 @@ static int merge_attrs_from_stdin(struct ocf *o)
 	if (file_read_all(STDIN_FILENO, OCF_VALUES_MAX + 1, &text, &n) >= 0)
 		received = attrs_parse(text, n);
 	if (!received || attr_sync_update_local(o, attr_change_merge, received) < 0) {
-		(void)fprintf(stderr, "%s\n", received ? o->errmsg : "these are no values of an agent");
+		(void)fprintf(stderr, "%s\n",
+			      received ? o->errmsg : "these are no values of an agent");
 		return EXIT_FAILURE;
 	}
 	all = attrs_to_string(o->values);

@@ -1,15 +1,16 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * What holdfastd has done with an instance, one step at a time (rules G73 to G77). The memory has:
+ * Executes one step on the local instance of a clone, as requested by holdfastd (G73 to G77). The
+ * state that is saved between steps has these keys:
  *
- *   promoted        the agent was told to promote, and has not demoted since
- *   fell            it was stopped while it was promoted, and nobody has been promoted since
- *   promoted_one    what the agent was told last: who is promoted,
- *   active          and where it runs
- *   last_promoted   the last one that was, since it has started
- *   monitored_us    when its monitor was good last
- *   outranked_us    since when another one has a greater score
- *   agreed          of the values as all members had them last
+ *   promoted       the agent was told to promote, and has not demoted since
+ *   fell           stopped while promoted, and no node has been promoted since
+ *   promoted_one   the promoted node, as last notified to the agent
+ *   active         the nodes with a running instance, as last notified
+ *   last_promoted  the last promoted node since this instance started
+ *   monitored_us   time of the last successful monitor action
+ *   outranked_us   since when another node has had a greater score
+ *   agreed         hash of the attributes as last replicated to all members
  */
 #include "ocf/ocf.h"
 
@@ -22,16 +23,16 @@
 #include <stdio.h>
 #include <string.h>
 
-/* ---- runs the agent, and tells it what Pacemaker would ---- */
+/* ---- running the agent in the environment that Pacemaker would provide ---- */
 
-/* What is done, and where. */
+/* The action that a notification is about, and its node. */
 struct notify_operation {
 	const char *action, *node;
 };
 
-#define META	  "OCF_RESKEY_CRM_meta_"
-#define TOOLS_DIRECTORY	  "pacemaker" /* the folder beside this program */
-#define LIST_SIZE 2048
+#define META		"OCF_RESKEY_CRM_meta_"
+#define TOOLS_DIRECTORY "pacemaker" /* next to this program */
+#define LIST_SIZE	2048
 
 static void set_meta_variable(const char *name, const char *value)
 {
@@ -49,7 +50,10 @@ static void set_meta_number(const char *name, size_t n)
 	set_meta_variable(name, text);
 }
 
-/* What Pacemaker tells an agent of its clone, and where the tools are. -errno. */
+/*
+ * Sets Pacemaker's clone variables, and puts our replacements for its tools into PATH. Returns 0 or
+ * -errno.
+ */
 static int prepare_agent_environment(struct ocf *o)
 {
 	char tools[PATH_MAX], path[2 * PATH_MAX];
@@ -59,11 +63,11 @@ static int prepare_agent_environment(struct ocf *o)
 	int r = program_find_executable(TOOLS_DIRECTORY, tools);
 
 	if (r < 0)
-		return ocf_set_error(o, r, "the folder %s of Holdfast is not installed", TOOLS_DIRECTORY);
+		return ocf_set_error(o, r, "the folder %s of Holdfast is not installed",
+				     TOOLS_DIRECTORY);
 	(void)snprintf(path, sizeof path, "%s:%s", tools, before ? before : "/usr/bin");
 	if (setenv("PATH", path, 1) < 0 || setenv("HA_SBIN_DIR", tools, 1) < 0 ||
-	    setenv("SHELL", "/bin/bash", 1) <
-		    0 || /* ocf-shellfuncs gives it what only bash reads */
+	    setenv("SHELL", "/bin/bash", 1) < 0 || /* ocf-shellfuncs passes it bash syntax */
 	    setenv("OCF_RESKEY_crm_feature_set", "3.16.2", 1) < 0)
 		return ocf_set_error(o, -ENOMEM, "no memory");
 	json_array_foreach (o->nodes, i, node)
@@ -82,26 +86,28 @@ static int prepare_agent_environment(struct ocf *o)
 	return 0;
 }
 
-/* Through a pipe, as under Pacemaker. */
+/* The agent writes to a pipe, as it does under Pacemaker. */
 static void forward_to_stderr(const char *data, size_t n, void *)
 {
 	(void)fwrite(data, 1, n, stderr);
 }
 
 /*
- * Its exit status; 1 if it had none. A monitor without an interval would be a probe, at which
- * agents reset their scores.
+ * Returns the agent's exit status, or 1 if it did not exit normally. A monitor gets an interval
+ * because it would otherwise be a probe, at which agents reset their scores.
  */
 static int run_agent_action(struct ocf *o, const char *action)
 {
 	const char *interval = strcmp(action, "monitor") == 0 ? getenv(OCF_ENV_MONITOR) : NULL;
 	char *argv[] = {o->agent, (char *)(uintptr_t)action, NULL};
-	struct proc_program program = {.argv = argv, .dies_with_parent = true, .shares_process_group = true};
+	struct proc_program program = {
+		.argv = argv, .dies_with_parent = true, .shares_process_group = true};
 	struct proc_watch watch;
 
 	set_meta_variable("interval", interval ? interval : "0");
 	if (o->promotable)
-		set_meta_variable("role", field_get_bool(o->step_state, "promoted") ? "Promoted" : "Unpromoted");
+		set_meta_variable("role", field_get_bool(o->step_state, "promoted") ? "Promoted"
+										    : "Unpromoted");
 	program.env = environ;
 	proc_watch_start(&watch, &program, &(struct proc_output){.on_data = forward_to_stderr});
 	proc_watch_wait(&watch);
@@ -119,9 +125,13 @@ static bool is_node_promoted(const struct ocf *o, const char *node)
 					  : strcmp(node, ocf_promoted_node(OCF_CONTEXT(o))) == 0;
 }
 
-/* pgsql forgets that it was promoted if there is no other one. So each counts that could be
- * promoted next, also one of which this node has heard nothing. */
-static bool is_node_unpromoted(const struct ocf *o, const char *node, const struct notify_operation *operation)
+/*
+ * The pgsql agent forgets that it was promoted if it sees no unpromoted instance. During a
+ * demotion, therefore, every node that could be promoted next counts, even if its state is unknown
+ * here.
+ */
+static bool is_node_unpromoted(const struct ocf *o, const char *node,
+			       const struct notify_operation *operation)
 {
 	if (is_node_promoted(o, node))
 		return false;
@@ -131,7 +141,7 @@ static bool is_node_unpromoted(const struct ocf *o, const char *node, const stru
 }
 
 static bool is_in_notify_list(const struct ocf *o, const char *list, const char *node,
-		  const struct notify_operation *operation)
+			      const struct notify_operation *operation)
 {
 	if (strcmp(list, "master") == 0 || strcmp(list, "promoted") == 0)
 		return is_node_promoted(o, node);
@@ -154,8 +164,9 @@ static void append_to_list(char list[static LIST_SIZE], const char *item)
 	(void)snprintf(list + n, LIST_SIZE - n, "%s%s", n ? " " : "", item);
 }
 
-/* An empty list is one space. */
-static void set_notify_list_variables(const struct ocf *o, const char *list, const struct notify_operation *operation)
+/* An empty list is represented by one space. */
+static void set_notify_list_variables(const struct ocf *o, const char *list,
+				      const struct notify_operation *operation)
 {
 	char nodes[LIST_SIZE] = "", instances[LIST_SIZE] = "", name[96];
 	const json_t *node;
@@ -174,9 +185,12 @@ static void set_notify_list_variables(const struct ocf *o, const char *list, con
 	set_meta_variable(name, *instances ? instances : " ");
 }
 
-/* `type`: "pre", "post", or NULL for the variables of the operation itself. What the agent answers
- * changes nothing, as in Pacemaker. */
-static void send_notification(struct ocf *o, const char *type, const struct notify_operation *operation)
+/*
+ * `type` is "pre" or "post". If it is NULL, only the variables for the operation itself are set.
+ * The agent's result is ignored, as in Pacemaker.
+ */
+static void send_notification(struct ocf *o, const char *type,
+			      const struct notify_operation *operation)
 {
 	static const char *const lists[] = {"start",  "stop",	  "promote",   "demote",
 					    "master", "promoted", "slave",     "unpromoted",
@@ -202,7 +216,7 @@ static bool notify_remote_action(struct ocf *o, const char *action, const char *
 	return true;
 }
 
-/* One that is being demoted may still send what it has. */
+/* A node that is being demoted still counts, because it may still be sending its data. */
 static const char *get_promoted_for_notify(const struct ocf *o)
 {
 	const char *was = field_get_string(o->step_state, "promoted_one");
@@ -212,7 +226,7 @@ static const char *get_promoted_for_notify(const struct ocf *o)
 	return ocf_is_demoting(OCF_CONTEXT(o), was) ? was : ocf_promoted_node(OCF_CONTEXT(o));
 }
 
-/* It knows how things are now. */
+/* Records that the agent knows the current state of all instances. */
 static void record_notified_state(struct ocf *o)
 {
 	const char *promoted = o->promotable ? ocf_promoted_node(OCF_CONTEXT(o)) : "";
@@ -223,30 +237,35 @@ static void record_notified_state(struct ocf *o)
 		if (ocf_is_instance_active(OCF_CONTEXT(o), json_string_value(node)))
 			(void)json_array_append(active, node);
 	(void)json_object_set_new(o->step_state, "active", active);
-	(void)json_object_set_new(o->step_state, "promoted_one", json_string(get_promoted_for_notify(o)));
+	(void)json_object_set_new(o->step_state, "promoted_one",
+				  json_string(get_promoted_for_notify(o)));
 	if (!*promoted)
 		return;
 	(void)json_object_set_new(o->step_state, "last_promoted", json_string(promoted));
 	(void)json_object_del(o->step_state, "fell");
 }
 
-/* Rule G79: notes whom its instance follows, "" for nobody. -errno. */
+/*
+ * Records which promoted node the local instance follows; "" for none (G79). Returns 0 or -errno.
+ */
 static int record_followed_node(struct ocf *o, const char *node)
 {
 	return attr_sync_update_local(
 		o, attr_change_set,
-		&(struct attr_setting){{LIFETIME_REBOOT, o->self, ATTR_FOLLOWS}, *node ? node : NULL});
+		&(struct attr_setting){{LIFETIME_REBOOT, o->self, ATTR_FOLLOWS},
+				       *node ? node : NULL});
 }
 
 /*
- * Tells it what has happened on other nodes since it was told last. True: something has. In the
- * order of Pacemaker.
+ * Notifies the agent of the changes on other nodes since the last notification, in the order that
+ * Pacemaker uses. Returns true if there were any.
  */
 static bool send_missed_notifications(struct ocf *o)
 {
 	const char *old_promoted = field_get_string(o->step_state, "promoted_one");
 	const char *new_promoted = get_promoted_for_notify(o);
-	bool other = strcmp(old_promoted, new_promoted) != 0, any = other && notify_remote_action(o, "demote", old_promoted);
+	bool other = strcmp(old_promoted, new_promoted) != 0,
+	     any = other && notify_remote_action(o, "demote", old_promoted);
 	const json_t *name;
 	size_t i;
 
@@ -258,23 +277,31 @@ static bool send_missed_notifications(struct ocf *o)
 			any |= notify_remote_action(o, active ? "start" : "stop", node);
 	}
 	if (record_followed_node(o, new_promoted) < 0)
-		return any; /* it is told again */
+		return any; /* the notifications are repeated next time */
 	any |= other && notify_remote_action(o, "promote", new_promoted);
 	record_notified_state(o);
 	return any;
 }
 
-#define TRIES	     20 /* of a start or promotion that waits for other nodes, */
-#define PAUSE_US     (500 * USEC_PER_MSEC)
-#define OUTRANKED_US (5 * USEC_PER_SEC) /* for the obstacle of a better one to go */
+#define TRIES	 20 /* attempts of a start or promotion that waits for other nodes */
+#define PAUSE_US (500 * USEC_PER_MSEC)
+/* grace period for a better node to meet its prerequisites */
+#define OUTRANKED_US (5 * USEC_PER_SEC)
 
-enum { AGENT_OK = 0, AGENT_FAILED = 1, AGENT_STOPPED = 7, AGENT_PROMOTED = 8, AGENT_DEGRADED = 190, AGENT_DEGRADED_PROMOTED = 191 };
+enum {
+	AGENT_OK = 0,
+	AGENT_FAILED = 1,
+	AGENT_STOPPED = 7,
+	AGENT_PROMOTED = 8,
+	AGENT_DEGRADED = 190,
+	AGENT_DEGRADED_PROMOTED = 191
+};
 
 static int report_refusal(const struct ocf *o, int code)
 {
 	const char *known = getenv(OCF_ENV_WAIT_REASON);
 
-	/* else the journal would get it once a second */
+	/* Do not repeat an unchanged reason, which would reach the journal once a second. */
 	if (code >= RECONCILE_NO_PROMOTION && known && strcmp(known, o->errmsg) == 0)
 		return RECONCILE_UNKNOWN;
 	(void)fprintf(stderr, OCF_REASON "%s\n", o->errmsg);
@@ -307,10 +334,12 @@ static int run_monitor_action(struct ocf *o)
 {
 	int code = run_agent_action(o, "monitor");
 
-	return code == AGENT_DEGRADED ? AGENT_OK : code == AGENT_DEGRADED_PROMOTED ? AGENT_PROMOTED : code;
+	return code == AGENT_DEGRADED		 ? AGENT_OK
+	       : code == AGENT_DEGRADED_PROMOTED ? AGENT_PROMOTED
+						 : code;
 }
 
-/* What its monitor has said, as the exit status of a step. */
+/* Converts the result of a monitor action to the exit status of a step. */
 static int check_monitor_result(struct ocf *o, int code, int expected)
 {
 	if (code == expected)
@@ -318,8 +347,9 @@ static int check_monitor_result(struct ocf *o, int code, int expected)
 	if (code != AGENT_OK && code != AGENT_PROMOTED)
 		return code < RECONCILE_NO_PROMOTION ? code : AGENT_FAILED;
 	return report_refusal(o,
-		      ocf_set_error(o, AGENT_FAILED, "its agent says that it is %s",
-			       code == AGENT_OK ? "not promoted" : "promoted, which it must not be"));
+			      ocf_set_error(o, AGENT_FAILED, "its agent says that it is %s",
+					    code == AGENT_OK ? "not promoted"
+							     : "promoted, which it must not be"));
 }
 
 static int run_local_action(struct ocf *o, const char *action)
@@ -333,7 +363,7 @@ static void notify_local_action(struct ocf *o, const char *type, const char *act
 	send_notification(o, type, &(struct notify_operation){action, o->self});
 }
 
-/* ---- the values ---- */
+/* ---- attributes ---- */
 
 static json_int_t hash_attributes(const struct ocf *o)
 {
@@ -349,17 +379,18 @@ static int replicate_attrs(struct ocf *o, change_fn *change)
 	if (r >= 0)
 		set_step_state(o, "agreed", json_integer(hash_attributes(o)));
 	else
-		attr_sync_load_local(o); /* not what was only meant to be */
+		attr_sync_load_local(o); /* discard the change that was not replicated */
 	return r;
 }
 
-/* Other nodes are asked only if something is new. */
+/* Contacts other nodes only if the view or the attributes have changed. */
 static int replicate_attrs_if_changed(struct ocf *o, change_fn *change)
 {
 	attr_sync_load_local(o);
 	if (change)
 		(void)change(o, NULL);
-	if (ocf_attrs_still_current(OCF_CONTEXT(o)) && hash_attributes(o) == field_get_int(o->step_state, "agreed"))
+	if (ocf_attrs_still_current(OCF_CONTEXT(o)) &&
+	    hash_attributes(o) == field_get_int(o->step_state, "agreed"))
 		return 0;
 	return replicate_attrs(o, change);
 }
@@ -371,7 +402,10 @@ static int record_instance_stopped(struct ocf *o, const void *)
 	return 0;
 }
 
-/* Rule G79. */
+/*
+ * Fails with -EAGAIN while another instance still follows this one, because it could copy
+ * incomplete data from the restarting instance (G79).
+ */
 static int record_instance_started(struct ocf *o, const void *)
 {
 	const char *promoted = o->promotable ? ocf_promoted_node(OCF_CONTEXT(o)) : "";
@@ -384,16 +418,17 @@ static int record_instance_started(struct ocf *o, const void *)
 		const char *follows = attrs_get(o->values, TRANSIENT_ATTR(node, ATTR_FOLLOWS));
 
 		if (follows && strcmp(follows, o->self) == 0)
-			return ocf_set_error(o, -EAGAIN, "%s still takes it for the promoted one", node);
+			return ocf_set_error(o, -EAGAIN, "%s still takes it for the promoted one",
+					     node);
 	}
 	if (*promoted)
 		attrs_set(o->values, TRANSIENT_ATTR(o->self, ATTR_FOLLOWS), promoted,
-			   ocf_view_epoch(OCF_CONTEXT(o)));
+			  ocf_view_epoch(OCF_CONTEXT(o)));
 	set_permanent_attr(o, o->self, ATTR_UP, "1");
 	return 0;
 }
 
-/* Rule G75. */
+/* Marks every node without a running instance as behind (G75). */
 static int record_promotion(struct ocf *o, const void *)
 {
 	const json_t *name;
@@ -412,25 +447,33 @@ static int record_promotion(struct ocf *o, const void *)
 	return 0;
 }
 
-/* Not if the one that it follows has gone meanwhile, or has been without it again. */
+/*
+ * The flag stays if the followed node has gone meanwhile, or has run without this instance again.
+ */
 static int clear_behind_flag(struct ocf *o, const void *)
 {
 	const char *promoted = ocf_promoted_node(OCF_CONTEXT(o));
 
-	if (*promoted && field_equals(o->step_state, "promoted_one", promoted) && get_local_attr(o, ATTR_UP))
+	if (*promoted && field_equals(o->step_state, "promoted_one", promoted) &&
+	    get_local_attr(o, ATTR_UP))
 		set_permanent_attr(o, o->self, ATTR_BEHIND, NULL);
 	return 0;
 }
 
-/* ---- may it be promoted? ---- */
+/* ---- may this instance be promoted? ---- */
 
-/* Rule G77: the former one is well, so the group was sent away from it. */
+/*
+ * If the previously promoted node is healthy, the group was moved deliberately and scores do not
+ * apply (G77).
+ */
 static bool is_planned_move(const struct ocf *o)
 {
 	const char *last = field_get_string(o->step_state, "last_promoted");
 
-	return *last && !field_get_bool(o->step_state, "fell") && ocf_is_member(OCF_CONTEXT(o), last) &&
-	       !string_array_contains(field_get_array(ocf_group_status(OCF_CONTEXT(o)), "failed_on"), last);
+	return *last && !field_get_bool(o->step_state, "fell") &&
+	       ocf_is_member(OCF_CONTEXT(o), last) &&
+	       !string_array_contains(
+		       field_get_array(ocf_group_status(OCF_CONTEXT(o)), "failed_on"), last);
 }
 
 static bool is_outranked(struct ocf *o, bool include_blocked)
@@ -438,7 +481,8 @@ static bool is_outranked(struct ocf *o, bool include_blocked)
 	bool failed = field_get_bool(o->step_state, "fell");
 	const char *better = *ocf_promoted_node(OCF_CONTEXT(o)) || is_planned_move(o)
 				     ? NULL
-				     : ocf_find_better_candidate(OCF_CONTEXT(o), o->self, failed, include_blocked);
+				     : ocf_find_better_candidate(OCF_CONTEXT(o), o->self, failed,
+								 include_blocked);
 
 	if (better && failed)
 		(void)ocf_set_error(o, 0, "it has failed, and %s can be promoted", better);
@@ -453,18 +497,22 @@ static enum promotability check_local_promotability(struct ocf *o)
 		[UNPROMOTABLE_BANNED] = "its agent has banned it, see holdfast-ocf(8)",
 		[UNPROMOTABLE_STOPPED] = "its node was out of the cluster, so it is started anew",
 		[UNPROMOTABLE_NO_SCORE] = "waits for its agent to give a score",
-		[UNPROMOTABLE_LOW_SCORE] = "its agent does not allow a promotion, its data may be old"};
+		[UNPROMOTABLE_LOW_SCORE] =
+			"its agent does not allow a promotion, its data may be old"};
 	enum promotability state = ocf_check_promotability(OCF_CONTEXT(o), o->self);
 
 	if (state == UNPROMOTABLE_BEHIND)
 		(void)ocf_set_error(o, 0, "its data are older than those of node %s",
-			       get_local_attr(o, ATTR_BEHIND));
+				    get_local_attr(o, ATTR_BEHIND));
 	else if (state != PROMOTABLE)
 		(void)ocf_set_error(o, 0, "%s", reasons[state]);
 	return state;
 }
 
-/* Rule G76. -EAGAIN: not yet. */
+/*
+ * Checks with all members that this node may be promoted (G76). Returns -EAGAIN if that is not
+ * decided yet.
+ */
 static int check_promotion_allowed(struct ocf *o)
 {
 	int r = replicate_attrs(o, NULL);
@@ -505,7 +553,7 @@ static int retry_while_eagain(struct ocf *o, int (*attempt)(struct ocf *o))
 
 /* ---- the four steps ---- */
 
-/* Some agents stop the service for it, which the next tending finds. */
+/* Some agents stop the service to demote it. The next reconciliation detects that. */
 static int demote_instance(struct ocf *o)
 {
 	int code = AGENT_OK;
@@ -541,7 +589,7 @@ static int start_instance(struct ocf *o)
 	code = run_monitor_action(o);
 	if (code != AGENT_PROMOTED || !o->promotable)
 		return check_monitor_result(o, code, AGENT_OK);
-	set_step_state(o, "promoted", json_true()); /* somebody else had started it */
+	set_step_state(o, "promoted", json_true()); /* it was started outside Holdfast */
 	return demote_instance(o);
 }
 
@@ -550,12 +598,12 @@ static int stop_instance(struct ocf *o)
 	bool promoted = field_get_bool(o->step_state, "promoted");
 	int code;
 
-	if (!promoted) /* else another node may wait */
+	if (!promoted) /* if promoted, another node may be waiting for this stop */
 		notify_local_action(o, "pre", "stop");
 	code = run_local_action(o, "stop");
 	if (code != AGENT_OK)
 		return code;
-	(void)record_followed_node(o, ""); /* else with the next tending */
+	(void)record_followed_node(o, ""); /* on failure, the next reconciliation does it */
 	if (promoted)
 		set_step_state(o, "fell", json_true());
 	set_step_state(o, "promoted", json_false());
@@ -572,10 +620,12 @@ static int promote_instance(struct ocf *o)
 	set_step_state(o, "promoted", json_true());
 	if (ocf_save_step_state(o) < 0)
 		return report_refusal(o, AGENT_FAILED);
-	ocf_refresh_status(o); /* the lease may have ended meanwhile (rule G42) */
-	if (!ocf_view_epoch(OCF_CONTEXT(o)) || !field_equals(ocf_group_status(OCF_CONTEXT(o)), "owner", o->self))
+	ocf_refresh_status(o); /* the lease may have expired meanwhile (G42) */
+	if (!ocf_view_epoch(OCF_CONTEXT(o)) ||
+	    !field_equals(ocf_group_status(OCF_CONTEXT(o)), "owner", o->self))
 		return report_refusal(o,
-			      ocf_set_error(o, AGENT_FAILED, "the node lost quorum before it was promoted"));
+				      ocf_set_error(o, AGENT_FAILED,
+						    "the node lost quorum before it was promoted"));
 	code = run_local_action(o, "promote");
 	if (code != AGENT_OK)
 		return code;
@@ -591,7 +641,7 @@ static int promote_instance(struct ocf *o)
 	return AGENT_OK;
 }
 
-/* ---- tending ---- */
+/* ---- reconciliation ---- */
 
 static int reconcile_stopped_instance(struct ocf *o)
 {
@@ -601,15 +651,20 @@ static int reconcile_stopped_instance(struct ocf *o)
 		return RECONCILE_READY;
 	if (r < 0 || check_local_promotability(o) == UNPROMOTABLE_BANNED)
 		return report_refusal(o, RECONCILE_NO_START);
-	return report_refusal(o, ocf_set_error(o, RECONCILE_NO_PROMOTION, "it has not started yet"));
+	return report_refusal(o,
+			      ocf_set_error(o, RECONCILE_NO_PROMOTION, "it has not started yet"));
 }
 
-/* Agents need several monitors on all nodes before they give a score. */
+/*
+ * Agents need several monitor runs on all nodes before they set a score, so monitor at every
+ * opportunity until then.
+ */
 static bool is_monitor_due(const struct ocf *o)
 {
 	const char *interval = getenv(OCF_ENV_MONITOR);
 
-	if (o->promotable && (!*ocf_promoted_node(OCF_CONTEXT(o)) || get_local_attr(o, ATTR_BEHIND)))
+	if (o->promotable &&
+	    (!*ocf_promoted_node(OCF_CONTEXT(o)) || get_local_attr(o, ATTR_BEHIND)))
 		return true;
 	return !field_get_int(o->step_state, "monitored_us") ||
 	       elapsed_since_saved_us(o, "monitored_us") / USEC_PER_MSEC >=
@@ -628,7 +683,8 @@ static int notify_and_monitor(struct ocf *o)
 	if (code != AGENT_OK)
 		return code;
 	set_step_state(o, "monitored_us", json_integer((json_int_t)began.us));
-	(void)replicate_attrs_if_changed(o, promoted ? NULL : clear_behind_flag); /* else the next time */
+	/* retried next time */
+	(void)replicate_attrs_if_changed(o, promoted ? NULL : clear_behind_flag);
 	return AGENT_OK;
 }
 
@@ -636,9 +692,10 @@ static int evaluate_readiness(struct ocf *o)
 {
 	enum promotability state = check_local_promotability(o);
 	bool include_blocked = !field_get_int(o->step_state, "outranked_us") ||
-		       elapsed_since_saved_us(o, "outranked_us") < OUTRANKED_US;
+			       elapsed_since_saved_us(o, "outranked_us") < OUTRANKED_US;
 
-	if (state == UNPROMOTABLE_NO_SCORE && (*ocf_promoted_node(OCF_CONTEXT(o)) || is_planned_move(o)))
+	if (state == UNPROMOTABLE_NO_SCORE &&
+	    (*ocf_promoted_node(OCF_CONTEXT(o)) || is_planned_move(o)))
 		return RECONCILE_READY;
 	if (state != PROMOTABLE)
 		return report_refusal(o, RECONCILE_NO_PROMOTION);
@@ -646,19 +703,22 @@ static int evaluate_readiness(struct ocf *o)
 		set_step_state(o, "outranked_us", json_integer(0));
 	else if (!field_get_int(o->step_state, "outranked_us"))
 		set_step_state(o, "outranked_us", json_integer((json_int_t)clock_boottime().us));
-	return is_outranked(o, include_blocked) ? report_refusal(o, RECONCILE_NO_PROMOTION) : RECONCILE_READY;
+	return is_outranked(o, include_blocked) ? report_refusal(o, RECONCILE_NO_PROMOTION)
+						: RECONCILE_READY;
 }
 
 static int reconcile_running_instance(struct ocf *o)
 {
 	bool promoted = field_get_bool(o->step_state, "promoted");
-	bool serves = promoted && field_equals(ocf_group_status(OCF_CONTEXT(o)), "wanted", "online");
+	bool serves =
+		promoted && field_equals(ocf_group_status(OCF_CONTEXT(o)), "wanted", "online");
 	int r = replicate_attrs_if_changed(o, serves ? record_promotion : NULL), code;
 	enum promotability state;
 
 	if (o->promotable && r < 0 && !ocf_attrs_still_current(OCF_CONTEXT(o)))
-		return r == -ENOLINK || r == -EAGAIN ? RECONCILE_UNKNOWN : report_refusal(o, RECONCILE_NO_START);
-	if (field_get_bool(o->status, "suspended")) /* a person may be at work on it */
+		return r == -ENOLINK || r == -EAGAIN ? RECONCILE_UNKNOWN
+						     : report_refusal(o, RECONCILE_NO_START);
+	if (field_get_bool(o->status, "suspended")) /* an administrator may be working on it */
 		return o->promotable ? evaluate_readiness(o) : RECONCILE_READY;
 	state = o->promotable ? check_local_promotability(o) : PROMOTABLE;
 	if (state == UNPROMOTABLE_STOPPED || state == UNPROMOTABLE_BANNED)
@@ -672,8 +732,12 @@ int ocf_run_step(struct ocf *o, const char *step)
 	static const struct {
 		const char *name;
 		int (*run)(struct ocf *o);
-	} steps[] = {{"start", start_instance},	 {"stop", stop_instance}, {"promote", promote_instance},
-		     {"demote", demote_instance}, {"tend", reconcile_running_instance}, {"tend-stopped", reconcile_stopped_instance}};
+	} steps[] = {{"start", start_instance},
+		     {"stop", stop_instance},
+		     {"promote", promote_instance},
+		     {"demote", demote_instance},
+		     {"tend", reconcile_running_instance},
+		     {"tend-stopped", reconcile_stopped_instance}};
 	bool reconciles = strncmp(step, "tend", 4) == 0;
 	size_t i = 0;
 	int code;
@@ -681,7 +745,8 @@ int ocf_run_step(struct ocf *o, const char *step)
 	while (i < sizeof steps / sizeof *steps && strcmp(steps[i].name, step) != 0)
 		i++;
 	if (i == sizeof steps / sizeof *steps)
-		return report_refusal(o, ocf_set_error(o, AGENT_FAILED, "there is no step %s", step));
+		return report_refusal(o,
+				      ocf_set_error(o, AGENT_FAILED, "there is no step %s", step));
 	if (prepare_agent_environment(o) < 0)
 		return report_refusal(o, reconciles ? RECONCILE_NO_START : AGENT_FAILED);
 	ocf_load_step_state(o);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* In the place of Pacemaker's tools: as much of each as agents use. */
+/* Replacements for Pacemaker's command-line tools, as far as resource agents use them. */
 #include "ocf/call.h"
 #include "ocf/ocf.h"
 
@@ -7,7 +7,7 @@
 #include <string.h>
 #include <sysexits.h>
 
-#define EXIT_NO_SUCH 105 /* as theirs */
+#define EXIT_NO_SUCH 105 /* as in Pacemaker */
 #define VERSION	     "Pacemaker 2.1.5 (as far as Holdfast stands in for it)"
 
 struct tool_call {
@@ -25,18 +25,23 @@ static int reject_unsupported_call(const struct tool_call *invocation)
 	return EX_USAGE;
 }
 
-/* Where an option is; 0: nowhere. */
-static int find_option_index(const struct tool_call *invocation, const char *short_name, const char *long_name)
+/* Returns the index of an option in argv, or 0 if it is absent. */
+static int find_option_index(const struct tool_call *invocation, const char *short_name,
+			     const char *long_name)
 {
 	for (int i = 1; i < invocation->argc; i++)
-		if (strcmp(invocation->argv[i], short_name) == 0 || strcmp(invocation->argv[i], long_name) == 0)
+		if (strcmp(invocation->argv[i], short_name) == 0 ||
+		    strcmp(invocation->argv[i], long_name) == 0)
 			return i;
 	return 0;
 }
 
-/* ---- values ---- */
+/* ---- attributes ---- */
 
-/* Some agents write names in small letters. NULL: there is no such node. */
+/*
+ * Ignores case, because some agents convert node names to lower case. Returns NULL if there is no
+ * such node.
+ */
 static const char *resolve_node_name(const struct ocf *o, const char *name)
 {
 	const json_t *node;
@@ -50,20 +55,26 @@ static const char *resolve_node_name(const struct ocf *o, const char *name)
 	return NULL;
 }
 
-/* Rule G71. */
-static int write_attribute(struct ocf *o, const struct tool_call *invocation, const struct attr_setting *setting)
+/*
+ * A node's own transient attributes are written locally and replicated later, because agents write
+ * them during a demotion, without quorum. All others are replicated first (G71).
+ */
+static int write_attribute(struct ocf *o, const struct tool_call *invocation,
+			   const struct attr_setting *setting)
 {
 	bool is_local = setting->name.lifetime == LIFETIME_REBOOT &&
-		   strcmp(setting->name.node, o->self) == 0;
+			strcmp(setting->name.node, o->self) == 0;
 
-	if ((is_local ? attr_sync_update_local : attr_sync_replicate)(o, attr_change_set, setting) >= 0)
+	if ((is_local ? attr_sync_update_local : attr_sync_replicate)(o, attr_change_set,
+								      setting) >= 0)
 		return EXIT_SUCCESS;
-	(void)fprintf(stderr, "%s: %s is not changed: %s\n", invocation->name, setting->name.name, o->errmsg);
+	(void)fprintf(stderr, "%s: %s is not changed: %s\n", invocation->name, setting->name.name,
+		      o->errmsg);
 	return EXIT_FAILURE;
 }
 
 static bool print_attribute(const struct ocf *o, enum attr_tool tool, const struct attr_call *call,
-			const struct attr_name *name)
+			    const struct attr_name *name)
 {
 	const char *text = attrs_get(o->values, name);
 	const char *scope = !*name->node			? "crm_config"
@@ -84,7 +95,8 @@ static bool print_attribute(const struct ocf *o, enum attr_tool tool, const stru
 	return true;
 }
 
-static int run_attribute_tool(struct ocf *o, const struct tool_call *invocation, enum attr_tool tool)
+static int run_attribute_tool(struct ocf *o, const struct tool_call *invocation,
+			      enum attr_tool tool)
 {
 	char score[ATTR_NAME_MAX];
 	struct attr_name name;
@@ -98,19 +110,22 @@ static int run_attribute_tool(struct ocf *o, const struct tool_call *invocation,
 		return reject_unsupported_call(invocation);
 	(void)snprintf(score, sizeof score, SCORE_PREFIX "%s", o->resource);
 	name = (struct attr_name){call.lifetime, resolve_node_name(o, call.node),
-				   call.name ? call.name : score};
+				  call.name ? call.name : score};
 	if (!name.node) {
-		(void)fprintf(stderr, "%s: %s is no node of this group\n", invocation->name, call.node);
+		(void)fprintf(stderr, "%s: %s is no node of this group\n", invocation->name,
+			      call.node);
 		return EXIT_NO_SUCH;
 	}
 	if (call.action != CALL_QUERY)
 		return write_attribute(
-			o, invocation, &(struct attr_setting){name, call.action == CALL_SET ? call.value : NULL});
+			o, invocation,
+			&(struct attr_setting){name, call.action == CALL_SET ? call.value : NULL});
 	attr_sync_load_local(o);
 	if (!call.all)
 		return print_attribute(o, tool, &call, &name) ? EXIT_SUCCESS : EXIT_NO_SUCH;
 	json_array_foreach (o->nodes, i, node)
-		found |= print_attribute(o, tool, &call, TRANSIENT_ATTR(json_string_value(node), name.name));
+		found |= print_attribute(o, tool, &call,
+					 TRANSIENT_ATTR(json_string_value(node), name.name));
 	return found ? EXIT_SUCCESS : EXIT_NO_SUCH;
 }
 
@@ -129,11 +144,12 @@ static int emulate_attrd_updater(struct ocf *o, const struct tool_call *invocati
 	return run_attribute_tool(o, invocation, TOOL_ATTRD_UPDATER);
 }
 
-/* ---- nodes, and what runs ---- */
+/* ---- nodes and running instances ---- */
 
 static int emulate_crm_node(struct ocf *o, const struct tool_call *invocation)
 {
-	bool list = find_option_index(invocation, "-l", "--list"), members = find_option_index(invocation, "-p", "--partition");
+	bool list = find_option_index(invocation, "-l", "--list"),
+	     members = find_option_index(invocation, "-p", "--partition");
 	bool id = find_option_index(invocation, "-i", "--cluster-id");
 	const json_t *name;
 	size_t i;
@@ -164,14 +180,17 @@ static bool is_node_promoted(const struct ocf *o, const char *node)
 	return o->promotable && strcmp(ocf_promoted_node(OCF_CONTEXT(o)), node) == 0;
 }
 
-/* Agents search this line by line, with attributes in this order. It never fails, for they would
- * ask again for ever, also while they are demoted. */
+/*
+ * Agents search this output line by line, and expect the XML attributes in this order. It never
+ * fails, because agents would retry forever, even during a demotion.
+ */
 static int emulate_crm_mon(struct ocf *o, const struct tool_call *invocation)
 {
 	const json_t *name;
 	size_t i;
 
-	if (!find_option_index(invocation, "--output-as=xml", "--as-xml") && !find_option_index(invocation, "-X", "xml"))
+	if (!find_option_index(invocation, "--output-as=xml", "--as-xml") &&
+	    !find_option_index(invocation, "-X", "xml"))
 		return reject_unsupported_call(invocation);
 	ocf_refresh_status(o);
 	(void)puts("<pacemaker-result>\n  <nodes>");
@@ -187,8 +206,8 @@ static int emulate_crm_mon(struct ocf *o, const struct tool_call *invocation)
 	json_array_foreach (o->nodes, i, name) {
 		const char *node = json_string_value(name);
 		const char *role = is_node_promoted(o, node) ? "Promoted"
-				   : o->promotable	? "Unpromoted"
-							: "Started";
+				   : o->promotable	     ? "Unpromoted"
+							     : "Started";
 
 		if (ocf_is_instance_active(OCF_CONTEXT(o), node))
 			(void)printf("    <resource id=\"%s\" resource_agent=\"ocf\" role=\"%s\" "
@@ -208,8 +227,9 @@ static int emulate_crm_resource(struct ocf *o, const struct tool_call *invocatio
 	size_t i;
 
 	if (find_option_index(invocation, "-B", "--ban") && node && *node)
-		return write_attribute(o, invocation,
-				   &(struct attr_setting){{LIFETIME_FOREVER, node, ATTR_BANNED}, "1"});
+		return write_attribute(
+			o, invocation,
+			&(struct attr_setting){{LIFETIME_FOREVER, node, ATTR_BANNED}, "1"});
 	if (!find_option_index(invocation, "-W", "--locate"))
 		return reject_unsupported_call(invocation);
 	ocf_refresh_status(o);
@@ -222,16 +242,20 @@ static int emulate_crm_resource(struct ocf *o, const struct tool_call *invocatio
 	return EXIT_SUCCESS;
 }
 
-/* Only to be handed on to crm_mon. */
+/* Agents only pass the output on to crm_mon. */
 static int emulate_cibadmin(struct ocf *, const struct tool_call *invocation)
 {
-	return invocation->argc == 2 && find_option_index(invocation, "-Q", "--query") ? puts("<cib/>") < 0 : reject_unsupported_call(invocation);
+	return invocation->argc == 2 && find_option_index(invocation, "-Q", "--query")
+		       ? puts("<cib/>") < 0
+		       : reject_unsupported_call(invocation);
 }
 
-/* Without it agents take the host name for the name of the node. */
+/* Without this program, agents use the host name as the node name. */
 static int emulate_pacemakerd(struct ocf *, const struct tool_call *invocation)
 {
-	return find_option_index(invocation, "-$", "--version") ? puts(VERSION) < 0 : reject_unsupported_call(invocation);
+	return find_option_index(invocation, "-$", "--version")
+		       ? puts(VERSION) < 0
+		       : reject_unsupported_call(invocation);
 }
 
 int ocf_run_pacemaker_tool(struct ocf *o, const char *name, int argc, char **argv)

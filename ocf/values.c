@@ -7,7 +7,7 @@
 #include <string.h>
 
 #define KEY_SIZE   (2 * ATTR_NAME_MAX + 16)
-#define NUMBER_MAX (1LL << 60) /* one more can be counted */
+#define NUMBER_MAX (1LL << 60) /* leaves room for incrementing */
 
 enum { AT_EPOCH, AT_COUNTER, AT_TEXT, AT_COUNT_ };
 
@@ -34,7 +34,7 @@ json_t *attrs_new(void)
 	return json_pack("{s:i, s:{}}", "era", 0, "values");
 }
 
-/* ---- as text ---- */
+/* ---- serialization ---- */
 
 static bool is_valid_counter(const json_t *number)
 {
@@ -47,7 +47,8 @@ static bool is_valid_entry(const char *key, const json_t *entry)
 	const json_t *text = json_array_get(entry, AT_TEXT);
 
 	return (has_prefix(key, lifetimes[0]) || has_prefix(key, lifetimes[1])) &&
-	       json_array_size(entry) == AT_COUNT_ && is_valid_counter(json_array_get(entry, AT_EPOCH)) &&
+	       json_array_size(entry) == AT_COUNT_ &&
+	       is_valid_counter(json_array_get(entry, AT_EPOCH)) &&
 	       is_valid_counter(json_array_get(entry, AT_COUNTER)) &&
 	       (json_is_string(text) || json_is_null(text));
 }
@@ -59,7 +60,8 @@ json_t *attrs_parse(const char *text, size_t n)
 	const char *key;
 	json_t *entry;
 
-	if (!is_valid_counter(json_object_get(values, "era")) || !json_is_object(get_entry_table(values)))
+	if (!is_valid_counter(json_object_get(values, "era")) ||
+	    !json_is_object(get_entry_table(values)))
 		return NULL;
 	if (known && (!is_valid_counter(json_object_get(known, "epoch")) ||
 		      !json_object_size(json_object_get(known, "lives"))))
@@ -75,14 +77,14 @@ char *attrs_to_string(const json_t *values)
 	return json_dumps(values, JSON_COMPACT | JSON_SORT_KEYS);
 }
 
-/* ---- copies ---- */
+/* ---- merging ---- */
 
 static json_int_t get_entry_number(const json_t *entry, size_t at)
 {
 	return json_integer_value(json_array_get(entry, at));
 }
 
-/* Of two that were written at the same moment all nodes keep the same one. */
+/* Ties are broken by the text, so that all nodes keep the same one of two concurrent writes. */
 static bool is_entry_newer(const json_t *entry, const json_t *than)
 {
 	const char *a = json_string_value(json_array_get(entry, AT_TEXT));
@@ -108,7 +110,8 @@ void attrs_merge(json_t *values, const json_t *other)
 		(void)json_object_del(values, "known");
 		(void)json_object_clear(get_entry_table(values));
 	}
-	if (field_get_int(known, "epoch") > field_get_int(field_get_object(values, "known"), "epoch"))
+	if (field_get_int(known, "epoch") >
+	    field_get_int(field_get_object(values, "known"), "epoch"))
 		(void)json_object_set(values, "known", known);
 	json_object_foreach (get_entry_table(other), key, entry)
 		if (is_entry_newer(entry, json_object_get(get_entry_table(values), key)))
@@ -129,11 +132,12 @@ json_t *attrs_filter_by_lifetime(const json_t *values, enum attr_lifetime lifeti
 	return part;
 }
 
-/* ---- one of them ---- */
+/* ---- single attributes ---- */
 
 static const char *get_entry_text(const json_t *values, const char *key)
 {
-	return json_string_value(json_array_get(json_object_get(get_entry_table(values), key), AT_TEXT));
+	return json_string_value(
+		json_array_get(json_object_get(get_entry_table(values), key), AT_TEXT));
 }
 
 const char *attrs_get(const json_t *values, const struct attr_name *name)
@@ -144,7 +148,7 @@ const char *attrs_get(const json_t *values, const struct attr_name *name)
 	return get_entry_text(values, key);
 }
 
-/* Later than all that is known here. */
+/* Stamps the entry so that it is newer than every entry known here. */
 static void write_entry(json_t *values, const char *key, const char *text, json_int_t epoch)
 {
 	const char *was = get_entry_text(values, key), *other;
@@ -159,8 +163,9 @@ static void write_entry(json_t *values, const char *key, const char *text, json_
 		if (get_entry_number(entry, AT_COUNTER) > counter)
 			counter = get_entry_number(entry, AT_COUNTER);
 	}
-	(void)json_object_set_new(get_entry_table(values), key,
-				  json_pack("[I, I, o]", epoch, counter + 1, status_string_to_json(text)));
+	(void)json_object_set_new(
+		get_entry_table(values), key,
+		json_pack("[I, I, o]", epoch, counter + 1, status_string_to_json(text)));
 }
 
 void attrs_set(json_t *values, const struct attr_name *name, const char *text, json_int_t epoch)

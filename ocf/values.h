@@ -3,12 +3,15 @@
 #define HF_OCF_VALUES_H
 
 /*
- * What the agents of one resource keep in the cluster. Pure.
+ * The attributes that the agents of one resource store in the cluster. Pure. The JSON form is:
  *
- *   {"era": 0,                                       rule G78: a later one replaces all
- *    "known": {"epoch": 7, "lives": {"n1": 3}},      the last view in which they were current, with
- *                                                    the incarnation of each member; may be missing
- *    "values": {"forever/n1/name": [7, 12, "text"]}} epoch, counter, and null if it was deleted
+ *   {"era": 0,
+ *    "known": {"epoch": 7, "lives": {"n1": 3}},
+ *    "values": {"forever/n1/name": [7, 12, "text"]}}
+ *
+ * A later era replaces all attributes of an earlier one (G78). "known" is the last view
+ * in which the attributes were current, with the incarnation of each member; it may be
+ * missing. Each value has an epoch, a counter, and a text, which is null after deletion.
  */
 
 #include "include/status.h"
@@ -21,38 +24,39 @@ static inline void attrs_unrefp(json_t **json)
 
 enum attr_lifetime { LIFETIME_REBOOT, LIFETIME_FOREVER };
 
-/* Ours are for ever, and have names that no agent can use. */
-#define ATTR_UP     "@up"     /* its instance was started, and it has been a member since (G74) */
-#define ATTR_BEHIND "@behind" /* the node that was promoted without it (G75) */
-#define ATTR_BANNED "@banned" /* by its agent */
-#define ATTR_OVERRIDE   "@word"   /* the epoch in which a person has allowed its promotion (G78) */
-/* And one until a reboot: the promoted node whose data its instance may take (G79). */
+/* Holdfast's own attributes are permanent, and have names that no agent can use. */
+#define ATTR_UP	    "@up" /* the instance was started, and its node has been a member since (G74) */
+#define ATTR_BEHIND "@behind" /* the node that was promoted while this instance was down (G75) */
+#define ATTR_BANNED "@banned" /* banned from this node by the resource agent */
+/* the epoch in which an administrator allowed the promotion (G78) */
+#define ATTR_OVERRIDE "@word"
+/* This one is transient: the promoted node from which the instance may copy data (G79). */
 #define ATTR_FOLLOWS "@follows"
 
 #define ATTR_NAME_MAX 200
 
 struct attr_name {
 	enum attr_lifetime lifetime;
-	const char *node; /* "": of the whole cluster */
+	const char *node; /* "": cluster-wide */
 	const char *name;
 };
 #define PERMANENT_ATTR(node, name) (&(struct attr_name){LIFETIME_FOREVER, node, name})
-#define TRANSIENT_ATTR(node, name)  (&(struct attr_name){LIFETIME_REBOOT, node, name})
+#define TRANSIENT_ATTR(node, name) (&(struct attr_name){LIFETIME_REBOOT, node, name})
 
 json_t *attrs_new(void);
-/* NULL: it is no such text. */
+/* Returns a new reference, or NULL if the text is not a valid set of attributes. */
 json_t *attrs_parse(const char *text, size_t n);
-/* Allocated; the same for equal values. */
+/* Returns an allocated string, which is identical for equal attributes. */
 char *attrs_to_string(const json_t *values);
 void attrs_merge(json_t *values, const json_t *other);
-/* A copy with those of one lifetime. */
+/* Returns a copy that contains only the attributes of one lifetime. */
 json_t *attrs_filter_by_lifetime(const json_t *values, enum attr_lifetime lifetime);
 
-/* NULL: there is none. */
+/* Returns the text, which belongs to `values`, or NULL if the attribute is not set. */
 const char *attrs_get(const json_t *values, const struct attr_name *name);
-/* `text` NULL: deletes it. `epoch`: of the view, or 0. */
+/* Sets an attribute, or deletes it if `text` is NULL. `epoch` is that of the view, or 0. */
 void attrs_set(json_t *values, const struct attr_name *name, const char *text, json_int_t epoch);
-/* Rule G74: what was true of a node while its instance ran. */
+/* Deletes the attributes of a node that are valid only while its instance runs (G74). */
 void attrs_clear_transient(json_t *values, const char *node, json_int_t epoch);
 
 #endif

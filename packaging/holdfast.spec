@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# For RHEL 9 and 10, whose libmodbus is in EPEL, and openSUSE. `make rpm` builds it in place, also on Debian, whose rpm knows nothing of systemd.
+# For RHEL 9 and 10 (libmodbus comes from EPEL) and openSUSE. `make rpm` builds in place, and also
+# works on Debian, whose rpm lacks the systemd macros.
 %{!?_unitdir: %global _unitdir /usr/lib/systemd/system}
 %{!?version_: %global version_ 0.1.0}
 %global debug_package %{nil}
@@ -13,7 +14,7 @@ Release:        1%{?dist}
 Summary:        High-availability agent for server clusters
 License:        GPL-3.0-or-later
 URL:            https://holdfast.invalid/
-# By what packages provide: their names differ.
+# Dependencies are named by capability, because package names differ between distributions.
 BuildRequires:  gcc make clang llvm pkgconfig pam-devel (sg3_utils-devel or libsgutils-devel)
 BuildRequires:  pkgconfig(libsystemd) pkgconfig(libnl-3.0) pkgconfig(libconfig) pkgconfig(jansson) pkgconfig(expat) pkgconfig(gnutls)
 BuildRequires:  pkgconfig(nettle) pkgconfig(libbpf) pkgconfig(libfreeipmi) pkgconfig(libmodbus) pkgconfig(libmicrohttpd) pkgconfig(mount)
@@ -66,7 +67,8 @@ fi
 [ ! -d /run/systemd/system ] || systemctl daemon-reload || :
 
 %posttrans
-# The version that runs makes room for this one, while its groups keep running. If it cannot, it stays, and says so.
+# Hot restart: the running daemon hands over to the new version while its groups keep running. If
+# that is impossible, the old daemon stays and reports it.
 [ ! -d /run/systemd/system ] || ! systemctl -q is-active holdfast.service || /usr/sbin/holdfastd --hand-over || :
 
 %post rest

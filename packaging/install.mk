@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# The programs that are installed: all but the simulator. tests/build uses every processor.
+# All programs except the simulator are installed. tests/build compiles on all processors.
 shipped: $(filter-out %/holdfast-sim,$(PROGRAMS))
 build-shipped: libraries
 	+$(Q)tests/build shipped

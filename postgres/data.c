@@ -14,23 +14,24 @@
 #include <sys/stat.h>
 #include <time.h>
 
-#define STATE_FILE_FORMAT	  "%s.holdfast"
-#define STATE_FILE_SIZE 128 /* within a sector: written whole, or not at all */
+#define STATE_FILE_FORMAT "%s.holdfast"
+#define STATE_FILE_SIZE	  128 /* fits into one sector, so writes are atomic */
 #define CONTROL_FILE	  "global/pg_control"
 #define STANDBY_SIGNAL	  "standby.signal"
 #define BACKUP_LABEL	  "backup_label"
-#define INITDB_DATABASES 3 /* template0, template1 and postgres */
+#define INITDB_DATABASES  3 /* template0, template1 and postgres */
 
-static const char *const state_names[DATA_STATE_COUNT_] = {"foreign", "copying", "rewound", "copied",
-						     "whole",	"forked",  "ahead"};
+static const char *const state_names[DATA_STATE_COUNT_] = {
+	"foreign", "copying", "rewound", "copied", "whole", "forked", "ahead"};
 
-static char *format_data_path(const struct pgdata *data, const char *name, char ret[static PATH_MAX])
+static char *format_data_path(const struct pgdata *data, const char *name,
+			      char ret[static PATH_MAX])
 {
 	(void)snprintf(ret, PATH_MAX, "%s/%s", data->path, name);
 	return ret;
 }
 
-/* With a NUL behind it; empty if it cannot be read. */
+/* The result is NUL-terminated, and empty if the file cannot be read. */
 static void read_file_prefix(const char *path, char *ret, size_t size)
 {
 	_cleanup_close_ int fd = open(path, O_RDONLY | O_CLOEXEC);
@@ -40,7 +41,7 @@ static void read_file_prefix(const char *path, char *ret, size_t size)
 		memset(ret, 0, size);
 }
 
-/* ---- the note ---- */
+/* ---- the state file ---- */
 
 int pgdata_parse_record(const char *text, struct pgdata_record *ret)
 {
@@ -51,9 +52,11 @@ int pgdata_parse_record(const char *text, struct pgdata_record *ret)
 	if (sscanf(text,
 		   "%15s id=%" SCNu32 " other=%" SCNu32 " chosen=%" SCNu32 " inode=%" SCNu64
 		   " born=%" SCNu64,
-		   state_name, &record.id, &record.peer, &record.chosen, &record.inode, &record.birth_time_s) != 6)
+		   state_name, &record.id, &record.peer, &record.chosen, &record.inode,
+		   &record.birth_time_s) != 6)
 		return -EINVAL;
-	while (record.state < DATA_STATE_COUNT_ && strcmp(state_names[record.state], state_name) != 0)
+	while (record.state < DATA_STATE_COUNT_ &&
+	       strcmp(state_names[record.state], state_name) != 0)
 		record.state++;
 	if (record.state == DATA_STATE_COUNT_)
 		return -EINVAL;
@@ -66,7 +69,8 @@ static void fill_record_identity(const struct pgdata *data, struct pgdata_record
 	char path[PATH_MAX];
 	struct statx st = {0};
 
-	(void)statx(AT_FDCWD, format_data_path(data, CONTROL_FILE, path), 0, STATX_INO | STATX_BTIME, &st);
+	(void)statx(AT_FDCWD, format_data_path(data, CONTROL_FILE, path), 0,
+		    STATX_INO | STATX_BTIME, &st);
 	ret->id = data->id;
 	ret->peer = data->peer;
 	ret->inode = st.stx_ino;
@@ -79,7 +83,9 @@ static void mark_ahead_if_peer_changed(struct pgdata *data)
 		data->record.state = DATA_AHEAD;
 }
 
-/* pg_basebackup writes the label first, and the control file last. pg_rewind keeps that file. */
+/*
+ * pg_basebackup writes the label first and the control file last. pg_rewind keeps the control file.
+ */
 static bool has_our_backup_label(const struct pgdata *data)
 {
 	char path[PATH_MAX], text[512];
@@ -102,10 +108,14 @@ void pgdata_load_state(struct pgdata *data)
 		return;
 	if (record->inode != real.inode || record->birth_time_s != real.birth_time_s)
 		record->state = DATA_FOREIGN;
-	/* it was promoted, and not by us */
-	if (record->state == DATA_CONSISTENT && access(format_data_path(data, STANDBY_SIGNAL, path), F_OK) < 0)
+	/* It was promoted outside Holdfast. */
+	if (record->state == DATA_CONSISTENT &&
+	    access(format_data_path(data, STANDBY_SIGNAL, path), F_OK) < 0)
 		record->state = DATA_FOREIGN;
-	/* a backup was written over it, file by file; one that a person has chosen is ahead */
+	/*
+	 * A backup was restored over it, file by file. Data that an administrator has chosen are in
+	 * state DATA_AHEAD, and exempt.
+	 */
 	if ((record->state == DATA_CONSISTENT || record->state == DATA_FORKED) &&
 	    access(format_data_path(data, BACKUP_LABEL, path), F_OK) == 0)
 		record->state = DATA_FOREIGN;
@@ -119,8 +129,9 @@ bool pgdata_is_replaced(const struct pgdata *data)
 
 	if (data->record.state < DATA_CONSISTENT)
 		return false;
-	return stat(format_data_path(data, CONTROL_FILE, path), &st) < 0 ? errno == ENOENT
-							  : st.st_ino != data->record.inode;
+	return stat(format_data_path(data, CONTROL_FILE, path), &st) < 0
+		       ? errno == ENOENT
+		       : st.st_ino != data->record.inode;
 }
 
 void pgdata_set_peer(struct pgdata *data, const char *peer)
@@ -140,7 +151,8 @@ int pgdata_save_state(struct pgdata *data, enum pgdata_state state)
 	n = snprintf(text, sizeof text,
 		     "%s id=%" PRIu32 " other=%" PRIu32 " chosen=%" PRIu32 " inode=%" PRIu64
 		     " born=%" PRIu64,
-		     state_names[state], record.id, record.peer, record.chosen, record.inode, record.birth_time_s);
+		     state_names[state], record.id, record.peer, record.chosen, record.inode,
+		     record.birth_time_s);
 	memset(text + n, ' ', sizeof text - (size_t)n);
 	text[sizeof text - 1] = '\n';
 	(void)snprintf(path, sizeof path, STATE_FILE_FORMAT, data->path);
@@ -155,7 +167,7 @@ int pgdata_save_state(struct pgdata *data, enum pgdata_state state)
 	return r;
 }
 
-/* ---- what is there ---- */
+/* ---- queries ---- */
 
 unsigned int pgdata_major_version(const struct pgdata *data)
 {
@@ -176,9 +188,12 @@ uint64_t pgdata_system_identifier(const struct pgdata *data)
 	return identity;
 }
 
-/* Of the files whose name is a number and `suffix`: how many there are, and the greatest. */
-static unsigned int count_numbered_files(const struct pgdata *data, const char *directory, const char *suffix,
-			 uint32_t *ret_max)
+/*
+ * Counts the files whose name is a number followed by `suffix`, and raises *ret_max to the greatest
+ * number.
+ */
+static unsigned int count_numbered_files(const struct pgdata *data, const char *directory,
+					 const char *suffix, uint32_t *ret_max)
 {
 	char path[PATH_MAX], *end;
 	DIR *dir = opendir(format_data_path(data, directory, path));
@@ -222,13 +237,13 @@ bool pgdata_has_user_databases(const struct pgdata *data)
 
 uint32_t pgdata_newest_timeline(const struct pgdata *data)
 {
-	uint32_t newest = 1; /* which has no history */
+	uint32_t newest = 1; /* timeline 1 has no history file */
 
 	(void)count_numbered_files(data, "pg_wal", ".history", &newest);
 	return newest;
 }
 
-/* A line for each ancestor: its number, where it was left, and why. */
+/* A history file has one line for each ancestor: its number, the switch point, and the reason. */
 uint64_t pgdata_find_timeline_end(const char *history, uint32_t timeline)
 {
 	uint64_t end = 0;
@@ -280,7 +295,8 @@ static int remove_tree_entry(const char *path, const struct stat *, int, struct 
 int pgdata_remove_contents(const struct pgdata *data)
 {
 	char path[PATH_MAX];
-	int r = nftw(format_data_path(data, ".", path), remove_tree_entry, 16, FTW_DEPTH | FTW_PHYS);
+	int r = nftw(format_data_path(data, ".", path), remove_tree_entry, 16,
+		     FTW_DEPTH | FTW_PHYS);
 
 	return r >= 0 ? -r : errno == ENOENT ? 0 : -errno;
 }

@@ -13,11 +13,11 @@
 #include <sys/mman.h>
 #include <sys/pidfd.h>
 
-#define VERSION_MIN 15 /* pg_rewind --config-file, pg_checkpoint */
+#define VERSION_MIN 15 /* needed for pg_rewind --config-file and the role pg_checkpoint */
 #define COMPARE_US  (30 * USEC_PER_SEC)
-#define UNIT_US	    (10 * USEC_PER_SEC) /* for systemd to be done with a server that has ended */
+#define UNIT_US	    (10 * USEC_PER_SEC) /* for systemd to finish with a server that has exited */
 
-/* What the job knows: a process of its own has one. */
+/* The arguments of the job. Each child process has its own copy. */
 static struct {
 	enum pg_job_kind kind;
 	const struct pg_instance *instance;
@@ -27,8 +27,12 @@ static struct {
 	bool starved;
 } task;
 
-/* Of a text from libpq its first line, and of that the end, where the reason is. */
-__attribute__((format(printf, 2, 3))) static int fail_job(const char *reason, const char *format, ...)
+/*
+ * Sets the error message and returns EXIT_FAILURE. Of a message from libpq it keeps the end of the
+ * first line, where the reason is.
+ */
+__attribute__((format(printf, 2, 3))) static int fail_job(const char *reason, const char *format,
+							  ...)
 {
 	char *errmsg = task.result->errmsg;
 	int n, length = (int)strcspn(reason, "\n"), space;
@@ -47,7 +51,7 @@ __attribute__((format(printf, 2, 3))) static int fail_job(const char *reason, co
 	return EXIT_FAILURE;
 }
 
-/* NULL: it has failed. The process ends soon, so no result is freed. */
+/* Returns NULL on failure. Results are never freed, because the process exits soon. */
 static PGresult *exec_sql(PGconn *conn, const char *text)
 {
 	PGresult *result = PQexec(conn, text);
@@ -63,9 +67,11 @@ static uint64_t get_u64_column(const PGresult *result, int column)
 	return strtoull(PQgetvalue(result, 0, column), NULL, 10);
 }
 
-/* ---- with the server of this node ---- */
+/* ---- jobs on the local server ---- */
 
-/* If a unit of systemd ran the former server, its stop command would hit the one we start next. */
+/*
+ * If a systemd unit ran the previous server, its stop command would hit the one that we start next.
+ */
 static void wait_for_old_unit(const char *cgroup)
 {
 	ha_time end = ha_time_add(clock_boottime(), UNIT_US);
@@ -101,11 +107,15 @@ static int stop_unmanaged_server(void)
 
 static int promote_local_server(PGconn *conn)
 {
-	return exec_sql(conn, "SELECT pg_promote(false)") ? EXIT_SUCCESS
-						     : fail_job(PQerrorMessage(conn), "not promoted");
+	return exec_sql(conn, "SELECT pg_promote(false)")
+		       ? EXIT_SUCCESS
+		       : fail_job(PQerrorMessage(conn), "not promoted");
 }
 
-/* The role may read all data files, as any standby. The server never sees the secret itself. */
+/*
+ * The role may read all data files, like any standby. The server only sees a verifier of the
+ * secret.
+ */
 static int create_replication_role(PGconn *conn)
 {
 	const char *verifier =
@@ -131,9 +141,10 @@ static int create_replication_role(PGconn *conn)
 }
 
 /*
- * Whether commits wait is decided by a flag that only the checkpointer sets, when it reads the
- * settings; pg_stat_replication may say "sync" long before. A new session has the setting when all
- * processes were told of it. The checkpointer then has read it before its second checkpoint.
+ * Whether commits wait depends on a flag that only the checkpointer sets, when it reloads the
+ * settings. pg_stat_replication may show "sync" long before that. Once a new session has the
+ * setting, all processes have been signalled, and the checkpointer reads it before its second
+ * checkpoint.
  */
 static int confirm_sync_commit_active(PGconn *conn)
 {
@@ -160,7 +171,7 @@ static int run_on_local_server(int (*work)(PGconn *conn))
 	return status;
 }
 
-/* ---- what this copy needs (rule U24) ---- */
+/* ---- comparing the replicas (U24) ---- */
 
 enum sync_action pg_job_choose_sync_action(const struct replica_comparison *c)
 {
@@ -170,7 +181,7 @@ enum sync_action pg_job_choose_sync_action(const struct replica_comparison *c)
 		return SYNC_BASEBACKUP;
 	if (c->state == DATA_FOREIGN || c->state == DATA_AHEAD || c->newly_chosen)
 		return SYNC_RENAME_AND_BASEBACKUP;
-	if (c->state == DATA_FORKED) /* the primary may have given its own the same number */
+	if (c->state == DATA_FORKED) /* the primary may have used the same timeline number */
 		return SYNC_BASEBACKUP;
 	if (!c->probe.at_end)
 		return same || c->state != DATA_CONSISTENT ? SYNC_STREAM : SYNC_UNDECIDED;
@@ -181,7 +192,7 @@ enum sync_action pg_job_choose_sync_action(const struct replica_comparison *c)
 	return c->probe.local_lsn < c->primary_oldest_lsn ? SYNC_BASEBACKUP : SYNC_STREAM;
 }
 
-/* Connects as for replication: clients may have taken all other connections. */
+/* Uses a replication connection, because clients may have taken all regular ones. */
 static PGconn *connect_to_peer(const char *address)
 {
 	char conninfo[PATH_MAX];
@@ -191,19 +202,22 @@ static PGconn *connect_to_peer(const char *address)
 	return PQconnectdb(conninfo);
 }
 
-/* The name of a segment: timeline, upper half of its position, and its number within that. */
+/*
+ * The name of a WAL segment consists of the timeline, the upper half of its position, and its
+ * number within that half.
+ */
 static bool query_primary_timeline(PGconn *conn, struct replica_comparison *c)
 {
-	const PGresult *result =
-		exec_sql(conn,
-		    "SELECT ('x' || left(t, 8))::bit(32)::bigint, "
-		    "('x' || left(s, 8))::bit(32)::bigint * 4294967296 + "
-		    "('x' || right(s, 8))::bit(32)::bigint * "
-		    "pg_size_bytes(current_setting('wal_segment_size')), "
-		    "encode(pg_read_binary_file('pg_wal/' || left(t, 8) || '.history'), 'escape') "
-		    "FROM pg_walfile_name(pg_current_wal_lsn()) t, "
-		    "(SELECT min(right(f, 16) COLLATE \"C\") s FROM pg_ls_dir('pg_wal', false, "
-		    "false) f WHERE f ~ '^[0-9A-F]{24}$') o");
+	const PGresult *result = exec_sql(
+		conn,
+		"SELECT ('x' || left(t, 8))::bit(32)::bigint, "
+		"('x' || left(s, 8))::bit(32)::bigint * 4294967296 + "
+		"('x' || right(s, 8))::bit(32)::bigint * "
+		"pg_size_bytes(current_setting('wal_segment_size')), "
+		"encode(pg_read_binary_file('pg_wal/' || left(t, 8) || '.history'), 'escape') "
+		"FROM pg_walfile_name(pg_current_wal_lsn()) t, "
+		"(SELECT min(right(f, 16) COLLATE \"C\") s FROM pg_ls_dir('pg_wal', false, "
+		"false) f WHERE f ~ '^[0-9A-F]{24}$') o");
 
 	if (!result)
 		return false;
@@ -215,33 +229,37 @@ static bool query_primary_timeline(PGconn *conn, struct replica_comparison *c)
 }
 
 /*
- * A log that ends in the middle of a record makes its server ask for the rest, at a place that the
- * primary may not reach for days. Only what it finds there tells it to give the record up.
+ * If a standby's WAL ends in the middle of a record, it requests the rest from a position that the
+ * primary may not reach for days. It abandons the record only after seeing other data there, so
+ * make the primary switch to a new segment.
  */
 static int skip_partial_wal_record(PGconn *conn, const struct replica_comparison *c)
 {
 	if (!task.starved || !c->probe.at_end || c->probe.local_lsn > c->primary_timeline_start ||
-	    (exec_sql(conn, "SELECT pg_switch_wal()") && exec_sql(conn, "SELECT pg_current_xact_id()")))
+	    (exec_sql(conn, "SELECT pg_switch_wal()") &&
+	     exec_sql(conn, "SELECT pg_current_xact_id()")))
 		return EXIT_SUCCESS;
-	return fail_job(PQerrorMessage(conn), "no new segment of the log on %s", task.directive->peer);
+	return fail_job(PQerrorMessage(conn), "no new segment of the log on %s",
+			task.directive->peer);
 }
 
 static int compare_over_connection(PGconn *conn)
 {
 	const struct pgdata *data = &task.instance->data;
-	const PGresult *result = exec_sql(conn, "SELECT pg_is_in_recovery(), system_identifier, "
-					   "current_setting('server_version_num')::int / 10000, "
-					   "current_setting('holdfast.copy') = 'whole' "
-					   "FROM pg_control_system()");
+	const PGresult *result =
+		exec_sql(conn, "SELECT pg_is_in_recovery(), system_identifier, "
+			       "current_setting('server_version_num')::int / 10000, "
+			       "current_setting('holdfast.copy') = 'whole' "
+			       "FROM pg_control_system()");
 	bool related = result && get_u64_column(result, 1) == pgdata_system_identifier(data);
-	struct replica_comparison c = {.state = related || data->record.state == DATA_COPYING
-						? data->record.state
-						: DATA_FOREIGN,
-			       .empty = pgdata_is_empty(data),
-			       .newly_chosen = task.directive->chosen &&
-					      task.directive->chosen != data->record.chosen,
-			       .timeline = pgdata_newest_timeline(data),
-			       .probe = *task.probe};
+	struct replica_comparison c = {
+		.state = related || data->record.state == DATA_COPYING ? data->record.state
+								       : DATA_FOREIGN,
+		.empty = pgdata_is_empty(data),
+		.newly_chosen =
+			task.directive->chosen && task.directive->chosen != data->record.chosen,
+		.timeline = pgdata_newest_timeline(data),
+		.probe = *task.probe};
 
 	if (result && *PQgetvalue(result, 0, 0) == 't') {
 		if (*PQgetvalue(result, 0, 3) == 't' &&
@@ -251,13 +269,15 @@ static int compare_over_connection(PGconn *conn)
 	}
 	if (!result || !query_primary_timeline(conn, &c))
 		return fail_job(PQerrorMessage(conn), "cannot ask the server on %s",
-			    task.directive->peer);
+				task.directive->peer);
 	if (!related && c.state == DATA_FOREIGN && pgdata_has_user_databases(data))
-		return fail_job("", "its data directory has other databases. Stop their server, and "
+		return fail_job("",
+				"its data directory has other databases. Stop their server, and "
 				"move the directory away");
 	task.result->version = (unsigned int)get_u64_column(result, 2);
 	task.result->action = pg_job_choose_sync_action(&c);
-	return task.result->action == SYNC_STREAM ? skip_partial_wal_record(conn, &c) : EXIT_SUCCESS;
+	return task.result->action == SYNC_STREAM ? skip_partial_wal_record(conn, &c)
+						  : EXIT_SUCCESS;
 }
 
 static int compare_with_peer(void)
@@ -273,7 +293,7 @@ static int compare_with_peer(void)
 		       sizeof task.result->address);
 		status = connected ? compare_over_connection(conn)
 				   : fail_job(PQerrorMessage(conn), "no connection to %s port %u",
-					  task.directive->peer, task.instance->port);
+					      task.directive->peer, task.instance->port);
 		PQfinish(conn);
 		if (connected)
 			break;
@@ -281,7 +301,7 @@ static int compare_with_peer(void)
 	return status;
 }
 
-/* ---- getting it ---- */
+/* ---- resynchronization ---- */
 
 static int exec_pg_program(const char *name, const char *const args[], size_t n)
 {
@@ -292,7 +312,7 @@ static int exec_pg_program(const char *name, const char *const args[], size_t n)
 	if (task.result->version < VERSION_MIN ||
 	    pg_server_find_program(task.result->version, name, path) < 0)
 		return fail_job("", "%s of PostgreSQL %u is not installed, or older than %d", name,
-			    task.result->version, VERSION_MIN);
+				task.result->version, VERSION_MIN);
 	(void)execv(path, (char **)(uintptr_t)argv);
 	return fail_job(strerror(errno), "cannot run %s", name);
 }
@@ -302,9 +322,9 @@ static int run_pg_rewind(void)
 {
 	char source[PATH_MAX], file[PATH_MAX];
 	const char *const args[] = {"--target-pgdata", task.instance->data.path,
-				     "--source-server", source,
-				     "--config-file",	file,
-				     "--progress"};
+				    "--source-server", source,
+				    "--config-file",   file,
+				    "--progress"};
 	PGconn *conn = connect_to_peer(task.result->address);
 
 	if (!exec_sql(conn, "CHECKPOINT"))
@@ -315,14 +335,17 @@ static int run_pg_rewind(void)
 	return exec_pg_program("pg_rewind", args, sizeof args / sizeof *args);
 }
 
-/* pg_basebackup streams under another name: it is no standby that commits could count on. */
+/*
+ * pg_basebackup streams under another application name, so that commits do not count it as the
+ * standby.
+ */
 static int run_pg_basebackup(void)
 {
 	char source[PATH_MAX];
-	const char *const args[] = {"--pgdata",      task.instance->data.path, "--dbname",
-				     source,	      "--checkpoint=fast",   "--progress",
-				     "--no-password", "--no-manifest",	     "--label",
-				     DATA_LABEL};
+	const char *const args[] = {"--pgdata",	     task.instance->data.path, "--dbname",
+				    source,	     "--checkpoint=fast",      "--progress",
+				    "--no-password", "--no-manifest",	       "--label",
+				    DATA_LABEL};
 	int r = pgdata_remove_contents(&task.instance->data);
 
 	if (r < 0)
@@ -332,7 +355,7 @@ static int run_pg_basebackup(void)
 	return exec_pg_program("pg_basebackup", args, sizeof args / sizeof *args);
 }
 
-/* ---- the process ---- */
+/* ---- the child process ---- */
 
 static int run_job_in_child(int, char **)
 {
@@ -360,14 +383,14 @@ static int run_job_in_child(int, char **)
 int pg_job_init(struct pg_job *job)
 {
 	*job = (struct pg_job){.process = {.pidfd = -1, .output = -1, .deadline = HA_TIME_NEVER},
-			    .result = mmap(NULL, sizeof *job->result, PROT_READ | PROT_WRITE,
-					   MAP_SHARED | MAP_ANONYMOUS, -1, 0)};
+			       .result = mmap(NULL, sizeof *job->result, PROT_READ | PROT_WRITE,
+					      MAP_SHARED | MAP_ANONYMOUS, -1, 0)};
 	job->output = (struct proc_output){.data = job->printed, .size = sizeof job->printed - 1};
 	return job->result == MAP_FAILED ? -errno : 0;
 }
 
 void pg_job_start(struct pg_job *job, enum pg_job_kind kind, const struct pg_instance *instance,
-	       const struct postgres_directive *directive, const struct pg_probe *probe)
+		  const struct postgres_directive *directive, const struct pg_probe *probe)
 {
 	char *argv[] = {(char *)POSTGRES_PROGRAM, NULL};
 
@@ -401,9 +424,10 @@ enum pg_job_kind pg_job_poll(struct pg_job *job, bool *ret_ok)
 	if (!*ret_ok && job->output.n)
 		log_warning("%s", job->printed);
 	if (!*ret_ok && !*errmsg)
-		proc_find_failure_reason(
-			job->printed, job->output.n,
-			kind == JOB_BASEBACKUP ? "pg_basebackup: error: " : "pg_rewind: error: ", errmsg);
+		proc_find_failure_reason(job->printed, job->output.n,
+					 kind == JOB_BASEBACKUP ? "pg_basebackup: error: "
+								: "pg_rewind: error: ",
+					 errmsg);
 	if (!*ret_ok && !*errmsg)
 		memcpy(errmsg, job->process.result.text, POSTGRES_TEXT_SIZE);
 	return kind;

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Each turn looks at what is, and takes the next step to what should be. It never waits for the
- * network or the server: that is for jobs.
+ * The supervisor of one PostgreSQL server. Each iteration observes the current state and takes the
+ * next step towards the desired one. It never waits for the network or the server; jobs do that.
  *
  *   no usable data --copy--> standby --promote--> promoting --> primary
  *         ^                  |  ^  ^                               |
- *         +--rewind, copy----+  |  +------ demote: a restart ------+
- *                               +-- it has ended: started again
+ *         +---rewind, copy---+  |  +------ demote (a restart) -----+
+ *                               +-- restarted after it has exited
  */
 #include "postgres/keeper.h"
 
@@ -22,21 +22,23 @@
 #include <sys/wait.h>
 
 #define CLIENTS_MAX  4
-#define FAST_POLL_US     (10 * USEC_PER_MSEC) /* between looks, while somebody waits for a change */
-#define SLOW_POLL_US	     (100 * USEC_PER_MSEC)
-#define FAST_POLL_WINDOW_US     (3 * USEC_PER_SEC)	   /* for so long after a change the next one is expected */
-#define HUNG_SERVER_US    (30 * USEC_PER_SEC)   /* a server that answers nothing for so long hangs */
-#define STREAM_US    (3 * USEC_PER_SEC)	   /* for a standby to begin to stream */
-#define STEADY_US    (300 * USEC_PER_MSEC) /* a stream that is refused is there for a moment, too */
-#define REPORT_AFTER_US	     (5 * USEC_PER_SEC)	   /* what fails for less is no problem yet */
-#define PAUSE_MAX_US (60 * USEC_PER_SEC)
+#define FAST_POLL_US (10 * USEC_PER_MSEC) /* poll interval while a change is expected */
+#define SLOW_POLL_US (100 * USEC_PER_MSEC)
+/* how long after one change the next is expected */
+#define FAST_POLL_WINDOW_US (3 * USEC_PER_SEC)
+/* a server that does not reply for this long is hung */
+#define HUNG_SERVER_US	(30 * USEC_PER_SEC)
+#define STREAM_US	(3 * USEC_PER_SEC)    /* time allowed for a standby to begin streaming */
+#define STEADY_US	(300 * USEC_PER_MSEC) /* even a rejected stream exists for a moment */
+#define REPORT_AFTER_US (5 * USEC_PER_SEC)    /* shorter failures are not reported as a problem */
+#define PAUSE_MAX_US	(60 * USEC_PER_SEC)
 
 enum supervisor_command { COMMAND_NONE, COMMAND_PROMOTE, COMMAND_DEMOTE, COMMAND_STOP };
 enum role { ROLE_STANDBY, ROLE_PROMOTING, ROLE_PRIMARY };
 
-/* Something that is tried again, ever more slowly. */
+/* Backoff state of an action that is being retried. */
 struct retry {
-	ha_time at, since; /* the next try; the first failure, ZERO: none */
+	ha_time at, since; /* the next attempt; the first failure, or ZERO */
 	char errmsg[POSTGRES_TEXT_SIZE];
 };
 
@@ -48,24 +50,24 @@ struct supervisor {
 	struct pg_job job;
 	enum role role;
 	bool exiting;
-	ha_time changed_at; /* when its role, or that of the other copy, last changed */
+	ha_time changed_at; /* when its role, or that of the peer, last changed */
 
 	int listener, clients[CLIENTS_MAX];
-	int daemon_client, command_client; /* among the clients; -1: none */
+	int daemon_client, command_client; /* indexes into `clients`; -1: none */
 	struct postgres_directive directive;
 	struct postgres_report report;
 	bool has_directive, reported, prepared;
 	enum supervisor_command command;
-	bool standalone, force, urgent; /* of the order */
+	bool standalone, force, urgent; /* flags of the command */
 
 	struct retry starts, jobs, files;
-	/* of a standby */
-	char source[INET6_ADDRSTRLEN]; /* that it streams from; "": none */
-	ha_time streamed_at;	       /* when it was last told to stream, or seen to */
-	ha_time no_stream_at;		       /* when it was last seen without a stream */
-	enum sync_action repair;       /* to be done when the server has ended */
-	bool replicas_equal;		       /* as VERDICT_SAME */
-	/* of a primary */
+	/* Standby only. */
+	char source[INET6_ADDRSTRLEN]; /* address that it streams from; "": none */
+	ha_time streamed_at;	       /* when it was last told to stream, or seen streaming */
+	ha_time no_stream_at;	       /* when it was last seen without a stream */
+	enum sync_action repair;       /* to be done once the server has exited */
+	bool replicas_equal;	       /* the last comparison yielded SYNC_EQUAL */
+	/* Primary only. */
 	struct primary_state primary;
 	bool has_role;
 };
@@ -96,7 +98,7 @@ static bool is_failure_persistent(const struct retry *retry)
 	return retry->errmsg[0] && ha_time_since(clock_boottime(), retry->since) >= REPORT_AFTER_US;
 }
 
-/* True if `r` is no error. */
+/* Returns true if `r` is not an error. Otherwise records the failure and schedules a retry. */
 static bool check_write_result(struct supervisor *k, int r, const char *target)
 {
 	char errmsg[POSTGRES_TEXT_SIZE];
@@ -111,13 +113,15 @@ static bool check_write_result(struct supervisor *k, int r, const char *target)
 static bool save_data_state(struct supervisor *k, enum pgdata_state state)
 {
 	return (k->data->record.state == state && k->data->record.peer == k->data->peer) ||
-	       check_write_result(k, pgdata_save_state(k->data, state), "a note beside its data directory");
+	       check_write_result(k, pgdata_save_state(k->data, state),
+				  "a note beside its data directory");
 }
 
 static void reply_to_command(struct supervisor *k, const char *failed)
 {
 	if (k->command_client >= 0)
-		(void)postgres_send_message(k->clients[k->command_client], json_pack("{s:s}", "failed", failed));
+		(void)postgres_send_message(k->clients[k->command_client],
+					    json_pack("{s:s}", "failed", failed));
 	k->command_client = -1;
 	k->command = COMMAND_NONE;
 }
@@ -140,41 +144,49 @@ static void start_job_if_idle(struct supervisor *k, enum pg_job_kind kind)
 		pg_job_start(&k->job, kind, k->instance, &k->directive, &k->prober.last);
 }
 
-/* A standby has its commits wait, too: whoever promotes it, it acknowledges nothing alone. */
+/*
+ * A standby is also configured for synchronous commit, so that it acknowledges nothing alone even
+ * if it is promoted outside Holdfast.
+ */
 static bool write_server_config(struct supervisor *k)
 {
 	const struct server_settings settings = {.sync_commit = k->role != ROLE_PRIMARY ||
-							  k->primary.sync_commit,
+								k->primary.sync_commit,
 						 .source = k->source[0] ? k->source : NULL};
 
-	if (!check_write_result(k, pg_server_write_config(&k->server, k->instance, &k->directive, &settings),
-			"to the run directory"))
+	if (!check_write_result(
+		    k, pg_server_write_config(&k->server, k->instance, &k->directive, &settings),
+		    "to the run directory"))
 		return false;
 	if ((!k->prepared || pg_server_hba_was_edited(&k->server)) && retry_is_due(&k->files))
-		k->prepared = check_write_result(k, pg_server_adjust_admin_files(&k->server, k->instance, &k->directive),
-					 "pg_hba.conf, start.conf or postgresql.auto.conf");
+		k->prepared = check_write_result(
+			k, pg_server_adjust_admin_files(&k->server, k->instance, &k->directive),
+			"pg_hba.conf, start.conf or postgresql.auto.conf");
 	return true;
 }
 
-/* False while a server runs there that somebody else has started. */
+/* Returns false while a server that was started outside Holdfast is running on these data. */
 static bool ensure_no_unmanaged_server(struct supervisor *k)
 {
 	char sockets[PATH_MAX];
 
 	if (pg_server_find_postmaster(k->instance, sockets))
 		start_job_if_idle(k, JOB_STOP_UNMANAGED);
-	return k->job.kind != JOB_STOP_UNMANAGED && !pg_server_find_postmaster(k->instance, sockets);
+	return k->job.kind != JOB_STOP_UNMANAGED &&
+	       !pg_server_find_postmaster(k->instance, sockets);
 }
 
 static void start_server_if_due(struct supervisor *k)
 {
-	if (is_server_running(k) || !retry_is_due(&k->starts) || !retry_is_due(&k->files) || !ensure_no_unmanaged_server(k))
+	if (is_server_running(k) || !retry_is_due(&k->starts) || !retry_is_due(&k->files) ||
+	    !ensure_no_unmanaged_server(k))
 		return;
-	pgdata_load_state(k->data); /* a person may have replaced them meanwhile */
+	pgdata_load_state(k->data); /* an administrator may have replaced the data */
 	if (k->data->record.state < DATA_REWOUND ||
-	    !check_write_result(k, pgdata_create_standby_signal(k->data), "to its data directory") ||
+	    !check_write_result(k, pgdata_create_standby_signal(k->data),
+				"to its data directory") ||
 	    !check_write_result(k, pg_server_ensure_certificate(&k->server, k->instance),
-			"a certificate with openssl") ||
+				"a certificate with openssl") ||
 	    !write_server_config(k))
 		return;
 	prober_reset(&k->prober);
@@ -203,10 +215,12 @@ static void on_server_exit(struct supervisor *k)
 	k->source[0] = '\0';
 	k->replicas_equal = false;
 	if (k->role != ROLE_STANDBY)
-		(void)check_write_result(k, pgdata_create_standby_signal(k->data), "to its data directory");
-	k->exiting |= k->role == ROLE_PRIMARY && k->command != COMMAND_DEMOTE; /* so the agent knows */
-	(void)snprintf(errmsg, sizeof errmsg, "PostgreSQL has ended. Why: journalctl -t holdfast-%s",
-		       k->instance->name);
+		(void)check_write_result(k, pgdata_create_standby_signal(k->data),
+					 "to its data directory");
+	/* this is how holdfastd notices */
+	k->exiting |= k->role == ROLE_PRIMARY && k->command != COMMAND_DEMOTE;
+	(void)snprintf(errmsg, sizeof errmsg,
+		       "PostgreSQL has ended. Why: journalctl -t holdfast-%s", k->instance->name);
 	if (k->command == COMMAND_PROMOTE && (!requested || k->role == ROLE_PROMOTING))
 		reply_to_command(k, errmsg);
 	k->role = ROLE_STANDBY;
@@ -214,7 +228,7 @@ static void on_server_exit(struct supervisor *k)
 		return;
 	schedule_retry(&k->starts, errmsg);
 	if (k->data->record.state == DATA_REWOUND && !answered)
-		(void)save_data_state(k, DATA_COPYING); /* a new copy is what remains */
+		(void)save_data_state(k, DATA_COPYING); /* fall back to a base backup */
 }
 
 static void poll_server(struct supervisor *k)
@@ -226,23 +240,25 @@ static void poll_server(struct supervisor *k)
 		on_server_exit(k);
 	if (!is_server_running(k) || k->server.signal)
 		return;
-	/* the server would confirm what it writes to files that were deleted */
+	/* The server would acknowledge writes to files that have been deleted. */
 	if (pgdata_is_replaced(k->data)) {
 		log_err("its data were removed or replaced while PostgreSQL ran, which is stopped");
 		pgdata_load_state(k->data);
 		pg_server_stop(&k->server, true);
 		return;
 	}
-	prober_advance(&k->prober, k->instance, k->directive.peer, poll_fast ? FAST_POLL_US : SLOW_POLL_US);
+	prober_advance(&k->prober, k->instance, k->directive.peer,
+		       poll_fast ? FAST_POLL_US : SLOW_POLL_US);
 	if (k->prober.last.sent_at.us && ha_time_since(now, k->changed_at) >= REPORT_AFTER_US)
 		k->starts = (struct retry){0};
-	if (k->prober.last.sent_at.us && ha_time_since(now, k->prober.pending_since) >= HUNG_SERVER_US) {
+	if (k->prober.last.sent_at.us &&
+	    ha_time_since(now, k->prober.pending_since) >= HUNG_SERVER_US) {
 		log_err("PostgreSQL has not answered for 30 s, and is stopped");
 		pg_server_stop(&k->server, true);
 	}
 }
 
-/* ---- a standby (rules U23 to U25) ---- */
+/* ---- standby (U23 to U25) ---- */
 
 static void set_stream_source(struct supervisor *k, const char *address)
 {
@@ -250,7 +266,7 @@ static void set_stream_source(struct supervisor *k, const char *address)
 	k->streamed_at = clock_boottime();
 }
 
-/* Rule U25: only a copy that nobody counts on is overwritten. */
+/* A replica may be overwritten only if the cluster does not rely on it (U25). */
 static bool may_overwrite_replica(const struct supervisor *k)
 {
 	return k->directive.follow && k->directive.chosen == k->job.result->chosen &&
@@ -278,21 +294,24 @@ static void start_resync(struct supervisor *k)
 	char kept[PATH_MAX];
 
 	pg_server_stop(&k->server, false);
-	if (may_overwrite_replica(k) && (is_server_running(k) || !ensure_no_unmanaged_server(k) || !retry_is_due(&k->jobs)))
+	if (may_overwrite_replica(k) &&
+	    (is_server_running(k) || !ensure_no_unmanaged_server(k) || !retry_is_due(&k->jobs)))
 		return;
 	k->repair = SYNC_UNDECIDED;
 	pgdata_load_state(k->data);
 	if (!may_overwrite_replica(k) || k->data->record.state != state)
 		return;
 	if (action == SYNC_RENAME_AND_BASEBACKUP) {
-		if (!check_write_result(k, pgdata_rename_aside(k->data, kept), "beside its data directory")) {
+		if (!check_write_result(k, pgdata_rename_aside(k->data, kept),
+					"beside its data directory")) {
 			schedule_retry(&k->jobs, k->files.errmsg);
 			return;
 		}
 		log_warning("the former data are kept in %s", kept);
 	}
 	k->data->record.chosen = k->directive.chosen;
-	if (!check_write_result(k, pgdata_save_state(k->data, DATA_COPYING), "a note beside its data directory"))
+	if (!check_write_result(k, pgdata_save_state(k->data, DATA_COPYING),
+				"a note beside its data directory"))
 		return;
 	log_notice("%s from %s", action == SYNC_REWIND ? "pg_rewind" : "a new copy",
 		   k->directive.peer);
@@ -303,12 +322,16 @@ static void start_resync(struct supervisor *k)
 static void on_resync_done(struct supervisor *k, enum pg_job_kind kind)
 {
 	if (check_write_result(k, pgdata_create_standby_signal(k->data), "to its data directory") &&
-	    save_data_state(k, kind == JOB_REWIND ? DATA_REWOUND : DATA_COPIED) && k->directive.follow)
+	    save_data_state(k, kind == JOB_REWIND ? DATA_REWOUND : DATA_COPIED) &&
+	    k->directive.follow)
 		set_stream_source(k, k->job.result->address);
 	k->starts = (struct retry){0};
 }
 
-/* A copy is compared anew before it streams again: the primary may have other data by then. */
+/*
+ * When the stream ends, the replicas are compared again before it resumes, because the primary may
+ * have other data by then.
+ */
 static void check_wal_stream(struct supervisor *k)
 {
 	const struct pg_probe *probe = &k->prober.last;
@@ -324,7 +347,8 @@ static void check_wal_stream(struct supervisor *k)
 	if (!k->directive.follow)
 		k->source[0] = '\0';
 	if (!k->source[0] || !probe->at_end || probe->peer_lsn ||
-	    ha_time_since(probe->sent_at, k->streamed_at) < (k->jobs.since.us ? STREAM_US : SLOW_POLL_US))
+	    ha_time_since(probe->sent_at, k->streamed_at) <
+		    (k->jobs.since.us ? STREAM_US : SLOW_POLL_US))
 		return;
 	k->source[0] = '\0';
 	k->job.starved = ha_time_since(probe->sent_at, k->streamed_at) >= STREAM_US;
@@ -352,7 +376,8 @@ static void advance_standby(struct supervisor *k)
 	}
 	if (k->data->record.state >= DATA_REWOUND)
 		start_server_if_due(k);
-	if (probe->sent_at.us && !is_data_consistent(k)) /* it takes connections, so it is consistent */
+	/* it accepts connections, so it is consistent */
+	if (probe->sent_at.us && !is_data_consistent(k))
 		(void)save_data_state(k, DATA_CONSISTENT);
 	check_wal_stream(k);
 	k->replicas_equal &= k->directive.newest_unknown;
@@ -365,9 +390,9 @@ static void advance_standby(struct supervisor *k)
 	start_job_if_idle(k, JOB_COMPARE);
 }
 
-/* ---- a primary (rules U21, U22) ---- */
+/* ---- primary (U21, U22) ---- */
 
-/* By a person's word these data are the database from now on. */
+/* With the administrator's confirmation (`force`), data of unknown origin become the database. */
 static void adopt_foreign_data(struct supervisor *k)
 {
 	if (k->data->record.state != DATA_FOREIGN || !k->force || !pgdata_major_version(k->data))
@@ -387,7 +412,7 @@ static void advance_promotion(struct supervisor *k)
 	}
 	start_server_if_due(k);
 	if (!probe->sent_at.us) {
-		if (k->prober.refusal[0]) /* rule U23a */
+		if (k->prober.refusal[0]) /* it is ready but rejects connections (U23a) */
 			reply_to_command(k, k->prober.refusal);
 		return;
 	}
@@ -425,12 +450,13 @@ static void advance_primary(struct supervisor *k)
 		pg_job_cancel(&k->job);
 	if (p->sync_commit != waited)
 		k->changed_at = clock_boottime();
-	if (probe->sync_commit != p->sync_commit && ha_time_since(clock_boottime(), k->changed_at) >= REPORT_AFTER_US) {
-		k->prepared = false; /* ALTER SYSTEM */
+	if (probe->sync_commit != p->sync_commit &&
+	    ha_time_since(clock_boottime(), k->changed_at) >= REPORT_AFTER_US) {
+		k->prepared = false; /* ALTER SYSTEM may have overridden our setting */
 		k->changed_at = clock_boottime();
 	}
-	if (check_write_result(k, pgdata_create_standby_signal(k->data), "to its data directory") && p->in_sync &&
-	    p->standby_on_timeline)
+	if (check_write_result(k, pgdata_create_standby_signal(k->data), "to its data directory") &&
+	    p->in_sync && p->standby_on_timeline)
 		(void)save_data_state(k, DATA_CONSISTENT);
 	if (!k->has_role)
 		start_job_if_idle(k, JOB_CREATE_ROLE);
@@ -438,7 +464,7 @@ static void advance_primary(struct supervisor *k)
 		start_job_if_idle(k, JOB_CONFIRM_SYNC);
 }
 
-/* ---- a turn ---- */
+/* ---- one iteration ---- */
 
 static void on_job_ended(struct supervisor *k, enum pg_job_kind kind, bool ok)
 {
@@ -459,7 +485,7 @@ static void on_job_ended(struct supervisor *k, enum pg_job_kind kind, bool ok)
 	k->has_role |= kind == JOB_CREATE_ROLE;
 }
 
-/* While it shuts down a primary says of its standby what it said before, which stays true. */
+/* During shutdown, a primary keeps reporting the last state of its standby, which remains true. */
 static void advance_demote_or_stop(struct supervisor *k)
 {
 	bool stays = k->command == COMMAND_DEMOTE && k->role == ROLE_STANDBY;
@@ -491,7 +517,7 @@ static void advance_state_machine(struct supervisor *k)
 		advance_primary(k);
 	else if (k->command == COMMAND_PROMOTE)
 		advance_promotion(k);
-	else if (k->role == ROLE_PROMOTING) /* and nobody wants that any more */
+	else if (k->role == ROLE_PROMOTING) /* the promotion was cancelled */
 		pg_server_stop(&k->server, true);
 	else
 		advance_standby(k);
@@ -499,7 +525,7 @@ static void advance_state_machine(struct supervisor *k)
 		(void)write_server_config(k);
 }
 
-/* ---- what the agent is told ---- */
+/* ---- reports to holdfastd ---- */
 
 static uint8_t get_replica_state(const struct supervisor *k)
 {
@@ -507,7 +533,8 @@ static uint8_t get_replica_state(const struct supervisor *k)
 		return pgdata_major_version(k->data) ? REPLICA_OUTDATED : REPLICA_NONE;
 	if (!is_data_consistent(k))
 		return REPLICA_PARTIAL;
-	return is_failure_persistent(&k->starts) && !k->prober.last.sent_at.us ? REPLICA_FAILED : REPLICA_CONSISTENT;
+	return is_failure_persistent(&k->starts) && !k->prober.last.sent_at.us ? REPLICA_FAILED
+									       : REPLICA_CONSISTENT;
 }
 
 static const char *get_problem_text(const struct supervisor *k)
@@ -516,15 +543,16 @@ static const char *get_problem_text(const struct supervisor *k)
 	const struct pg_probe *probe = &k->prober.last;
 
 	for (size_t i = 0; i < sizeof retries / sizeof(struct retry *); i++)
-		if (is_failure_persistent(retries[i]) && !(retries[i] == &k->starts && probe->sent_at.us))
+		if (is_failure_persistent(retries[i]) &&
+		    !(retries[i] == &k->starts && probe->sent_at.us))
 			return retries[i]->errmsg;
 	if (k->prober.refusal[0])
 		return k->prober.refusal;
 	if (probe->sent_at.us && !probe->durable)
 		return "commits would not wait for a standby. Set synchronous_commit = on";
 	return probe->paused ? "it does not replay the log. Is max_connections or the like lower "
-			      "than on the primary?"
-			    : "";
+			       "than on the primary?"
+			     : "";
 }
 
 static void send_report_if_changed(struct supervisor *k)
@@ -541,7 +569,7 @@ static void send_report_if_changed(struct supervisor *k)
 							: k->replicas_equal && !k->command,
 				    .frozen = promoted && primary_is_frozen(&k->primary),
 				    .ahead = ahead,
-				    .behind_bytes = !probe->peer_lsn    ? -1
+				    .behind_bytes = !probe->peer_lsn ? -1
 						    : first > second ? (int64_t)(first - second)
 								     : 0};
 	bool changed = r.promoted != last->promoted || r.in_sync != last->in_sync ||
@@ -552,17 +580,22 @@ static void send_report_if_changed(struct supervisor *k)
 	memcpy(r.peer, k->directive.peer, sizeof r.peer);
 	for (const char *at = get_problem_text(k), *start = at; *at; at++)
 		r.problem[at - start] = (char)(*at & 0x80 ? '?' : *at);
-	if (k->reported && !changed && r.replica_state == last->replica_state && r.percent == last->percent &&
-	    r.behind_bytes == last->behind_bytes && strcmp(r.problem, last->problem) == 0)
+	if (k->reported && !changed && r.replica_state == last->replica_state &&
+	    r.percent == last->percent && r.behind_bytes == last->behind_bytes &&
+	    strcmp(r.problem, last->problem) == 0)
 		return;
 	k->report = r;
-	k->reported = k->daemon_client >= 0 &&
-		      postgres_send_message(k->clients[k->daemon_client], postgres_report_to_json(&r)) >= 0;
+	k->reported =
+		k->daemon_client >= 0 && postgres_send_message(k->clients[k->daemon_client],
+							       postgres_report_to_json(&r)) >= 0;
 }
 
-/* ---- what it is told ---- */
+/* ---- directives and commands ---- */
 
-/* Rule U4: the note says that it may be ahead before it is. */
+/*
+ * Stores a new directive from holdfastd, and resets the state that depends on the fields that have
+ * changed.
+ */
 static void apply_directive(struct supervisor *k, const struct postgres_directive *directive)
 {
 	const struct postgres_directive last = k->directive;
@@ -572,10 +605,13 @@ static void apply_directive(struct supervisor *k, const struct postgres_directiv
 	k->directive = *directive;
 	k->has_directive = true;
 	if (secret_changed &&
-	    check_write_result(k, pg_server_write_passfile(k->instance, directive), "to the run directory"))
+	    check_write_result(k, pg_server_write_passfile(k->instance, directive),
+			       "to the run directory"))
 		k->has_role = false;
-	if (memcmp(last.peer_addresses, directive->peer_addresses, sizeof last.peer_addresses) != 0 ||
-	    memcmp(last.local_addresses, directive->local_addresses, sizeof last.local_addresses) != 0)
+	if (memcmp(last.peer_addresses, directive->peer_addresses, sizeof last.peer_addresses) !=
+		    0 ||
+	    memcmp(last.local_addresses, directive->local_addresses, sizeof last.local_addresses) !=
+		    0)
 		k->prepared = false;
 	if (peer_changed || (directive->chosen && directive->chosen != last.chosen))
 		k->source[0] = '\0';
@@ -591,7 +627,11 @@ static void apply_directive(struct supervisor *k, const struct postgres_directiv
 	}
 }
 
-/* Rule U4: the clearance is for the state that was reported last, and the note comes first. */
+/*
+ * Lets commits complete without the standby, if the cluster has allowed that for the state that we
+ * last reported. DATA_AHEAD is written to disk first, so that even after a crash this replica is
+ * known to have commits that the standby may lack (U4).
+ */
 static void allow_async_commits(struct supervisor *k)
 {
 	if (k->role == ROLE_PRIMARY && !k->server.signal && k->directive.allow_async &&
@@ -609,9 +649,9 @@ static void accept_command(struct supervisor *k, int client, const json_t *json)
 
 	reply_to_command(k, "another order has taken its place");
 	k->command_client = client;
-	k->command = strcmp(name, "promote") == 0	 ? COMMAND_PROMOTE
-		   : strcmp(name, "demote") == 0 ? COMMAND_DEMOTE
-						 : COMMAND_STOP;
+	k->command = strcmp(name, "promote") == 0  ? COMMAND_PROMOTE
+		     : strcmp(name, "demote") == 0 ? COMMAND_DEMOTE
+						   : COMMAND_STOP;
 	k->standalone = json_is_true(json_object_get(json, "alone"));
 	k->force = json_is_true(json_object_get(json, "force"));
 	k->urgent = json_is_true(json_object_get(json, "urgent"));
@@ -630,7 +670,10 @@ static void accept_command(struct supervisor *k, int client, const json_t *json)
 	k->starts.at = HA_TIME_ZERO;
 }
 
-/* Without an agent it goes on as it is, and begins nothing that needs a clearance. */
+/*
+ * Without holdfastd the supervisor continues in its current state, but begins nothing that needs a
+ * directive.
+ */
 static void drop_client(struct supervisor *k, int client)
 {
 	(void)close(TAKE_FD(k->clients[client]));
@@ -667,7 +710,8 @@ static void read_client_messages(struct supervisor *k, int client)
 
 static void wait_and_serve_clients(struct supervisor *k)
 {
-	bool busy = k->command || k->repair || ha_time_since(clock_boottime(), k->changed_at) < FAST_POLL_WINDOW_US;
+	bool busy = k->command || k->repair ||
+		    ha_time_since(clock_boottime(), k->changed_at) < FAST_POLL_WINDOW_US;
 	struct pollfd fds[CLIENTS_MAX + 5] = {
 		[CLIENTS_MAX] = {.fd = k->listener, .events = POLLIN},
 		{.fd = is_server_running(k) ? k->server.process.pidfd : -1, .events = POLLIN},
@@ -692,13 +736,13 @@ static void wait_and_serve_clients(struct supervisor *k)
 int pg_supervisor_main(struct pg_instance *instance, int listener)
 {
 	struct supervisor k = {.instance = instance,
-			   .data = &instance->data,
-			   .listener = listener,
-			   .clients = {-1, -1, -1, -1},
-			   .daemon_client = -1,
-			   .command_client = -1,
-			   /* no clearance for a former keeper fits */
-			   .report.change = (uint32_t)(clock_boottime().us / USEC_PER_MSEC)};
+			       .data = &instance->data,
+			       .listener = listener,
+			       .clients = {-1, -1, -1, -1},
+			       .daemon_client = -1,
+			       .command_client = -1,
+			       /* so that no directive for a previous supervisor matches */
+			       .report.change = (uint32_t)(clock_boottime().us / USEC_PER_MSEC)};
 
 	if (pg_job_init(&k.job) < 0 || prctl(PR_SET_CHILD_SUBREAPER, 1) < 0)
 		return EXIT_FAILURE;

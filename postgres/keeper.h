@@ -3,15 +3,20 @@
 #define HF_POSTGRES_KEEPER_H
 
 /*
- * The process that runs the server of one copy, as its user. At its socket the agent gives leaves
- * and takes reports (include/postgres.h); `holdfast-postgres` gives one order, {"order": "promote",
- * "demote" or "stop", and the flags "alone", "force", "urgent"}, and is answered {"failed": why or
- * ""}.
+ * The supervisor runs the server of one replica, as the server's user.
+ *
+ * On its socket, holdfastd sends directives and receives reports (include/postgres.h).
+ * `holdfast-postgres` sends one command, {"order": "promote", "demote" or "stop"} with the flags
+ * "alone", "force" and "urgent". The reply is {"failed": REASON}, where the reason is "" on
+ * success.
  */
 
 #include "postgres/server.h"
 
-/* Returns its exit status when it was told to stop, or has lost a promoted server. */
+/*
+ * Runs the supervisor. Returns its exit status after a stop command, or after a promoted server has
+ * exited.
+ */
 int pg_supervisor_main(struct pg_instance *instance, int listener);
 
 #endif

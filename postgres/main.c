@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * holdfast-postgres start|promote|demote|stop KEY=VALUE...: what a resource of type postgres does
- * (resource/postgres.c). The start leaves a keeper behind; the others tell him.
+ * holdfast-postgres start|promote|demote|stop KEY=VALUE...
+ *
+ * Executes the operations of a resource of type postgres (resource/postgres.c). `start` spawns the
+ * supervisor; the other actions send it a command.
  */
 #include "include/disk.h"
 #include "postgres/keeper.h"
@@ -19,7 +21,7 @@
 #include <sys/stat.h>
 #include <sysexits.h>
 
-/* NULL: it is not given. */
+/* Returns the value of KEY=VALUE, or NULL if the key is absent. */
 static const char *get_argument(char **argv, const char *key)
 {
 	size_t n = strlen(key);
@@ -32,18 +34,20 @@ static const char *get_argument(char **argv, const char *key)
 
 static int report_failure(const char *message, const char *reason)
 {
-	(void)fprintf(stderr, DISK_REASON "%s%s%s\n", message, reason ? ": " : "", reason ? reason : "");
+	(void)fprintf(stderr, DISK_REASON "%s%s%s\n", message, reason ? ": " : "",
+		      reason ? reason : "");
 	return DISK_FAILED;
 }
 
-/* The outer folder is root's, so that the server's user can replace neither of the two. */
-static int create_runtime_directory(struct pg_instance *instance, const char *run_directory, const struct passwd *user)
+/* The outer directory belongs to root, so that the server's user can replace neither directory. */
+static int create_runtime_directory(struct pg_instance *instance, const char *run_directory,
+				    const struct passwd *user)
 {
 	char outer[PATH_MAX];
 
 	(void)snprintf(outer, sizeof outer, "%s/" POSTGRES_DIRECTORY, run_directory);
-	(void)snprintf(instance->runtime_dir, sizeof instance->runtime_dir, "%s/" POSTGRES_DIRECTORY "/%s", run_directory,
-		       instance->name);
+	(void)snprintf(instance->runtime_dir, sizeof instance->runtime_dir,
+		       "%s/" POSTGRES_DIRECTORY "/%s", run_directory, instance->name);
 	if ((mkdir(outer, 0711) < 0 && errno != EEXIST) || chmod(outer, 0711) < 0 ||
 	    (mkdir(instance->runtime_dir, 0700) < 0 && errno != EEXIST) ||
 	    chown(instance->runtime_dir, user->pw_uid, user->pw_gid) < 0)
@@ -51,7 +55,10 @@ static int create_runtime_directory(struct pg_instance *instance, const char *ru
 	return 0;
 }
 
-/* The kernel is to kill a client's process before the keeper, whose end is the server's. */
+/*
+ * The OOM killer should prefer a client's backend to the supervisor, whose death also ends the
+ * server.
+ */
 static void lower_oom_score(void)
 {
 	_cleanup_close_ int fd = open("/proc/self/oom_score_adj", O_WRONLY | O_CLOEXEC);
@@ -63,10 +70,10 @@ static void lower_oom_score(void)
 static int spawn_supervisor(char **argv, const char *run_directory, const char *name)
 {
 	struct pg_instance instance = {.name = name,
-			      .node = get_argument(argv, "node"),
-			      .user = get_argument(argv, "user"),
-			      .config_file = get_argument(argv, "config_file"),
-			      .data.path = get_argument(argv, "data_directory")};
+				       .node = get_argument(argv, "node"),
+				       .user = get_argument(argv, "user"),
+				       .config_file = get_argument(argv, "config_file"),
+				       .data.path = get_argument(argv, "data_directory")};
 	const char *port = get_argument(argv, "port"), *id = get_argument(argv, "id");
 	const struct passwd *user = instance.user ? getpwnam(instance.user) : NULL;
 	int r, listener;
@@ -76,7 +83,7 @@ static int spawn_supervisor(char **argv, const char *run_directory, const char *
 		return EX_USAGE;
 	if (!user)
 		return report_failure("its user is not known here. To install PostgreSQL",
-			    "apt install postgresql");
+				      "apt install postgresql");
 	instance.port = (uint16_t)strtoul(port, NULL, 10);
 	instance.data.id = (uint32_t)strtoul(id, NULL, 10);
 	r = create_runtime_directory(&instance, run_directory, user);
@@ -89,15 +96,18 @@ static int spawn_supervisor(char **argv, const char *run_directory, const char *
 		return report_failure("its user cannot get to the run directory", strerror(errno));
 	pid = fork();
 	if (pid != 0)
-		return pid < 0 ? report_failure("cannot create a process", strerror(errno)) : EXIT_SUCCESS;
+		return pid < 0 ? report_failure("cannot create a process", strerror(errno))
+			       : EXIT_SUCCESS;
 	(void)setsid();
 	(void)prctl(PR_SET_NAME, "holdfast-keeper");
 	(void)signal(SIGPIPE, SIG_IGN);
-	(void)dup2(STDOUT_FILENO, STDERR_FILENO); /* the journal, for the server too */
+	(void)dup2(STDOUT_FILENO, STDERR_FILENO); /* the journal; the server inherits it */
 	return pg_supervisor_main(&instance, listener);
 }
 
-/* Gives the keeper an order and waits for the answer: the agent ends us when the time is over. */
+/*
+ * Waits for the reply without a timeout: holdfastd kills this process when the operation times out.
+ */
 static int send_supervisor_command(char **argv, const char *run_directory, const char *name)
 {
 	_cleanup_close_ int fd = postgres_connect_supervisor(run_directory, name);
@@ -107,15 +117,15 @@ static int send_supervisor_command(char **argv, const char *run_directory, const
 	int r = fd;
 
 	if (r >= 0)
-		r = postgres_send_message(fd,
-				  json_pack("{s:s, s:b, s:b, s:b}", "order", argv[0], "alone",
-					    !!get_argument(argv, "alone"), "force", !!get_argument(argv, "force"),
-					    "urgent", !!get_argument(argv, "urgent")));
+		r = postgres_send_message(fd, json_pack("{s:s, s:b, s:b, s:b}", "order", argv[0],
+							"alone", !!get_argument(argv, "alone"),
+							"force", !!get_argument(argv, "force"),
+							"urgent", !!get_argument(argv, "urgent")));
 	if (r >= 0)
 		r = poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, -1) < 0
 			    ? -errno
 			    : postgres_receive_message(fd, &reply);
-	if (r < 0) /* what is left after a stop is ended with its cgroup */
+	if (r < 0) /* after a stop, remaining processes are killed with the cgroup */
 		return stop ? EXIT_SUCCESS : report_failure("PostgreSQL does not run", NULL);
 	failed = json_string_value(json_object_get(reply, "failed"));
 	r = failed && !*failed ? EXIT_SUCCESS : report_failure(failed ? failed : "no answer", NULL);
@@ -126,14 +136,16 @@ static int send_supervisor_command(char **argv, const char *run_directory, const
 int main(int argc, char **argv)
 {
 	static const char *const commands[] = {"promote", "demote", "stop"};
-	const char *run_directory = get_argument(argv, "run_directory"), *name = get_argument(argv, "name");
+	const char *run_directory = get_argument(argv, "run_directory"),
+		   *name = get_argument(argv, "name");
 
 	log_set_name(POSTGRES_PROGRAM);
 	if (file_ensure_stdio_open() < 0)
 		return EX_OSERR;
 	if (argc > 1 && run_directory && name && strcmp(argv[1], "start") == 0)
 		return spawn_supervisor(argv + 1, run_directory, name);
-	for (size_t i = 0; argc > 1 && run_directory && name && i < sizeof commands / sizeof *commands; i++)
+	for (size_t i = 0;
+	     argc > 1 && run_directory && name && i < sizeof commands / sizeof *commands; i++)
 		if (strcmp(argv[1], commands[i]) == 0)
 			return send_supervisor_command(argv + 1, run_directory, name);
 	(void)fputs(POSTGRES_PROGRAM " is a part of holdfastd(8), which starts it\n", stderr);

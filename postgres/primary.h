@@ -3,53 +3,63 @@
 #define HF_POSTGRES_PRIMARY_H
 
 /*
- * When the commits of a primary wait for its standby, and what it may say of that one (rules U21,
- * U22). Pure.
+ * Pure state machine that decides when the commits of a primary wait for its standby, and when the
+ * standby may be reported as in sync (U21, U22).
  *
- *               standby lost             clearance of the cluster
- *   in sync ------------------> frozen ------------------------> alone
- *      ^                          | it is back                   |   ^
- *      |                          v                   it is near v   | lost again
- *      +------ it has all ---- catching up <---- proven ---- commits wait
+ *             standby lost            the cluster allows it
+ *   in sync ----------------> frozen -----------------------> asynchronous
+ *      ^                        |                               |     ^
+ *      |           standby back |               standby is near |     | lost again
+ *      |                        v                               v     |
+ *      +--- has everything -- catching up <-- confirmed -- commits wait
  */
 
 #include "util/time.h"
 
-/* What the server has answered to one question. Positions are in its log, in bytes. */
+/* The result of one probe of the server. Positions are WAL offsets in bytes. */
 struct primary_input {
 	ha_time probed_at;
-	uint64_t local_lsn;	 /* on its disk */
-	uint64_t standby_lsn; /* on that of the standby; 0: none streams */
-	bool sync_configured;	 /* its settings make commits wait */
-	bool peer_is_member;	 /* the standby's node is a member */
+	uint64_t local_lsn;   /* flushed by the primary */
+	uint64_t standby_lsn; /* flushed by the standby; 0: no standby is streaming */
+	bool sync_configured; /* the server's settings make commits wait */
+	bool peer_is_member;  /* the standby's node is a cluster member */
 	uint64_t timeout_us;
 };
 
 struct primary_state {
-	bool sync_commit;    /* commits are to wait for the standby */
-	bool in_sync;  /* which has all that was acknowledged */
-	bool async_allowed;  /* the cluster knows that the standby may lack some of it */
-	bool standby_on_timeline; /* it has the beginning of this timeline */
-	bool standby_healthy;     /* it takes what is written */
+	bool sync_commit;	  /* commits should wait for the standby */
+	bool in_sync;		  /* the standby has every acknowledged commit */
+	bool async_allowed;	  /* the cluster knows that the standby may lack commits */
+	bool standby_on_timeline; /* the standby has the beginning of this timeline */
+	bool standby_healthy;	  /* the standby is receiving new WAL */
 	/* private */
-	ha_time sync_confirmed_at; /* since then no commit goes without it; NEVER: not known */
+	/* since when every commit waits for the standby; NEVER: unknown */
+	ha_time sync_confirmed_at;
 	ha_time probed_at, progress_at, grace_until;
 	uint64_t local_lsn, standby_lsn, catch_up_lsn;
 };
 
-/* A standby, whose commits have always had to wait, was promoted. `with`: the other copy has all
- * that was acknowledged, and is expected to follow in a moment. */
+/*
+ * Initializes the state after the promotion of a standby, whose commits have always been
+ * synchronous. `peer_in_sync`: the peer has every acknowledged commit, and is expected to follow
+ * shortly.
+ */
 void primary_init(struct primary_state *p, bool peer_in_sync, ha_time now);
-/* After each answer, and when anything else has changed. */
+/* Call this after each probe, and whenever another input has changed. */
 void primary_update_sync_state(struct primary_state *p, const struct primary_input *facts);
-/* The standby is another one now. */
+/* Call this when another node has become the standby. */
 void primary_reset_standby(struct primary_state *p);
-/* Whether the cluster's clearance to go on alone counts: it is void while the standby is in
- * sync. */
+/*
+ * Whether the cluster's permission to commit without the standby applies. It is void while the
+ * standby is in sync.
+ */
 bool primary_may_go_async(const struct primary_state *p);
 void primary_switch_to_async(struct primary_state *p);
 
-/* Commits are told to wait, and all processes of the server have yet to be seen to know that. */
+/*
+ * Whether synchronous commit is configured, but not yet confirmed to be in effect in all server
+ * processes.
+ */
 bool primary_needs_sync_confirmation(const struct primary_state *p);
 void primary_set_sync_confirmed(struct primary_state *p, ha_time now);
 bool primary_is_frozen(const struct primary_state *p);

@@ -7,11 +7,17 @@
 
 #define REFUSED_US USEC_PER_SEC
 
-/* The standby has asked for the rest of a record and got none: newer servers wait, "streaming". */
+/*
+ * The standby has requested the rest of a record and received nothing. Newer servers then wait in
+ * the state "streaming".
+ */
 #define SQL_RECEIVER_STARVED \
 	"(receive_start_lsn > pg_last_wal_replay_lsn() AND flushed_lsn <= receive_start_lsn)"
 
-/* The end of the replay is asked for before its position, which is final then. */
+/*
+ * The query tests for the end of replay before it reads the replay position, so that the position
+ * is final.
+ */
 static const char probe_query[] =
 	"SELECT EXISTS (SELECT FROM pg_stat_activity WHERE backend_type = 'startup' "
 	"AND wait_event = 'RecoveryRetrieveRetryInterval') "
@@ -27,7 +33,7 @@ static const char probe_query[] =
 	"CASE WHEN r THEN pg_is_wal_replay_paused() END FROM pg_is_in_recovery() r";
 enum { AT_END, STANDBY, OWN, THEIRS, WAITS, DURABLE, PAUSED, COLUMNS };
 
-/* These overrule whatever people have set for all sessions. */
+/* These override any defaults that the administrator has set for all sessions. */
 static const char options[] =
 	"-c search_path=pg_catalog -c log_statement=none -c log_min_duration_statement=-1 "
 	"-c statement_timeout=0 -c default_transaction_read_only=off "
@@ -39,10 +45,12 @@ PGconn *prober_connect(const struct pg_instance *instance,
 	static const char *const keys[] = {"host",    "port", "dbname", "user", "application_name",
 					   "options", NULL};
 	char sockets[PATH_MAX], port[8];
-	const char *const values[] = {sockets, port, "postgres", instance->user, "holdfast", options};
+	const char *const values[] = {sockets,	      port,	  "postgres",
+				      instance->user, "holdfast", options};
 
 	(void)snprintf(port, sizeof port, "%u", instance->port);
-	return pg_server_find_postmaster(instance, sockets) && sockets[0] ? start(keys, values, 0) : NULL;
+	return pg_server_find_postmaster(instance, sockets) && sockets[0] ? start(keys, values, 0)
+									  : NULL;
 }
 
 static void close_connection(struct prober *prober)
@@ -59,7 +67,10 @@ static void clear_refusal(struct prober *prober)
 	prober->refusal[0] = '\0';
 }
 
-/* Rule U23a. */
+/*
+ * Records why a ready server rejects connections, so that a promotion can fail with that reason
+ * (U23a).
+ */
 static void record_refusal(struct prober *prober)
 {
 	const char *text = PQerrorMessage(prober->conn), *fatal = strstr(text, "FATAL:  ");
@@ -71,7 +82,8 @@ static void record_refusal(struct prober *prober)
 		(void)snprintf(prober->refusal, sizeof prober->refusal,
 			       "PostgreSQL takes no connections: %.*s", (int)strcspn(text, "\n"),
 			       text);
-	for (char *at = prober->refusal; *at; at++) /* of any encoding, and it may be cut */
+	/* the encoding is unknown, and it may be truncated */
+	for (char *at = prober->refusal; *at; at++)
 		*at = (char)(*at & 0x80 ? '?' : *at);
 }
 
@@ -152,7 +164,7 @@ static bool read_probe_result(struct prober *prober)
 }
 
 void prober_advance(struct prober *prober, const struct pg_instance *instance, const char *peer,
-		  uint64_t pause_us)
+		    uint64_t pause_us)
 {
 	bool idle = prober->pending_since.us == HA_TIME_NEVER.us, ok;
 
@@ -160,7 +172,7 @@ void prober_advance(struct prober *prober, const struct pg_instance *instance, c
 	if (idle ? !ha_time_reached(prober->due, clock_boottime()) : poll(&prober->wait, 1, 0) <= 0)
 		return;
 	ok = idle		  ? begin_probe(prober, instance, peer)
-	       : prober->connecting ? continue_connecting(prober, peer)
+	     : prober->connecting ? continue_connecting(prober, peer)
 				  : read_probe_result(prober);
 	if (!prober->connecting)
 		clear_refusal(prober);

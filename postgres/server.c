@@ -11,16 +11,18 @@
 #include <sys/prctl.h>
 #include <sys/stat.h>
 
-#define FILE_MAX (16 << 20)
-#define HELPER_TIMEOUT_US	 (20 * USEC_PER_SEC)
-#define EDIT_S	 2 /* who writes a file in place is done by then */
-/* From a shutdown in good order to an immediate one, which loses nothing that was acknowledged;
- * from there to SIGKILL. */
+#define FILE_MAX	  (16 << 20)
+#define HELPER_TIMEOUT_US (20 * USEC_PER_SEC)
+#define EDIT_S		  2 /* an in-place edit is assumed to be complete by then */
+/*
+ * Delay from a fast shutdown to an immediate one, which loses no acknowledged commit, and from that
+ * to SIGKILL.
+ */
 #define ESCALATE_US (5 * USEC_PER_SEC)
-#define BLOCK_BEGIN	 "# Holdfast writes the next lines\n"
-#define BLOCK_END	 "# End of the lines of Holdfast\n"
+#define BLOCK_BEGIN "# Holdfast writes the next lines\n"
+#define BLOCK_END   "# End of the lines of Holdfast\n"
 
-/* ---- where things are ---- */
+/* ---- locating programs and files ---- */
 
 int pg_server_find_program(unsigned int version, const char *name, char ret[static PATH_MAX])
 {
@@ -32,7 +34,7 @@ int pg_server_find_program(unsigned int version, const char *name, char ret[stat
 	return access(ret, X_OK) < 0 ? -ENOENT : 0;
 }
 
-/* Debian keeps postgresql.conf apart from the data, by version and name. */
+/* Debian keeps postgresql.conf outside the data directory, by version and cluster name. */
 static void find_admin_config_file(const struct pg_instance *instance, char ret[static PATH_MAX])
 {
 	(void)snprintf(ret, PATH_MAX, "/etc/postgresql/%u%s/postgresql.conf",
@@ -43,7 +45,8 @@ static void find_admin_config_file(const struct pg_instance *instance, char ret[
 		(void)snprintf(ret, PATH_MAX, "%s/postgresql.conf", instance->data.path);
 }
 
-pid_t pg_server_find_postmaster(const struct pg_instance *instance, char ret_sockets[static PATH_MAX])
+pid_t pg_server_find_postmaster(const struct pg_instance *instance,
+				char ret_sockets[static PATH_MAX])
 {
 	_cleanup_free_ char *text = NULL;
 	char path[PATH_MAX], *line;
@@ -59,9 +62,9 @@ pid_t pg_server_find_postmaster(const struct pg_instance *instance, char ret_soc
 	(void)snprintf(path, sizeof path, "/proc/%d/cwd", (int)pid);
 	if (pid <= 0 || stat(path, &there) < 0 || stat(instance->data.path, &here) < 0 ||
 	    here.st_dev != there.st_dev || here.st_ino != there.st_ino)
-		return 0; /* its number is another program's by now */
+		return 0; /* the PID has been reused */
 	line = text;
-	for (int i = 0; i < 4 && line; i++) /* process, directory, time, port */
+	for (int i = 0; i < 4 && line; i++) /* skip PID, data directory, start time and port */
 		(void)strsep(&line, "\n");
 	if (line)
 		(void)snprintf(ret_sockets, PATH_MAX, "%.*s", (int)strcspn(line, "\n"), line);
@@ -80,15 +83,19 @@ bool pg_server_is_ready(const struct pg_instance *instance)
 
 /* ---- our settings ---- */
 
-/* A connection that has died unnoticed must not be the one that is waited for: so any. */
+/* With ANY, commits do not wait for a stale connection that has died unnoticed. */
 void pg_server_format_standby_names(const char *peer, char ret[static NAME_SIZE + 32])
 {
 	(void)snprintf(ret, NAME_SIZE + 32, "ANY 1 (\"holdfast-%s\")", peer);
 }
 
-/* Any user can listen at its port while a server is down. Without channel binding libpq would
- * take him for the primary if he asked for no password, or tell it to him if he did. */
-void pg_server_format_conninfo(const struct pg_instance *instance, const char *address, char *ret, size_t size)
+/*
+ * Any local user can listen on the port while the server is down. Without channel binding, libpq
+ * would accept such an impostor as the primary if it asked for no password, or reveal the password
+ * if it did.
+ */
+void pg_server_format_conninfo(const struct pg_instance *instance, const char *address, char *ret,
+			       size_t size)
 {
 	(void)snprintf(
 		ret, size,
@@ -98,10 +105,14 @@ void pg_server_format_conninfo(const struct pg_instance *instance, const char *a
 		address, instance->port, instance->runtime_dir, instance->node);
 }
 
-/* People may overrule what stands before their own file, but not what follows it. */
-static char *build_postgresql_conf(const struct pg_server *server, const struct pg_instance *instance,
-			   const struct postgres_directive *directive,
-			   const struct server_settings *settings)
+/*
+ * The administrator's file is included in the middle: it can override the settings before it, but
+ * not those after it.
+ */
+static char *build_postgresql_conf(const struct pg_server *server,
+				   const struct pg_instance *instance,
+				   const struct postgres_directive *directive,
+				   const struct server_settings *settings)
 {
 	char admin_config[PATH_MAX], names[NAME_SIZE + 32] = "", source[PATH_MAX] = "", *text;
 	enum pgdata_state state = instance->data.record.state;
@@ -128,7 +139,8 @@ static char *build_postgresql_conf(const struct pg_server *server, const struct 
 	return text;
 }
 
-static int write_runtime_file(const struct pg_instance *instance, const char *name, const char *text)
+static int write_runtime_file(const struct pg_instance *instance, const char *name,
+			      const char *text)
 {
 	char path[PATH_MAX], next[PATH_MAX];
 	_cleanup_close_ int fd = -1;
@@ -148,8 +160,8 @@ static void signal_config_reload(const struct pg_server *server)
 }
 
 int pg_server_write_config(struct pg_server *server, const struct pg_instance *instance,
-		     const struct postgres_directive *directive,
-		     const struct server_settings *settings)
+			   const struct postgres_directive *directive,
+			   const struct server_settings *settings)
 {
 	_cleanup_free_ char *text = build_postgresql_conf(server, instance, directive, settings);
 	int r;
@@ -167,7 +179,8 @@ int pg_server_write_config(struct pg_server *server, const struct pg_instance *i
 	return 0;
 }
 
-int pg_server_write_passfile(const struct pg_instance *instance, const struct postgres_directive *directive)
+int pg_server_write_passfile(const struct pg_instance *instance,
+			     const struct postgres_directive *directive)
 {
 	char line[64 + POSTGRES_SECRET_SIZE];
 
@@ -175,15 +188,19 @@ int pg_server_write_passfile(const struct pg_instance *instance, const struct po
 	return write_runtime_file(instance, "secret", line);
 }
 
-/* ---- its process ---- */
+/* ---- the server process ---- */
 
 struct command {
 	char program[PATH_MAX], file[PATH_MAX + 16], port[16];
 	char *argv[24];
 };
 
-/* What stands here no file and no ALTER SYSTEM can change. `ask`: only print this setting. */
-static void build_postgres_command(const struct pg_instance *instance, const char *query_setting, struct command *ret)
+/*
+ * Neither a file nor ALTER SYSTEM can override options on the command line. With `query_setting`,
+ * the command only prints that setting.
+ */
+static void build_postgres_command(const struct pg_instance *instance, const char *query_setting,
+				   struct command *ret)
 {
 	const char *const argv[] = {ret->program,
 				    "-D",
@@ -196,7 +213,7 @@ static void build_postgres_command(const struct pg_instance *instance, const cha
 				    "--full_page_writes=on",
 				    "--restart_after_crash=off",
 				    "--recovery_target_timeline=latest",
-				    "--recovery_target=", /* a restore leaves these behind */
+				    "--recovery_target=", /* a restore may leave these set */
 				    "--recovery_target_lsn=",
 				    "--recovery_target_name=",
 				    "--recovery_target_time=",
@@ -206,7 +223,8 @@ static void build_postgres_command(const struct pg_instance *instance, const cha
 				    query_setting,
 				    NULL};
 
-	if (pg_server_find_program(pgdata_major_version(&instance->data), "postgres", ret->program) < 0)
+	if (pg_server_find_program(pgdata_major_version(&instance->data), "postgres",
+				   ret->program) < 0)
 		(void)snprintf(ret->program, sizeof ret->program, "/usr/bin/postgres");
 	(void)snprintf(ret->file, sizeof ret->file, "--config_file=%s/postgresql.conf",
 		       instance->runtime_dir);
@@ -214,8 +232,12 @@ static void build_postgres_command(const struct pg_instance *instance, const cha
 	memcpy(ret->argv, argv, sizeof argv);
 }
 
-/* A setting as people have it. "": the server finds their file wrong, and says so at its start. */
-static void query_admin_setting(const struct pg_instance *instance, const char *name, char ret[static PATH_MAX])
+/*
+ * Reads a setting from the administrator's configuration. The result is "" if that file is invalid,
+ * which the server reports when it starts.
+ */
+static void query_admin_setting(const struct pg_instance *instance, const char *name,
+				char ret[static PATH_MAX])
 {
 	struct proc_output output = {.data = ret, .size = PATH_MAX - 1, .discard_stderr = true};
 	char admin_config[PATH_MAX];
@@ -225,14 +247,16 @@ static void query_admin_setting(const struct pg_instance *instance, const char *
 	build_postgres_command(instance, name, &command);
 	find_admin_config_file(instance, admin_config);
 	(void)snprintf(command.file, sizeof command.file, "--config_file=%s", admin_config);
-	proc_watch_start(&watch, &(struct proc_program){.argv = command.argv, .timeout_us = HELPER_TIMEOUT_US},
-			 &output);
+	proc_watch_start(
+		&watch,
+		&(struct proc_program){.argv = command.argv, .timeout_us = HELPER_TIMEOUT_US},
+		&output);
 	proc_watch_wait(&watch);
 	ret[proc_succeeded(&watch.result) ? output.n : 0] = '\0';
 	ret[strcspn(ret, "\n")] = '\0';
 }
 
-/* Nobody checks the certificate: channel binding only needs that there is one. */
+/* The certificate is never verified: channel binding only requires that one exists. */
 int pg_server_ensure_certificate(struct pg_server *server, const struct pg_instance *instance)
 {
 	char ssl[PATH_MAX], key[PATH_MAX], certificate[PATH_MAX];
@@ -261,18 +285,19 @@ int pg_server_ensure_certificate(struct pg_server *server, const struct pg_insta
 	(void)snprintf(certificate, sizeof certificate, "%s/server.crt", instance->runtime_dir);
 	if (!server->own_certificate || access(certificate, F_OK) == 0)
 		return 0;
-	return proc_run_command(
-		       &(struct proc_program){.argv = (char **)(uintptr_t)argv, .timeout_us = HELPER_TIMEOUT_US},
-		       &output) == 0
+	return proc_run_command(&(struct proc_program){.argv = (char **)(uintptr_t)argv,
+						       .timeout_us = HELPER_TIMEOUT_US},
+				&output) == 0
 		       ? 0
 		       : -ENOPKG;
 }
 
-/* Without its keeper nobody would know what the server does: so it quits when he ends. */
+/* The server must not run unsupervised, so it gets SIGQUIT when the supervisor exits. */
 static int exec_postmaster(int, char **argv)
 {
 	(void)prctl(PR_SET_PDEATHSIG, SIGQUIT);
-	(void)setenv("PG_OOM_ADJUST_FILE", "/proc/self/oom_score_adj", 1); /* for its children */
+	/* its children reset their OOM score */
+	(void)setenv("PG_OOM_ADJUST_FILE", "/proc/self/oom_score_adj", 1);
 	(void)execv(argv[0], argv);
 	perror(argv[0]);
 	return EXIT_FAILURE;
@@ -316,15 +341,16 @@ bool pg_server_poll_exit(struct pg_server *server)
 	return server->process.pid <= 0;
 }
 
-/* ---- files of people ---- */
+/* ---- the administrator's files ---- */
 
 char *pg_server_replace_hba_block(const char *text, const char *lines)
 {
-	const char *begin = strstr(text, BLOCK_BEGIN), *end = begin ? strstr(begin, BLOCK_END) : NULL;
+	const char *begin = strstr(text, BLOCK_BEGIN),
+		   *end = begin ? strstr(begin, BLOCK_END) : NULL;
 	char *ret;
 
-	if (asprintf(&ret, BLOCK_BEGIN "%s" BLOCK_END "%.*s%s", lines, end ? (int)(begin - text) : 0, text,
-		     end ? end + strlen(BLOCK_END) : text) < 0)
+	if (asprintf(&ret, BLOCK_BEGIN "%s" BLOCK_END "%.*s%s", lines,
+		     end ? (int)(begin - text) : 0, text, end ? end + strlen(BLOCK_END) : text) < 0)
 		return NULL;
 	return ret;
 }
@@ -342,9 +368,12 @@ static int compare_addresses(const void *a, const void *b)
 	return strcmp(a, b);
 }
 
-/* Lines of pg_hba.conf for both nodes, since it may be copied with the data; in a fixed order. */
-static char *add_hba_entries(const struct pg_instance *instance, const struct postgres_directive *directive,
-		    const char *text)
+/*
+ * Adds entries for both nodes, because pg_hba.conf may be copied with the data. Their order is
+ * fixed.
+ */
+static char *add_hba_entries(const struct pg_instance *instance,
+			     const struct postgres_directive *directive, const char *text)
 {
 	struct postgres_directive sorted = *directive;
 	_cleanup_free_ char *lines = NULL;
@@ -362,8 +391,9 @@ static char *add_hba_entries(const struct pg_instance *instance, const struct po
 	return fclose(out) == 0 ? pg_server_replace_hba_block(text, lines) : NULL;
 }
 
-/* ALTER SYSTEM writes a name at the start of each line. */
-static char *drop_managed_settings(const struct pg_instance *, const struct postgres_directive *, const char *text)
+/* ALTER SYSTEM writes the name of a setting at the start of each line. */
+static char *drop_managed_settings(const struct pg_instance *, const struct postgres_directive *,
+				   const char *text)
 {
 	char *ret = calloc(1, strlen(text) + 1);
 
@@ -377,19 +407,20 @@ static char *drop_managed_settings(const struct pg_instance *, const struct post
 	return ret;
 }
 
-/* start.conf gets "manual": else Debian starts a server of its own at the next boot. */
-static char *disable_autostart(const struct pg_instance *, const struct postgres_directive *, const char *text)
+/* Sets start.conf to "manual". Otherwise Debian would start its own server at the next boot. */
+static char *disable_autostart(const struct pg_instance *, const struct postgres_directive *,
+			       const char *text)
 {
 	bool automatic = strncmp(text, "auto", 4) == 0 || strstr(text, "\nauto");
 
 	return strdup(automatic ? "# Holdfast starts this server\nmanual\n" : text);
 }
 
-/* 1: it was changed. A file that is not there stays so. */
+/* Returns 1 if the file was changed, 0 if not, or -errno. A missing file is not created. */
 static int rewrite_config_file(const char *path, const struct pg_instance *instance,
-		const struct postgres_directive *directive,
-		char *(*change)(const struct pg_instance *, const struct postgres_directive *,
-				const char *))
+			       const struct postgres_directive *directive,
+			       char *(*change)(const struct pg_instance *,
+					       const struct postgres_directive *, const char *))
 {
 	_cleanup_free_ char *text = NULL, *next = NULL, *real = realpath(path, NULL);
 	size_t n;
@@ -421,7 +452,7 @@ bool pg_server_hba_was_edited(const struct pg_server *server)
 }
 
 int pg_server_adjust_admin_files(struct pg_server *server, const struct pg_instance *instance,
-		   const struct postgres_directive *directive)
+				 const struct postgres_directive *directive)
 {
 	char path[PATH_MAX], start[PATH_MAX + 16];
 	int hba, auto_conf, autostart;
@@ -429,7 +460,7 @@ int pg_server_adjust_admin_files(struct pg_server *server, const struct pg_insta
 	query_admin_setting(instance, "hba_file", server->hba);
 	hba = rewrite_config_file(server->hba, instance, directive, add_hba_entries);
 	server->hba_at = get_file_ctime(server->hba);
-	server->hba_at -= server->hba_at >= time(NULL); /* it may change again in this second */
+	server->hba_at -= server->hba_at >= time(NULL); /* it may change again within this second */
 	(void)snprintf(path, sizeof path, "%s/postgresql.auto.conf", instance->data.path);
 	auto_conf = rewrite_config_file(path, instance, directive, drop_managed_settings);
 	find_admin_config_file(instance, path);

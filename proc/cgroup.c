@@ -20,12 +20,13 @@
 #include <sys/syscall.h>
 
 #define LINE_SIZE (2 * PATH_MAX)
-#define HOME_LINK "cgroups" /* in the run directory: leads to the folder */
-#define MOVED_MAX 64	    /* at once */
+/* Symbolic link in the run directory that points to the base directory. */
+#define HOME_LINK "cgroups"
+#define MOVED_MAX 64 /* Processes moved per round. */
 
-/* ---- where they are ---- */
+/* ---- locating cgroups ---- */
 
-/* Where the hierarchy is mounted, and which cgroup is its top there. */
+/* Finds the mount point of the cgroup2 hierarchy and the cgroup that is mounted there. */
 static bool find_cgroup2_mount(char point[static PATH_MAX], char top[static PATH_MAX])
 {
 	FILE *mounts = fopen("/proc/self/mountinfo", "re");
@@ -40,7 +41,7 @@ static bool find_cgroup2_mount(char point[static PATH_MAX], char top[static PATH
 	return found;
 }
 
-/* `process`: a number, or "self". */
+/* `process` is a PID or "self". */
 static bool read_process_cgroup(const char *process, char path[static PATH_MAX])
 {
 	char line[LINE_SIZE];
@@ -74,19 +75,19 @@ static int open_cgroup_by_path(const char *cgroup_path)
 	if (!find_cgroup2_mount(point, top))
 		return -EOPNOTSUPP;
 	n = strcmp(top, "/") == 0 ? 0 : strlen(top);
-	if (strncmp(cgroup_path, top, n) != 0) /* it lies outside of what is mounted */
+	if (strncmp(cgroup_path, top, n) != 0) /* The cgroup is outside the mounted subtree. */
 		return -EXDEV;
 	(void)snprintf(path, sizeof path, "%s%s", point, cgroup_path + n);
 	fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	return fd < 0 ? -errno : fd;
 }
 
-/* Opens the cgroup of a process. */
 static int open_process_cgroup(const char *process)
 {
 	char cgroup_path[PATH_MAX];
 
-	return read_process_cgroup(process, cgroup_path) ? open_cgroup_by_path(cgroup_path) : -EOPNOTSUPP;
+	return read_process_cgroup(process, cgroup_path) ? open_cgroup_by_path(cgroup_path)
+							 : -EOPNOTSUPP;
 }
 
 int proc_open_cgroup(pid_t process)
@@ -107,14 +108,17 @@ static int create_and_open_dir(int at, const char *name)
 	return fd < 0 ? -errno : fd;
 }
 
-/* Filters of system calls refuse clone3(), for they cannot see its arguments: those of containers,
- * and of RestrictNamespaces= in units. Where it is allowed, a call without any gives EINVAL. */
+/*
+ * Seccomp filters cannot inspect the arguments of clone3() and therefore often block it, as in
+ * containers and in units with RestrictNamespaces=. Where it is allowed, a call without arguments
+ * fails with EINVAL.
+ */
 static bool is_clone3_allowed(void)
 {
 	return syscall(SYS_clone3, NULL, 0) >= 0 || errno == EINVAL;
 }
 
-/* "": it cannot be told. */
+/* Stores "" if the path cannot be determined. */
 static void get_fd_path(int dir_fd, char ret[static PATH_MAX])
 {
 	char link[32];
@@ -142,7 +146,8 @@ int cgroup_open_base_dir(const char *run_directory)
 	(void)snprintf(name, sizeof name, "resources-%lx-%lx", (unsigned long)st.st_dev,
 		       (unsigned long)st.st_ino);
 	home = create_and_open_dir(cgroup_path, name);
-	if (home >= 0 && faccessat(home, "cgroup.kill", W_OK, 0) < 0) /* before Linux 5.14 */
+	/* The file is missing before Linux 5.14. */
+	if (home >= 0 && faccessat(home, "cgroup.kill", W_OK, 0) < 0)
 		return -EOPNOTSUPP;
 	if (home < 0)
 		return home;
@@ -157,13 +162,12 @@ void cgroup_close_base_dir(int home)
 	if (home < 0)
 		return;
 	get_fd_path(home, path);
-	(void)rmdir(path); /* -EBUSY, -ENOTEMPTY */
+	(void)rmdir(path); /* Fails with EBUSY or ENOTEMPTY if it is still in use. */
 	(void)close(home);
 }
 
-/* ---- one of them ---- */
+/* ---- operations on one cgroup ---- */
 
-/* A file in it. */
 static int open_cgroup_file(int home, const char *name, const char *file, int flags)
 {
 	char path[NAME_MAX + 32];
@@ -194,8 +198,11 @@ pid_t cgroup_fork(int home, const char *name)
 	if (fd < 0)
 		return fd;
 	args.cgroup = (unsigned int)fd;
-	/* To move a process that runs takes the kernel 10 ms. The C library has no name for this; a
-	 * process with one thread loses nothing by that. */
+	/*
+	 * Fork directly into the cgroup, because moving a running process takes the kernel 10 ms.
+	 * The C library has no wrapper for clone3(); the raw call is safe in a single-threaded
+	 * process.
+	 */
 	pid = syscall(SYS_clone3, &args, sizeof args);
 	return pid < 0 ? -errno : (pid_t)pid;
 }
@@ -210,7 +217,7 @@ bool cgroup_is_populated(int events)
 	char text[128];
 	ssize_t n = pread(events, text, sizeof text - 1, 0);
 
-	text[n > 0 ? n : 0] = '\0'; /* it cannot be read any more when it was removed */
+	text[n > 0 ? n : 0] = '\0'; /* The read fails once the cgroup has been removed. */
 	return strstr(text, "populated 1") != NULL;
 }
 
@@ -246,7 +253,7 @@ unsigned int cgroup_list_pids(int home, const char *name, pid_t *ret, unsigned i
 }
 
 void cgroup_for_each_process(int home, const char *name, void (*visit)(pid_t pid, void *userdata),
-			 void *userdata)
+			     void *userdata)
 {
 	FILE *processes = open_cgroup_procs(home, name);
 	int fd = open_cgroup_file(home, name, ".", O_RDONLY | O_DIRECTORY), pid;
@@ -254,7 +261,7 @@ void cgroup_for_each_process(int home, const char *name, void (*visit)(pid_t pid
 	const struct dirent *entry;
 
 	while (processes && fscanf(processes, "%d", &pid) == 1) /* NOLINT(cert-err34-c) */
-		if (pid > 0)					/* 0: of another PID namespace */
+		if (pid > 0) /* 0 stands for a process in another PID namespace. */
 			visit(pid, userdata);
 	if (processes)
 		(void)fclose(processes);
@@ -290,7 +297,8 @@ static bool signal_member(const char *name, pid_t pid, int number)
 {
 	_cleanup_close_ int pidfd = pidfd_open(pid, 0);
 
-	if (pidfd < 0 && errno != ESRCH) /* out of descriptors: it must not count as gone */
+	/* We are out of descriptors; the process must not be counted as gone. */
+	if (pidfd < 0 && errno != ESRCH)
 		return kill(pid, number) == 0;
 	return pidfd >= 0 && !cgroup_process_has_left(name, pid) &&
 	       pidfd_send_signal(pidfd, number, NULL, 0) == 0;
@@ -304,8 +312,9 @@ unsigned int cgroup_signal(int home, const char *name, int number)
 
 	if (!processes)
 		return 0;
-	while (fscanf(processes, "%d", &pid) == 1)		  /* NOLINT(cert-err34-c) */
-		n += pid > 0 && signal_member(name, pid, number); /* 0: of another pid namespace */
+	while (fscanf(processes, "%d", &pid) == 1) /* NOLINT(cert-err34-c) */
+		/* 0 stands for a process in another PID namespace. */
+		n += pid > 0 && signal_member(name, pid, number);
 	(void)fclose(processes);
 	return n;
 }
@@ -315,7 +324,7 @@ void cgroup_remove(int home, const char *name)
 	char parent_name[CGROUP_NAME_SIZE];
 	size_t n = strcspn(name, "/");
 
-	/* what is in use stays: -EBUSY, or -ENOTEMPTY */
+	/* A cgroup that is still in use stays (EBUSY or ENOTEMPTY). */
 	(void)unlinkat(home, name, AT_REMOVEDIR);
 	(void)snprintf(parent_name, sizeof parent_name, "%.*s", (int)n, name);
 	if (name[n])
@@ -345,7 +354,8 @@ static void terminate_member(pid_t pid, void *cgroup)
 	_cleanup_close_ int pidfd = pidfd_open(pid, 0);
 	char path[PATH_MAX];
 
-	if (pidfd < 0 || !cgroup_get_process_path(pid, path) || !is_path_within_cgroup(path, *(const char **)cgroup))
+	if (pidfd < 0 || !cgroup_get_process_path(pid, path) ||
+	    !is_path_within_cgroup(path, *(const char **)cgroup))
 		return;
 	(void)pidfd_send_signal(pidfd, SIGTERM, NULL, 0);
 	(void)pidfd_send_signal(pidfd, SIGCONT, NULL, 0);
@@ -364,12 +374,13 @@ static bool wait_until_empty(int events, uint64_t limit_us)
 	return true;
 }
 
-/* A cgroup that contains the caller is never a resource's: it has holdfastd in it. */
+/* A cgroup that contains the caller also contains holdfastd, so it cannot belong to a resource. */
 static bool contains_self(const char *path)
 {
 	char cgroup_path[PATH_MAX];
 
-	return !read_process_cgroup("self", cgroup_path) || is_path_within_cgroup(cgroup_path, path);
+	return !read_process_cgroup("self", cgroup_path) ||
+	       is_path_within_cgroup(cgroup_path, path);
 }
 
 int cgroup_open_by_path(const char *path)
@@ -407,9 +418,12 @@ void proc_cgroup_terminate(const char *path, uint64_t grace_us)
 	(void)wait_until_empty(events, PROC_KILL_GRACE_US);
 }
 
-/* ---- what a former agent has left elsewhere ---- */
+/* ---- adopting the cgroups of a previous agent ---- */
 
-/* Moves the processes of a cgroup to ours. What they start meanwhile is found in the next round. */
+/*
+ * Moves the processes of a cgroup into our cgroup of the same name. Processes forked meanwhile are
+ * caught in the next round.
+ */
 static void migrate_cgroup(int home, int from, const char *name)
 {
 	_cleanup_close_ int dir_fd = create_cgroup(home, name);
@@ -421,13 +435,14 @@ static void migrate_cgroup(int home, int from, const char *name)
 		unsigned int n = cgroup_list_pids(from, name, processes, MOVED_MAX);
 
 		moved = 0;
-		for (unsigned int i = 0; i < n; i++) /* 0, of another pid namespace, means us */
+		/* Skip 0 (a process in another PID namespace): writing 0 would move ourselves. */
+		for (unsigned int i = 0; i < n; i++)
 			moved += processes[i] > 0 && dprintf(to, "%d", processes[i]) > 0;
 	} while (moved > 0);
 	cgroup_remove(from, name);
 }
 
-/* The same cgroup, by whatever mount each was opened. */
+/* Compares inode numbers only, because the two may have been opened through different mounts. */
 static bool is_same_cgroup(int a, int b)
 {
 	struct stat st[2];
@@ -447,8 +462,10 @@ static void migrate_all_cgroups(int home, DIR *old_dir)
 	(void)rmdir(path);
 }
 
-/* An agent that was started in another way, by hand and not by systemd, had its folder below
- * another cgroup: what runs there comes into ours. */
+/*
+ * A previous agent that was started differently, for example by hand instead of by systemd, had its
+ * base directory below another cgroup. Move its processes into ours.
+ */
 static void adopt_previous_cgroups(int home, const char *run_directory)
 {
 	char link[LINE_SIZE], path[PATH_MAX];
@@ -459,7 +476,7 @@ static void adopt_previous_cgroups(int home, const char *run_directory)
 	if (old_dir && !is_same_cgroup(dirfd(old_dir), home))
 		migrate_all_cgroups(home, old_dir);
 	if (old_dir)
-		(void)closedir(old_dir); /* was only read */
+		(void)closedir(old_dir);
 	get_fd_path(home, path);
 	(void)unlink(link);
 	if (symlink(path, link) < 0)

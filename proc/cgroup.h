@@ -3,9 +3,9 @@
 #define HF_PROC_CGROUP_H
 
 /*
- * Cgroups (v2) hold all that a program starts, in whatever session and with whatever parent. They
- * lie in a folder below the cgroup of this process, outlive it, and need no controller. A name is
- * "NAME", or "NAME/PART": the whole has what its parts have.
+ * Cgroups (v2) that track all processes a program starts, regardless of session or parent. They are
+ * created in a base directory (`home`) below the cgroup of this process, outlive this process, and
+ * need no controller. A name is "NAME", or "NAME/PART" for a child cgroup.
  */
 
 #include "util/cleanup.h"
@@ -16,37 +16,54 @@
 
 #define CGROUP_NAME_SIZE 80
 
-/* Opens (makes) the folder, which has a name of its own for each run directory. What a former agent
- * has left is in there, wherever that one was started. -errno: there can be no cgroups here. */
+/*
+ * Opens the base directory, creating it if necessary. Its name is unique to the run directory.
+ * Processes left by a previous agent are moved into it, wherever that agent was started. Returns
+ * the descriptor, or -errno if cgroups cannot be used.
+ */
 _must_check_ int cgroup_open_base_dir(const char *run_directory);
-/* The folder goes too, if nothing runs. */
+/* Closes the base directory, and removes it if it is empty. */
 void cgroup_close_base_dir(int home);
 
-/* A new process in it, which is made if need be: what fork() returns, or -errno. */
+/*
+ * Forks a process into the cgroup, creating the cgroup if necessary. Returns like fork(), but
+ * -errno on failure.
+ */
 _must_check_ pid_t cgroup_fork(int home, const char *name);
-/* A descriptor to poll for POLLPRI, which cgroup_is_used() clears. -errno: no such cgroup. */
+/*
+ * Opens cgroup.events, to be polled for POLLPRI; cgroup_is_populated() clears the event. Returns
+ * -errno if the cgroup does not exist.
+ */
 _must_check_ int cgroup_open_events(int home, const char *name);
-/* Whether a process is left, by cgroup_events(). */
+/* Returns true if the cgroup contains a process. `events` comes from cgroup_open_events(). */
 bool cgroup_is_populated(int events);
-/* Signals the processes in it, but for those of its parts. Returns to how many; 0 as signal only
- * counts them. */
+/*
+ * Signals the processes in the cgroup, excluding child cgroups, and returns their number. Signal 0
+ * only counts them.
+ */
 unsigned int cgroup_signal(int home, const char *name, int number);
-/* Numbers of processes in it, at most `n`; returns how many. */
+/* Stores up to `n` PIDs of the cgroup and returns their number. */
 unsigned int cgroup_list_pids(int home, const char *name, pid_t *ret, unsigned int n);
 /* Calls `visit` for each process in the cgroup and in the cgroups below it. */
 void cgroup_for_each_process(int home, const char *name, void (*visit)(pid_t pid, void *userdata),
-			 void *userdata);
+			     void *userdata);
 /* Opens a cgroup by its path, as for proc_cgroup_is_populated(). -errno. */
 _must_check_ int cgroup_open_by_path(const char *path);
 /* Moves a process into the cgroup. Returns false if the kernel refuses. */
 bool cgroup_move_process(int home, const char *name, pid_t pid);
 /* The cgroup of a process, as /proc shows it. Returns false if the process is gone. */
 bool cgroup_get_process_path(pid_t pid, char ret[static PATH_MAX]);
-/* Whether a process is in another cgroup than one of this name. One that ends is where it was. */
+/*
+ * Returns true if the process is now in a different cgroup. An exiting process does not count as
+ * having left.
+ */
 bool cgroup_process_has_left(const char *name, pid_t pid);
-/* SIGKILL for all of them at once, also in its parts: none escapes by a fork. */
+/*
+ * Atomically sends SIGKILL to the cgroup and its child cgroups, so that no process can escape by
+ * forking.
+ */
 void cgroup_kill(int home, const char *name);
-/* If nothing is left in it. */
+/* Removes the cgroup if it is empty. */
 void cgroup_remove(int home, const char *name);
 
 #endif

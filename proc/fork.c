@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* proc_fork(): a child that runs a function of this program, with a socket to its parent. */
+/* Forks a child that runs a function of this program and is connected to its parent by a socket. */
 #include "include/proc.h"
 
 #include <errno.h>
@@ -11,7 +11,7 @@
 
 #define KEPT_FDS ((int)(1 + sizeof((struct proc_child *)NULL)->keep_fds / sizeof(int)))
 
-/* All but these and the standard ones. */
+/* Closes all descriptors except the standard ones and those in `keep`. */
 static void close_fds_except(int keep[KEPT_FDS])
 {
 	unsigned int from = STDERR_FILENO + 1;

@@ -22,38 +22,42 @@
 #include <syslog.h>
 #include <systemd/sd-journal.h>
 
-#define MEMBERS_MAX   8
-#define STDERR_MAX     (256 * 1024) /* of standard error; more is lost */
-#define STDERR_POLL_MS 50	   /* whether it is so much */
+#define MEMBERS_MAX    8
+#define STDERR_MAX     (256 * 1024) /* Bytes of standard error that are kept; the rest is lost. */
+#define STDERR_POLL_MS 50	    /* Interval at which that limit is enforced. */
 
 /* A process that was in a cgroup when it began to be watched. */
 struct member {
 	pid_t pid;
-	int fd; /* says that the number still means it */
+	int fd; /* A pidfd, which shows whether the PID still refers to this process. */
 };
 
-/* What runs for a job: a program, then what is left in its cgroup; or only that. */
+/*
+ * The helper's state of a job: a program and then the processes left in its cgroup, or only a
+ * watched cgroup.
+ */
 struct process {
 	struct process *next;
 	uint32_t job;
-	pid_t pid; /* also the process group; 0: it has ended */
+	pid_t pid; /* Also the process group; 0 once the program has exited. */
 	int failure_fd;
-	bool aborted; /* then nothing of its group may stay */
+	bool aborted; /* We signalled it, so its whole process group must be killed. */
 	bool dies_with_agent, kill_remaining, reason_on_success;
 	char cgroup[CGROUP_NAME_SIZE]; /* "": none */
-	int events;		       /* of it */
+	int events;		       /* The cgroup.events file of the cgroup. */
 	struct member members[MEMBERS_MAX];
 	unsigned int n_members;
-	char *name, *reason_prefix;   /* of a program whose words are looked through */
-	int stderr_fd;	     /* its standard error; -1: they are not */
-	struct proc_result result; /* of the program */
+	char *name, *reason_prefix; /* Set only if standard error is captured. */
+	int stderr_fd;		    /* Captured standard error; -1 if it is not captured. */
+	struct proc_result result;
 };
 
 struct helper {
 	int socket, signals;
-	int cgroups; /* below 0: there are none */
-	int cgroup_epoll; /* epoll: something has happened to a cgroup that is waited for */
-	int (*job_main)(int argc, char **argv); /* of a resident program; NULL: jobs are programs */
+	int cgroups;	  /* The base directory; negative if cgroups are unavailable. */
+	int cgroup_epoll; /* An epoll descriptor for the cgroups that we are waiting on. */
+	/* Set in a fork server; NULL if jobs execute programs. */
+	int (*job_main)(int argc, char **argv);
 	struct process *processes;
 	char command[PROC_COMMAND_MAX];
 };
@@ -65,7 +69,7 @@ static void send_report(const struct helper *h, const struct proc_report *report
 	do
 		n = send(h->socket, report, sizeof *report, MSG_NOSIGNAL);
 	while (n < 0 && errno == EINTR);
-	/* Any other failure: the agent has gone, and the end of the socket says so too. */
+	/* Any other error means that the agent is gone, which the main loop sees as EOF. */
 }
 
 static void report_job_result(const struct helper *h, const struct process *p, bool more)
@@ -73,12 +77,13 @@ static void report_job_result(const struct helper *h, const struct process *p, b
 	send_report(h, &(struct proc_report){.job = p->job, .more = more, .result = p->result});
 }
 
-/* ---- what a program says on standard error, where the reason of a failure is looked for ---- */
+/* ---- capturing standard error, which may contain the reason for a failure ---- */
 
 /*
- * It goes to a file in memory: whoever writes there never waits for a reader, nor gets a signal
- * when there is none any more, as a daemon that the program leaves would by a pipe. It cannot have
- * its size from the start: gawk makes all who share it append. No memory: it goes to the journal.
+ * Captures standard error in a memfd. With a pipe, a daemon that the program leaves behind could
+ * block or get SIGPIPE. The file cannot be given its final size in advance, because gawk sets
+ * O_APPEND for all processes that share it. If we are out of memory, standard error goes to the
+ * journal.
  */
 static void capture_stderr(struct process *p, const struct proc_program *program)
 {
@@ -91,7 +96,7 @@ static void capture_stderr(struct process *p, const struct proc_program *program
 		p->stderr_fd = TAKE_FD(fd);
 }
 
-/* Once the file is full, or at the `last` call, it takes no more. */
+/* Seals the file against growth once it is full, or on the `last` call. */
 static void cap_stderr_file(int fd, bool last)
 {
 	struct stat st;
@@ -100,10 +105,10 @@ static void cap_stderr_file(int fd, bool last)
 	if (full || last)
 		(void)fcntl(fd, F_ADD_SEALS, F_SEAL_GROW);
 	if (full && ftruncate(fd, STDERR_MAX) < 0)
-		return; /* it is freed with its last writer */
+		return; /* The memory is freed when the last writer closes the file. */
 }
 
-/* Connects to the journal, which may be slow. Without one: where the agent's own messages go. */
+/* Connects to the journal, which can be slow. Falls back to the agent's standard error. */
 static int open_journal_stream(const char *name)
 {
 	char identifier[64];
@@ -114,7 +119,7 @@ static int open_journal_stream(const char *name)
 	return fd < 0 ? STDERR_FILENO : fd;
 }
 
-/* A grandchild writes to the journal: nobody has to wait for that one. */
+/* Writes from a grandchild, so that we never have to wait for the journal. */
 static void forward_to_journal(const char *name, const char *text, size_t n)
 {
 	pid_t pid = fork();
@@ -128,7 +133,10 @@ static void forward_to_journal(const char *name, const char *text, size_t n)
 	_exit(0);
 }
 
-/* The program has ended. */
+/*
+ * After the program has exited, extracts the reason from its standard error and forwards the text
+ * to the journal.
+ */
 static void collect_stderr(struct process *p)
 {
 	_cleanup_free_ char *text = malloc(STDERR_MAX);
@@ -141,31 +149,36 @@ static void collect_stderr(struct process *p)
 		return;
 	proc_find_failure_reason(text, (size_t)n, p->reason_prefix, reason);
 	forward_to_journal(p->name, text, (size_t)n);
-	p->result.has_reason = reason[0] && p->result.outcome == PROC_EXITED && (p->result.code != 0 || p->reason_on_success);
+	p->result.has_reason = reason[0] && p->result.outcome == PROC_EXITED &&
+			       (p->result.code != 0 || p->reason_on_success);
 	if (p->result.has_reason)
 		memcpy(p->result.text, reason, sizeof reason);
 }
 
-/* ---- orders ---- */
+/* ---- commands ---- */
 
-/* What it prints goes to the journal, or where the agent's own messages go. */
-static _Noreturn void exec_job_program(const struct proc_program *program, pid_t parent, int stderr_fd,
-			     int failure_fd)
+/* Output goes to the journal or to the agent's standard error, unless it is redirected. */
+static _Noreturn void exec_job_program(const struct proc_program *program, pid_t parent,
+				       int stderr_fd, int failure_fd)
 {
 	int journal = program->entry ? STDERR_FILENO : open_journal_stream(program->name);
 
 	program_exec(program, parent,
-		       (int[3]){program->input > 0 ? program->input : -1,
-				program->output > 0 ? program->output : journal,
-				stderr_fd >= 0 ? stderr_fd : journal},
-		       failure_fd);
+		     (int[3]){program->input > 0 ? program->input : -1,
+			      program->output > 0 ? program->output : journal,
+			      stderr_fd >= 0 ? stderr_fd : journal},
+		     failure_fd);
 }
 
 static void process_free(const struct helper *h, struct process *p)
 {
 	if (p->cgroup[0])
 		cgroup_remove(h->cgroups, p->cgroup);
-	if (p->events >= 0) /* a new process may have it open for a while, and keep it ready */
+	/*
+	 * Remove it explicitly: a newly forked child may hold a copy, which would keep it in the
+	 * epoll set.
+	 */
+	if (p->events >= 0)
 		(void)epoll_ctl(h->cgroup_epoll, EPOLL_CTL_DEL, p->events, NULL);
 	for (unsigned int i = 0; i < p->n_members; i++)
 		cleanup_closep(&p->members[i].fd);
@@ -201,7 +214,10 @@ static int fork_job_program(struct helper *h, struct process *p, const struct pr
 	exec_job_program(program, parent, p->stderr_fd, write_fd);
 }
 
-/* The job of a process ends when its cgroup is empty. False: it is. */
+/*
+ * Arranges for the job to complete when its cgroup becomes empty. Returns false if it is empty
+ * already.
+ */
 static bool watch_cgroup_until_empty(struct helper *h, struct process *p)
 {
 	struct epoll_event ready = {.events = EPOLLPRI};
@@ -231,13 +247,14 @@ static bool has_escaped_member(const struct process *p)
 	for (unsigned int i = 0; i < p->n_members; i++) {
 		struct pollfd ended = {.fd = p->members[i].fd, .events = POLLIN};
 
-		if (cgroup_process_has_left(p->cgroup, p->members[i].pid) && poll(&ended, 1, 0) == 0)
+		if (cgroup_process_has_left(p->cgroup, p->members[i].pid) &&
+		    poll(&ended, 1, 0) == 0)
 			return true;
 	}
 	return false;
 }
 
-/* 0: the cgroup is empty, and the job has ended. */
+/* Returns 0 if the cgroup is already empty and the job is complete, otherwise 1. */
 static int start_cgroup_watch(struct helper *h, struct process *p)
 {
 	p->result.outcome = PROC_EXITED;
@@ -268,9 +285,9 @@ static int start_job(struct helper *h, uint32_t job, const struct proc_program *
 	return r;
 }
 
-/* False: the list is too long, or one of its strings has no end. */
+/* Returns false if the list is too long or a string is not terminated. */
 static bool parse_string_list(char **at, const char *end, size_t n,
-			 char *ret[static PROC_STRINGS_MAX + 1])
+			      char *ret[static PROC_STRINGS_MAX + 1])
 {
 	if (n > PROC_STRINGS_MAX)
 		return false;
@@ -286,8 +303,8 @@ static bool parse_string_list(char **at, const char *end, size_t n,
 	return true;
 }
 
-static int handle_start_command(struct helper *h, const struct proc_command *command, char *at, const char *end,
-		     const struct passed_fds *passed)
+static int handle_start_command(struct helper *h, const struct proc_command *command, char *at,
+				const char *end, const struct passed_fds *passed)
 {
 	static char *lists[COMMAND_LISTS][PROC_STRINGS_MAX + 1];
 	char *const *params = lists[COMMAND_PARAMS];
@@ -334,11 +351,12 @@ static void handle_signal_command(struct helper *h, const struct proc_command *c
 	}
 }
 
-/* False: the agent has gone. */
+/* Returns false if the agent is gone. */
 static bool receive_command(struct helper *h)
 {
 	struct passed_fds passed;
-	ssize_t n = file_receive_with_fds(h->socket, h->command, sizeof h->command, MSG_TRUNC, &passed);
+	ssize_t n =
+		file_receive_with_fds(h->socket, h->command, sizeof h->command, MSG_TRUNC, &passed);
 	struct proc_command command;
 	int r = 0;
 
@@ -354,7 +372,8 @@ static bool receive_command(struct helper *h)
 	else if (command.signal)
 		handle_signal_command(h, &command);
 	else
-		r = handle_start_command(h, &command, h->command + sizeof command, h->command + n, &passed);
+		r = handle_start_command(h, &command, h->command + sizeof command, h->command + n,
+					 &passed);
 	if (r < 0) {
 		struct proc_report unstarted = {.job = command.job};
 
@@ -363,21 +382,22 @@ static bool receive_command(struct helper *h)
 		send_report(h, &unstarted);
 	}
 	for (unsigned int i = 0; i < passed.n; i++)
-		(void)close(passed.fd[i]); /* the program has its own */
+		(void)close(passed.fd[i]); /* The program has its own copy. */
 	return true;
 }
 
-/* ---- ends ---- */
+/* ---- job completion ---- */
 
-/* True: what is left in its cgroup is waited for. */
+/* Returns true if the job must still wait for processes in its cgroup. */
 static bool on_program_exit(struct helper *h, struct process *p, const siginfo_t *si)
 {
 	siginfo_t reaped;
 	bool more = false;
 
-	/* Still a zombie, so its number means its group and nobody else's. */
+	/* The program is still a zombie, so its PID cannot name another process group yet. */
 	if (p->aborted)
-		(void)kill(-p->pid, SIGKILL); /* -ESRCH: nobody else was in it */
+		/* Fails with ESRCH if the group has no other member. */
+		(void)kill(-p->pid, SIGKILL);
 	(void)waitid(P_PID, (id_t)p->pid, &reaped, WEXITED | WNOHANG);
 	p->pid = 0;
 	program_decode_exit(si, p->failure_fd, &p->result);
@@ -393,7 +413,7 @@ static bool on_program_exit(struct helper *h, struct process *p, const siginfo_t
 	return more;
 }
 
-/* True: it has ended, and nothing of it is waited for. */
+/* Returns true if the job is complete and its result has been sent. */
 static bool poll_job_finished(struct helper *h, struct process *p)
 {
 	siginfo_t si = {0};
@@ -409,7 +429,7 @@ static bool poll_job_finished(struct helper *h, struct process *p)
 	       si.si_pid == p->pid && !on_program_exit(h, p, &si);
 }
 
-/* One signal, or readable descriptor, may stand for many ends: each process is looked at. */
+/* One signal or epoll event can stand for many exits, so check every job. */
 static void reap_finished_jobs(struct helper *h)
 {
 	struct signalfd_siginfo ignored;
@@ -429,11 +449,11 @@ static void reap_finished_jobs(struct helper *h)
 	}
 }
 
-/* ---- life ---- */
+/* ---- main loop ---- */
 
 /*
- * The agent has gone. The next one stops what was being started, and starts what was being stopped:
- * a program that is still at it would undo that, and a service could run on two nodes.
+ * Called when the agent is gone. The next agent reverses interrupted starts and stops. A program
+ * that is still running could undo that, and a service could then run on two nodes.
  */
 static void kill_pending_operations(const struct helper *h)
 {
@@ -442,7 +462,7 @@ static void kill_pending_operations(const struct helper *h)
 			(void)program_signal_group(p->pid, SIGKILL);
 }
 
-/* How long poll may wait. */
+/* Returns the timeout for the next poll(), in milliseconds. */
 static int cap_all_stderr_files(const struct helper *h, bool last)
 {
 	int wait_ms = -1;
@@ -469,12 +489,14 @@ static _Noreturn void run_helper_loop(struct helper *h)
 		if (fds[0].revents && !receive_command(h)) {
 			kill_pending_operations(h);
 			(void)cap_all_stderr_files(h, true);
-			_exit(0); /* all else goes on, and ends by itself */
+			/* All other programs keep running until they exit by themselves. */
+			_exit(0);
 		}
 	}
 }
 
-static _Noreturn void init_and_run_helper(int socket, int cgroups, int (*job_main)(int argc, char **argv))
+static _Noreturn void init_and_run_helper(int socket, int cgroups,
+					  int (*job_main)(int argc, char **argv))
 {
 	static struct helper helper;
 	sigset_t set;

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The agent's side of running programs: orders to the helper, time limits, graces, answers. */
+/*
+ * The agent's side of running programs: commands to the helper, timeouts, grace periods and
+ * delivery of results.
+ */
 #include "include/proc.h"
 
 #include "include/cluster.h"
@@ -18,16 +21,21 @@
 #include <sys/socket.h>
 #include <sys/wait.h>
 
-/* Each object has one operation, and may have one that hangs, and a cgroup that is watched. */
+/* Each resource or monitor can have one operation, one stuck operation and one watched cgroup. */
 #define JOBS_MAX	  (3 * (RESOURCES_MAX + MONITORS_MAX))
-#define REPORTS_MAX	  16 /* taken in at once */
+#define REPORTS_MAX	  16 /* Reports read per wake-up. */
 #define TIMER_ACCURACY_US USEC_PER_MSEC
 
 /*
- *   running --limit, or end--> terminating --grace--> killed --grace--> stuck
- *    | |                          |   ^                 |                |
- *    | +--- it has ended, others of its cgroup not -----+ (ended before)  |
- *    +---------- ended -----------+---------------------+  (answered)    +-- ended: forgotten
+ * The phases of a job:
+ *
+ *     running -> terminating   timeout or abort, or the program has exited and left
+ *                              processes in its cgroup; SIGTERM is sent
+ *     terminating -> killed    the grace period has passed; SIGKILL is sent
+ *     killed -> stuck          the grace period has passed; the result is delivered
+ *
+ * A job that finishes in one of the first three phases delivers its result then. A stuck
+ * job that finishes later is simply freed.
  */
 enum phase { PHASE_RUNNING, PHASE_TERMINATING, PHASE_KILLED, PHASE_STUCK };
 
@@ -36,11 +44,11 @@ struct job {
 	uint32_t number;
 	enum phase phase;
 	ha_time started;
-	ha_time due; /* of the next phase */
+	ha_time due; /* When the next phase begins. */
 	bool kill_remaining;
 	bool survives_shutdown;
-	bool aborted;   /* its program was ended by us */
-	bool exited; /* its program has, as `end` says; the rest of the cgroup has not */
+	bool aborted; /* We terminated the program. */
+	bool exited;  /* The program has exited with `result`, but its cgroup is not empty yet. */
 	struct proc_result result;
 	proc_done_fn *done;
 	void *userdata;
@@ -49,33 +57,35 @@ struct job {
 struct proc_jobs {
 	sd_event *event;
 	int64_t priority;
-	struct proc_fork_server fork_server; /* without arguments: the helper is a copy of this process */
-	int file;		       /* of the resident program; -errno: there is none */
-	pid_t helper;		       /* 0: none; it may have ended, if there is no socket */
-	int cgroups;		       /* -errno: there are none */
+	/* If its argv is empty, the helper is a fork of this process. */
+	struct proc_fork_server fork_server;
+	int file;     /* The executable of the fork server, or -errno. */
+	pid_t helper; /* 0 if there is none. If `socket` is closed, it may have exited already. */
+	int cgroups;  /* The cgroup base directory, or -errno. */
 	int socket;
 	sd_event_source *source, *timer;
 	struct job *list;
 	size_t n;
-	uint32_t last_number; /* number */
+	uint32_t last_number; /* The most recently assigned job number. */
 	uint8_t command[PROC_COMMAND_MAX];
 };
 
-/* ---- orders ---- */
+/* ---- commands ---- */
 
 static void send_signal_command(struct proc_jobs *jobs, const struct job *job, int number)
 {
 	const struct proc_command command = {.job = job->number, .signal = number};
-	int r = jobs->socket < 0
-			? -EPIPE
-			: file_send_with_fds(jobs->socket, &command, sizeof command, (struct passed_fds){0});
+	int r = jobs->socket < 0 ? -EPIPE
+				 : file_send_with_fds(jobs->socket, &command, sizeof command,
+						      (struct passed_fds){0});
 
-	if (r < 0) /* the next phase, or the end of the helper, goes on from here */
+	if (r < 0) /* The next phase, or the death of the helper, recovers from this. */
 		log_warning("cannot signal a program: %s", strerror(-r));
 }
 
-/* Appends a list to jobs->order. False: it is too long. */
-static bool append_string_list(struct proc_jobs *jobs, size_t *at, const char *const *strings, uint16_t *n)
+/* Appends a list of strings to jobs->command. Returns false if it does not fit. */
+static bool append_string_list(struct proc_jobs *jobs, size_t *at, const char *const *strings,
+			       uint16_t *n)
 {
 	for (; strings && strings[*n]; ++*n) {
 		size_t size = strlen(strings[*n]) + 1;
@@ -88,20 +98,22 @@ static bool append_string_list(struct proc_jobs *jobs, size_t *at, const char *c
 	return true;
 }
 
-static int send_start_command(struct proc_jobs *jobs, uint32_t job, const struct proc_program *program)
+static int send_start_command(struct proc_jobs *jobs, uint32_t job,
+			      const struct proc_program *program)
 {
 	struct proc_command command = {.job = job,
-				   .has_input = program->input > 0,
-				   .has_output = program->output > 0,
-				   .dies_with_agent = program->dies_with_parent,
-				   .kill_remaining = program->kill_remaining,
-				   .tracked = program->tracked,
-				   .entry = program->entry,
-				   .reason_on_success = program->reason_on_success};
-	const char *params[PARAM_COUNT + 1] = {[PARAM_NAME] = program->name,
-					[PARAM_CGROUP] = program->cgroup ? program->cgroup : "",
-					[PARAM_USER] = program->user ? program->user : "",
-					[PARAM_REASON_PREFIX] = program->reason_prefix ? program->reason_prefix : ""};
+				       .has_input = program->input > 0,
+				       .has_output = program->output > 0,
+				       .dies_with_agent = program->dies_with_parent,
+				       .kill_remaining = program->kill_remaining,
+				       .tracked = program->tracked,
+				       .entry = program->entry,
+				       .reason_on_success = program->reason_on_success};
+	const char *params[PARAM_COUNT + 1] = {
+		[PARAM_NAME] = program->name,
+		[PARAM_CGROUP] = program->cgroup ? program->cgroup : "",
+		[PARAM_USER] = program->user ? program->user : "",
+		[PARAM_REASON_PREFIX] = program->reason_prefix ? program->reason_prefix : ""};
 	const void *lists[COMMAND_LISTS] = {params, program->argv, program->env, program->secrets};
 	struct passed_fds fds = {0};
 	size_t n = sizeof command;
@@ -117,7 +129,7 @@ static int send_start_command(struct proc_jobs *jobs, uint32_t job, const struct
 	return file_send_with_fds(jobs->socket, jobs->command, n, fds);
 }
 
-/* ---- time ---- */
+/* ---- timeouts ---- */
 
 static void arm_job_timer(struct proc_jobs *jobs)
 {
@@ -135,7 +147,8 @@ static void terminate_job(struct proc_jobs *jobs, struct job *job, ha_time now)
 {
 	send_signal_command(jobs, job, SIGTERM);
 	job->phase = PHASE_TERMINATING;
-	job->due = ha_time_add(now, job->kill_remaining ? PROC_REMAINING_GRACE_US : PROC_TERM_GRACE_US);
+	job->due = ha_time_add(now,
+			       job->kill_remaining ? PROC_REMAINING_GRACE_US : PROC_TERM_GRACE_US);
 }
 
 static void kill_job(struct proc_jobs *jobs, struct job *job, ha_time now)
@@ -148,9 +161,9 @@ static void kill_job(struct proc_jobs *jobs, struct job *job, ha_time now)
 static void escalate_job(struct proc_jobs *jobs, struct job *job, ha_time now)
 {
 	const struct proc_result stuck = {.outcome = PROC_STUCK,
-				       .aborted = true,
-				       .elapsed_us = ha_time_since(now, job->started),
-				       .text = "the program cannot be killed"};
+					  .aborted = true,
+					  .elapsed_us = ha_time_since(now, job->started),
+					  .text = "the program cannot be killed"};
 
 	if (job->phase == PHASE_RUNNING) {
 		job->aborted = true;
@@ -169,7 +182,7 @@ static int on_job_timer(sd_event_source *, uint64_t, void *userdata)
 	struct proc_jobs *jobs = userdata;
 	ha_time now = clock_boottime();
 
-	/* An answer may begin others, which are put in front, and takes none away. */
+	/* Iteration is safe: a callback can only add jobs, at the front of the list. */
 	for (struct job *job = jobs->list; job; job = job->next)
 		if (ha_time_reached(job->due, now))
 			escalate_job(jobs, job, now);
@@ -177,7 +190,7 @@ static int on_job_timer(sd_event_source *, uint64_t, void *userdata)
 	return 0;
 }
 
-/* NULL: it has ended. */
+/* Returns NULL if the job has completed. */
 static struct job *find_job(const struct proc_jobs *jobs, uint32_t number)
 {
 	struct job *job = jobs->list;
@@ -196,11 +209,12 @@ void proc_job_abort(struct proc_jobs *jobs, uint32_t number)
 	if (job->phase == PHASE_RUNNING)
 		escalate_job(jobs, job, clock_boottime());
 	else if (job->phase == PHASE_TERMINATING && job->exited && !job->aborted)
-		kill_job(jobs, job, clock_boottime()); /* the rest has had its time */
+		/* The remaining processes get no more time. */
+		kill_job(jobs, job, clock_boottime());
 	arm_job_timer(jobs);
 }
 
-/* ---- answers ---- */
+/* ---- results ---- */
 
 static void complete_job(struct proc_jobs *jobs, struct job *job, const struct proc_report *report)
 {
@@ -216,7 +230,7 @@ static void complete_job(struct proc_jobs *jobs, struct job *job, const struct p
 	result.elapsed_us = ha_time_since(clock_boottime(), job->started);
 	if (result.aborted && !result.text[0])
 		(void)snprintf(result.text, sizeof result.text, "exit status 0");
-	if (job->phase != PHASE_STUCK) /* else it was answered when it was given up */
+	if (job->phase != PHASE_STUCK) /* A stuck job has already delivered its result. */
 		job->done(job->number, &result, job->userdata);
 	free(job);
 }
@@ -233,7 +247,7 @@ static void handle_job_report(struct proc_jobs *jobs, const struct proc_report *
 	}
 	job->exited = true;
 	job->result = report->result;
-	if (job->phase == PHASE_RUNNING) /* its program has stopped something, but not all */
+	if (job->phase == PHASE_RUNNING) /* The stop program has left some processes running. */
 		terminate_job(jobs, job, clock_boottime());
 }
 
@@ -246,10 +260,14 @@ static void stop_helper(struct proc_jobs *jobs)
 	cleanup_closep(&jobs->socket);
 	jobs->socket = -1;
 	if (jobs->helper > 0 && waitpid(jobs->helper, NULL, WNOHANG) != 0)
-		jobs->helper = 0; /* else the next start reaps it, or init after us */
+		/* Otherwise the next start reaps it, or init does after we exit. */
+		jobs->helper = 0;
 }
 
-/* What it ran may be running still: that is not success, and a stop follows. */
+/*
+ * Fails all jobs. Their programs may still be running, and reporting a failure causes a stop to
+ * follow.
+ */
 static void on_helper_died(struct proc_jobs *jobs)
 {
 	const char *fork_server = jobs->fork_server.argv[0];
@@ -260,11 +278,11 @@ static void on_helper_died(struct proc_jobs *jobs)
 		       fork_server ? fork_server : "the process that starts programs");
 	log_err("%s unexpectedly. Starting it again", lost.result.text);
 	stop_helper(jobs);
-	/* A program may end at once, again and again: the next job starts it. */
+	/* A fork server might keep exiting immediately, so it is restarted only by the next job. */
 	r = fork_server ? 0 : start_helper(jobs);
 	if (r < 0)
 		log_err("cannot start the process that starts programs: %s", strerror(-r));
-	/* Answers may bring new jobs, which stand in front. */
+	/* Callbacks may add jobs, but only at the front of the list. */
 	for (struct job *job = jobs->list, *next; job; job = next) {
 		next = job->next;
 		complete_job(jobs, job, &lost);
@@ -292,26 +310,28 @@ static int on_helper_readable(sd_event_source *, int fd, uint32_t, void *userdat
 	return 0;
 }
 
-/* ---- life ---- */
+/* ---- setup and teardown ---- */
 
 static int start_helper(struct proc_jobs *jobs)
 {
 	int r;
 
 	stop_helper(jobs);
-	r = jobs->fork_server.argv[0] ? proc_fork_server_start(&jobs->fork_server, jobs->file, &jobs->socket)
-				   : proc_helper_start(jobs->cgroups, &jobs->socket);
+	r = jobs->fork_server.argv[0]
+		    ? proc_fork_server_start(&jobs->fork_server, jobs->file, &jobs->socket)
+		    : proc_helper_start(jobs->cgroups, &jobs->socket);
 	if (r < 0)
 		return r;
 	jobs->helper = r;
-	r = sd_event_add_io(jobs->event, &jobs->source, jobs->socket, EPOLLIN, on_helper_readable, jobs);
+	r = sd_event_add_io(jobs->event, &jobs->source, jobs->socket, EPOLLIN, on_helper_readable,
+			    jobs);
 	if (r >= 0)
 		r = sd_event_source_set_priority(jobs->source, jobs->priority);
 	return r < 0 ? r : 0;
 }
 
 static int create_job_set(sd_event *event, int64_t priority, const char *run_directory,
-		    const struct proc_fork_server *fork_server, struct proc_jobs **ret)
+			  const struct proc_fork_server *fork_server, struct proc_jobs **ret)
 {
 	struct proc_jobs *jobs = calloc(1, sizeof *jobs);
 	int r;
@@ -330,7 +350,8 @@ static int create_job_set(sd_event *event, int64_t priority, const char *run_dir
 		r = sd_event_add_time(event, &jobs->timer, CLOCK_BOOTTIME, UINT64_MAX,
 				      TIMER_ACCURACY_US, on_job_timer, jobs);
 	if (r >= 0)
-		r = sd_event_source_set_priority(jobs->timer, priority + 1); /* answers first */
+		/* Process results before timeouts. */
+		r = sd_event_source_set_priority(jobs->timer, priority + 1);
 	if (r < 0) {
 		(void)proc_jobs_free(jobs);
 		return r;
@@ -345,8 +366,8 @@ int proc_jobs_new(sd_event *event, int64_t priority, const char *run_directory,
 	return create_job_set(event, priority, run_directory, NULL, ret);
 }
 
-int proc_jobs_new_fork_server(sd_event *event, int64_t priority, const struct proc_fork_server *fork_server,
-			   struct proc_jobs **ret)
+int proc_jobs_new_fork_server(sd_event *event, int64_t priority,
+			      const struct proc_fork_server *fork_server, struct proc_jobs **ret)
 {
 	return create_job_set(event, priority, NULL, fork_server, ret);
 }
@@ -380,14 +401,14 @@ int proc_jobs_check_cgroups(const struct proc_jobs *jobs)
 }
 
 int proc_job_start(struct proc_jobs *jobs, const struct proc_program *program, proc_done_fn *done,
-		 void *userdata)
+		   void *userdata)
 {
 	_cleanup_free_ struct job *job = malloc(sizeof *job);
 	int r = jobs->n >= JOBS_MAX ? -EAGAIN : job ? 0 : -ENOMEM;
 	ha_time now;
 
 	if (r >= 0 && jobs->socket < 0)
-		r = start_helper(jobs); /* it was not started again when it died */
+		r = start_helper(jobs); /* The helper died and has not been restarted yet. */
 	if (r >= 0)
 		r = send_start_command(jobs, jobs->last_number % INT32_MAX + 1, program);
 	if (r < 0)
@@ -398,7 +419,7 @@ int proc_job_start(struct proc_jobs *jobs, const struct proc_program *program, p
 			    .number = jobs->last_number,
 			    .started = now,
 			    .due = program->timeout_us ? ha_time_add(now, program->timeout_us)
-						     : HA_TIME_NEVER,
+						       : HA_TIME_NEVER,
 			    .kill_remaining = program->kill_remaining,
 			    .survives_shutdown = program->survives_shutdown,
 			    .done = done,
@@ -409,10 +430,12 @@ int proc_job_start(struct proc_jobs *jobs, const struct proc_program *program, p
 	return (int)jobs->last_number;
 }
 
-/* A job without a program; its cgroup is never ended from here. */
-int proc_job_watch_cgroup(struct proc_jobs *jobs, const char *cgroup, proc_done_fn *done, void *userdata)
+/* This is a job without a program. It never kills the processes in the cgroup. */
+int proc_job_watch_cgroup(struct proc_jobs *jobs, const char *cgroup, proc_done_fn *done,
+			  void *userdata)
 {
-	const struct proc_program nothing = {.name = "", .cgroup = cgroup, .survives_shutdown = true};
+	const struct proc_program nothing = {
+		.name = "", .cgroup = cgroup, .survives_shutdown = true};
 
 	return jobs->cgroups < 0 ? jobs->cgroups : proc_job_start(jobs, &nothing, done, userdata);
 }

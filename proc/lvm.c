@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * LVM has two filters, and reads a device that passes both. A filter that a command names takes the
- * place of that in lvm.conf. So ours is the one that the administrator has not set; if he has set
- * both, our patterns stand before his. Ours never end with "a|.*|": one name of a device that is
- * accepted, as /dev/dm-3, outweighs all others.
+ * Builds the device filter for LVM commands. LVM has two filters and reads a device only if it
+ * passes both. A filter on the command line replaces the one in lvm.conf, so we use the filter that
+ * the administrator has not set. If both are set, we prepend our patterns to the administrator's.
+ * Our patterns never end with "a|.*|", because one accepted name of a device, such as /dev/dm-3,
+ * overrides the rejection of its other names.
  */
 #include "include/lvm.h"
 
@@ -14,7 +15,10 @@
 
 #define LVMCONFIG_TIMEOUT_US (10 * USEC_PER_SEC)
 
-/* In lines such as filter=["a|x|","r|y|"] or filter="r|y|": the patterns; NULL: it is not set. */
+/*
+ * Returns the patterns in a line such as filter=["a|x|","r|y|"] or filter="r|y|", or NULL if the
+ * key is not set.
+ */
 static const char *find_filter_patterns(const char *text, const char *key, int *ret_n)
 {
 	const char *at = strstr(text, key);
@@ -39,7 +43,7 @@ void lvm_build_filter_config(const char *minors, char ret[static LVM_FILTER_SIZE
 	const char *key = "filter", *admin_patterns = NULL;
 	int n = 0, n_global;
 
-	/* it fails if one of the two is not set, and tells the other one all the same */
+	/* lvmconfig fails if one of the two keys is unset, but still prints the other. */
 	if (proc_run_command(&program, &output) >= 0)
 		admin_patterns = find_filter_patterns(text, "\nfilter=", &n);
 	if (admin_patterns && !find_filter_patterns(text, "\nglobal_filter=", &n_global)) {
@@ -72,8 +76,8 @@ void lvm_split_path(const char *volume, char ret_group[static LVM_NAME_SIZE],
 	static const char mapper[] = "/dev/mapper/";
 
 	if (strncmp(volume, mapper, sizeof mapper - 1) == 0) {
-		(void)unescape_mapper_name(unescape_mapper_name(volume + sizeof mapper - 1, ret_group),
-				       ret_name);
+		(void)unescape_mapper_name(
+			unescape_mapper_name(volume + sizeof mapper - 1, ret_group), ret_name);
 		return;
 	}
 	volume += strncmp(volume, "/dev/", 5) == 0 ? 5 : 0;

@@ -17,7 +17,7 @@
 #include <sys/resource.h>
 #include <sys/stat.h>
 
-#define EXIT_NOT_RUN 127 /* what a shell says for the same */
+#define EXIT_NOT_RUN 127 /* The status that a shell uses in the same situation. */
 #define FAILURE_FD   3
 #define MEMLOCK_MAX  (8U << 20) /* bytes; the default of the kernel and of systemd */
 
@@ -26,7 +26,7 @@ static _Noreturn void exit_with_error(int fd, const char *failed_step)
 	char text[PROGRAM_ERRMSG_SIZE];
 	int n = snprintf(text, sizeof text, "%s: %s", failed_step, strerror(errno));
 
-	/* Short, and into an empty pipe: whole or, if nobody is there to read it, not at all. */
+	/* A short write to an empty pipe is atomic. It fails only if the reader is gone. */
 	if (write(fd, text, n < (int)sizeof text ? (size_t)n : sizeof text - 1) < 0)
 		_exit(EXIT_NOT_RUN);
 	_exit(EXIT_NOT_RUN);
@@ -58,19 +58,21 @@ void proc_reset_attributes(void)
 	int fd;
 
 	for (int s = 1; s < NSIG; s++)
-		(void)signal(s, SIG_DFL); /* fails for those that cannot be caught: fine */
+		/* This fails harmlessly for signals that cannot be caught. */
+		(void)signal(s, SIG_DFL);
 	(void)sigemptyset(&none);
 	(void)sigprocmask(SIG_SETMASK, &none, NULL);
-	/* Unless the agent itself was started with other values, they are so already. */
+	/* These calls matter only if the agent itself was started with non-default values. */
 	(void)sched_setscheduler(0, SCHED_OTHER, &param);
 	(void)setpriority(PRIO_PROCESS, 0, 0);
 	drop_daemon_limits();
 	(void)umask(022);
-	/* The agent may be exempt from the OOM killer; what it starts must not be. */
+	/* The agent may be exempt from the OOM killer, but its children must not be. */
 	fd = open("/proc/self/oom_score_adj", O_WRONLY | O_CLOEXEC);
 	if (fd >= 0) {
 		if (write(fd, "0", 1) < 0)
-			(void)lseek(fd, 0, SEEK_SET); /* not allowed: stays as it is */
+			/* If the write is not permitted, the value stays unchanged. */
+			(void)lseek(fd, 0, SEEK_SET);
 		(void)close(fd);
 	}
 }
@@ -79,12 +81,15 @@ static bool redirect_stdio(const int fds[3])
 {
 	int in = fds[0] < 0 ? open("/dev/null", O_RDONLY) : fds[0];
 
-	/* error last: it may be what output is made of */
+	/* Redirect standard error last, because fds[1] may refer to it. */
 	return in >= 0 && dup2(in, STDIN_FILENO) >= 0 && dup2(fds[1], STDOUT_FILENO) >= 0 &&
 	       dup2(fds[2], STDERR_FILENO) >= 0;
 }
 
-/* With its groups. NULL: done, else what could not be, with errno. */
+/*
+ * Also sets the user's groups. Returns NULL on success, otherwise a description of the failed step,
+ * with errno set.
+ */
 static const char *switch_to_user(const char *name)
 {
 	const struct passwd *user;
@@ -101,7 +106,10 @@ static const char *switch_to_user(const char *name)
 	return NULL;
 }
 
-/* The environment with the secrets. It is this process's last work, so nothing is freed. */
+/*
+ * Adds the secrets to the environment. Nothing is freed, because the process is about to execute
+ * the program.
+ */
 static bool build_environment(const struct proc_program *program, char *const **ret)
 {
 	static char path[] = "PATH=/usr/sbin:/usr/bin:/sbin:/bin";
@@ -154,7 +162,7 @@ static _Noreturn void call_entry_function(const struct proc_program *program, ch
 }
 
 void program_exec(const struct proc_program *program, pid_t parent, const int fds[3],
-		    int failure_fd)
+		  int failure_fd)
 {
 	const char *path = program->argv[0], *failed_step;
 	char *const *env;
@@ -178,9 +186,9 @@ void program_exec(const struct proc_program *program, pid_t parent, const int fd
 	failed_step = program->user ? switch_to_user(program->user) : NULL;
 	if (failed_step)
 		exit_with_error(FAILURE_FD, failed_step);
-	if (program->dies_with_parent) { /* a change of user would clear it */
+	if (program->dies_with_parent) { /* Set this after switching users, which would clear it. */
 		(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-		if (getppid() != parent) /* it died before that */
+		if (getppid() != parent) /* The parent died before prctl() took effect. */
 			_exit(EXIT_NOT_RUN);
 	}
 	if (program->entry)

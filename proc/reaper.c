@@ -22,10 +22,10 @@
 
 /* ---- the proxy and the reaper ---- */
 
-/* What the reaper tells the proxy when the program has ended. */
+/* The message that the reaper sends to the proxy when the program has exited. */
 struct outcome {
-	int status;	  /* as of wait(2) */
-	bool descendants; /* some are still running, so the reaper stays */
+	int status;	  /* The status from wait(2). */
+	bool descendants; /* Descendants are still running, so the reaper keeps running too. */
 };
 
 static _Noreturn void exit_with_fork_error(int failure_fd)
@@ -34,7 +34,9 @@ static _Noreturn void exit_with_fork_error(int failure_fd)
 	_exit(EXIT_NOT_RUN);
 }
 
-/* Leaves only `fd` open, as descriptor 0. Nobody must wait for the end of a pipe that we hold. */
+/*
+ * Leaves only `fd` open, as descriptor 0, so that no process waits for EOF on a pipe that we hold.
+ */
 static void close_fds_except_one(int fd)
 {
 	if (dup2(fd, 0) < 0 || close_range(1, ~0U, 0) < 0)
@@ -149,7 +151,7 @@ struct task {
 	pid_t pid, parent;
 	uint8_t relation;
 	bool reaper;
-	bool dns; /* see is_shared() */
+	bool dns; /* see is_shared_podman_helper() */
 };
 
 /* All processes of the machine, sorted by ID. */
@@ -294,7 +296,8 @@ static struct reclaim_counts reclaim_escaped_once(int home, const char *name, in
 	struct reclaim_counts counts = {0};
 
 	if (!read_all_tasks(&tasks))
-		return (struct reclaim_counts){.owned = 1}; /* the cgroup is populated, by whatever */
+		/* The cgroup is known to be populated, so assume one process. */
+		return (struct reclaim_counts){.owned = 1};
 	cgroup_for_each_process(home, name, mark_cgroup_member, &tasks);
 	find_descendants(&tasks);
 	for (const struct task *task = tasks.list; task < tasks.list + tasks.n; task++) {

@@ -25,7 +25,7 @@
  * Turns the calling process, a new child of `parent`, into the proxy, and returns only in the
  * process that is to execute the program. The result is the process ID of the reaper. If the proxy
  * is killed first, the process group of the program is killed; `ends_with_parent` kills the proxy
- * when `parent` dies. A failure is written to `failure_fd`, as program_become() does.
+ * when `parent` dies. A failure is written to `failure_fd`, as program_exec() does.
  */
 pid_t reaper_interpose(pid_t parent, bool ends_with_parent, int failure_fd);
 

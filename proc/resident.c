@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* How a resident program is started. Its standard input is the socket of proc/helper.h. */
+/* Starts a fork server. Its standard input is the command socket described in proc/helper.h. */
 #include "proc/helper.h"
 
 #include "util/program.h"
@@ -18,7 +18,8 @@ struct start_args {
 int proc_fork_server_open(const struct proc_fork_server *fork_server)
 {
 	char path[PATH_MAX];
-	int r = fork_server->job_main ? -ENOENT : program_find_executable(fork_server->argv[0], path);
+	int r = fork_server->job_main ? -ENOENT
+				      : program_find_executable(fork_server->argv[0], path);
 
 	if (r < 0)
 		return r;
@@ -26,10 +27,14 @@ int proc_fork_server_open(const struct proc_fork_server *fork_server)
 	return r < 0 ? -errno : r;
 }
 
-/* Returns why it could not. A program that was missing may have been installed since. */
+/*
+ * Returns only on failure, with a positive error number. A missing executable is looked up again,
+ * because it may have been installed since.
+ */
 static int exec_fork_server(const struct start_args *start)
 {
-	_cleanup_close_ int found = start->file < 0 ? proc_fork_server_open(start->fork_server) : -1;
+	_cleanup_close_ int found =
+		start->file < 0 ? proc_fork_server_open(start->fork_server) : -1;
 	int file = start->file < 0 ? found : start->file;
 
 	if (file < 0)
@@ -38,7 +43,10 @@ static int exec_fork_server(const struct start_args *start)
 	return errno;
 }
 
-/* While there is no program, this process stays to try again for each job, and to say why not. */
+/*
+ * While the executable cannot be run, this process stays alive, retries for each job, and reports
+ * the error.
+ */
 static _Noreturn void fork_server_child_main(int socket, void *userdata)
 {
 	const struct start_args *start = userdata;

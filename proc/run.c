@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* A tool of the system, found by PATH and run to its end. Tests of callers replace this file. */
+/*
+ * Runs a system command found through PATH and waits for it. Tests of the callers replace this
+ * file.
+ */
 #include "include/proc.h"
 
 #include <errno.h>
@@ -8,7 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#define ARGUMENTS_MAX 40 /* of proc_run() */
+#define ARGUMENTS_MAX 40
 
 bool proc_find_in_path(const char *name, char ret[static PATH_MAX])
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Who uses a disk: what /proc shows of each process. */
+/* Finds the processes that use a block device by scanning /proc, and terminates them. */
 #include "include/proc.h"
 
 #include "util/file.h"
@@ -19,11 +19,11 @@
 #include <sys/sysmacros.h>
 #include <time.h>
 
-#define PATH_SIZE   32
-#define ROUND_NS    50000000L
-#define TERM_ROUNDS 100 /* in which they may end by themselves */
-#define KILL_ROUNDS 10	/* between two looks for who is left */
-#define EMPTY_SCANS_MAX  3	/* what was killed may take its time */
+#define PATH_SIZE	32
+#define ROUND_NS	50000000L
+#define TERM_ROUNDS	100 /* Rounds between SIGTERM and SIGKILL. */
+#define KILL_ROUNDS	10  /* Rounds between two scans for remaining processes. */
+#define EMPTY_SCANS_MAX 3   /* Killed processes can take a while to release the device. */
 
 /* XFS fails stat(2) once it has shut down after I/O errors. Its file system ID is the device. */
 static bool is_on_failed_xfs(int dir, const char *name, dev_t device)
@@ -38,7 +38,7 @@ static bool is_on_failed_xfs(int dir, const char *name, dev_t device)
 	return id[0] == device;
 }
 
-/* Never asks a server: the file may be on another file system, which hangs. */
+/* Uses cached attributes only, because the file may be on a network file system that hangs. */
 static bool is_file_on_device(int dir, const char *name, const struct proc_users *users)
 {
 	struct statx st;
@@ -52,7 +52,7 @@ static bool is_file_on_device(int dir, const char *name, const struct proc_users
 	return makedev(st.stx_dev_major, st.stx_dev_minor) == users->device;
 }
 
-/* A file of a process in /proc. */
+/* Builds the path /proc/PID/NAME and returns `ret`. */
 static const char *format_proc_path(pid_t pid, const char *name, char ret[static PATH_SIZE])
 {
 	(void)snprintf(ret, PATH_SIZE, "/proc/%d/%s", (int)pid, name);
@@ -66,13 +66,16 @@ static bool has_open_file_on_device(const char *path, const struct proc_users *u
 	bool found = false;
 
 	while (dir && !found && (entry = readdir(dir)))
-		found = entry->d_name[0] != '.' && is_file_on_device(dirfd(dir), entry->d_name, users);
+		found = entry->d_name[0] != '.' &&
+			is_file_on_device(dirfd(dir), entry->d_name, users);
 	if (dir)
 		(void)closedir(dir);
 	return found;
 }
 
-/* Whether a line of this file has the device, which `number` is as it stands there. */
+/*
+ * Returns true if a line of the file contains `number`, the device number in that file's notation.
+ */
 static bool file_mentions_device(const char *path, const char *number)
 {
 	FILE *file = fopen(path, "re");
@@ -95,11 +98,12 @@ static bool process_uses_device(pid_t pid, const struct proc_users *users)
 		       major(users->device), minor(users->device));
 	if (mounts)
 		return file_mentions_device(format_proc_path(pid, "mountinfo", path), number);
+	/* Files that are mapped but no longer open, such as libraries. */
 	return is_file_on_device(AT_FDCWD, format_proc_path(pid, "cwd", path), users) ||
 	       is_file_on_device(AT_FDCWD, format_proc_path(pid, "root", path), users) ||
 	       is_file_on_device(AT_FDCWD, format_proc_path(pid, "exe", path), users) ||
 	       has_open_file_on_device(format_proc_path(pid, "fd", path), users) ||
-	       file_mentions_device(format_proc_path(pid, "maps", path), number); /* mapped and closed: libraries, say */
+	       file_mentions_device(format_proc_path(pid, "maps", path), number);
 }
 
 static void append_process_name(pid_t pid, const char *number, char names[static PROC_USERS_SIZE])
@@ -123,7 +127,7 @@ static void signal_device_user(pid_t pid, const struct proc_users *users, int si
 		(void)pidfd_send_signal(pidfd, signal, NULL, 0); /* -ESRCH: it has exited */
 }
 
-/* Returns how many there are. `names`: NULL, or where theirs go. */
+/* Returns the number of processes found. Their names are appended to `names` unless it is NULL. */
 static int signal_all_device_users(const struct proc_users *users, int signal, char *names)
 {
 	DIR *all = opendir("/proc");
@@ -133,7 +137,7 @@ static int signal_all_device_users(const struct proc_users *users, int signal, c
 	while (all && (entry = readdir(all))) {
 		uint64_t pid;
 
-		/* never the first process of the system, nor this one */
+		/* Never signal init or ourselves. */
 		if (parse_u64(entry->d_name, 2, INT_MAX, &pid) < 0 || (pid_t)pid == getpid() ||
 		    !process_uses_device((pid_t)pid, users))
 			continue;
@@ -155,13 +159,14 @@ bool proc_evict_device_users(struct proc_users *users)
 
 	if (users->round == 0 || (kills && users->round % KILL_ROUNDS == 0))
 		n = signal_all_device_users(users, kills ? SIGKILL : SIGTERM,
-			       users->round == 0 ? users->names : NULL);
+					    users->round == 0 ? users->names : NULL);
 	if (n > users->n)
 		users->n = n;
 	users->empty_scans = n > 0 ? 0 : users->empty_scans + (n == 0);
 	if (kills && users->empty_scans == EMPTY_SCANS_MAX)
 		return false;
 	users->round++;
-	(void)nanosleep(&pause, NULL); /* a signal ends it early: one more round */
+	/* If a signal interrupts the sleep, the next round just starts early. */
+	(void)nanosleep(&pause, NULL);
 	return true;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Programs that are watched by the process that started them, which may wait. */
+/* Runs a program under the direct supervision of the calling process, which may block. */
 #include "include/proc.h"
 
 #include "proc/program.h"
@@ -16,11 +16,14 @@
 #include <time.h>
 
 #define READS_PER_CALL 8
-#define READ_BYTES   8192
-/* Who prints more than that in a turn has to wait: a flood slows down whoever makes it. */
+#define READ_BYTES     8192
+/*
+ * After this much output in one iteration we pause, which throttles a program that floods its
+ * output.
+ */
 #define FLOOD_BYTES    (2 * READ_BYTES)
 #define FLOOD_PAUSE_NS (20 * 1000 * 1000)
-#define STUCK_US       USEC_PER_SEC /* from SIGKILL until it is given up */
+#define STUCK_US       USEC_PER_SEC /* Time from SIGKILL until the program is considered stuck. */
 
 /* ---- output ---- */
 
@@ -54,15 +57,16 @@ static void read_program_output(struct proc_watch *watch)
 
 		if (n > 0)
 			proc_output_append(watch->capture, data, (size_t)n);
-		else if (n == 0) /* it has closed its output, and goes on */
+		else if (n == 0) /* The program has closed its output but is still running. */
 			(void)close(TAKE_FD(watch->output));
 		else if (errno != EINTR)
 			break;
 	}
-	explicit_bzero(data, sizeof data); /* it may have printed a secret */
+	explicit_bzero(data, sizeof data); /* The output may contain a secret. */
 }
 
-void proc_find_failure_reason(const char *text, size_t n, const char *prefix, char ret[static PROC_TEXT_SIZE])
+void proc_find_failure_reason(const char *text, size_t n, const char *prefix,
+			      char ret[static PROC_TEXT_SIZE])
 {
 	const char *end = text + n;
 	size_t skip = strlen(prefix);
@@ -92,8 +96,8 @@ static int open_pipe(int *ret_read, int *ret_write)
 	return fcntl(fds[0], F_SETFL, O_NONBLOCK) < 0 ? -errno : 0;
 }
 
-static pid_t spawn_program(const struct proc_watch *watch, const struct proc_program *program, int output,
-		   int failure)
+static pid_t spawn_program(const struct proc_watch *watch, const struct proc_program *program,
+			   int output, int failure)
 {
 	const bool lost = watch->capture && watch->capture->discard_stderr;
 	_cleanup_close_ int null_fd = lost ? open("/dev/null", O_WRONLY | O_CLOEXEC) : -1;
@@ -104,8 +108,9 @@ static pid_t spawn_program(const struct proc_watch *watch, const struct proc_pro
 	pid_t parent = getpid(), pid;
 
 	/*
-	 * vfork() copies nothing, which is most of what it costs to start a small program. But to
-	 * look up a user takes more of the C library than its borrowed memory allows.
+	 * vfork() avoids copying the address space, which dominates the cost of starting a small
+	 * program. It cannot be used if the child needs more of the C library, as it does to look
+	 * up a user.
 	 */
 	if (program->shares_process_group && !program->user && !program->secrets && !program->entry)
 		pid = vfork(); /* NOLINT(clang-analyzer-security.insecureAPI.vfork) */
@@ -163,14 +168,14 @@ void proc_watch_start(struct proc_watch *watch, const struct proc_program *progr
 	r = setup_and_spawn(watch, program);
 	if (r >= 0)
 		return;
-	proc_watch_kill(watch); /* forked, but out of sight */
+	proc_watch_kill(watch); /* The child may exist although we could not get a pidfd for it. */
 	watch->result = (struct proc_result){.outcome = PROC_NOT_RUN};
 	(void)snprintf(watch->result.text, sizeof watch->result.text, "cannot create a process: %s",
 		       strerror(-r));
 	close_watch(watch);
 }
 
-/* ---- end ---- */
+/* ---- termination ---- */
 
 void proc_watch_kill(struct proc_watch *watch)
 {
@@ -192,7 +197,7 @@ static void describe_kill_reason(struct proc_watch *watch)
 			       (double)watch->timeout_us / USEC_PER_SEC);
 }
 
-/* True: it has ended. */
+/* Returns true if the program has exited. */
 static bool reap_program(struct proc_watch *watch)
 {
 	siginfo_t si = {0}, reaped;
@@ -201,7 +206,7 @@ static bool reap_program(struct proc_watch *watch)
 	    si.si_pid != watch->pid)
 		return false;
 	read_program_output(watch);
-	/* Still a zombie, so its number means its group and nobody else's. */
+	/* The program is still a zombie, so its PID cannot name another process group yet. */
 	(void)kill(-watch->pid, SIGKILL);
 	(void)waitid(P_PID, (id_t)watch->pid, &reaped, WEXITED | WNOHANG);
 	program_decode_exit(&si, watch->failure_fd, &watch->result);
@@ -220,13 +225,13 @@ void proc_watch_process_events(struct proc_watch *watch)
 	read_program_output(watch);
 	if (reap_program(watch))
 		return;
-	if (watch->result.aborted && expired) { /* it hangs in the kernel */
+	if (watch->result.aborted && expired) { /* It is stuck in the kernel. */
 		watch->result.outcome = PROC_STUCK;
 		describe_kill_reason(watch);
 		close_watch(watch);
 	} else if (!watch->result.aborted) {
-		watch->output_exceeded =
-			watch->capture && watch->capture->max_total && watch->capture->total > watch->capture->max_total;
+		watch->output_exceeded = watch->capture && watch->capture->max_total &&
+					 watch->capture->total > watch->capture->max_total;
 		if (expired || watch->output_exceeded)
 			proc_watch_kill(watch);
 	}
@@ -248,8 +253,10 @@ void proc_watch_wait(struct proc_watch *watch)
 	}
 }
 
-/* A program may have made sessions of its own. What is stopped first starts no more, and does not
- * take the end of its child for an answer. */
+/*
+ * Walks the tree, because a program may have created its own sessions. Each process is stopped
+ * first, so that it cannot fork again or react to the death of its children.
+ */
 void proc_kill_tree(pid_t pid)
 {
 	char path[64];
@@ -268,7 +275,7 @@ void proc_kill_tree(pid_t pid)
 		(void)kill(pid, SIGKILL);
 }
 
-/* ---- from start to end ---- */
+/* ---- running to completion ---- */
 
 struct proc_result proc_run_and_wait(const struct proc_program *program, struct proc_output *output)
 {

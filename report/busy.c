@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Whether groups, resources and nodes are on their way, or stay as they are. For the manager. */
+/* Determines, for the manager, whether groups, resources and nodes are in transition. */
 #include "report/command.h"
 
 bool is_resource_stopped_by_admin(const struct config *config, const struct core *core, uint16_t i,
-			 ha_time now)
+				  ha_time now)
 {
 	const struct resource_config *resources = config->resources;
 	struct core_group_info info;
-	uint16_t bit = 0; /* within its group: they stand in the order of groups */
+	uint16_t bit = 0; /* Index within its group; resources are sorted by group. */
 
 	while (bit < i && resources[i - bit - 1].group == resources[i].group)
 		bit++;
@@ -21,7 +21,7 @@ bool group_has_failed_for_good(const struct core_group_info *info)
 				group_block_is_error((enum group_block)info->blocked));
 }
 
-/* A node that is heard but in no view is "starting" while that lasts. */
+/* A node that is reachable but in no view counts as starting. */
 bool node_is_starting_or_stopping(const struct core_peer_info *info)
 {
 	bool starting = info->phase == NODE_MODE_STARTING,
@@ -31,15 +31,15 @@ bool node_is_starting_or_stopping(const struct core_peer_info *info)
 					  info->state == PEER_REACHABLE);
 }
 
-/* ---- whether an operation is under way ---- */
+/* ---- Operations in progress ---- */
 
-/* The group stays as it is until a person does something. */
+/* The group will not change until an administrator intervenes. */
 static bool group_needs_admin(const struct core_group_info *group)
 {
 	return group_has_failed_for_good(group) || group->state == GROUP_STOP_FAILED;
 }
 
-/* Without a quorum, or in maintenance mode, the core refuses with a better word. */
+/* Without quorum or in maintenance mode, the core rejects the command with a more useful reason. */
 static bool can_cluster_act(const struct core *core, ha_time now)
 {
 	struct core_cluster_info cluster;
@@ -50,8 +50,9 @@ static bool can_cluster_act(const struct core *core, ha_time now)
 	return self.quorate && cluster.desired.mode != CLUSTER_SUSPENDED;
 }
 
-/* What a silent node said last of its groups is history. */
-static bool is_group_state_known(const struct core *core, const struct core_group_info *group, ha_time now)
+/* The last report of an unreachable node is out of date. */
+static bool is_group_state_known(const struct core *core, const struct core_group_info *group,
+				 ha_time now)
 {
 	struct core_self_info self;
 	struct core_peer_info peer;
@@ -64,8 +65,9 @@ static bool is_group_state_known(const struct core *core, const struct core_grou
 }
 
 /*
- * Between what is wanted and what is. A group that is down and has no owner is on its way only for
- * the moment in which one is chosen; after that it waits for a server, a proof or a person.
+ * Returns true if the observed state differs from the desired one. A group that is down without an
+ * owner does not count: apart from the moment in which an owner is chosen, it is waiting for a
+ * node, a down confirmation or an administrator.
  */
 static bool is_group_in_transition(const struct core_group_info *group)
 {
@@ -84,16 +86,16 @@ static bool is_group_busy(const struct config *config, const struct core *core, 
 	struct core_group_info group;
 
 	core_get_group_info(core, index, now, &group);
-	/* Who waits for another group is on its way if that one is. */
-	for (uint16_t n = 0;
-	     n < config->n_groups && group.waits_for < config->n_groups && !group_needs_admin(&group);
+	/* A group that waits for another is busy if that one is. */
+	for (uint16_t n = 0; n < config->n_groups && group.waits_for < config->n_groups &&
+			     !group_needs_admin(&group);
 	     n++)
 		core_get_group_info(core, group.waits_for, now, &group);
 	return group.blocked == GROUP_BLOCK_NONE && !group_needs_admin(&group) &&
 	       is_group_state_known(core, &group, now) && is_group_in_transition(&group);
 }
 
-/* The resource alone starts or stops, while its group does nothing else. */
+/* Returns true if this single resource is starting or stopping. */
 static bool is_resource_busy(const struct config *config, const struct core *core,
 			     const struct command *command, ha_time now)
 {
@@ -108,7 +110,10 @@ static bool is_resource_busy(const struct config *config, const struct core *cor
 		is_resource_stopped_by_admin(config, core, command->object, now));
 }
 
-/* A node that cannot leave, since a group there does not stop, is not busy: it needs a person. */
+/*
+ * A node that cannot leave because one of its groups does not stop is not busy; it needs an
+ * administrator.
+ */
 static bool is_node_busy(const struct config *config, const struct core *core, uint8_t node,
 			 ha_time now)
 {
@@ -125,14 +130,15 @@ static bool is_node_busy(const struct config *config, const struct core *core, u
 }
 
 bool command_is_in_progress(const struct config *config, const struct core *core,
-			  const struct command *command, ha_time now)
+			    const struct command *command, ha_time now)
 {
 	enum request_object_type object = command_object_type(command);
 
 	if (command_concerns_group(command))
 		return can_cluster_act(core, now) &&
 		       (is_group_busy(config, core, command->group, now) ||
-			(object == REQUEST_ON_RESOURCE && is_resource_busy(config, core, command, now)));
+			(object == REQUEST_ON_RESOURCE &&
+			 is_resource_busy(config, core, command, now)));
 	for (uint8_t n = 0; n < config->n_nodes; n++)
 		if ((command_concerns_cluster(command) ||
 		     (object == REQUEST_ON_NODE && n == command->target)) &&

@@ -8,21 +8,25 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define LOOK_BACK_US  ((int64_t)(600 * USEC_PER_SEC)) /* from a placement to what caused it */
-#define LOOK_AHEAD_US ((int64_t)(600 * USEC_PER_SEC)) /* while nothing has ended */
-#define SLACK_US      ((int64_t)(20 * USEC_PER_MSEC)) /* of clocks that were measured */
+/* Maximum time from a cause to its placement. */
+#define LOOK_BACK_US ((int64_t)(600 * USEC_PER_SEC))
+/* Length of the window if there is no end event. */
+#define LOOK_AHEAD_US ((int64_t)(600 * USEC_PER_SEC))
+#define SLACK_US      ((int64_t)(20 * USEC_PER_MSEC)) /* Tolerance for measured clock offsets. */
 
 /* ---- the clocks of the nodes ---- */
 
-/* Clocks drift apart, but within this time by less than a copy takes from node to node. */
+/* Within this time, clocks drift apart by less than the delay of replicating an event. */
 #define STEADY_US ((int64_t)(60 * USEC_PER_SEC))
 
-static bool is_from_incarnation(const struct incarnation_clock *incarnation, const struct event_record *r)
+static bool is_from_incarnation(const struct incarnation_clock *incarnation,
+				const struct event_record *r)
 {
-	return incarnation->origin == r->event.origin && incarnation->incarnation == r->origin_incarnation;
+	return incarnation->origin == r->event.origin &&
+	       incarnation->incarnation == r->origin_incarnation;
 }
 
-/* Some copies were under way for longer, which counts as lag: the smallest one is right. */
+/* Replication delay adds to the observed lag, so the smallest lag is the most accurate. */
 static void measure_clock_lag(struct timeline_clock *clock, const struct event_record *r)
 {
 	int64_t at = (int64_t)r->event.at.us, lag = r->local_us - at;
@@ -30,8 +34,8 @@ static void measure_clock_lag(struct timeline_clock *clock, const struct event_r
 	struct incarnation_clock *incarnation = clock->incarnations;
 	size_t i = 0;
 
-	while (i < clock->n &&
-	       !(is_from_incarnation(&incarnation[i], r) && incarnation[i].local_incarnation == r->local_incarnation))
+	while (i < clock->n && !(is_from_incarnation(&incarnation[i], r) &&
+				 incarnation[i].local_incarnation == r->local_incarnation))
 		i++;
 	if (i == TIMELINE_INCARNATIONS_MAX)
 		return;
@@ -50,8 +54,9 @@ static void measure_clock_lag(struct timeline_clock *clock, const struct event_r
 		incarnation[i].lag_us = lag;
 }
 
-/* By a life of this node that has seen both. */
-static void relate_to_anchor_clock(const struct timeline_clock *clock, struct incarnation_clock *incarnation)
+/* Two clocks can be related if one incarnation of this node has observed both. */
+static void relate_to_anchor_clock(const struct timeline_clock *clock,
+				   struct incarnation_clock *incarnation)
 {
 	for (size_t i = 0; i < clock->n && !incarnation->related; i++) {
 		const struct incarnation_clock *reference = &clock->incarnations[i];
@@ -65,7 +70,7 @@ static void relate_to_anchor_clock(const struct timeline_clock *clock, struct in
 }
 
 void timeline_clock_init(const struct timeline_source *source, const struct event_record *anchor,
-			struct timeline_clock *ret)
+			 struct timeline_clock *ret)
 {
 	size_t after = (size_t)(anchor - source->records), before = after;
 
@@ -82,26 +87,30 @@ void timeline_clock_init(const struct timeline_source *source, const struct even
 }
 
 bool timeline_clock_convert(const struct timeline_clock *clock, const struct event_record *record,
-		      int64_t *ret_us)
+			    int64_t *ret_us)
 {
 	const struct incarnation_clock *best = NULL;
 
 	for (size_t i = 0; i < clock->n && !(best && best->related); i++)
-		if (is_from_incarnation(&clock->incarnations[i], record) && (!best || clock->incarnations[i].related))
+		if (is_from_incarnation(&clock->incarnations[i], record) &&
+		    (!best || clock->incarnations[i].related))
 			best = &clock->incarnations[i];
 	if (best)
 		*ret_us = (int64_t)record->event.at.us + best->shift_us;
 	return best;
 }
 
-/* ---- the monitors in a story: whose recovery touched the group, and what they saw before ---- */
+/* ---- Monitors whose recovery affected the group ---- */
 
-/* The monitor that a record of the group, or of all groups of the lost node, names as its cause. */
+/*
+ * Returns the monitor that caused an event of the group, or of all groups on the previous owner;
+ * otherwise UINT16_MAX.
+ */
 static uint64_t get_causing_monitor(const struct timeline_context *s, const struct event *e)
 {
 	if (e->group != s->group && (e->group != UINT16_MAX || e->origin != s->lost))
 		return UINT16_MAX;
-	switch (e->id) { /* only what is done because of a monitor */
+	switch (e->id) { /* Only these actions are caused by a monitor. */
 	case EVENT_MONITOR_RESTART:
 	case EVENT_MONITOR_FAILOVER:
 	case EVENT_RESOURCE_RESTARTING:
@@ -121,9 +130,12 @@ bool timeline_is_restart_event(const struct event *e)
 	return e->id == EVENT_MONITOR_RESTART && e->group != UINT16_MAX;
 }
 
-/* What the monitor of such an event did next on that node; the event itself if it did nothing. */
+/*
+ * Returns the monitor's next restart or failover on that node, or `record` itself if there was
+ * none.
+ */
 static const struct event_record *find_next_monitor_action(const struct timeline_source *source,
-						   const struct event_record *record)
+							   const struct event_record *record)
 {
 	const struct event *e = &record->event;
 
@@ -152,7 +164,7 @@ static void find_involved_monitors(struct timeline_context *s)
 	}
 }
 
-/* An event of a monitor that had a part in it, on the node that lost the group. */
+/* Returns true for an event of an involved monitor on the previous or the new owner. */
 static bool is_involved_monitor_event(const struct timeline_context *s, const struct event *e)
 {
 	uint64_t m = e->arg[0];
@@ -168,9 +180,12 @@ static bool is_monitor_problem(const struct event *e)
 	       e->id == EVENT_MONITOR_FAILING;
 }
 
-/* The first sign of trouble of these monitors between two instants of the reference clock; `to_us`
- * if there is none. */
-static int64_t find_first_monitor_problem(const struct timeline_context *s, int64_t from_us, int64_t to_us)
+/*
+ * Returns the time of the involved monitors' first problem between two times on the reference
+ * clock, or `to_us` if there is none.
+ */
+static int64_t find_first_monitor_problem(const struct timeline_context *s, int64_t from_us,
+					  int64_t to_us)
 {
 	int64_t first = to_us, at;
 
@@ -178,14 +193,14 @@ static int64_t find_first_monitor_problem(const struct timeline_context *s, int6
 		const struct event_record *r = &s->source->records[i];
 
 		if (is_monitor_problem(&r->event) && r->event.origin == s->lost &&
-		    is_involved_monitor_event(s, &r->event) && timeline_clock_convert(&s->clock, r, &at) &&
-		    at >= from_us && at < first)
+		    is_involved_monitor_event(s, &r->event) &&
+		    timeline_clock_convert(&s->clock, r, &at) && at >= from_us && at < first)
 			first = at;
 	}
 	return first;
 }
 
-/* ---- which story is told: the newest failover, or the one that an event belongs to ---- */
+/* ---- Choosing the anchor: the latest failover, or the one that an event belongs to ---- */
 
 bool timeline_record_is_newer(const struct event_record *a, const struct event_record *b)
 {
@@ -198,9 +213,9 @@ bool timeline_is_placement(const struct event_record *r)
 	return r->event.id == EVENT_GROUP_PLACED && r->event.node != NODE_NONE;
 }
 
-/* The group was blocked and not placed since: a story without a happy end. */
+/* Returns true if the group was blocked and has not been placed since. */
 static bool is_group_still_blocked(const struct timeline_source *source,
-			     const struct event_record *blocked)
+				   const struct event_record *blocked)
 {
 	if (blocked->event.id != EVENT_GROUP_BLOCKED)
 		return false;
@@ -221,7 +236,7 @@ static bool is_client_link_event(const struct event_record *r, uint16_t id)
 }
 
 const struct event_record *timeline_find_link_recovery(const struct timeline_source *source,
-					   const struct event_record *record)
+						       const struct event_record *record)
 {
 	bool end = is_client_link_event(record, EVENT_GROUP_CLEAR);
 
@@ -237,21 +252,22 @@ const struct event_record *timeline_find_link_recovery(const struct timeline_sou
 		    r->origin_incarnation == record->origin_incarnation &&
 		    r->origin_number > record->origin_number &&
 		    (r->event.id == EVENT_GROUP_CLEAR || r->event.id == EVENT_GROUP_STOPPING))
-			return is_client_link_event(r, EVENT_GROUP_CLEAR) && r->event.arg[1] ? r : NULL;
+			return is_client_link_event(r, EVENT_GROUP_CLEAR) && r->event.arg[1] ? r
+											     : NULL;
 	}
 	return NULL;
 }
 
-/* ---- the newest ---- */
+/* ---- The latest failover ---- */
 
-/* A failover is the best story, a move by command is one too, the first start the last resort. */
+/* A failover ranks highest, then a move, and a first start lowest. */
 static int rank_placement_cause(const struct event_record *r)
 {
 	static const uint8_t above_start[CAUSE_COUNT_] = {
-		[CAUSE_FAILOVER] = 3, [CAUSE_FAILURE] = 3, [CAUSE_MONITOR] = 3,
-		[CAUSE_GATE] = 3,     [CAUSE_LEAVE] = 2,   [CAUSE_CONFLICT] = 2,
-		[CAUSE_FAILBACK] = 2, [CAUSE_RESTART] = 2, [CAUSE_COLOCATION] = 2,
-		[CAUSE_LINK] = 3,     [CAUSE_ADMIN] = 1,   [CAUSE_SITE] = 3,
+		[CAUSE_FAILOVER] = 3,	   [CAUSE_FAILURE] = 3, [CAUSE_MONITOR] = 3,
+		[CAUSE_GATE] = 3,	   [CAUSE_LEAVE] = 2,	[CAUSE_CONFLICT] = 2,
+		[CAUSE_FAILBACK] = 2,	   [CAUSE_RESTART] = 2, [CAUSE_COLOCATION] = 2,
+		[CAUSE_LINK] = 3,	   [CAUSE_ADMIN] = 1,	[CAUSE_SITE] = 3,
 		[CAUSE_CONFIG_CHANGE] = 1,
 	};
 	uint64_t cause = r->event.arg[0];
@@ -259,7 +275,7 @@ static int rank_placement_cause(const struct event_record *r)
 	return 1 + (cause < CAUSE_COUNT_ ? above_start[cause] : 0);
 }
 
-/* How much there is to tell of it: 0 nothing, 1 the first start of a group. */
+/* Ranks a record as an anchor: 0 means that it is none, and 1 is a group's first start. */
 static int rank_anchor_candidate(const struct timeline_source *source, const struct event_record *r)
 {
 	if (timeline_downtime_cause(source, r) != DOWNTIME_NONE)
@@ -268,11 +284,16 @@ static int rank_anchor_candidate(const struct timeline_source *source, const str
 		return rank_placement_cause(r);
 	if (timeline_is_restart_event(&r->event))
 		return 3;
-	return is_group_still_blocked(source, r) || timeline_find_link_recovery(source, r) == r ? 4 : 0;
+	return is_group_still_blocked(source, r) || timeline_find_link_recovery(source, r) == r ? 4
+												: 0;
 }
 
-/* The newest failover, of any group if it is UINT16_MAX; NULL: there was none. */
-static const struct event_record *find_latest_failover(const struct timeline_source *source, uint16_t group)
+/*
+ * Returns the latest failover of the group, or of any group for UINT16_MAX. Returns NULL if there
+ * was none.
+ */
+static const struct event_record *find_latest_failover(const struct timeline_source *source,
+						       uint16_t group)
 {
 	const struct event_record *best = NULL;
 	int best_rank = 0;
@@ -293,9 +314,12 @@ static const struct event_record *find_latest_failover(const struct timeline_sou
 	return best;
 }
 
-/* ---- that of an event ---- */
+/* ---- The failover that an event belongs to ---- */
 
-/* Of its group; if it is about a node, one that took a group from it. */
+/*
+ * Matches a placement of the event's group or, for a node event, one that took a group from that
+ * node.
+ */
 static bool is_related_placement(const struct event_record *placed, const struct event_record *r)
 {
 	if (!timeline_is_placement(placed))
@@ -305,10 +329,12 @@ static bool is_related_placement(const struct event_record *placed, const struct
 	return r->event.node != NODE_NONE && placed->event.arg[1] == r->event.node;
 }
 
-/* The last one before it, or the first one after it: how they lie in this journal does not say
- * that, as copies come later than what they tell. */
+/*
+ * Finds the last placement before the record, or the first after it. It compares times rather than
+ * journal positions, because replicated events arrive late.
+ */
 static const struct event_record *find_nearest_placement(const struct timeline_source *source,
-						const struct event_record *r, bool before)
+							 const struct event_record *r, bool before)
 {
 	const struct event_record *best = NULL;
 	struct timeline_clock clock;
@@ -319,7 +345,8 @@ static const struct event_record *find_nearest_placement(const struct timeline_s
 		const struct event_record *placed = &source->records[i];
 		int64_t us;
 
-		if (!is_related_placement(placed, r) || !timeline_clock_convert(&clock, placed, &at))
+		if (!is_related_placement(placed, r) ||
+		    !timeline_clock_convert(&clock, placed, &at))
 			continue;
 		us = at - (int64_t)r->event.at.us;
 		if (before ? us > SLACK_US : us < -SLACK_US)
@@ -332,9 +359,9 @@ static const struct event_record *find_nearest_placement(const struct timeline_s
 	return best;
 }
 
-/* By what a monitor did: the placement that it caused, or the restart itself. */
+/* Returns the placement that the monitor caused, or its restart event. */
 static const struct event_record *find_monitor_recovery(const struct timeline_source *source,
-					      const struct event_record *record)
+							const struct event_record *record)
 {
 	const struct event_record *done = find_next_monitor_action(source, record), *placed;
 
@@ -347,9 +374,12 @@ static const struct event_record *find_monitor_recovery(const struct timeline_so
 	return timeline_is_restart_event(&done->event) ? done : record;
 }
 
-/* The story that a record belongs to; the record itself if there is none. */
+/*
+ * Returns the anchor of the timeline that contains the record, or the record itself if there is
+ * none.
+ */
 static const struct event_record *find_anchor_for_event(const struct timeline_source *source,
-					   const struct event_record *r)
+							const struct event_record *r)
 {
 	const struct event_record *placed;
 
@@ -365,11 +395,11 @@ static const struct event_record *find_anchor_for_event(const struct timeline_so
 	return placed ? placed : r;
 }
 
-/* ---- since when clients had no answer, by the word of who served them, or of the others ---- */
+/* ---- The start of the outage, as reported by the previous owner or by its peers ---- */
 
 #define SERVICE_CHANGES_MAX 64
 
-/* Service ended or, if it had ended for a reason that can pass, went on. */
+/* A point at which service ended, or resumed after a transient interruption. */
 struct service_change {
 	const struct event_record *record;
 	int64_t at_us;
@@ -381,7 +411,7 @@ struct service_changes {
 	struct service_change mark[SERVICE_CHANGES_MAX];
 };
 
-/* In their order of time; those of the same instant as they were told. */
+/* Keeps the list sorted by time; equal times stay in insertion order. */
 static void insert_service_change(struct service_changes *changes, struct service_change change)
 {
 	size_t i = changes->n;
@@ -399,7 +429,7 @@ static bool is_same_incarnation(const struct event_record *a, const struct event
 	return a->event.origin == b->event.origin && a->origin_incarnation == b->origin_incarnation;
 }
 
-/* The last time that the group went online before the story's end. */
+/* Finds the last time that the group went online before the end of the timeline. */
 static void find_last_group_online(struct timeline_context *s)
 {
 	int64_t end = s->end ? s->end_us : (int64_t)s->anchor->event.at.us, best = INT64_MIN, at;
@@ -408,15 +438,16 @@ static void find_last_group_online(struct timeline_context *s)
 		const struct event_record *r = &s->source->records[i];
 
 		if (r->event.id != EVENT_GROUP_ONLINE || r->event.group != s->group ||
-		    r == s->end || !timeline_clock_convert(&s->clock, r, &at) || at >= end || at < best)
+		    r == s->end || !timeline_clock_convert(&s->clock, r, &at) || at >= end ||
+		    at < best)
 			continue;
 		s->served = r;
 		s->served_us = best = at;
 	}
 }
 
-static void add_group_service_change(const struct timeline_context *s, const struct event_record *r, int64_t at,
-			  struct service_changes *changes)
+static void add_group_service_change(const struct timeline_context *s, const struct event_record *r,
+				     int64_t at, struct service_changes *changes)
 {
 	const struct event *e = &r->event;
 	bool link = e->arg[0] == PREREQ_NO_LINK;
@@ -435,11 +466,14 @@ static void add_group_service_change(const struct timeline_context *s, const str
 		break;
 	case EVENT_GROUP_OBSTACLE:
 		if (link)
-			insert_service_change(changes, (struct service_change){r, at - (int64_t)e->arg[1], true, true});
+			insert_service_change(
+				changes,
+				(struct service_change){r, at - (int64_t)e->arg[1], true, true});
 		break;
 	case EVENT_GROUP_CLEAR:
 		if (link)
-			insert_service_change(changes, (struct service_change){r, at, false, false});
+			insert_service_change(changes,
+					      (struct service_change){r, at, false, false});
 		break;
 	default:
 		if (e->id == EVENT_MONITOR_ERROR && is_involved_monitor_event(s, e))
@@ -447,8 +481,10 @@ static void add_group_service_change(const struct timeline_context *s, const str
 	}
 }
 
-/* While its kernel answers for it, clients are served, until that says that it has cut the
- * floating IPs off (rule Q6): then no silence counts. */
+/*
+ * Clients are served while the node's kernel still replies. If the kernel has reported that it
+ * blocked the floating IPs, that marks the outage instead of the last heartbeat (Q6).
+ */
 static const struct event_record *find_fips_blocked_event(const struct timeline_context *s)
 {
 	int64_t at;
@@ -465,7 +501,8 @@ static const struct event_record *find_fips_blocked_event(const struct timeline_
 	return NULL;
 }
 
-static void collect_service_changes(const struct timeline_context *s, int64_t end, struct service_changes *changes)
+static void collect_service_changes(const struct timeline_context *s, int64_t end,
+				    struct service_changes *changes)
 {
 	const struct event_record *blocked = find_fips_blocked_event(s);
 	int64_t at;
@@ -473,16 +510,19 @@ static void collect_service_changes(const struct timeline_context *s, int64_t en
 	if (blocked && timeline_clock_convert(&s->clock, blocked, &at))
 		insert_service_change(changes, (struct service_change){blocked, at, true, false});
 	else if (s->unreachable && s->unreachable->event.node == s->served->event.origin)
-		insert_service_change(changes, (struct service_change){s->unreachable,
-					 timeline_last_heartbeat_us(&s->unreachable->event) +
-						 (int64_t)timeline_failure_offset_us(&s->unreachable->event),
-					 true, false});
+		insert_service_change(
+			changes,
+			(struct service_change){
+				s->unreachable,
+				timeline_last_heartbeat_us(&s->unreachable->event) +
+					(int64_t)timeline_failure_offset_us(&s->unreachable->event),
+				true, false});
 	for (size_t i = 0; i < s->source->n; i++) {
 		const struct event_record *r = &s->source->records[i];
 		uint16_t id = r->event.id;
 
-		if (!is_same_incarnation(r, s->served) || !timeline_clock_convert(&s->clock, r, &at) ||
-		    at <= s->served_us || at >= end)
+		if (!is_same_incarnation(r, s->served) ||
+		    !timeline_clock_convert(&s->clock, r, &at) || at <= s->served_us || at >= end)
 			continue;
 		if (id == EVENT_LEASE_EXPIRED || id == EVENT_LEASE_REFUSED)
 			insert_service_change(changes, (struct service_change){r, at, true, false});
@@ -514,16 +554,16 @@ static void find_outage_start(struct timeline_context *s)
 	s->ended_us = ended->at_us > s->served_us ? ended->at_us : s->served_us;
 }
 
-/* ---- what took it away if no single node did ---- */
+/* ---- Causes of downtime that involve the whole cluster ---- */
 
 static bool is_record_between(const struct event_record *r, const struct event_record *served,
-		     const struct event_record *placed)
+			      const struct event_record *placed)
 {
 	return r->number > served->number && r->number < placed->number;
 }
 
 enum downtime_cause timeline_downtime_cause(const struct timeline_source *source,
-				const struct event_record *placed)
+					    const struct event_record *placed)
 {
 	const struct event_record *served = NULL;
 	enum downtime_cause cause = DOWNTIME_ALL_NODES_LOST;
@@ -553,11 +593,11 @@ enum downtime_cause timeline_downtime_cause(const struct timeline_source *source
 	return cause;
 }
 
-/* ---- the steps in the order in which they happened ---- */
+/* ---- Ordering the steps ---- */
 
-/* Adds one; of too many, those in the middle are left out. */
+/* If there are too many steps, those in the middle are dropped. */
 static void append_step(struct timeline *x, const struct event_record *record, int64_t at_us,
-			   const char *label)
+			const char *label)
 {
 	const size_t middle = TIMELINE_STEPS_MAX / 2;
 	struct timeline_step *step;
@@ -572,8 +612,10 @@ static void append_step(struct timeline *x, const struct event_record *record, i
 	(void)snprintf(step->label, sizeof step->label, "%s", label);
 }
 
-/* One node did the later thing because it had heard that another one did the earlier one
- * (protocol.md, V2 to V5, G1). */
+/*
+ * Returns true if one node performed `later` in response to another node's `earlier`
+ * (docs/protocol.md, V2 to V5 and G1).
+ */
 static bool is_caused_by(const struct event *later, const struct event *earlier)
 {
 	if (later->epoch != earlier->epoch || later->origin == earlier->origin)
@@ -581,7 +623,8 @@ static bool is_caused_by(const struct event *later, const struct event *earlier)
 	switch (later->id) {
 	case EVENT_VIEW_ACCEPTED:
 		return earlier->id == EVENT_VIEW_PROPOSED;
-	case EVENT_VIEW_INSTALLED: /* first by the coordinator, when all have accepted */
+	/* The coordinator installs the view first, once all have accepted it. */
+	case EVENT_VIEW_INSTALLED:
 		return later->node == later->origin ? earlier->id == EVENT_VIEW_ACCEPTED
 						    : earlier->id == EVENT_VIEW_INSTALLED &&
 							      earlier->node == earlier->origin;
@@ -593,7 +636,10 @@ static bool is_caused_by(const struct event *later, const struct event *earlier)
 	}
 }
 
-/* What clocks, measured by copies that were under way for some time, have put too early. */
+/*
+ * Moves a step that clock measurement errors have placed before its cause. Returns true if it was
+ * moved.
+ */
 static bool enforce_causal_order(struct timeline *x, size_t i)
 {
 	struct timeline_step *step = &x->steps[i];
@@ -615,10 +661,13 @@ static bool enforce_causal_order(struct timeline *x, size_t i)
 	return true;
 }
 
-/* The steps were added in the order of this node's journal, which is that of each node's own. */
+/*
+ * The steps were added in journal order, which preserves each node's own order. Returns the time of
+ * the first step.
+ */
 static int64_t sort_steps_by_time(struct timeline *x)
 {
-	const int rounds = 8; /* more than answers follow each other */
+	const int rounds = 8; /* More than the longest chain of causes. */
 	bool changed = true;
 	int64_t first;
 
@@ -627,7 +676,7 @@ static int64_t sort_steps_by_time(struct timeline *x)
 		for (size_t i = 0; i < x->n_steps; i++)
 			changed |= enforce_causal_order(x, i);
 	}
-	for (size_t i = 1; i < x->n_steps; i++) { /* stable */
+	for (size_t i = 1; i < x->n_steps; i++) { /* Stable insertion sort. */
 		struct timeline_step step = x->steps[i];
 		size_t k = i;
 
@@ -641,10 +690,14 @@ static int64_t sort_steps_by_time(struct timeline *x)
 	return first;
 }
 
-#define ANNOUNCE_US  ((int64_t)USEC_PER_SEC)	    /* after the group was online */
-#define HANDOVER_US  ((int64_t)USEC_PER_SEC)	    /* from node to node */
-#define ISOLATION_US ((int64_t)(60 * USEC_PER_SEC)) /* before a node had to stop for it */
-#define AROUND_US    ((int64_t)(2 * USEC_PER_SEC))  /* of an event that belongs to no failover */
+/* Time for address announcements after the group is online. */
+#define ANNOUNCE_US ((int64_t)USEC_PER_SEC)
+/* Maximum time from a stop on one node to the placement on another. */
+#define HANDOVER_US ((int64_t)USEC_PER_SEC)
+/* Maximum time from a node's isolation to its stopping. */
+#define ISOLATION_US ((int64_t)(60 * USEC_PER_SEC))
+/* Window around an event that belongs to no failover. */
+#define AROUND_US ((int64_t)(2 * USEC_PER_SEC))
 
 /* Index of the record with that number; source->n if there is none. */
 static size_t find_record_index(const struct timeline_source *source, uint64_t number)
@@ -656,29 +709,29 @@ static size_t find_record_index(const struct timeline_source *source, uint64_t n
 	return i;
 }
 
-/* ---- its beginning and end ---- */
+/* ---- Start and end of the timeline ---- */
 
-/* The newest record of the anchor's node before it that `match` likes. */
-static const struct event_record *find_match_before_anchor(const struct timeline_context *s,
-					      bool (*match)(const struct timeline_context *,
-							    const struct event_record *))
+/* Returns the latest matching record of the anchor's incarnation, up to the anchor. */
+static const struct event_record *find_match_before_anchor(
+	const struct timeline_context *s,
+	bool (*match)(const struct timeline_context *, const struct event_record *))
 {
 	const struct event_record *best = NULL;
 
 	for (size_t i = 0; i < s->source->n; i++) {
 		const struct event_record *r = &s->source->records[i];
 
-		if (is_same_incarnation(r, s->anchor) && r->origin_number <= s->anchor->origin_number &&
-		    match(s, r))
+		if (is_same_incarnation(r, s->anchor) &&
+		    r->origin_number <= s->anchor->origin_number && match(s, r))
 			best = r;
 	}
 	return best;
 }
 
-/* ... unless it is too long ago to have to do with it. */
+/* Like find_match_before_anchor(), but ignores a record that is too old to be related. */
 static const struct event_record *find_recent_match(const struct timeline_context *s,
-						      bool (*match)(const struct timeline_context *,
-								    const struct event_record *))
+						    bool (*match)(const struct timeline_context *,
+								  const struct event_record *))
 {
 	const struct event_record *r = find_match_before_anchor(s, match);
 
@@ -687,14 +740,17 @@ static const struct event_record *find_recent_match(const struct timeline_contex
 		       : NULL;
 }
 
-/* The node went or came. */
+/* Matches events in which the previous owner became unreachable or reachable. */
 static bool is_reachability_event(const struct timeline_context *s, const struct event_record *r)
 {
 	return (r->event.id == EVENT_NODE_SILENT || r->event.id == EVENT_NODE_HEARD) &&
 	       (s->lost == NODE_NONE || r->event.node == s->lost);
 }
 
-/* The node may have been unreachable for hours before anybody could take its groups over. */
+/*
+ * There is no time limit, because the node may have been unreachable for hours before its groups
+ * could be taken over.
+ */
 static const struct event_record *find_unreachable_event(const struct timeline_context *s)
 {
 	const struct event_record *r = find_match_before_anchor(s, is_reachability_event);
@@ -713,8 +769,10 @@ static bool is_other_placement(const struct timeline_context *s, const struct ev
 	return r->event.group == s->group && r->event.id == EVENT_GROUP_PLACED && r != s->anchor;
 }
 
-/* When the group was online or given to a node last. What its new owner did at about the same time
- * came later. */
+/*
+ * Returns when the group was last online or placed before the anchor. Events of the new owner at
+ * about the anchor's time count as later.
+ */
 static int64_t find_previous_activity_us(const struct timeline_context *s, int64_t anchor)
 {
 	int64_t previous = anchor - LOOK_BACK_US, at;
@@ -725,13 +783,14 @@ static int64_t find_previous_activity_us(const struct timeline_context *s, int64
 
 		if (r->event.group == s->group && r != s->anchor &&
 		    (r->event.id == EVENT_GROUP_ONLINE || r->event.id == EVENT_GROUP_PLACED) &&
-		    timeline_clock_convert(&s->clock, r, &at) && at < anchor - slack && at > previous)
+		    timeline_clock_convert(&s->clock, r, &at) && at < anchor - slack &&
+		    at > previous)
 			previous = at;
 	}
 	return previous;
 }
 
-/* What says nothing of why a group is where it is, or comes again and again. */
+/* These events do not explain a placement, or they recur regularly. */
 static bool is_routine_event(uint16_t id)
 {
 	return id == EVENT_REQUEST_RECEIVED || id == EVENT_REQUEST_ANSWERED ||
@@ -739,8 +798,9 @@ static bool is_routine_event(uint16_t id)
 	       id == EVENT_RESOURCE_ONLINE;
 }
 
-/* ... and what was the first sign of a change since then. */
-static int64_t find_first_change_us(const struct timeline_context *s, int64_t previous, int64_t anchor)
+/* Returns the time of the group's first significant event after `previous`. */
+static int64_t find_first_change_us(const struct timeline_context *s, int64_t previous,
+				    int64_t anchor)
 {
 	int64_t first = anchor, at;
 
@@ -748,14 +808,15 @@ static int64_t find_first_change_us(const struct timeline_context *s, int64_t pr
 		const struct event *e = &s->source->records[i].event;
 
 		if (e->group == s->group && !is_routine_event(e->id) &&
-		    timeline_clock_convert(&s->clock, &s->source->records[i], &at) && at > previous &&
-		    at < first)
+		    timeline_clock_convert(&s->clock, &s->source->records[i], &at) &&
+		    at > previous && at < first)
 			first = at;
 	}
 	return first;
 }
 
-bool timeline_command_was_rejected(const struct timeline_context *s, const struct event_record *command)
+bool timeline_command_was_rejected(const struct timeline_context *s,
+				   const struct event_record *command)
 {
 	for (size_t i = 0; i < s->source->n; i++) {
 		const struct event_record *r = &s->source->records[i];
@@ -767,7 +828,7 @@ bool timeline_command_was_rejected(const struct timeline_context *s, const struc
 	return false;
 }
 
-/* When the order was given by which the group was placed; `anchor` if nobody knows. */
+/* Returns the time of the command that caused the placement, or `anchor` if it is unknown. */
 static int64_t find_command_time_us(const struct timeline_context *s, int64_t anchor)
 {
 	int64_t newest = INT64_MIN, at;
@@ -776,14 +837,14 @@ static int64_t find_command_time_us(const struct timeline_context *s, int64_t an
 		const struct event_record *r = &s->source->records[i];
 
 		if (r->event.group == s->group && r->event.id == EVENT_REQUEST_RECEIVED &&
-		    timeline_clock_convert(&s->clock, r, &at) && at <= anchor + SLACK_US && at > newest &&
-		    !timeline_command_was_rejected(s, r))
+		    timeline_clock_convert(&s->clock, r, &at) && at <= anchor + SLACK_US &&
+		    at > newest && !timeline_command_was_rejected(s, r))
 			newest = at;
 	}
 	return newest > INT64_MIN && newest < anchor ? newest : anchor;
 }
 
-/* When the group was given to a node again, or taken from it: that is another story. */
+/* The group's next placement starts a new timeline. */
 static int64_t find_next_placement_us(const struct timeline_context *s)
 {
 	int64_t next = INT64_MAX, at;
@@ -792,7 +853,8 @@ static int64_t find_next_placement_us(const struct timeline_context *s)
 		const struct event_record *r = &s->source->records[i];
 
 		if (r->event.group == s->group && r->event.id == EVENT_GROUP_PLACED &&
-		    timeline_record_is_newer(r, s->anchor) && timeline_clock_convert(&s->clock, r, &at) &&
+		    timeline_record_is_newer(r, s->anchor) &&
+		    timeline_clock_convert(&s->clock, r, &at) &&
 		    at > (int64_t)s->anchor->event.at.us && at < next)
 			next = at;
 	}
@@ -819,8 +881,9 @@ static void find_end_event(struct timeline_context *s)
 	}
 }
 
-/* A silence that ended before the service did has nothing to do with it. */
-static bool became_reachable_again(const struct timeline_context *s, const struct event_record *unreachable)
+/* Unreachability that ended before the service did is unrelated to the outage. */
+static bool became_reachable_again(const struct timeline_context *s,
+				   const struct event_record *unreachable)
 {
 	int64_t at;
 
@@ -828,15 +891,18 @@ static bool became_reachable_again(const struct timeline_context *s, const struc
 		const struct event_record *r = &s->source->records[i];
 
 		if (r->event.id == EVENT_NODE_HEARD && r->event.node == unreachable->event.node &&
-		    is_same_incarnation(r, unreachable) && r->origin_number > unreachable->origin_number &&
+		    is_same_incarnation(r, unreachable) &&
+		    r->origin_number > unreachable->origin_number &&
 		    timeline_clock_convert(&s->clock, r, &at) && at <= s->ended_us)
 			return true;
 	}
 	return false;
 }
 
-/* The node that served was cut off from the others before it had to stop: by its own word, since
- * when. What ended the service if that is not known. */
+/*
+ * Returns when the previous owner lost contact with its peers, according to its own events. If that
+ * is unknown, returns the start of the outage.
+ */
 static int64_t find_isolation_start_us(const struct timeline_context *s)
 {
 	int64_t first = s->ended_us, at;
@@ -854,7 +920,10 @@ static int64_t find_isolation_start_us(const struct timeline_context *s)
 	return first;
 }
 
-/* The newest word that clients do not reach the group where it ran, or that it lost its disk. */
+/*
+ * Finds the latest report that clients could not reach the group on its previous owner, or that
+ * this node lost its disk.
+ */
 static const struct event_record *find_link_or_disk_loss(const struct timeline_context *s)
 {
 	const struct event_record *cut = NULL;
@@ -881,7 +950,7 @@ static int64_t get_loss_start_us(const struct timeline_context *s, const struct 
 	return at - (int64_t)cut->event.arg[1];
 }
 
-/* Where the story begins, if no silence says so. */
+/* Used if the timeline does not start with an unreachable node. */
 static int64_t find_timeline_start_us(const struct timeline_context *s, int64_t anchor)
 {
 	const struct event *e = &s->anchor->event;
@@ -889,7 +958,7 @@ static int64_t find_timeline_start_us(const struct timeline_context *s, int64_t 
 	const struct event_record *placed = find_recent_match(s, is_other_placement), *leaving;
 	int64_t previous = find_previous_activity_us(s, anchor);
 	int64_t low = placed ? (int64_t)placed->event.at.us : anchor - LOOK_BACK_US;
-	/* Restarts in place come before it: the group was online again after each. */
+	/* Include earlier in-place restarts, although the group was online after each. */
 	int64_t trouble = find_first_monitor_problem(s, low, anchor);
 
 	if (trouble < anchor)
@@ -903,9 +972,10 @@ static int64_t find_timeline_start_us(const struct timeline_context *s, int64_t 
 		return get_loss_start_us(s, s->cut);
 	if (s->ended && (cause == CAUSE_START || cause == CAUSE_FAILOVER))
 		return find_isolation_start_us(s);
-	/* what led to a loss may be told by others than the group */
-	return cause == CAUSE_NONE || cause == CAUSE_FAILOVER ? previous + 1
-							      : find_first_change_us(s, previous, anchor);
+	/* The cause of a loss may be in events that are not about the group. */
+	return cause == CAUSE_NONE || cause == CAUSE_FAILOVER
+		       ? previous + 1
+		       : find_first_change_us(s, previous, anchor);
 }
 
 static void compute_time_window(struct timeline_context *s)
@@ -916,8 +986,8 @@ static void compute_time_window(struct timeline_context *s)
 	s->to_us = anchor + AROUND_US;
 	if (s->group == UINT16_MAX)
 		return;
-	s->from_us =
-		s->unreachable ? timeline_last_heartbeat_us(&s->unreachable->event) : find_timeline_start_us(s, anchor);
+	s->from_us = s->unreachable ? timeline_last_heartbeat_us(&s->unreachable->event)
+				    : find_timeline_start_us(s, anchor);
 	if (s->ended && s->ended_us < s->from_us)
 		s->from_us = s->ended_us;
 	s->to_us = s->end ? s->end_us + ANNOUNCE_US : anchor + LOOK_AHEAD_US;
@@ -925,7 +995,10 @@ static void compute_time_window(struct timeline_context *s)
 		s->to_us = s->next_us - 1;
 }
 
-/* Who has stopped the group just before it was given to another node, as a command moves it. */
+/*
+ * Finds the node that stopped the group just before its placement elsewhere, as in a move by
+ * command.
+ */
 static uint8_t find_previous_owner(const struct timeline_context *s)
 {
 	int64_t placed = (int64_t)s->anchor->event.at.us, at;
@@ -958,14 +1031,14 @@ static void analyze_placement(struct timeline_context *s)
 	find_end_event(s);
 }
 
-/* In place: it stays where it is. */
+/* The group stays on the same node. */
 static void analyze_restart(struct timeline_context *s)
 {
 	s->owner = s->lost = s->anchor->event.origin;
 	find_end_event(s);
 }
 
-/* The group has stayed where it was, until clients reached it there again. */
+/* The group stayed on its node until clients could reach it again. */
 static void analyze_link_outage(struct timeline_context *s)
 {
 	s->owner = s->lost = s->anchor->event.origin;
@@ -974,7 +1047,7 @@ static void analyze_link_outage(struct timeline_context *s)
 	s->ended_us = get_loss_start_us(s, s->cut);
 }
 
-/* The group was taken away, or never given: by whom, the placement before tells. */
+/* The group was unassigned or never assigned. The previous placement identifies its last owner. */
 static void analyze_blocked_group(struct timeline_context *s)
 {
 	const struct event_record *placed = find_recent_match(s, is_other_placement);
@@ -989,7 +1062,10 @@ static void analyze_blocked_group(struct timeline_context *s)
 	s->end_us = (int64_t)s->anchor->event.at.us;
 }
 
-/* The owner's gateway was silent when the addresses were announced, and answered after the end. */
+/*
+ * Detects that the new owner's gateway was unreachable when the addresses were announced, and
+ * replied only after the end.
+ */
 static void find_gateway_recovery(struct timeline_context *s)
 {
 	int64_t at;
@@ -1000,8 +1076,8 @@ static void find_gateway_recovery(struct timeline_context *s)
 		const struct event_record *r = &s->source->records[i];
 
 		if (r->event.id == EVENT_GATEWAY_RECOVERED && r->event.origin == s->owner &&
-		    timeline_clock_convert(&s->clock, r, &at) && at > s->end_us && at < s->next_us &&
-		    at - (int64_t)r->event.arg[0] <= s->end_us + ANNOUNCE_US) {
+		    timeline_clock_convert(&s->clock, r, &at) && at > s->end_us &&
+		    at < s->next_us && at - (int64_t)r->event.arg[0] <= s->end_us + ANNOUNCE_US) {
 			s->gateway = r;
 			s->gateway_us = at;
 			return;
@@ -1038,9 +1114,9 @@ static void analyze_anchor(struct timeline_context *s)
 	compute_time_window(s);
 }
 
-/* ---- its steps ---- */
+/* ---- Collecting the steps ---- */
 
-/* What a group's failover is made of; other groups and nodes have their own. */
+/* Excludes the events of unrelated groups and nodes. */
 static bool belongs_to_timeline(const struct timeline_context *s, const struct event *e)
 {
 	bool seen = e->origin == s->anchor->event.origin;
@@ -1085,18 +1161,19 @@ static void collect_timeline_steps(const struct timeline_context *s, struct time
 									    : "link of clients to",
 			       name ? name : "?");
 		append_step(x, s->unreachable ? s->unreachable : s->cut,
-			       s->unreachable ? timeline_last_heartbeat_us(&s->unreachable->event)
-					 : get_loss_start_us(s, s->cut),
-			       label);
+			    s->unreachable ? timeline_last_heartbeat_us(&s->unreachable->event)
+					   : get_loss_start_us(s, s->cut),
+			    label);
 	}
 	for (size_t i = 0; i < s->source->n; i++) {
 		const struct event_record *r = &s->source->records[i];
 
-		if (!belongs_to_timeline(s, &r->event) || !timeline_clock_convert(&s->clock, r, &at))
+		if (!belongs_to_timeline(s, &r->event) ||
+		    !timeline_clock_convert(&s->clock, r, &at))
 			continue;
 		if (at < s->from_us || at > s->to_us)
 			continue;
-		/* after its end only the announcements still belong to it */
+		/* After the end, only address announcements are included. */
 		if (s->end && at > s->end_us && r != s->end && r->event.id != EVENT_FIP_ANNOUNCED)
 			continue;
 		timeline_format_step_label(s, &r->event, label);
@@ -1108,19 +1185,22 @@ static void collect_timeline_steps(const struct timeline_context *s, struct time
 	}
 }
 
-/* What a group says when it does not serve any more. */
+/* Returns true for events that show that the group no longer serves clients. */
 static bool is_service_loss_event(const struct timeline_context *s, const struct event *e)
 {
-	if (e->id == EVENT_MONITOR_ERROR) /* belongs() has asked whether it is one of this story */
+	/* belongs_to_timeline() has already checked that the monitor is involved. */
+	if (e->id == EVENT_MONITOR_ERROR)
 		return true;
 	return e->group == s->group &&
 	       (e->id == EVENT_GROUP_STOPPING || e->id == EVENT_GROUP_OFFLINE ||
 		e->id == EVENT_GROUP_FAILED || e->id == EVENT_RESOURCE_LOST);
 }
 
-static void compute_outage_bounds(const struct timeline_context *s, int64_t first, struct timeline *x)
+static void compute_outage_bounds(const struct timeline_context *s, int64_t first,
+				  struct timeline *x)
 {
-	x->down_us = s->unreachable ? (int64_t)timeline_failure_offset_us(&s->unreachable->event) : -1;
+	x->down_us =
+		s->unreachable ? (int64_t)timeline_failure_offset_us(&s->unreachable->event) : -1;
 	if (s->ended)
 		x->down_us = s->ended_us > first ? s->ended_us - first : 0;
 	x->up_us = -1;
@@ -1139,9 +1219,9 @@ static void compute_outage_bounds(const struct timeline_context *s, int64_t firs
 		x->down_us = -1;
 }
 
-/* The story of that record, which story_of() or story_rank() has found. */
-static void build_timeline_for_anchor(const struct timeline_source *source, const struct event_record *anchor,
-		       struct timeline *ret)
+/* `anchor` was selected by find_anchor_for_event() or rank_anchor_candidate(). */
+static void build_timeline_for_anchor(const struct timeline_source *source,
+				      const struct event_record *anchor, struct timeline *ret)
 {
 	struct timeline_context ctx = {.source = source, .anchor = anchor};
 	int64_t first;
@@ -1156,14 +1236,15 @@ static void build_timeline_for_anchor(const struct timeline_source *source, cons
 }
 
 int timeline_build(const struct timeline_source *source, const struct timeline_query *query,
-	    struct timeline *ret)
+		   struct timeline *ret)
 {
 	const struct event_record *anchor;
 	size_t at;
 
 	if (query->number) {
 		at = find_record_index(source, query->number);
-		anchor = at < source->n ? find_anchor_for_event(source, &source->records[at]) : NULL;
+		anchor =
+			at < source->n ? find_anchor_for_event(source, &source->records[at]) : NULL;
 	} else {
 		anchor = find_latest_failover(source, query->group);
 	}
@@ -1173,53 +1254,58 @@ int timeline_build(const struct timeline_source *source, const struct timeline_q
 	return 0;
 }
 
-/* ---- many stories, a line each ---- */
+/* ---- The list of timelines ---- */
 
-/* A command or a node that stops: the service was interrupted because somebody wanted it. */
-static bool is_planned_interruption(const struct timeline_source *source, const struct event_record *anchor)
+/* Returns true if the interruption was intended, as with a command or a node that stops. */
+static bool is_planned_interruption(const struct timeline_source *source,
+				    const struct event_record *anchor)
 {
 	uint64_t cause = anchor->event.arg[0];
 
 	if (timeline_downtime_cause(source, anchor) != DOWNTIME_NONE)
 		return timeline_downtime_cause(source, anchor) == DOWNTIME_STOPPED;
-	return timeline_is_placement(anchor) && (cause == CAUSE_ADMIN || cause == CAUSE_LEAVE ||
-					      cause == CAUSE_FAILBACK || cause == CAUSE_COLOCATION);
+	return timeline_is_placement(anchor) &&
+	       (cause == CAUSE_ADMIN || cause == CAUSE_LEAVE || cause == CAUSE_FAILBACK ||
+		cause == CAUSE_COLOCATION);
 }
 
 static uint64_t get_start_wall_us(const struct timeline *x, const struct event_record *anchor)
 {
-	for (size_t i = x->n_steps; i-- > 0;) /* the first step may be told by the same record */
+	/* Search backwards, because the first step may use the same record. */
+	for (size_t i = x->n_steps; i-- > 0;)
 		if (x->steps[i].record == anchor &&
 		    (uint64_t)x->steps[i].at_us < anchor->local_wall_us)
 			return anchor->local_wall_us - (uint64_t)x->steps[i].at_us;
 	return anchor->local_wall_us;
 }
 
-static void copy_object_name(const struct timeline_source *source, enum event_name_kind kind, uint16_t index,
-		      char ret[NAME_SIZE])
+static void copy_object_name(const struct timeline_source *source, enum event_name_kind kind,
+			     uint16_t index, char ret[NAME_SIZE])
 {
 	const char *name = event_resolve_object_name(source->names, kind, index);
 
 	(void)snprintf(ret, NAME_SIZE, "%s", name ? name : "?");
 }
 
-static void fill_timeline_summary(const struct timeline_source *source, const struct event_record *anchor,
-		 const struct timeline *x, struct timeline_summary *row)
+static void fill_timeline_summary(const struct timeline_source *source,
+				  const struct event_record *anchor, const struct timeline *x,
+				  struct timeline_summary *row)
 {
 	bool known = x->down_us >= 0 && x->up_us >= x->down_us;
 
 	*row = (struct timeline_summary){.number = anchor->number,
-				    .wall_us = anchor->wall_us,
-				    .began_wall_us = get_start_wall_us(x, anchor),
-				    .took_us = x->up_us,
-				    .outage_us = known ? x->up_us - x->down_us : -1,
-				    .planned = is_planned_interruption(source, anchor)};
+					 .wall_us = anchor->wall_us,
+					 .began_wall_us = get_start_wall_us(x, anchor),
+					 .took_us = x->up_us,
+					 .outage_us = known ? x->up_us - x->down_us : -1,
+					 .planned = is_planned_interruption(source, anchor)};
 	copy_object_name(source, NAMED_NODE, anchor->event.origin, row->origin);
 	copy_object_name(source, NAMED_GROUP, anchor->event.group, row->group);
 	(void)snprintf(row->title, sizeof row->title, "%s", x->title);
 }
 
-size_t timeline_list_recent(const struct timeline_source *source, struct timeline_summary rows[TIMELINE_SUMMARIES_MAX])
+size_t timeline_list_recent(const struct timeline_source *source,
+			    struct timeline_summary rows[TIMELINE_SUMMARIES_MAX])
 {
 	struct timeline *x = malloc(sizeof *x);
 	size_t n = 0;
@@ -1236,7 +1322,7 @@ size_t timeline_list_recent(const struct timeline_source *source, struct timelin
 	return n;
 }
 
-/* ---- an order to fence a node that is under way ---- */
+/* ---- Fence operations in progress ---- */
 
 static void record_fence_failure(const struct event_record *r, struct timeline_fence_state *ret)
 {
@@ -1249,7 +1335,8 @@ static void record_fence_failure(const struct event_record *r, struct timeline_f
 		       format_time_span(time, e->arg[2]), e->text[0] ? ": " : "", e->text);
 }
 
-void timeline_get_fence_state(const struct timeline_source *source, uint8_t node, struct timeline_fence_state *ret)
+void timeline_get_fence_state(const struct timeline_source *source, uint8_t node,
+			      struct timeline_fence_state *ret)
 {
 	memset(ret, 0, sizeof *ret);
 	for (size_t i = 0; i < source->n; i++) {

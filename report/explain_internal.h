@@ -2,130 +2,155 @@
 #ifndef HF_AGENT_REPORT_EXPLAIN_INTERNAL_H
 #define HF_AGENT_REPORT_EXPLAIN_INTERNAL_H
 
-/* explain.c finds a story and its steps, explain_words.c has the words. Pure. */
+/*
+ * report/explain.c selects the events of a timeline, and report/explain_words.c turns them into
+ * text. Pure functions.
+ */
 
 #include "report/explain.h"
 #include "include/core.h"
 
 /*
- * Brings the boot-time clocks of several nodes onto that of one of them. A clock is that of one
- * life of a node: it may begin anew with the next. This node has noted for each event when it was
- * on its own clock, so two clocks that it has seen in the same life of its own are known to
- * each other, whatever the time of day was anywhere. Pure.
+ * Converts the boot-time clocks of several nodes to the clock of one of them. Each incarnation of a
+ * node has its own clock, which may restart with the next. This node stamps every event with its
+ * own clock on arrival. Two clocks that it has observed during one of its own incarnations can
+ * therefore be related without using any wall clock.
  */
 
 #define TIMELINE_INCARNATIONS_MAX 128
 
 struct incarnation_clock {
 	uint8_t origin;
-	bool related; /* to the reference; else by the time of day on this node */
+	/* The clock is related to the reference clock; otherwise this node's wall clock is used. */
+	bool related;
 	uint64_t incarnation, local_incarnation;
-	int64_t near_us;  /* on its own clock, when it was next to the anchor */
-	int64_t lag_us;	  /* of it behind the clock of this node, then */
-	int64_t shift_us; /* added to an instant of it */
+	int64_t near_us;  /* Time of its event nearest to the anchor, on its own clock. */
+	int64_t lag_us;	  /* How far it was behind this node's clock at that time. */
+	int64_t shift_us; /* Added to its times to convert them to the reference clock. */
 };
 
 struct timeline_clock {
-	const struct event_record *anchor; /* of the life whose clock counts */
+	/* The event whose incarnation provides the reference clock. */
+	const struct event_record *anchor;
 	size_t n;
-	struct incarnation_clock incarnations[TIMELINE_INCARNATIONS_MAX]; /* those next to the anchor first */
+	/* Ordered by distance from the anchor. */
+	struct incarnation_clock incarnations[TIMELINE_INCARNATIONS_MAX];
 };
 
 struct timeline_context {
 	const struct timeline_source *source;
-	const struct event_record *anchor; /* GROUP_PLACED, GROUP_BLOCKED; or any event */
-	const struct event_record *unreachable; /* why: the owner was declared failed; may be NULL */
-	const struct event_record *cut;	   /* why: clients do not reach the owner; may be NULL */
-	const struct event_record *end; /* GROUP_ONLINE, GROUP_FAILED, GROUP_BLOCKED; may be NULL */
-	int64_t end_us;			/* on the clock of the anchor, as all these */
-	/* Who served clients before the end, and what ended that; NULL: not known */
+	/* The central event: usually GROUP_PLACED or GROUP_BLOCKED. */
+	const struct event_record *anchor;
+	/* Cause: the owner was declared failed. May be NULL. */
+	const struct event_record *unreachable;
+	const struct event_record *cut; /* Cause: clients cannot reach the owner. May be NULL. */
+	/* GROUP_ONLINE, GROUP_FAILED or GROUP_BLOCKED. May be NULL. */
+	const struct event_record *end;
+	int64_t end_us; /* All times in this struct are on the anchor's clock. */
+	/* The events that started and ended the previous period of service; NULL if unknown. */
 	const struct event_record *served, *ended;
 	int64_t served_us, ended_us;
-	/* EVENT_GATEWAY_RECOVERED: the owner's network forwarded only after the end; or NULL */
+	/*
+	 * EVENT_GATEWAY_RECOVERED if the new owner's network started forwarding only after `end`;
+	 * otherwise NULL.
+	 */
 	const struct event_record *gateway;
 	int64_t gateway_us;
 	struct timeline_clock clock;
-	uint16_t group;			    /* UINT16_MAX: all that is in the window */
-	uint8_t lost;			    /* the former owner; NODE_NONE */
-	uint8_t owner;			    /* the new one; NODE_NONE */
-	int64_t next_us;		    /* when the next one begins; INT64_MAX */
-	int64_t from_us, to_us;		    /* the window */
-	uint8_t monitors[MONITORS_MAX / 8]; /* bit i: monitor i had a part in it */
+	uint16_t group;			    /* UINT16_MAX selects all events in the window. */
+	uint8_t lost;			    /* The previous owner, or NODE_NONE. */
+	uint8_t owner;			    /* The new owner, or NODE_NONE. */
+	int64_t next_us;		    /* Start of the group's next timeline, or INT64_MAX. */
+	int64_t from_us, to_us;		    /* The time window. */
+	uint8_t monitors[MONITORS_MAX / 8]; /* Bit i is set if monitor i was involved. */
 };
 
 /* ---- explain.c ---- */
 
-/* `anchor` is one of the records. */
+/* `anchor` must point into the source's records. */
 void timeline_clock_init(const struct timeline_source *source, const struct event_record *anchor,
-			struct timeline_clock *ret);
-/* The instant on the anchor's clock; false if nothing relates the two. */
+			 struct timeline_clock *ret);
+/*
+ * Converts the record's time to the anchor's clock. Returns false if the clocks cannot be related.
+ */
 bool timeline_clock_convert(const struct timeline_clock *clock, const struct event_record *record,
-		      int64_t *ret_us);
-/* When the node that an event says to be silent was heard last. */
+			    int64_t *ret_us);
+/* Returns the time of the last heartbeat from the node that the event reports as unreachable. */
 static inline int64_t timeline_last_heartbeat_us(const struct event *unreachable)
 {
-	return unreachable->arg[0] < unreachable->at.us ? (int64_t)(unreachable->at.us - unreachable->arg[0]) : 0;
+	return unreachable->arg[0] < unreachable->at.us
+		       ? (int64_t)(unreachable->at.us - unreachable->arg[0])
+		       : 0;
 }
 
-/* ... and how long after that it failed: before the next one was due. The middle is never wrong by
- * more than half of that time. */
+/*
+ * Estimates how long after that heartbeat the node failed. It failed before the next one was due,
+ * so the midpoint is off by at most half an interval.
+ */
 static inline uint64_t timeline_failure_offset_us(const struct event *unreachable)
 {
 	return unreachable->arg[3] / 2;
 }
 
-/* A command that changed nothing. */
-bool timeline_command_was_rejected(const struct timeline_context *story, const struct event_record *command);
+/* Returns true if the command was not accepted and so changed nothing. */
+bool timeline_command_was_rejected(const struct timeline_context *story,
+				   const struct event_record *command);
 
-/* In the order of what the cluster did: each change of its members has a higher epoch, and within
- * one epoch a single node places the groups. */
+/*
+ * Returns true if `a` happened after `b`. Every membership change raises the epoch, and within an
+ * epoch a single node places the groups.
+ */
 bool timeline_record_is_newer(const struct event_record *a, const struct event_record *b);
-/* Clients reach it again where it has been all the time: the end of that, which this record is, or
- * which it led to. NULL: it is no such thing. */
+/*
+ * If the record starts or ends a period in which clients could not reach a group that stayed in
+ * place, returns the record that ends it. Otherwise returns NULL.
+ */
 const struct event_record *timeline_find_link_recovery(const struct timeline_source *source,
-					   const struct event_record *record);
-/* Gave the group to a node. */
+						       const struct event_record *record);
+/* Returns true if the record assigns a group to a node. */
 bool timeline_is_placement(const struct event_record *record);
 
-/* A group that no node ran is started again: what took it away. */
+/* The reason why a group that is started again was not running on any node. */
 enum downtime_cause {
-	DOWNTIME_NONE, /* it is no such thing: a first start, or a story of its own kind */
+	DOWNTIME_NONE, /* Not applicable: a first start, or a different kind of timeline. */
 	DOWNTIME_QUORUM_LOST,
-	DOWNTIME_STOPPED, /* its node was told to leave */
-	DOWNTIME_ALL_NODES_LOST,	/* nobody can tell: all nodes were gone */
+	DOWNTIME_STOPPED,	 /* Its node was told to leave. */
+	DOWNTIME_ALL_NODES_LOST, /* All nodes were down, so no event gives the reason. */
 };
 enum downtime_cause timeline_downtime_cause(const struct timeline_source *source,
-				const struct event_record *placed);
+					    const struct event_record *placed);
 
-/* A recovery that restarts something of one group in place. */
+/* Returns true for a recovery that restarts part of a group on the same node. */
 bool timeline_is_restart_event(const struct event *event);
 
 /* ---- explain_words.c ---- */
 
-/* Whose word of what belongs to the failover of one group. The teller is the node whose clock
- * counts: that of the story's anchor. */
+/*
+ * Determines from which nodes an event belongs in a group's timeline. The anchor node is the origin
+ * of the anchor event.
+ */
 enum timeline_scope {
-	SCOPE_MONITOR, /* if it had a part in it */
-	SCOPE_GROUP,	 /* told by the group that it is about */
-	SCOPE_ANCHOR,	 /* by the teller */
-	SCOPE_ANCHOR_ABOUT_LOST,	 /* by the teller about the node that lost the group */
-	SCOPE_ABOUT_LOST, /* by anybody about that node */
-	SCOPE_NEW_OWNER,	 /* by the teller, or the node that takes the group */
-	SCOPE_BOTH_OWNERS,	 /* by these, or the node that lost it */
+	SCOPE_MONITOR,		 /* Only if the monitor was involved. */
+	SCOPE_GROUP,		 /* Only if the event concerns the group. */
+	SCOPE_ANCHOR,		 /* Reported by the anchor node. */
+	SCOPE_ANCHOR_ABOUT_LOST, /* Reported by the anchor node about the previous owner. */
+	SCOPE_ABOUT_LOST,	 /* Reported by any node about the previous owner. */
+	SCOPE_NEW_OWNER,	 /* Reported by the anchor node or the new owner. */
+	SCOPE_BOTH_OWNERS, /* Reported by the anchor node, the new owner or the previous owner. */
 	SCOPE_ALWAYS,
 };
 struct timeline_event_info {
 	uint16_t id;
-	const char *label; /* NULL: as the event is called */
+	const char *label; /* NULL to use the event's name. */
 	enum timeline_scope scope;
-	bool evidence; /* it matters: one of the few lines that tell the story */
+	bool evidence; /* The event is important enough for the short summary. */
 };
-/* Never NULL. */
+/* Never returns NULL. */
 const struct timeline_event_info *timeline_lookup_event(uint16_t id);
 
-/* What a step is, in a few words. */
+/* Formats a short label for a step. */
 void timeline_format_step_label(const struct timeline_context *ctx, const struct event *event,
-		char label[TIMELINE_TEXT_SIZE / 2]);
+				char label[TIMELINE_TEXT_SIZE / 2]);
 void timeline_build_summary(const struct timeline_context *story, struct timeline *x);
 void timeline_format_title(const struct timeline_context *story, struct timeline *x);
 

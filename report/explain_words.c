@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* A story in words: its title, what each step is, the few lines that tell it. */
+/* The text of a timeline: its title, the labels of its steps, and its summary. */
 #include "report/explain_internal.h"
 
 #include "report/names.h"
@@ -8,19 +8,22 @@
 #include <stdio.h>
 #include <string.h>
 
-/* ---- what has a part in a failover, and what it is called there ---- */
+/* ---- Events that can appear in a timeline, and their labels ---- */
 
 static const struct timeline_event_info events[] = {
 	{EVENT_NODE_SILENT, "node unreachable", SCOPE_ANCHOR_ABOUT_LOST, true},
 	{EVENT_NODE_LATE, "heartbeats late", SCOPE_ANCHOR_ABOUT_LOST, false},
-	{EVENT_NODE_STALLED, "holdfastd not responding, the node runs", SCOPE_ANCHOR_ABOUT_LOST, true},
+	{EVENT_NODE_STALLED, "holdfastd not responding, the node runs", SCOPE_ANCHOR_ABOUT_LOST,
+	 true},
 	{EVENT_NODE_RESUMED, "holdfastd responds again", SCOPE_ANCHOR_ABOUT_LOST, false},
-	{EVENT_NODE_STALL_EXPIRED, "stall_timeout over, counts as failed", SCOPE_ANCHOR_ABOUT_LOST, true},
+	{EVENT_NODE_STALL_EXPIRED, "stall_timeout over, counts as failed", SCOPE_ANCHOR_ABOUT_LOST,
+	 true},
 	{EVENT_KERNEL_DOWN, "kernel support does not respond", SCOPE_ANCHOR_ABOUT_LOST, false},
 	{EVENT_NODE_RESTARTED, "holdfastd restarted", SCOPE_ANCHOR_ABOUT_LOST, false},
 	{EVENT_LINK_DOWN, "link down", SCOPE_ANCHOR_ABOUT_LOST, false},
 	{EVENT_PROOF, "groups can be taken over", SCOPE_ANCHOR_ABOUT_LOST, true},
-	{EVENT_WAITING_FOR_PROOF, "groups cannot be taken over yet", SCOPE_ANCHOR_ABOUT_LOST, false},
+	{EVENT_WAITING_FOR_PROOF, "groups cannot be taken over yet", SCOPE_ANCHOR_ABOUT_LOST,
+	 false},
 
 	{EVENT_NODE_LEAVING, "node is stopping", SCOPE_ABOUT_LOST, true},
 	{EVENT_NODE_LEFT, "node stopped cleanly", SCOPE_ABOUT_LOST, true},
@@ -51,13 +54,16 @@ static const struct timeline_event_info events[] = {
 	{EVENT_VIEW_LOST, "no longer a member", SCOPE_BOTH_OWNERS, false},
 	{EVENT_LEASE_EXPIRED, "quorum lost", SCOPE_BOTH_OWNERS, false},
 	{EVENT_LEASE_REFUSED, "stops its groups", SCOPE_BOTH_OWNERS, false},
-	{EVENT_LEASE_KEPT, "holdfastd was paused, its groups kept running", SCOPE_BOTH_OWNERS, true},
+	{EVENT_LEASE_KEPT, "holdfastd was paused, its groups kept running", SCOPE_BOTH_OWNERS,
+	 true},
 	{EVENT_DISK_HELD, "vote of the quorum disk won", SCOPE_NEW_OWNER, true},
 	{EVENT_DISK_HOLD_LOST, "vote of the quorum disk lost", SCOPE_BOTH_OWNERS, true},
 	{EVENT_DISK_LOST, "quorum disk not usable", SCOPE_BOTH_OWNERS, false},
 	{EVENT_DISK_SEEN, "node cut off, writes to the quorum disk", SCOPE_ANCHOR_ABOUT_LOST, true},
-	{EVENT_DISK_UNSEEN, "node no longer writes to the quorum disk", SCOPE_ANCHOR_ABOUT_LOST, false},
-	{EVENT_DISK_ORDERED, "node told through the quorum disk to restart", SCOPE_ABOUT_LOST, true},
+	{EVENT_DISK_UNSEEN, "node no longer writes to the quorum disk", SCOPE_ANCHOR_ABOUT_LOST,
+	 false},
+	{EVENT_DISK_ORDERED, "node told through the quorum disk to restart", SCOPE_ABOUT_LOST,
+	 true},
 	{EVENT_DISK_ORDER, "node obeys an order on the quorum disk", SCOPE_ABOUT_LOST, false},
 	{EVENT_ETCD_LOST, "etcd not responding", SCOPE_BOTH_OWNERS, true},
 	{EVENT_SITE_BY_WORD, "active by the word of the other site", SCOPE_BOTH_OWNERS, true},
@@ -131,19 +137,20 @@ static const char *get_event_label(const struct event *e)
 	return event_lookup_info(e->id) ? event_lookup_info(e->id)->name : "event";
 }
 
-/* With the monitor's name where one is the point. */
+/* Appends the monitor's name for monitor events. */
 void timeline_format_step_label(const struct timeline_context *ctx, const struct event *event,
-		char label[TIMELINE_TEXT_SIZE / 2])
+				char label[TIMELINE_TEXT_SIZE / 2])
 {
 	bool monitor = event->id >= EVENT_MONITOR_NORMAL && event->id <= EVENT_MONITOR_FORGOT;
-	const char *name =
-		monitor ? event_resolve_object_name(ctx->source->names, NAMED_MONITOR, event->arg[0]) : NULL;
+	const char *name = monitor ? event_resolve_object_name(ctx->source->names, NAMED_MONITOR,
+							       event->arg[0])
+				   : NULL;
 
-	(void)snprintf(label, TIMELINE_TEXT_SIZE / 2, "%s%s%s", get_event_label(event), name ? ": " : "",
-		       name ? name : "");
+	(void)snprintf(label, TIMELINE_TEXT_SIZE / 2, "%s%s%s", get_event_label(event),
+		       name ? ": " : "", name ? name : "");
 }
 
-/* ---- the story in a few lines ---- */
+/* ---- The summary ---- */
 
 static bool is_summary_event(const struct timeline_context *s, const struct event_record *r)
 {
@@ -154,7 +161,7 @@ static bool is_summary_event(const struct timeline_context *s, const struct even
 	       (e->id != EVENT_REQUEST_RECEIVED || !timeline_command_was_rejected(s, r));
 }
 
-/* Leaves out what the other lines tell as well, then the middle. Returns how many are left. */
+/* Drops the lines that others imply, then those in the middle. Returns the number left. */
 static size_t shorten_summary(const struct timeline_step *lines[TIMELINE_STEPS_MAX], size_t n)
 {
 	static const uint16_t optional[] = {EVENT_GROUP_OFFLINE, EVENT_GROUP_PLACED, EVENT_PROOF,
@@ -180,8 +187,8 @@ static size_t shorten_summary(const struct timeline_step *lines[TIMELINE_STEPS_M
 
 #define MESSAGE_SIZE (TIMELINE_TEXT_SIZE - DURATION_STRLEN - 8)
 
-static char *format_record_message(const struct timeline_context *s, const struct event_record *record,
-		    char message[MESSAGE_SIZE])
+static char *format_record_message(const struct timeline_context *s,
+				   const struct event_record *record, char message[MESSAGE_SIZE])
 {
 	const struct event_record *original = timeline_original_record(s->source, record);
 	const struct event_names names = event_names_from_record(original);
@@ -189,9 +196,10 @@ static char *format_record_message(const struct timeline_context *s, const struc
 	return event_format_message(&original->event, &names, message, MESSAGE_SIZE);
 }
 
-/* What several nodes say of another one is one line. */
-static bool is_duplicate_message(const struct timeline_context *s, const struct timeline_step *const *lines, size_t n,
-			const struct event_record *record)
+/* The same message from several nodes is shown only once. */
+static bool is_duplicate_message(const struct timeline_context *s,
+				 const struct timeline_step *const *lines, size_t n,
+				 const struct event_record *record)
 {
 	char message[MESSAGE_SIZE], other[MESSAGE_SIZE];
 
@@ -204,8 +212,8 @@ static bool is_duplicate_message(const struct timeline_context *s, const struct 
 	return false;
 }
 
-static void add_summary_line(const struct timeline_context *s, const struct event_record *record, int64_t at_us,
-			 struct timeline *x)
+static void add_summary_line(const struct timeline_context *s, const struct event_record *record,
+			     int64_t at_us, struct timeline *x)
 {
 	char message[MESSAGE_SIZE], time[DURATION_STRLEN];
 
@@ -214,7 +222,7 @@ static void add_summary_line(const struct timeline_context *s, const struct even
 		       format_time_span(time, (uint64_t)at_us), message);
 }
 
-/* Where the group was given last since then: it may be back. */
+/* Adds the group's latest placement since the anchor, as it may have moved back. */
 static void add_later_placement(const struct timeline_context *s, struct timeline *x)
 {
 	const struct event_record *later = s->anchor;
@@ -223,7 +231,8 @@ static void add_later_placement(const struct timeline_context *s, struct timelin
 	for (size_t i = 0; i < s->source->n; i++) {
 		const struct event_record *r = &s->source->records[i];
 
-		if (r->event.group == s->group && timeline_is_placement(r) && timeline_record_is_newer(r, later))
+		if (r->event.group == s->group && timeline_is_placement(r) &&
+		    timeline_record_is_newer(r, later))
 			later = r;
 	}
 	for (size_t i = 0; i < x->n_steps; i++)
@@ -238,7 +247,10 @@ void timeline_build_summary(const struct timeline_context *s, struct timeline *x
 	const struct timeline_step *lines[TIMELINE_STEPS_MAX] = {NULL};
 	size_t n = 0;
 
-	/* The last heartbeat is the same record as its absence, which tells it. */
+	/*
+	 * Skip the "last heartbeat" step, which shares its record with the step that reports the
+	 * loss.
+	 */
 	for (size_t i = s->unreachable || s->cut ? 1 : 0; i < x->n_steps; i++)
 		if (is_summary_event(s, x->steps[i].record) &&
 		    !is_duplicate_message(s, lines, n, x->steps[i].record))
@@ -250,11 +262,11 @@ void timeline_build_summary(const struct timeline_context *s, struct timeline *x
 		add_later_placement(s, x);
 }
 
-/* ---- its title ---- */
+/* ---- The title ---- */
 
-/* What happened to the group, and why; `from` is the node that it left. */
+/* `from` is the node that the group left, or NULL. */
 static void describe_placement_cause(const struct event *e, const char *from, const char **ret_verb,
-			 char reason[TIMELINE_TEXT_SIZE / 4])
+				     char reason[TIMELINE_TEXT_SIZE / 4])
 {
 	static const struct {
 		const char *verb, *why;
@@ -283,9 +295,12 @@ static void describe_placement_cause(const struct event *e, const char *from, co
 		       of_node ? (from ? from : "its node") : "", texts[cause].why);
 }
 
-/* " in 380 ms" from the first step to the end of the story; "" if it has none. */
-static const char *format_failover_duration(const struct timeline_context *s, const struct timeline *x,
-			      char took[DURATION_STRLEN + 24])
+/*
+ * Formats the time from the first step to the end, such as " in 380 ms", or "" if there is no end.
+ */
+static const char *format_failover_duration(const struct timeline_context *s,
+					    const struct timeline *x,
+					    char took[DURATION_STRLEN + 24])
 {
 	bool online = s->end && s->end->event.id == EVENT_GROUP_ONLINE;
 	char time[DURATION_STRLEN];
@@ -302,8 +317,8 @@ static const char *format_failover_duration(const struct timeline_context *s, co
 	return took;
 }
 
-static void format_restart_title(const struct timeline_context *s, const char *group, const char *took,
-			  struct timeline *x)
+static void format_restart_title(const struct timeline_context *s, const char *group,
+				 const char *took, struct timeline *x)
 {
 	const struct event_names *names = s->source->names;
 	const struct event *e = &s->anchor->event;
@@ -315,7 +330,7 @@ static void format_restart_title(const struct timeline_context *s, const char *g
 		       node ? node : "?", took, monitor ? monitor : "?");
 }
 
-/* No node ran it, and it was started again. */
+/* The group ran on no node and was started again. */
 static void format_downtime_title(enum downtime_cause reason, const char *group, struct timeline *x)
 {
 	static const char *const texts[] = {
@@ -327,15 +342,18 @@ static void format_downtime_title(enum downtime_cause reason, const char *group,
 	bool known = x->down_us >= 0 && x->up_us >= x->down_us;
 	char time[DURATION_STRLEN];
 
-	(void)snprintf(
-		x->title, sizeof x->title, "group %s was down%s%s: %s", group, known ? " for " : "",
-		known ? format_time_span(time, (uint64_t)(x->up_us - x->down_us)) : "", texts[reason]);
+	(void)snprintf(x->title, sizeof x->title, "group %s was down%s%s: %s", group,
+		       known ? " for " : "",
+		       known ? format_time_span(time, (uint64_t)(x->up_us - x->down_us)) : "",
+		       texts[reason]);
 }
 
-/* The group stayed where it was. Only the loss of the carrier is known, and the gateway's silence:
- * a switch may begin to forward much later. */
-static void format_link_outage_title(const struct timeline_context *s, const char *group, const char *node,
-		       struct timeline *x)
+/*
+ * The group stayed in place. Only the carrier loss and the gateway's unreachability are known, and
+ * a switch may start forwarding much later.
+ */
+static void format_link_outage_title(const struct timeline_context *s, const char *group,
+				     const char *node, struct timeline *x)
 {
 	uint64_t us = s->anchor->event.arg[1];
 	char time[DURATION_STRLEN];
@@ -396,10 +414,11 @@ void timeline_format_title(const struct timeline_context *s, struct timeline *x)
 	describe_placement_cause(e, from, &verb, reason);
 	for (size_t i = 0; i < x->n_steps && from; i++)
 		if (x->steps[i].record->event.id == EVENT_NODE_STALL_EXPIRED)
-			(void)snprintf(reason, sizeof reason, ": holdfastd on %s did not respond", from);
+			(void)snprintf(reason, sizeof reason, ": holdfastd on %s did not respond",
+				       from);
 	if (s->cut && s->cut->event.id == EVENT_STORAGE_HANDOVER)
 		(void)snprintf(reason, sizeof reason, ": its node had no path to its disk");
-	if (from && s->lost == s->owner) { /* nobody else could have it meanwhile */
+	if (from && s->lost == s->owner) { /* No other node could run the group in the meantime. */
 		verb = "started again";
 		from = NULL;
 	}

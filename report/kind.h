@@ -4,11 +4,13 @@
 
 #include "include/config.h"
 
-/* What clients may name. */
+/* An object type that clients can refer to by name. */
 struct object_type {
-	const char *name, *error; /* the latter: there is no such one; NULL: there is one */
+	/* `error` is the Varlink error for an unknown object; NULL if there is only one object. */
+	const char *name, *error;
 	enum config_section section;
 };
-const struct object_type *object_type_find(const char *name); /* NULL: it is none */
+/* Returns NULL for an unknown type. */
+const struct object_type *object_type_find(const char *name);
 
 #endif

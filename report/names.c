@@ -4,20 +4,19 @@
 #include <string.h>
 
 /*
- * record->names: for each name two bytes, with its kind in the upper four bits and its index in the
- * others, then the name and a zero; after the last one zeros.
+ * Each entry of record->names has a two-byte header, with the kind in the upper four bits and the
+ * index in the rest, followed by the NUL-terminated name. Zeros follow the last entry.
  */
-#define HEADER_SIZE	  2
-#define INDEX_MAX 0xfff
+#define HEADER_SIZE 2
+#define INDEX_MAX   0xfff
 
-/* 0: there is nothing with such an index. */
+/* Returns 0 if the index is out of range. */
 static uint16_t encode_entry_header(enum event_name_kind kind, uint16_t index)
 {
 	return index <= INDEX_MAX ? (uint16_t)((unsigned int)kind << 12 | index) : 0;
 }
 
-/* The end of those that are kept, or the name that is looked for; NULL: what is there makes no
- * sense. */
+/* Returns the matching entry or the end of the list, or NULL if the list is corrupt. */
 static const uint8_t *find_name_entry(const struct event_record *record, uint16_t header)
 {
 	const uint8_t *at = record->names, *end = at + sizeof record->names;
@@ -34,15 +33,17 @@ static const uint8_t *find_name_entry(const struct event_record *record, uint16_
 	return at;
 }
 
-static const char *get_stored_name(const struct event_record *record, enum event_name_kind kind, uint16_t index)
+static const char *get_stored_name(const struct event_record *record, enum event_name_kind kind,
+				   uint16_t index)
 {
 	const uint8_t *end = record->names + sizeof record->names;
 	const uint8_t *at = find_name_entry(record, encode_entry_header(kind, index));
 
-	return at && end - at > HEADER_SIZE && (at[0] || at[1]) ? (const char *)at + HEADER_SIZE : NULL;
+	return at && end - at > HEADER_SIZE && (at[0] || at[1]) ? (const char *)at + HEADER_SIZE
+								: NULL;
 }
 
-/* ---- those that are kept ---- */
+/* ---- Reading stored names ---- */
 
 static const char *resolve_stored_name(void *record, enum event_name_kind kind, uint16_t index)
 {
@@ -52,11 +53,13 @@ static const char *resolve_stored_name(void *record, enum event_name_kind kind, 
 struct event_names event_names_from_record(const struct event_record *record)
 {
 	return (struct event_names){
-		.name = resolve_stored_name, .userdata = (void *)(uintptr_t)record, /* only read */
+		/* The record is not modified. */
+		.name = resolve_stored_name,
+		.userdata = (void *)(uintptr_t)record,
 	};
 }
 
-/* ---- keeping them ---- */
+/* ---- Storing names ---- */
 
 struct name_writer {
 	struct event_record *record;
@@ -72,7 +75,8 @@ static const char *resolve_and_store_name(void *userdata, enum event_name_kind k
 	uint8_t *at = (uint8_t *)(uintptr_t)find_name_entry(k->record, header);
 	size_t size = name ? strlen(name) + 1 : 0;
 
-	if (!header || !size || get_stored_name(k->record, kind, index) || (size_t)(end - at) < HEADER_SIZE + size)
+	if (!header || !size || get_stored_name(k->record, kind, index) ||
+	    (size_t)(end - at) < HEADER_SIZE + size)
 		return name;
 	at[0] = (uint8_t)(header >> 8);
 	at[1] = (uint8_t)header;
@@ -93,11 +97,11 @@ void event_names_store(struct event_record *record, const struct event_names *na
 	(void)resolve_and_store_name(&writer, NAMED_GROUP, event->group);
 	(void)resolve_and_store_name(&writer, NAMED_RESOURCE, event->resource);
 	(void)resolve_and_store_name(&writer, NAMED_MONITOR, event_monitor_index(event));
-	/* What its message asks for, lists last. */
+	/* Formatting the message stores all other names that it uses, with lists last. */
 	(void)event_format_message(event, &recorder, message, sizeof message);
 }
 
-/* ---- as somebody else counts ---- */
+/* ---- Translating indexes ---- */
 
 struct index_mapper {
 	const struct event_record *record;
@@ -107,12 +111,14 @@ struct index_mapper {
 
 static uint16_t map_index(const struct index_mapper *f, enum event_name_kind kind, uint64_t index)
 {
-	const char *name = index < UINT16_MAX ? get_stored_name(f->record, kind, (uint16_t)index) : NULL;
+	const char *name =
+		index < UINT16_MAX ? get_stored_name(f->record, kind, (uint16_t)index) : NULL;
 
 	return name ? f->find(f->userdata, kind, name, (uint16_t)index) : (uint16_t)index;
 }
 
-void event_names_remap_indexes(struct event_record *record, event_names_map_fn *find_index, void *userdata)
+void event_names_remap_indexes(struct event_record *record, event_names_map_fn *find_index,
+			       void *userdata)
 {
 	const struct index_mapper f = {record, find_index, userdata};
 	struct event *event = &record->event;
@@ -130,25 +136,29 @@ void event_names_remap_indexes(struct event_record *record, event_names_map_fn *
 		event->arg[0] = map_index(&f, NAMED_VOLUME, event->arg[0]);
 }
 
-static uint16_t find_index_in_config(void *userdata, enum event_name_kind kind, const char *name, uint16_t index)
+static uint16_t find_index_in_config(void *userdata, enum event_name_kind kind, const char *name,
+				     uint16_t index)
 {
 	static const enum config_section sections[] = {
 		[NAMED_NODE] = CONFIG_NODE,	    [NAMED_GROUP] = CONFIG_GROUP,
 		[NAMED_RESOURCE] = CONFIG_RESOURCE, [NAMED_MONITOR] = CONFIG_MONITOR,
 		[NAMED_VOLUME] = CONFIG_VOLUME,
 	};
-	const char *same =
-		config_get_object(userdata, sections[kind], index); /* begins with its name */
-	int r = same && strcmp(same, name) == 0 ? index
-						: config_find_object(userdata, sections[kind], name);
+	/* Every configuration object starts with its name. */
+	const char *same = config_get_object(userdata, sections[kind], index);
+	int r = same && strcmp(same, name) == 0
+			? index
+			: config_find_object(userdata, sections[kind], name);
 
-	return r < 0 ? UINT16_MAX : (uint16_t)r; /* of a node: NODE_NONE */
+	return r < 0 ? UINT16_MAX : (uint16_t)r; /* For a node, this is truncated to NODE_NONE. */
 }
 
-struct event event_names_map_to_config(const struct event_record *record, const struct config *config)
+struct event event_names_map_to_config(const struct event_record *record,
+				       const struct config *config)
 {
 	struct event_record now = *record;
 
-	event_names_remap_indexes(&now, find_index_in_config, (void *)(uintptr_t)config); /* only read */
+	/* The configuration is not modified. */
+	event_names_remap_indexes(&now, find_index_in_config, (void *)(uintptr_t)config);
 	return now.event;
 }

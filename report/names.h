@@ -3,24 +3,30 @@
 #define HF_AGENT_REPORT_NAMES_H
 
 /*
- * Events hold indexes, which mean other things after a change of the configuration, and on a node
- * that has not made it yet. So each record keeps the names of all that its event speaks of. Pure.
+ * Events refer to objects by index, but indexes change with the configuration and differ on a node
+ * that has not applied it yet. Each record therefore stores the names of all objects that its event
+ * mentions. Pure functions.
  */
 
 #include "include/config.h"
 #include "include/store.h"
 
-/* Keeps the names that `names` has now. The longest lists of nodes do not fit whole. */
+/* Stores the current names in the record. Very long node lists do not fit completely. */
 void event_names_store(struct event_record *record, const struct event_names *names);
-/* For event_format(); good for as long as the record. */
+/* Returns a name resolver for event_format_message(), valid as long as the record is. */
 struct event_names event_names_from_record(const struct event_record *record);
 
-/* The index by which the caller knows this thing, which the event calls `index`. */
-typedef uint16_t event_names_map_fn(void *userdata, enum event_name_kind kind, const char *name, uint16_t index);
-/* Puts these indexes in place of its own: nodes, group, resource, monitor, and the node that a
- * group was on before. The names that the record keeps are then those of other indexes. */
-void event_names_remap_indexes(struct event_record *record, event_names_map_fn *find, void *userdata);
-/* The event as it would be told in this configuration; what that lacks is "none". */
-struct event event_names_map_to_config(const struct event_record *record, const struct config *config);
+/* Returns the caller's index for the object that the event calls `index`. */
+typedef uint16_t event_names_map_fn(void *userdata, enum event_name_kind kind, const char *name,
+				    uint16_t index);
+/*
+ * Replaces the record's indexes of nodes, group, resource, monitor and previous owner with the
+ * caller's. The stored names no longer match the indexes afterwards.
+ */
+void event_names_remap_indexes(struct event_record *record, event_names_map_fn *find,
+			       void *userdata);
+/* Returns the event with the indexes of this configuration. Objects that it lacks become "none". */
+struct event event_names_map_to_config(const struct event_record *record,
+				       const struct config *config);
 
 #endif

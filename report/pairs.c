@@ -26,7 +26,7 @@ bool site_is_paired_or_pending(const struct site_config *site, uint64_t wall_us)
 }
 
 void site_build_pairing_key(const struct config *config, const struct site_config *site,
-		   const uint8_t seed[SITE_SECRET_BYTES], struct site_key *ret)
+			    const uint8_t seed[SITE_SECRET_BYTES], struct site_key *ret)
 {
 	*ret = (struct site_key){.id = site->id};
 	(void)snprintf(ret->uuid, sizeof ret->uuid, "%s", site->uuid);
@@ -36,7 +36,8 @@ void site_build_pairing_key(const struct config *config, const struct site_confi
 	site_key_derive_credentials(ret, seed);
 }
 
-const struct pair_report *site_find_pair_report(const struct remote_site_state *remote, const char *uuid)
+const struct pair_report *site_find_pair_report(const struct remote_site_state *remote,
+						const char *uuid)
 {
 	char offered[SITE_UUID_SIZE];
 
@@ -50,7 +51,8 @@ const struct pair_report *site_find_pair_report(const struct remote_site_state *
 struct pair_config *pair_find_by_volume_id(const struct config *config, uint32_t id)
 {
 	int volume = config_find_volume_by_id(config, id);
-	int i = volume < 0 ? -1 : config_find_object(config, CONFIG_PAIR, config->volumes[volume].name);
+	int i = volume < 0 ? -1
+			   : config_find_object(config, CONFIG_PAIR, config->volumes[volume].name);
 
 	return i < 0 ? NULL : (struct pair_config *)(uintptr_t)&config->pairs[i];
 }
@@ -65,7 +67,7 @@ const char *pair_mode_name(uint8_t mode)
 struct pair_local_state pair_state_from_config(const struct pair_config *pair)
 {
 	return (struct pair_local_state){.term = {pair->term, pair->source, pair->over},
-				 .leaving = pair->source && pair->until_s};
+					 .leaving = pair->source && pair->until_s};
 }
 
 bool pair_report_is_too_far_ahead(const struct pair_config *pair, const struct pair_report *report)

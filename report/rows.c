@@ -29,7 +29,7 @@ static void add_unmet_prerequisite(json_t *obstacles, const char *server, const 
 }
 
 json_t *status_unmet_prereqs_json(const struct config *config, uint16_t group,
-			 const struct core_group_info *info)
+				  const struct core_group_info *info)
 {
 	json_t *obstacles = json_array();
 
@@ -52,7 +52,7 @@ bool monitor_error_bans_groups(const struct monitor_config *monitor)
 }
 
 node_mask status_reporting_nodes(const struct config *config, const struct core *core, uint8_t self,
-		      ha_time now)
+				 ha_time now)
 {
 	node_mask known = node_bit(self);
 	struct core_self_info local;
@@ -67,7 +67,9 @@ node_mask status_reporting_nodes(const struct config *config, const struct core 
 	return known;
 }
 
-/* How a state is called; and of the states on all nodes the highest rank is the resource's. */
+/*
+ * Display names of the states. A resource's overall state is the highest-ranking one on any node.
+ */
 static const struct {
 	const char *word;
 	unsigned int rank;
@@ -79,7 +81,8 @@ static const struct {
 	[RESOURCE_STOP_FAILED] = {"Offline Failure", 5},
 	[RESOURCE_STARTING] = {"Online Pending", 6},
 	[RESOURCE_ONLINE] = {"Online", 7},
-	[RESOURCE_STANDBY] = {"Offline", 1}, /* listed apart, in "standby" */
+	/* Standby nodes are listed separately, in "standby". */
+	[RESOURCE_STANDBY] = {"Offline", 1},
 };
 
 const char *resource_state_display_name(enum resource_state state)
@@ -87,8 +90,9 @@ const char *resource_state_display_name(enum resource_state state)
 	return resource_states[state].word;
 }
 
-struct resource_summary status_summarize_resource(const struct config *config, const struct core *core,
-					 uint16_t resource, node_mask known)
+struct resource_summary status_summarize_resource(const struct config *config,
+						  const struct core *core, uint16_t resource,
+						  node_mask known)
 {
 	const struct group_config *group = &config->groups[config->resources[resource].group];
 	struct resource_summary all = {RESOURCE_OFFLINE, NODE_NONE, 0};

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The part of the verdict that comes from what each node can reach (rules A22 to A24, L21). */
+/* Health checks based on what each node can reach (A22 to A24, L21). */
 #include "report/verdict.h"
 
 #include "util/parse.h"
@@ -29,8 +29,8 @@ static node_mask nodes_with_arbiter_reach(const struct health_input *f, enum arb
 
 static void check_arbiter_lost(const struct health_input *f, struct health_report *v)
 {
-	node_mask answered =
-		nodes_with_arbiter_reach(f, ARBITER_REACH_GOOD) | nodes_with_arbiter_reach(f, ARBITER_REACH_UNSTABLE);
+	node_mask answered = nodes_with_arbiter_reach(f, ARBITER_REACH_GOOD) |
+			     nodes_with_arbiter_reach(f, ARBITER_REACH_UNSTABLE);
 	node_mask lost = nodes_with_arbiter_reach(f, ARBITER_REACH_LOST);
 	char names[HEALTH_NAMES_SIZE], others[HEALTH_NAMES_SIZE];
 
@@ -38,17 +38,20 @@ static void check_arbiter_lost(const struct health_input *f, struct health_repor
 		return;
 	health_raise_level(v, f->arbiter ? HEALTH_UNPROTECTED : HEALTH_DEGRADED);
 	if (answered)
-		health_add_reason(v,
-			    "the arbiter answers %.32s but not %.32s, so clients probably cannot "
-			    "reach %.32s either. Check the cable, switch port and firewall there",
-			    health_format_node_names(f, answered, others), health_format_node_names(f, lost, names),
-			    names);
-	else if (!f->arbiter || f->arbiter_answers) /* otherwise the verdict has its address */
+		health_add_reason(
+			v,
+			"the arbiter answers %.32s but not %.32s, so clients probably cannot "
+			"reach %.32s either. Check the cable, switch port and firewall there",
+			health_format_node_names(f, answered, others),
+			health_format_node_names(f, lost, names), names);
+	/* Otherwise the report already names the arbiter's address. */
+	else if (!f->arbiter || f->arbiter_answers)
 		health_add_reason(v, "the arbiter does not answer %s. Test it there with ping",
-			    health_format_node_names(f, lost, names));
+				  health_format_node_names(f, lost, names));
 }
 
-static void report_unstable_arbiter(const struct health_input *f, uint8_t node, struct health_report *v)
+static void report_unstable_arbiter(const struct health_input *f, uint8_t node,
+				    struct health_report *v)
 {
 	const struct health_node *n = &f->nodes[node];
 
@@ -83,26 +86,27 @@ static bool survives_node_failure(const struct health_input *f)
 }
 
 static void check_heartbeat_delay(const struct health_input *f, const struct health_node *n,
-			struct health_report *v)
+				  struct health_report *v)
 {
 	char delay[DURATION_STRLEN];
 
 	if (n->lacks_lease && !survives_node_failure(f))
 		health_raise_level(v, HEALTH_UNPROTECTED);
 	if (n->connectivity.starved)
-		health_add_problem(v, HEALTH_DEGRADED,
-			      "node %s %s: its heartbeats take %s for a round trip. Check whether "
-			      "its network link is saturated",
-			      n->name,
-			      n->lacks_lease ? "cannot get a lease and is given no groups"
-					     : "lost its lease recently",
-			      format_time_span(delay, n->connectivity.delay_ms * USEC_PER_MSEC));
+		health_add_problem(
+			v, HEALTH_DEGRADED,
+			"node %s %s: its heartbeats take %s for a round trip. Check whether "
+			"its network link is saturated",
+			n->name,
+			n->lacks_lease ? "cannot get a lease and is given no groups"
+				       : "lost its lease recently",
+			format_time_span(delay, n->connectivity.delay_ms * USEC_PER_MSEC));
 	else if (n->delay_us && !f->nodes[f->self].connectivity.starved)
-		health_add_problem(v, HEALTH_DEGRADED,
-			      "heartbeats between %s and %s take %s for a round trip, too long to "
-			      "renew a lease reliably. Check the network, or raise detection_time",
-			      f->nodes[f->self].name, n->name,
-			      format_time_span(delay, n->delay_us));
+		health_add_problem(
+			v, HEALTH_DEGRADED,
+			"heartbeats between %s and %s take %s for a round trip, too long to "
+			"renew a lease reliably. Check the network, or raise detection_time",
+			f->nodes[f->self].name, n->name, format_time_span(delay, n->delay_us));
 }
 
 void health_check_connectivity(const struct health_input *f, struct health_report *v)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The part of the verdict that is about nodes: quorum, who is missing and why, and links. */
+/* Health checks for nodes: quorum, missing nodes and their causes, and links. */
 #include "report/verdict.h"
 
 #include "util/parse.h"
@@ -13,7 +13,7 @@ static bool is_qdisk_unusable(const struct health_input *f)
 	return f->disk.state == QDISK_STATE_LOST || f->disk.state == QDISK_STATE_SLOT_CONFLICT;
 }
 
-/* For the end of a sentence, in brackets. */
+/* The text is meant to go in parentheses at the end of a sentence. */
 const char *health_qdisk_problem(const struct health_input *f)
 {
 	if (!is_qdisk_unusable(f))
@@ -24,7 +24,7 @@ const char *health_qdisk_problem(const struct health_input *f)
 	return *f->disk.problem ? f->disk.problem : "it does not answer";
 }
 
-/* The loss of one node leaves `node` with exactly half of the votes. */
+/* Returns true if losing one other node would leave `node` with exactly half of the votes. */
 static bool would_need_qdisk_vote(const struct health_input *f, uint8_t node)
 {
 	for (uint8_t n = 0; n < f->n_nodes; n++)
@@ -40,11 +40,13 @@ static void check_peer_qdisk_writes(const struct health_input *f, struct health_
 		const char *name = f->nodes[n].name;
 
 		if (f->nodes[n].off_disk)
-			health_add_problem(v, would_need_qdisk_vote(f, n) ? HEALTH_UNPROTECTED : HEALTH_DEGRADED,
-				      "node %s does not write to the quorum disk: it has lost the "
-				      "disk, or uses a copy of it, and cannot take over if half of "
-				      "the nodes fail. Run on %s: holdfast status",
-				      name, name);
+			health_add_problem(
+				v,
+				would_need_qdisk_vote(f, n) ? HEALTH_UNPROTECTED : HEALTH_DEGRADED,
+				"node %s does not write to the quorum disk: it has lost the "
+				"disk, or uses a copy of it, and cannot take over if half of "
+				"the nodes fail. Run on %s: holdfast status",
+				name, name);
 	}
 }
 
@@ -63,12 +65,15 @@ bool health_check_qdisk(const struct health_input *f, struct health_report *v)
 		then = ". Groups keep running, but if another node fails now, they stop";
 	}
 	health_add_problem(v, needed ? HEALTH_UNPROTECTED : HEALTH_DEGRADED,
-		      "this node cannot use the quorum disk (%.95s)%s", health_qdisk_problem(f),
-		      then);
+			   "this node cannot use the quorum disk (%.95s)%s",
+			   health_qdisk_problem(f), then);
 	return needed;
 }
 
-/* Without a quorum: why the vote of the disk is not here. False: that is not known. */
+/*
+ * Explains why this node, which has no quorum, lacks the disk's vote. Returns false if the reason
+ * is unknown.
+ */
 static bool report_missing_qdisk_vote(const struct health_input *f, struct health_report *v)
 {
 	char names[HEALTH_NAMES_SIZE];
@@ -77,20 +82,23 @@ static bool report_missing_qdisk_vote(const struct health_input *f, struct healt
 	for (uint8_t n = 0; n < f->n_nodes; n++)
 		writing |= f->nodes[n].on_disk ? node_bit(n) : 0;
 	if (is_qdisk_unusable(f))
-		health_add_reason(v,
-			    "no quorum: this node reaches neither a majority of the cluster nor "
-			    "the quorum disk (%.95s)",
-			    health_qdisk_problem(f));
+		health_add_reason(
+			v,
+			"no quorum: this node reaches neither a majority of the cluster nor "
+			"the quorum disk (%.95s)",
+			health_qdisk_problem(f));
 	else if (f->disk.holders & writing)
-		health_add_reason(v,
-			    "no quorum: %s has the vote of the quorum disk and runs without this "
-			    "node. Check the network between them",
-			    health_format_node_names(f, f->disk.holders & writing, names));
+		health_add_reason(
+			v,
+			"no quorum: %s has the vote of the quorum disk and runs without this "
+			"node. Check the network between them",
+			health_format_node_names(f, f->disk.holders & writing, names));
 	else if (f->disk.holders)
-		health_add_reason(v,
-			    "no quorum yet: %s had the vote of the quorum disk and may still run "
-			    "groups. This node waits until the vote has expired",
-			    health_format_node_names(f, f->disk.holders, names));
+		health_add_reason(
+			v,
+			"no quorum yet: %s had the vote of the quorum disk and may still run "
+			"groups. This node waits until the vote has expired",
+			health_format_node_names(f, f->disk.holders, names));
 	else
 		return false;
 	return true;
@@ -104,13 +112,13 @@ static const char *get_node_name(const struct health_input *f, uint8_t node)
 }
 
 void health_report_may_still_run(const struct health_input *f, const char *group, uint8_t node,
-			 struct health_report *v)
+				 struct health_report *v)
 {
 	const struct health_node *n = &f->nodes[node];
 
 	if (n->fence_state == FENCE_DELAYED || n->fence_state == FENCE_RUNNING)
 		health_add_reason(v, "group %s is down: node %s may still run it. %s is fencing %s",
-			    group, n->name, get_node_name(f, n->fence_executor), n->name);
+				  group, n->name, get_node_name(f, n->fence_executor), n->name);
 	else if (n->fence_state == FENCE_FAILED ||
 		 (f->takeover_fence && n->fence_check == FENCE_CHECK_NONE))
 		health_add_reason(
@@ -119,16 +127,17 @@ void health_report_may_still_run(const struct health_input *f, const char *group
 			"%s, or make sure it has no power and run: holdfast fence confirm %s",
 			group, n->name, n->name, n->name);
 	else
-		health_add_reason(v,
-			    "group %s is down: node %s may still run it. Waiting until that is "
-			    "ruled out",
-			    group, n->name);
+		health_add_reason(
+			v,
+			"group %s is down: node %s may still run it. Waiting until that is "
+			"ruled out",
+			group, n->name);
 }
 
-/* ---- orders ---- */
+/* ---- Fence operations ---- */
 
 void health_check_fence_operation(const struct health_input *f, const struct health_node *n,
-			 struct health_report *v)
+				  struct health_report *v)
 {
 	const char *by = get_node_name(f, n->fence_executor);
 
@@ -152,10 +161,13 @@ void health_check_fence_operation(const struct health_input *f, const struct hea
 	}
 }
 
-/* ---- checks ---- */
+/* ---- Fence devices ---- */
 
-/* A group that would be lost with the node, since nobody could prove that it is off. */
-static const struct health_group *find_group_needing_fence(const struct health_input *f, uint8_t node)
+/*
+ * Returns a group that would stay down if the node failed and could not be confirmed off, or NULL.
+ */
+static const struct health_group *find_group_needing_fence(const struct health_input *f,
+							   uint8_t node)
 {
 	for (uint16_t g = 0; f->takeover_fence && g < f->n_groups; g++)
 		if (f->groups[g].wanted && f->groups[g].current == node)
@@ -179,18 +191,21 @@ static void check_fence_devices(const struct health_input *f, uint8_t node, stru
 			"unreachable",
 			n->name);
 	if (n->fence_on_failure && !n->member)
-		health_add_problem(v, HEALTH_DEGRADED, "node %s was fenced and is not on again: %.200s",
-			      n->name, n->fence_on_failure);
+		health_add_problem(v, HEALTH_DEGRADED,
+				   "node %s was fenced and is not on again: %.200s", n->name,
+				   n->fence_on_failure);
 	if (n->fence_fault && fenceable)
 		health_add_problem(v, HEALTH_DEGRADED, "fencing of node %s is degraded: %.200s",
-			      n->name, n->fence_fault);
+				   n->name, n->fence_fault);
 	else if (n->fence_fault)
-		health_add_problem(v, lost, "node %s cannot be fenced: %.200s", n->name, n->fence_fault);
+		health_add_problem(v, lost, "node %s cannot be fenced: %.200s", n->name,
+				   n->fence_fault);
 	else if (n->fence_pending && n->member && f->takeover_fence)
-		health_add_problem(v, lost,
-			      "node %s cannot be fenced until its fencing devices are verified. "
-			      "Check: holdfast fence status %s",
-			      n->name, n->name);
+		health_add_problem(
+			v, lost,
+			"node %s cannot be fenced until its fencing devices are verified. "
+			"Check: holdfast fence status %s",
+			n->name, n->name);
 	else if (n->fence_check == FENCE_CHECK_ERROR && n->member && group)
 		health_add_problem(
 			v, HEALTH_UNPROTECTED,
@@ -218,10 +233,12 @@ void health_check_fencing(const struct health_input *f, struct health_report *v)
 	}
 }
 
-/* ---- ties ---- */
+/* ---- Even splits ---- */
 
-/* Who was never seen is not fenced, or two nodes that boot would do it to each other: it has to
- * come, or a person to confirm that it is off (X4). */
+/*
+ * A node that was never seen is not fenced, because two booting nodes would fence each other. It
+ * must join, or an administrator must confirm that it is off (X4).
+ */
 static void check_never_seen_nodes(const struct health_input *f, struct health_report *v)
 {
 	for (uint8_t i = 0; i < f->n_nodes; i++) {
@@ -230,8 +247,10 @@ static void check_never_seen_nodes(const struct health_input *f, struct health_r
 		if (n->votes == 0 || n->shared_view ||
 		    (n->state != PEER_UNKNOWN && n->state != PEER_UNREACHABLE))
 			continue;
-		if (health_node_has_power(n)) /* why it does not join is said with the other nodes */
-			health_add_reason(v, "waiting for node %s: no groups start without it", n->name);
+		/* The reason why it does not join is reported with the other nodes. */
+		if (health_node_has_power(n))
+			health_add_reason(v, "waiting for node %s: no groups start without it",
+					  n->name);
 		else
 			health_add_reason(
 				v,
@@ -271,7 +290,7 @@ bool health_node_has_power(const struct health_node *n)
 	       n->on_disk;
 }
 
-/* Heartbeats of any other node arrive here, be they of use or not. */
+/* Counts heartbeats even if they are dropped. */
 static bool receives_any_heartbeat(const struct health_input *f)
 {
 	for (uint8_t n = 0; n < f->n_nodes; n++)
@@ -286,13 +305,15 @@ static void report_service_stopped(const struct health_input *f, struct health_r
 	if (f->self_mode == NODE_MODE_STOPPING)
 		health_add_reason(v, "the cluster service on this node is stopping");
 	else if (health_all_nodes_stopped(f))
-		health_add_reason(v, "the cluster service is stopped on all nodes. To start it: holdfast "
-			       "cluster start");
+		health_add_reason(
+			v, "the cluster service is stopped on all nodes. To start it: holdfast "
+			   "cluster start");
 	else
-		health_add_reason(v,
-			    "the cluster service on this node is stopped. To start it: holdfast "
-			    "server start %s",
-			    f->nodes[f->self].name);
+		health_add_reason(
+			v,
+			"the cluster service on this node is stopped. To start it: holdfast "
+			"server start %s",
+			f->nodes[f->self].name);
 }
 
 static void report_no_quorum(const struct health_input *f, struct health_report *v)
@@ -302,8 +323,9 @@ static void report_no_quorum(const struct health_input *f, struct health_report 
 
 	if (f->elsewhere)
 		health_add_reason(v, "this node is not a member of the cluster, which %s %s",
-			    health_format_node_names(f, f->elsewhere, names),
-			    node_mask_count(f->elsewhere) > 1 ? "form without it" : "runs alone");
+				  health_format_node_names(f, f->elsewhere, names),
+				  node_mask_count(f->elsewhere) > 1 ? "form without it"
+								    : "runs alone");
 	else if (f->awaited)
 		health_add_reason(
 			v,
@@ -311,35 +333,42 @@ static void report_no_quorum(const struct health_input *f, struct health_report 
 			"the groups. If %s has no power: holdfast fence confirm %s",
 			f->awaited, f->awaited, f->awaited);
 	else if (f->arbiter && !f->arbiter_answers)
-		health_add_reason(v,
-			    "this node %s arbiter %s, so it runs no groups. Check its network: "
-			    "ping %s",
-			    receives ? "forms no cluster with the other node and does not reach"
-				  : "reaches neither the other node nor",
-			    f->arbiter_silent, f->arbiter_silent);
+		health_add_reason(
+			v,
+			"this node %s arbiter %s, so it runs no groups. Check its network: "
+			"ping %s",
+			receives ? "forms no cluster with the other node and does not reach"
+				 : "reaches neither the other node nor",
+			f->arbiter_silent, f->arbiter_silent);
 	else if (report_missing_qdisk_vote(f, v))
 		return;
 	else if (!receives)
-		health_add_reason(v,
-			    "no quorum: no heartbeats of other nodes arrive. Check the network and "
-			    "firewall of this node (UDP port %u), and start nodes that are down",
-			    f->port);
+		health_add_reason(
+			v,
+			"no quorum: no heartbeats of other nodes arrive. Check the network and "
+			"firewall of this node (UDP port %u), and start nodes that are down",
+			f->port);
 	else
-		health_add_reason(v,
-			    "no quorum: this node is not in a majority of the cluster (%u of %u "
-			    "votes needed) and runs no groups",
-			    f->votes_total / 2 + 1, f->votes_total);
+		health_add_reason(
+			v,
+			"no quorum: this node is not in a majority of the cluster (%u of %u "
+			"votes needed) and runs no groups",
+			f->votes_total / 2 + 1, f->votes_total);
 }
 
-/* Who has lost its state may have promised what it does not know of: it has no vote yet (P7). */
+/*
+ * A node that has lost its state may have made promises that it no longer remembers, so it has no
+ * vote yet (P7).
+ */
 static void check_state_loss(const struct health_input *f, struct health_report *v)
 {
 	for (uint8_t n = 0; n < f->n_nodes; n++)
 		if (f->nodes[n].lost_state)
-			health_add_reason(v,
-				    "node %s lost its state directory and has no vote until it has "
-				    "caught up. Start nodes that are down",
-				    f->nodes[n].name);
+			health_add_reason(
+				v,
+				"node %s lost its state directory and has no vote until it has "
+				"caught up. Start nodes that are down",
+				f->nodes[n].name);
 }
 
 void health_check_quorum(const struct health_input *f, struct health_report *v)
@@ -352,81 +381,92 @@ void health_check_quorum(const struct health_input *f, struct health_report *v)
 	else if (!f->quorate)
 		report_no_quorum(f, v);
 	else
-		health_add_reason(v,
-			    "this node may not run groups: too few other nodes confirm that it is "
-			    "a member");
+		health_add_reason(
+			v, "this node may not run groups: too few other nodes confirm that it is "
+			   "a member");
 	if (!f->quorate)
 		check_state_loss(f, v);
 }
 
-/* ---- nodes that are no members ---- */
+/* ---- Nodes that are not members ---- */
 
-/* The node that has quorum, or is told of one, has the right file. */
-static void report_key_mismatch(const struct health_input *f, const struct health_node *n, struct health_report *v)
+/* The side that has quorum is assumed to have the correct key file. */
+static void report_key_mismatch(const struct health_input *f, const struct health_node *n,
+				struct health_report *v)
 {
 	const char *self = f->nodes[f->self].name;
 
-	health_add_reason(v,
-		    "node %s signs its heartbeats with another key. Copy %.80s from %s to %s, then "
-		    "run there: systemctl reload holdfast",
-		    n->name, f->key_file, f->quorate ? self : n->name, f->quorate ? n->name : self);
+	health_add_reason(
+		v,
+		"node %s signs its heartbeats with another key. Copy %.80s from %s to %s, then "
+		"run there: systemctl reload holdfast",
+		n->name, f->key_file, f->quorate ? self : n->name, f->quorate ? n->name : self);
 }
 
 static void report_config_mismatch(const struct health_input *f, const struct health_node *n,
-			 struct health_report *v)
+				   struct health_report *v)
 {
-	health_add_reason(v,
-		    "nodes %s and %s form no cluster: their configurations have different nodes, "
-		    "votes, groups or quorum disks. To compare: holdfast config diff %s",
-		    f->nodes[f->self].name, n->name, n->name);
+	health_add_reason(
+		v,
+		"nodes %s and %s form no cluster: their configurations have different nodes, "
+		"votes, groups or quorum disks. To compare: holdfast config diff %s",
+		f->nodes[f->self].name, n->name, n->name);
 }
 
 static void report_version_mismatch(const struct health_input *f, const struct health_node *n,
-			struct health_report *v)
+				    struct health_report *v)
 {
 	bool old = n->refused == HB_DROP_OLD_VERSION;
 
-	health_add_reason(v,
-		    "node %s runs %s version of Holdfast, which does not work with version %s of "
-		    "this node. Upgrade Holdfast on %s",
-		    n->name, old ? "an older" : "a newer", HOLDFAST_VERSION,
-		    old ? n->name : f->nodes[f->self].name);
+	health_add_reason(
+		v,
+		"node %s runs %s version of Holdfast, which does not work with version %s of "
+		"this node. Upgrade Holdfast on %s",
+		n->name, old ? "an older" : "a newer", HOLDFAST_VERSION,
+		old ? n->name : f->nodes[f->self].name);
 }
 
-/* The heartbeats of the node arrive, and are of no use. */
+/* Explains why the node's heartbeats are dropped. Returns false if they are not. */
 static bool report_dropped_heartbeats(const struct health_input *f, const struct health_node *n,
-			struct health_report *v)
+				      struct health_report *v)
 {
 	if (n->refused == HB_DROP_KEY || n->refused == HB_DROP_HMAC)
 		report_key_mismatch(f, n, v);
 	else if (n->refused == HB_DROP_CLUSTER)
-		health_add_reason(v,
-			    "node %s belongs to a cluster of another name. If it should be in "
-			    "this one, correct the name on the node where it is wrong (section "
-			    "cluster), and restart holdfastd there",
-			    n->name);
+		health_add_reason(
+			v,
+			"node %s belongs to a cluster of another name. If it should be in "
+			"this one, correct the name on the node where it is wrong (section "
+			"cluster), and restart holdfastd there",
+			n->name);
 	else if (n->refused == HB_DROP_VERSION || n->refused == HB_DROP_OLD_VERSION)
 		report_version_mismatch(f, n, v);
 	else if (n->refused == HB_DROP_REPLAY)
-		health_add_reason(v,
-			    "node %s has an old copy of its state directory, and joins when it "
-			    "receives heartbeats of this node. Check the network, and its firewall "
-			    "(UDP port %u)",
-			    n->name, f->port);
+		health_add_reason(
+			v,
+			"node %s has an old copy of its state directory, and joins when it "
+			"receives heartbeats of this node. Check the network, and its firewall "
+			"(UDP port %u)",
+			n->name, f->port);
 	else if (n->refused == HB_DROP_ADDRESS)
-		health_add_reason(v,
-			    "node %s sends its heartbeats from %s, which is not its address in the "
-			    "configuration of this node. Give both the same configuration",
-			    n->name, n->unexpected_address);
+		health_add_reason(
+			v,
+			"node %s sends its heartbeats from %s, which is not its address in the "
+			"configuration of this node. Give both the same configuration",
+			n->name, n->unexpected_address);
 	else if (n->refused == HB_DROP_SENDER || n->refused == HB_DROP_FORMAT)
 		report_config_mismatch(f, n,
-			     v); /* signed with our key, and yet not as our configuration has it */
+				       /*
+			 * The heartbeats are signed with our key but do not match our
+			 * configuration.
+			 */
+				       v);
 	else
 		return false;
 	return true;
 }
 
-/* Members with which it has no connection, in one direction at least. */
+/* Returns the members to which the node lacks a connection in at least one direction. */
 static node_mask get_unconnected_members(const struct health_input *f, uint8_t node)
 {
 	node_mask others = 0;
@@ -439,7 +479,7 @@ static node_mask get_unconnected_members(const struct health_input *f, uint8_t n
 	return others;
 }
 
-/* The votes of all that can be reached, this node included, are a majority. */
+/* Returns true if the reachable nodes, including this one, hold a majority of the votes. */
 static bool can_reach_majority(const struct health_input *f)
 {
 	uint32_t votes = 0;
@@ -449,7 +489,10 @@ static bool can_reach_majority(const struct health_input *f)
 	return 2 * votes > f->votes_total;
 }
 
-/* Only its configuration keeps it from being in a view with this node (docs/operations.md, C3). */
+/*
+ * Returns true if only its configuration keeps the node out of this node's view
+ * (docs/operations.md, C3).
+ */
 static bool is_excluded_by_config(const struct health_input *f, uint8_t node)
 {
 	const struct health_node *n = &f->nodes[node];
@@ -461,36 +504,38 @@ static bool is_excluded_by_config(const struct health_input *f, uint8_t node)
 			  : n->state == PEER_REACHABLE && can_reach_majority(f);
 }
 
-/* The node is heard, and is no member. */
-static void report_isolated_node(const struct health_input *f, uint8_t node, struct health_report *v)
+/* The node is reachable but not a member. */
+static void report_isolated_node(const struct health_input *f, uint8_t node,
+				 struct health_report *v)
 {
 	node_mask others = get_unconnected_members(f, node);
 	char names[HEALTH_NAMES_SIZE];
 
 	if (others)
 		health_add_reason(v, "node %s cannot join the cluster: it has no connection to %s",
-			    f->nodes[node].name, health_format_node_names(f, others, names));
+				  f->nodes[node].name, health_format_node_names(f, others, names));
 	else if (f->quorate && !is_excluded_by_config(f, node))
 		health_add_reason(v, "node %s is reachable and is joining the cluster",
-			    f->nodes[node].name);
+				  f->nodes[node].name);
 }
 
 static void report_stopped_node(const struct health_node *n, struct health_report *v)
 {
 	if (n->reachable)
-		health_add_reason(v, "node %s is stopped. To start it: holdfast server start %s", n->name,
-			    n->name);
+		health_add_reason(v, "node %s is stopped. To start it: holdfast server start %s",
+				  n->name, n->name);
 	else
 		health_add_reason(v, "node %s has stopped cleanly%s", n->name,
-			    n->closed ? ". To start it there: systemctl start holdfast" : "");
+				  n->closed ? ". To start it there: systemctl start holdfast" : "");
 }
 
 static void report_unreachable_node(const struct health_input *f, const struct health_node *n,
-		       struct health_report *v)
+				    struct health_report *v)
 {
 	if (n->closed && n->firewall)
-		health_add_reason(v, "the firewall of node %s rejects heartbeats. Open UDP port %u there",
-			    n->name, f->port);
+		health_add_reason(
+			v, "the firewall of node %s rejects heartbeats. Open UDP port %u there",
+			n->name, f->port);
 	else if (n->closed && !n->agent_gone)
 		health_add_reason(
 			v,
@@ -499,22 +544,23 @@ static void report_unreachable_node(const struct health_input *f, const struct h
 			n->name, f->port);
 	else if (n->agent_gone)
 		health_add_reason(v,
-			    "node %s runs, but holdfastd does not. To start it there: "
-			    "systemctl start holdfast",
-			    n->name);
+				  "node %s runs, but holdfastd does not. To start it there: "
+				  "systemctl start holdfast",
+				  n->name);
 	else if (n->cut_off)
-		health_add_reason(v,
-			    "node %s runs, but is cut off: it writes to the quorum disk, and no "
-			    "heartbeats arrive. Check the network, and its firewall (UDP port %u)",
-			    n->name, f->port);
+		health_add_reason(
+			v,
+			"node %s runs, but is cut off: it writes to the quorum disk, and no "
+			"heartbeats arrive. Check the network, and its firewall (UDP port %u)",
+			n->name, f->port);
 	else
 		health_add_reason(v, "node %s %s", n->name,
-			    n->state == PEER_UNKNOWN
-				    ? "has been unreachable since holdfastd started here"
-				    : "is unreachable");
+				  n->state == PEER_UNKNOWN
+					  ? "has been unreachable since holdfastd started here"
+					  : "is unreachable");
 }
 
-/* Why it is no member, and what helps. */
+/* Explains why the node is not a member, and how to fix that. */
 static void report_non_member(const struct health_input *f, uint8_t node, struct health_report *v)
 {
 	const struct health_node *n = &f->nodes[node];
@@ -522,10 +568,11 @@ static void report_non_member(const struct health_input *f, uint8_t node, struct
 	if (!n->reachable && report_dropped_heartbeats(f, n, v))
 		return;
 	if (n->one_way || (n->reachable && !node_mask_has(n->receives_from, f->self))) {
-		health_add_reason(v,
-			    "node %s runs, but receives no heartbeats of this node. Check the "
-			    "network, and the firewall of %s (UDP port %u)",
-			    n->name, n->name, f->port);
+		health_add_reason(
+			v,
+			"node %s runs, but receives no heartbeats of this node. Check the "
+			"network, and the firewall of %s (UDP port %u)",
+			n->name, n->name, f->port);
 		return;
 	}
 	switch ((enum peer_state)n->state) {
@@ -550,7 +597,8 @@ static void report_non_member(const struct health_input *f, uint8_t node, struct
 		report_config_mismatch(f, n, v);
 		break;
 	case PEER_UNRESPONSIVE:
-		health_add_reason(v, "node %s runs, but holdfastd is not responding there", n->name);
+		health_add_reason(v, "node %s runs, but holdfastd is not responding there",
+				  n->name);
 		break;
 	case PEER_UNKNOWN:
 	case PEER_UNREACHABLE:
@@ -561,7 +609,8 @@ static void report_non_member(const struct health_input *f, uint8_t node, struct
 	}
 }
 
-static void check_node_membership(const struct health_input *f, uint8_t node, struct health_report *v)
+static void check_node_membership(const struct health_input *f, uint8_t node,
+				  struct health_report *v)
 {
 	const struct health_node *n = &f->nodes[node];
 
@@ -596,7 +645,10 @@ void health_check_unresponsive(const struct health_node *n, struct health_report
 			n->name, format_time_span(time, n->unresponsive_us));
 }
 
-/* The removed node knows nothing of that, and hears nobody: who sees it has to say so. */
+/*
+ * A removed node does not know of its removal and receives no heartbeats, so the nodes that see it
+ * must report it.
+ */
 static void check_removed_node_runs(const struct health_node *n, struct health_report *v)
 {
 	if (n->refused == HB_DROP_ADDRESS)
@@ -619,17 +671,19 @@ static void check_command_port(const struct health_input *f, uint8_t node, struc
 			n->name, n->command_error, f->channel_port);
 }
 
-static void check_config_differs(const struct health_input *f, uint8_t node, struct health_report *v)
+static void check_config_differs(const struct health_input *f, uint8_t node,
+				 struct health_report *v)
 {
 	const struct health_node *n = &f->nodes[node];
 
-	if (!n->config_differs || n->state == PEER_MISMATCH) /* which has been said */
+	/* A mismatch has already been reported. */
+	if (!n->config_differs || n->state == PEER_MISMATCH)
 		return;
 	if (!is_excluded_by_config(f, node))
 		health_add_problem(v, HEALTH_DEGRADED,
-			      "node %s uses a different configuration. To compare: holdfast "
-			      "config diff %s",
-			      n->name, n->name);
+				   "node %s uses a different configuration. To compare: holdfast "
+				   "config diff %s",
+				   n->name, n->name);
 	else if (f->elsewhere)
 		health_add_problem(
 			v, HEALTH_UNPROTECTED,
@@ -646,16 +700,17 @@ static void check_config_differs(const struct health_input *f, uint8_t node, str
 			"one: holdfast config apply /etc/holdfast/holdfast.conf",
 			n->name, n->name);
 	else
-		health_add_problem(v, HEALTH_UNPROTECTED,
-			      "node %s and this node form no cluster: their configurations differ. "
-			      "To compare: holdfast config diff %s. Stop holdfastd on one, install "
-			      "the file of the other there (holdfast config apply --offline FILE) "
-			      "and start it",
-			      n->name, n->name);
+		health_add_problem(
+			v, HEALTH_UNPROTECTED,
+			"node %s and this node form no cluster: their configurations differ. "
+			"To compare: holdfast config diff %s. Stop holdfastd on one, install "
+			"the file of the other there (holdfast config apply --offline FILE) "
+			"and start it",
+			n->name, n->name);
 }
 
 static const struct {
-	bool degrades; /* something has failed; else the network was set up that way */
+	bool degrades; /* True for a failure, false for a weakness of the network's design. */
 	const char *advice;
 } network_problems[NETWORK_PROBLEM_COUNT_] = {
 	[NETWORK_INTERFACE_DOWN] = {true, "Before you take down the last link of a node, run: "
@@ -680,13 +735,14 @@ static bool describe_network_problem(const struct health_input *f, uint8_t node,
 	return true;
 }
 
-bool health_format_network_warning(const struct health_input *f, uint8_t node, enum network_problem kind,
-			     char ret[HEALTH_TEXT_SIZE])
+bool health_format_network_warning(const struct health_input *f, uint8_t node,
+				   enum network_problem kind, char ret[HEALTH_TEXT_SIZE])
 {
 	return !network_problems[kind].degrades && describe_network_problem(f, node, kind, ret);
 }
 
-static void check_network_problems(const struct health_input *f, uint8_t node, struct health_report *v)
+static void check_network_problems(const struct health_input *f, uint8_t node,
+				   struct health_report *v)
 {
 	char text[HEALTH_TEXT_SIZE];
 
@@ -714,7 +770,7 @@ static void check_node_state(const struct health_input *f, uint8_t node, struct 
 
 /* ---- links ---- */
 
-/* The nodes to which `node` has lost link `link`. */
+/* Returns the nodes that `node` cannot reach on this link. */
 static node_mask get_peers_with_link_down(const struct health_input *f, uint8_t node, uint8_t link)
 {
 	node_mask others = 0;
@@ -725,7 +781,7 @@ static node_mask get_peers_with_link_down(const struct health_input *f, uint8_t 
 	return others;
 }
 
-/* A broken cable or interface is one line, not one for each node at the other end. */
+/* A broken cable or interface is reported once, rather than once for each peer. */
 static void check_link_down(const struct health_input *f, uint8_t link, struct health_report *v)
 {
 	char names[HEALTH_NAMES_SIZE];
@@ -736,7 +792,9 @@ static void check_link_down(const struct health_input *f, uint8_t link, struct h
 		node_mask most = 0;
 
 		for (uint8_t n = 0; n < f->n_nodes; n++) {
-			node_mask lost = node_mask_has(reported, n) ? 0 : get_peers_with_link_down(f, n, link) & ~reported;
+			node_mask lost = node_mask_has(reported, n)
+						 ? 0
+						 : get_peers_with_link_down(f, n, link) & ~reported;
 
 			if (node_mask_count(lost) <= node_mask_count(most))
 				continue;
@@ -745,13 +803,14 @@ static void check_link_down(const struct health_input *f, uint8_t link, struct h
 		}
 		if (worst == NODE_NONE)
 			return;
-		health_add_problem(v, HEALTH_DEGRADED, "link %u between %s and %s is down", link + 1U,
-			      f->nodes[worst].name, health_format_node_names(f, most, names));
+		health_add_problem(v, HEALTH_DEGRADED, "link %u between %s and %s is down",
+				   link + 1U, f->nodes[worst].name,
+				   health_format_node_names(f, most, names));
 		reported |= node_bit(worst);
 	}
 }
 
-/* A few heartbeats keep a link up that is useless to clients, and may fail at any time (D10). */
+/* A few heartbeats can keep up a link that is useless to clients and may fail at any time (D10). */
 static void check_lossy_link(const struct health_input *f, uint8_t link, struct health_report *v)
 {
 	char names[HEALTH_NAMES_SIZE];
@@ -762,10 +821,12 @@ static void check_lossy_link(const struct health_input *f, uint8_t link, struct 
 			peers |= node_bit(n);
 	peers &= ~get_peers_with_link_down(f, f->self, link);
 	if (peers)
-		health_add_problem(v, HEALTH_DEGRADED,
-			      "link %u between %s and %s loses most packets. Check the cables, the "
-			      "switch ports and their load",
-			      link + 1U, f->nodes[f->self].name, health_format_node_names(f, peers, names));
+		health_add_problem(
+			v, HEALTH_DEGRADED,
+			"link %u between %s and %s loses most packets. Check the cables, the "
+			"switch ports and their load",
+			link + 1U, f->nodes[f->self].name,
+			health_format_node_names(f, peers, names));
 }
 
 void health_check_nodes(const struct health_input *f, struct health_report *v)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What all checks of the verdict use to add their reasons. */
+/* Helpers with which all health checks add their reasons. */
 #include "report/verdict.h"
 
 #include <stdarg.h>
@@ -31,7 +31,8 @@ void health_raise_level(struct health_report *v, enum health_level level)
 		v->level = level;
 }
 
-char *health_format_node_names(const struct health_input *f, node_mask nodes, char text[HEALTH_NAMES_SIZE])
+char *health_format_node_names(const struct health_input *f, node_mask nodes,
+			       char text[HEALTH_NAMES_SIZE])
 {
 	size_t at = 0;
 	unsigned int n;

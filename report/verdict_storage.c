@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The part of the verdict that comes from the paths to shared disks (rule E20). */
+/* Health checks for the paths to shared disks (E20). */
 #include "report/verdict.h"
 
 #include <stdio.h>
@@ -25,14 +25,15 @@ static const struct health_node *find_node_with_multipath(const struct health_in
 
 /* A failed cable affects all disks alike, so a node gets one reason, which names the worst disk. */
 static void check_disk_paths(const struct health_input *f, const struct health_node *n,
-			struct health_report *v)
+			     struct health_report *v)
 {
 	const struct disk_paths *worst = NULL;
 	unsigned int count = 0;
 	char more[48] = "";
 
 	for (const struct disk_paths *d = n->disks; d && d < n->disks + n->n_disks; d++) {
-		if (d->working >= d->total && !(d->total == 1 && find_node_with_multipath(f, d->id)))
+		if (d->working >= d->total &&
+		    !(d->total == 1 && find_node_with_multipath(f, d->id)))
 			continue;
 		count++;
 		if (!worst || d->working < worst->working)
@@ -44,14 +45,16 @@ static void check_disk_paths(const struct health_input *f, const struct health_n
 		(void)snprintf(more, sizeof more, ", and lacks paths to %u more %s", count - 1,
 			       count == 2 ? "disk" : "disks");
 	if (worst->working < worst->total)
-		health_add_problem(v, HEALTH_DEGRADED,
-			      "node %s has %u of %u paths to disk %s%s. Check there: multipath -ll",
-			      n->name, worst->working, worst->total, worst->name, more);
+		health_add_problem(
+			v, HEALTH_DEGRADED,
+			"node %s has %u of %u paths to disk %s%s. Check there: multipath -ll",
+			n->name, worst->working, worst->total, worst->name, more);
 	else
-		health_add_problem(v, HEALTH_DEGRADED,
-			      "node %s has only one path to disk %s, while %s has several%s. Check "
-			      "there: multipath -ll",
-			      n->name, worst->name, find_node_with_multipath(f, worst->id)->name, more);
+		health_add_problem(
+			v, HEALTH_DEGRADED,
+			"node %s has only one path to disk %s, while %s has several%s. Check "
+			"there: multipath -ll",
+			n->name, worst->name, find_node_with_multipath(f, worst->id)->name, more);
 }
 
 void health_check_storage(const struct health_input *f, struct health_report *v)
@@ -64,6 +67,6 @@ void health_check_storage(const struct health_input *f, struct health_report *v)
 		check_disk_paths(f, n, v);
 		if (n->storage_problem && *n->storage_problem)
 			health_add_problem(v, HEALTH_DEGRADED, "node %s: %s", n->name,
-				      n->storage_problem);
+					   n->storage_problem);
 	}
 }

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Whether the data of replicated volumes are safe, and where they are (docs/volumes.md). */
+/*
+ * Health checks for replicated volumes: whether their data is safe, and where it is
+ * (docs/volumes.md).
+ */
 #include "report/verdict.h"
 
 #include "util/parse.h"
@@ -14,16 +17,16 @@ const char *health_volume_type_name(const struct health_volume *volume)
 	return volume->database ? "database" : "volume";
 }
 
-/* The first word of its commands. */
+/* Returns the first word of the CLI commands for this object. */
 static const char *get_cli_command_name(const struct health_volume *volume)
 {
 	return volume->database ? "postgres" : "volume";
 }
 
-/* ---- one copy ---- */
+/* ---- State of a replica ---- */
 
-const char *health_replica_state_name(const struct health_input *f, const struct health_volume *volume,
-			 uint8_t node)
+const char *health_replica_state_name(const struct health_input *f,
+				      const struct health_volume *volume, uint8_t node)
 {
 	const struct volume_observed *on = &volume->on[node];
 	bool current = node_mask_has(volume->desired.up_to_date, node);
@@ -50,7 +53,7 @@ const char *health_replica_state_name(const struct health_input *f, const struct
 	}
 }
 
-/* ---- what is wrong ---- */
+/* ---- Problems ---- */
 
 static bool can_node_host_groups(const struct health_input *f, uint8_t node)
 {
@@ -68,9 +71,9 @@ static node_mask get_split_brain_replicas(const struct health_volume *volume)
 	return split;
 }
 
-/* "copying, 43 %, 2 min left": how far a copy is, for brackets. */
-static void format_resync_progress(const struct health_volume *volume, uint8_t node, const char *state,
-		     char text[HEALTH_NAMES_SIZE])
+/* Formats a text such as "copying, 43 %, 2 min left", to go in parentheses. */
+static void format_resync_progress(const struct health_volume *volume, uint8_t node,
+				   const char *state, char text[HEALTH_NAMES_SIZE])
 {
 	char left[DURATION_STRLEN], percent[16] = "";
 
@@ -83,41 +86,46 @@ static void format_resync_progress(const struct health_volume *volume, uint8_t n
 		(void)snprintf(text + strlen(text), HEALTH_NAMES_SIZE - strlen(text), " left");
 }
 
-/* Why one copy alone cannot take over. */
+/* Reports a replica that could not take over. */
 static void check_replica_in_sync(const struct health_input *f, const struct health_volume *volume,
-		     uint8_t node, struct health_report *v)
+				  uint8_t node, struct health_report *v)
 {
 	const char *name = f->nodes[node].name, *state = health_replica_state_name(f, volume, node);
 	char how[HEALTH_NAMES_SIZE];
 
 	if (!f->nodes[node].member)
-		return; /* who is away is told of elsewhere */
+		return; /* An absent node is reported elsewhere. */
 	if (strcmp(state, "complete") == 0) {
-		if (volume->database && volume->problem[node]) /* it may not take over */
-			health_add_problem(v, HEALTH_UNPROTECTED, "database %s has a problem on %s: %s",
-				      volume->name, name, volume->problem[node]);
+		/* The standby may be unable to take over. */
+		if (volume->database && volume->problem[node])
+			health_add_problem(v, HEALTH_UNPROTECTED,
+					   "database %s has a problem on %s: %s", volume->name,
+					   name, volume->problem[node]);
 		return;
 	}
 	format_resync_progress(volume, node, state, how);
-	health_add_problem(v, HEALTH_UNPROTECTED,
-		      "%s %s has only one complete copy: the copy on %s cannot be used (%s)%s%s",
-		      health_volume_type_name(volume), volume->name, name, how,
-		      volume->problem[node] ? ": " : "",
-		      volume->problem[node] ? volume->problem[node] : "");
+	health_add_problem(
+		v, HEALTH_UNPROTECTED,
+		"%s %s has only one complete copy: the copy on %s cannot be used (%s)%s%s",
+		health_volume_type_name(volume), volume->name, name, how,
+		volume->problem[node] ? ": " : "",
+		volume->problem[node] ? volume->problem[node] : "");
 }
 
-/* A copy that is there and cannot be used, with the newest data or, if nobody knows, any. */
-static void report_unusable_newest_data(const struct health_input *f, const struct health_volume *volume,
-		       uint8_t node, uint8_t other, struct health_report *v)
+/* Reports an available but unusable replica that has the newest data, or may have it. */
+static void report_unusable_newest_data(const struct health_input *f,
+					const struct health_volume *volume, uint8_t node,
+					uint8_t other, struct health_report *v)
 {
 	const char *problem = volume->problem[node];
 	char remedy[2 * NAME_SIZE + 96] = "";
 
 	if (volume->database && volume->on[node].replica_state == REPLICA_OUTDATED) {
-		health_add_problem(v, HEALTH_DOWN,
-			      "database %s: the data on %s were replaced, as by a restore. To use "
-			      "them: holdfast postgres promote %s %s --accept-data-loss",
-			      volume->name, f->nodes[node].name, volume->name, f->nodes[node].name);
+		health_add_problem(
+			v, HEALTH_DOWN,
+			"database %s: the data on %s were replaced, as by a restore. To use "
+			"them: holdfast postgres promote %s %s --accept-data-loss",
+			volume->name, f->nodes[node].name, volume->name, f->nodes[node].name);
 		return;
 	}
 	if (other != NODE_NONE)
@@ -125,41 +133,43 @@ static void report_unusable_newest_data(const struct health_input *f, const stru
 			       ". If they are lost for good: holdfast %s promote %s %s "
 			       "--accept-data-loss",
 			       get_cli_command_name(volume), volume->name, f->nodes[other].name);
-	health_add_problem(v, HEALTH_DOWN, "%s %s: the newest data are on %s and cannot be used%s%s%s",
-		      health_volume_type_name(volume), volume->name, f->nodes[node].name, problem ? ": " : "",
-		      problem ? problem : "", remedy);
+	health_add_problem(v, HEALTH_DOWN,
+			   "%s %s: the newest data are on %s and cannot be used%s%s%s",
+			   health_volume_type_name(volume), volume->name, f->nodes[node].name,
+			   problem ? ": " : "", problem ? problem : "", remedy);
 }
 
-/* Rule U5: who is left has old data, and a person may have to decide. */
+/* The remaining node has stale data, so an administrator may have to decide (U5). */
 static void report_stale_replica(const struct health_input *f, const struct health_volume *volume,
-		    node_mask newest, uint8_t node, struct health_report *v)
+				 node_mask newest, uint8_t node, struct health_report *v)
 {
 	bool half = volume->on[node].replica_state == REPLICA_PARTIAL;
 	char names[HEALTH_NAMES_SIZE], since[DURATION_STRLEN];
 
 	(void)health_format_node_names(f, newest, names);
-	if (half && volume->database) { /* no server starts on that */
-		health_add_problem(v, HEALTH_DOWN,
-			      "database %s: the copy on %s is half written. Start %s, or, if it is "
-			      "lost for good, restore a backup: man holdfast-postgres",
-			      volume->name, f->nodes[node].name, names);
+	if (half && volume->database) { /* PostgreSQL cannot start on a partial replica. */
+		health_add_problem(
+			v, HEALTH_DOWN,
+			"database %s: the copy on %s is half written. Start %s, or, if it is "
+			"lost for good, restore a backup: man holdfast-postgres",
+			volume->name, f->nodes[node].name, names);
 		return;
 	}
 	health_add_problem(v, HEALTH_DOWN,
-		      "%s %s: the copy on %s %s%s%s, %s %s newer data. Start %s, or, if it is "
-		      "lost for good: holdfast %s promote %s %s --accept-data-loss",
-		      health_volume_type_name(volume), volume->name, f->nodes[node].name,
-		      half	      ? "is half written"
-		      : volume->maybe_stale ? "may be old"
-				      : "is old",
-		      volume->stale_us ? " for " : "",
-		      volume->stale_us ? format_time_span(since, volume->stale_us) : "", names,
-		      volume->maybe_stale ? "may have" : "has", names, get_cli_command_name(volume), volume->name,
-		      f->nodes[node].name);
+			   "%s %s: the copy on %s %s%s%s, %s %s newer data. Start %s, or, if it is "
+			   "lost for good: holdfast %s promote %s %s --accept-data-loss",
+			   health_volume_type_name(volume), volume->name, f->nodes[node].name,
+			   half			 ? "is half written"
+			   : volume->maybe_stale ? "may be old"
+						 : "is old",
+			   volume->stale_us ? " for " : "",
+			   volume->stale_us ? format_time_span(since, volume->stale_us) : "", names,
+			   volume->maybe_stale ? "may have" : "has", names,
+			   get_cli_command_name(volume), volume->name, f->nodes[node].name);
 }
 
-static void report_no_usable_replica(const struct health_input *f, const struct health_volume *volume,
-			struct health_report *v)
+static void report_no_usable_replica(const struct health_input *f,
+				     const struct health_volume *volume, struct health_report *v)
 {
 	node_mask newest = volume->desired.up_to_date & volume->replicas, available = 0;
 	unsigned int n, broken, other;
@@ -184,13 +194,12 @@ static void report_no_usable_replica(const struct health_input *f, const struct 
 	broken = node_mask_first(newest & available);
 	other = node_mask_first(available & ~newest);
 	if (newest & available)
-		report_unusable_newest_data(f, volume, (uint8_t)broken, available & ~newest ? (uint8_t)other : NODE_NONE,
-			   v);
+		report_unusable_newest_data(f, volume, (uint8_t)broken,
+					    available & ~newest ? (uint8_t)other : NODE_NONE, v);
 	else if (newest && available)
 		report_stale_replica(f, volume, newest, (uint8_t)other, v);
 }
 
-/* The copy at another site. */
 static void check_site_replication(const struct health_volume *volume, struct health_report *v)
 {
 	static const char *const reasons[PAIR_STATE_COUNT_] = {
@@ -218,9 +227,9 @@ static void check_site_replication(const struct health_volume *volume, struct he
 			reasons[volume->pair]);
 }
 
-/* Nobody can look at it, so nobody knows whose data are the newest. */
-static bool is_replica_check_failing(const struct health_input *f, const struct health_volume *volume,
-		      uint8_t blocked)
+/* A replica cannot be inspected, so it is unknown which one has the newest data. */
+static bool is_replica_check_failing(const struct health_input *f,
+				     const struct health_volume *volume, uint8_t blocked)
 {
 	unsigned int n;
 
@@ -232,7 +241,7 @@ static bool is_replica_check_failing(const struct health_input *f, const struct 
 	return false;
 }
 
-/* Nobody was ever given it, and its copies are not there yet. */
+/* The volume has never been used, and its replicas do not exist yet. */
 static bool is_being_created(const struct health_volume *volume)
 {
 	unsigned int n;
@@ -250,8 +259,8 @@ bool health_is_new_database(const struct health_volume *volume)
 	node_mask_for_each (n, volume->replicas)
 		if (volume->on[n].replica_state == REPLICA_CONSISTENT)
 			return false;
-	return volume->database && volume->desired.last_owner == NODE_NONE && !volume->desired.report_seq &&
-	       !volume->desired.request.number;
+	return volume->database && volume->desired.last_owner == NODE_NONE &&
+	       !volume->desired.report_seq && !volume->desired.request.number;
 }
 
 bool health_group_awaits_volume(const struct health_input *f, const struct health_group *g)
@@ -263,7 +272,7 @@ bool health_group_awaits_volume(const struct health_input *f, const struct healt
 }
 
 static void report_volume_creation(const struct health_input *f, const struct health_volume *volume,
-			   struct health_report *v)
+				   struct health_report *v)
 {
 	char names[HEALTH_NAMES_SIZE];
 	node_mask away = 0;
@@ -271,27 +280,28 @@ static void report_volume_creation(const struct health_input *f, const struct he
 	for (uint8_t n = 0; n < f->n_nodes; n++)
 		away |= f->nodes[n].member ? 0 : volume->replicas & node_bit(n);
 	health_add_problem(v, HEALTH_DEGRADED, "volume %s is being created%s%s", volume->name,
-		      away ? ", which waits for node " : "",
-		      away ? health_format_node_names(f, away, names) : "");
+			   away ? ", which waits for node " : "",
+			   away ? health_format_node_names(f, away, names) : "");
 }
 
-/* False: all is said. The servers of a group that is stopped tell nothing. */
-static bool check_database_initialized(const struct health_volume *volume, const struct health_group *g,
-			 struct health_report *v)
+/* Returns false if no further checks apply. The servers of a stopped group report nothing. */
+static bool check_database_initialized(const struct health_volume *volume,
+				       const struct health_group *g, struct health_report *v)
 {
 	if (!g || !g->wanted)
 		return false;
 	if (!health_is_new_database(volume))
 		return true;
-	health_add_problem(v, HEALTH_DOWN,
-		      "database %s has no data yet. On the node whose data it is to have: holdfast "
-		      "postgres create %s",
-		      volume->name, volume->name);
+	health_add_problem(
+		v, HEALTH_DOWN,
+		"database %s has no data yet. On the node whose data it is to have: holdfast "
+		"postgres create %s",
+		volume->name, volume->name);
 	return false;
 }
 
 void health_check_volume(const struct health_input *f, const struct health_volume *volume,
-			  struct health_report *v)
+			 struct health_report *v)
 {
 	const struct health_group *g =
 		volume->group < f->n_groups ? &f->groups[volume->group] : NULL;
@@ -303,15 +313,17 @@ void health_check_volume(const struct health_input *f, const struct health_volum
 		return;
 	check_site_replication(volume, v);
 	if (volume->restore_snapshot && g && g->wanted)
-		health_add_problem(v, HEALTH_DOWN,
-			      "volume %s is getting the data of snapshot %s back. What uses it "
-			      "starts when that is done",
-			      volume->name, volume->restore_snapshot);
+		health_add_problem(
+			v, HEALTH_DOWN,
+			"volume %s is getting the data of snapshot %s back. What uses it "
+			"starts when that is done",
+			volume->name, volume->restore_snapshot);
 	if (volume->frozen)
-		health_add_problem(v, HEALTH_DOWN,
-			      "writes to %s %s wait: its other copy was lost a moment ago, and "
-			      "the cluster has not agreed yet to continue without it",
-			      health_volume_type_name(volume), volume->name);
+		health_add_problem(
+			v, HEALTH_DOWN,
+			"writes to %s %s wait: its other copy was lost a moment ago, and "
+			"the cluster has not agreed yet to continue without it",
+			health_volume_type_name(volume), volume->name);
 	if (split) {
 		health_add_problem(
 			v, HEALTH_UNPROTECTED,
@@ -339,11 +351,12 @@ void health_check_volume(const struct health_input *f, const struct health_volum
 void health_check_all_volumes(const struct health_input *f, struct health_report *v)
 {
 	if (f->pool_used >= FULL_PERCENT)
-		health_add_problem(v, HEALTH_UNPROTECTED,
-			      "the thin pool of volumes on this node is %u %% full. When it is "
-			      "full, the copies here fail. Enlarge it with lvextend, or remove "
-			      "snapshots: holdfast volume snapshot NAME SNAPSHOT --delete",
-			      f->pool_used);
+		health_add_problem(
+			v, HEALTH_UNPROTECTED,
+			"the thin pool of volumes on this node is %u %% full. When it is "
+			"full, the copies here fail. Enlarge it with lvextend, or remove "
+			"snapshots: holdfast volume snapshot NAME SNAPSHOT --delete",
+			f->pool_used);
 	for (uint8_t i = 0; i < f->n_volumes; i++)
 		health_check_volume(f, &f->volumes[i], v);
 }

@@ -2,7 +2,10 @@
 #ifndef HF_AGENT_REPORT_WARNINGS_H
 #define HF_AGENT_REPORT_WARNINGS_H
 
-/* Standing warnings, for the status: those of the configuration, then those of this machine. */
+/*
+ * Standing warnings for the status: first those about the configuration, then those about this
+ * machine.
+ */
 
 #include "include/config.h"
 
@@ -17,7 +20,7 @@ struct warnings {
 
 void warnings_add(struct warnings *warnings, const char *format, va_list ap)
 	__attribute__((format(printf, 2, 0)));
-/* Replaces those of the configuration. */
+/* Replaces the configuration warnings with the newline-terminated `lines`. */
 void warnings_set_from_config(struct warnings *warnings, const char *lines);
 void warnings_cleanup(struct warnings *warnings);
 

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Connections that a firewall or NAT router forwards: its kernel is given those of the former node
- * before the floating IPs are there. conntrackd has them; a program of its own talks to it. */
+/*
+ * Driver for the tracked connections of a firewall or NAT router. The connections of the previous
+ * owner are loaded into the kernel before the floating IPs come up. conntrackd replicates them, and
+ * a helper program talks to it.
+ */
 #include "include/disk.h"
 #include "resource/env.h"
 #include "resource/types.h"
@@ -31,7 +34,8 @@ static bool depends_directly_on(const struct resource_config *resource, uint16_t
 	return false;
 }
 
-static void check_connections_config(const struct config *config, uint16_t index, struct config_report *report)
+static void check_connections_config(const struct config *config, uint16_t index,
+				     struct config_report *report)
 {
 	const struct resource_config *resource = &config->resources[index];
 	const struct connections_priv *values = resource->priv;
@@ -55,7 +59,7 @@ static void check_connections_config(const struct config *config, uint16_t index
 	}
 }
 
-/* What a node that has lost its floating IPs knows of connections harms nobody. */
+/* Connection entries on a node that has lost its floating IPs are harmless. */
 static bool is_self_fencing(const struct resource_config *)
 {
 	return true;
@@ -67,7 +71,8 @@ static int run_connections_helper(const struct resource_command *cmd)
 	char path[PATH_MAX], limit[32];
 	char *argv[] = {path, cmd->stop ? "stop" : "start", limit, NULL};
 	char **env = exec_env_new(&cmd->context);
-	struct proc_program program = {.argv = argv, .env = env, .reason_prefix = DISK_REASON, .reason_on_success = true};
+	struct proc_program program = {
+		.argv = argv, .env = env, .reason_prefix = DISK_REASON, .reason_on_success = true};
 	int r = program_find_executable(CONNECTIONS_PROGRAM, path);
 
 	(void)snprintf(limit, sizeof limit, "%.3f", (double)priv->wait_us / USEC_PER_SEC);

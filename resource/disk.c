@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* File systems on disks that several nodes reach: on one of them at a time. The work is done by a
- * program of its own (disk/), since a disk may hang. */
+/*
+ * Driver for file systems on shared disks, which one node at a time may mount. Disk I/O can hang,
+ * so holdfast-disk does the work.
+ */
 #include "include/disk.h"
 #include "include/reserve.h"
 #include "resource/disk.h"
@@ -32,21 +34,22 @@ static int parse_device(const struct config_slot *slot, const char *text, struct
 			return config_set_text(slot, text);
 	if (strncmp(text, "/dev/", 5) != 0 || !text[5])
 		return config_set_errmsg(err,
-				      "must be a device such as \"/dev/disk/by-id/wwn-0x5000\" "
-				      "or \"UUID=...\"");
+					 "must be a device such as \"/dev/disk/by-id/wwn-0x5000\" "
+					 "or \"UUID=...\"");
 	return config_set_text(slot, text);
 }
 
-/* Types and options of mount(8): lists with commas, without spaces. */
-static int parse_mount_option(const struct config_slot *slot, const char *text, struct config_errmsg *err)
+/* Parses a file system type or options for mount(8): a comma-separated list without spaces. */
+static int parse_mount_option(const struct config_slot *slot, const char *text,
+			      struct config_errmsg *err)
 {
 	if (!*text || strpbrk(text, " \t\n\"'\\"))
 		return config_set_errmsg(err,
-				      "must be one word, such as \"ext4\" or \"noatime,nodev\"");
+					 "must be one word, such as \"ext4\" or \"noatime,nodev\"");
 	return config_set_text(slot, text);
 }
 
-/* "/srv//db/" is "/srv/db", also for who compares them. */
+/* Normalizes the path, so that "/srv//db/" and "/srv/db" compare equal. */
 static int parse_mount_point(const struct config_slot *slot, const char *text,
 			     struct config_errmsg *err)
 {
@@ -74,10 +77,10 @@ static const struct config_type mount_point = {.expect = "a path in quotes",
 					       .free = config_free_text};
 
 static const struct config_type option_word = {.expect = "a word in quotes",
-					.kinds = KIND_STRING,
-					.parse = parse_mount_option,
-					.print = config_print_text,
-					.free = config_free_text};
+					       .kinds = KIND_STRING,
+					       .parse = parse_mount_option,
+					       .print = config_print_text,
+					       .free = config_free_text};
 
 static const struct config_type device = {.expect = "a device in quotes",
 					  .kinds = KIND_STRING,
@@ -101,9 +104,9 @@ static const struct config_key keys[] = {
 };
 /* clang-format on */
 
-/* Rule E2: a key tells 16 bits of a name. */
+/* A reservation key holds only a 16-bit hash of the node name, so the hashes must differ (E2). */
 static void check_node_key_collisions(const struct config *config, const struct resource_config *r,
-			struct config_report *report)
+				      struct config_report *report)
 {
 	for (uint8_t i = 0; i < config->n_nodes; i++)
 		for (uint8_t k = 0; k < i; k++)
@@ -115,7 +118,7 @@ static void check_node_key_collisions(const struct config *config, const struct 
 					     config->nodes[k].name, config->nodes[i].name);
 }
 
-/* Both are logical volumes of one volume group, "/dev/GROUP/". */
+/* Whether both devices are logical volumes with the same prefix "/dev/GROUP/". */
 static bool in_same_volume_group(const struct disk_priv *a, const struct disk_priv *b)
 {
 	size_t n = a->lvm && b->lvm ? strcspn(a->device + 5, "/") : 0;
@@ -123,9 +126,9 @@ static bool in_same_volume_group(const struct disk_priv *a, const struct disk_pr
 	return n && a->device[5 + n] && strncmp(a->device, b->device, 5 + n + 1) == 0;
 }
 
-/* A mount point must not hide a folder that the node needs at any time. */
+/* A mount point must not hide a directory that the node always needs. */
 static void check_hidden_directories(const struct config *config, const struct resource_config *r,
-			 struct config_report *report)
+				     struct config_report *report)
 {
 	const char *const needed[] = {"/bin",
 				      "/boot",
@@ -159,14 +162,15 @@ static void check_hidden_directories(const struct config *config, const struct r
 	}
 }
 
-static void check_disk_config(const struct config *config, uint16_t index, struct config_report *report)
+static void check_disk_config(const struct config *config, uint16_t index,
+			      struct config_report *report)
 {
 	const struct resource_config *r = &config->resources[index];
 	const struct disk_priv *priv = r->priv;
 
 	check_hidden_directories(config, r, report);
-	if (priv->lvm &&
-	    (strncmp(priv->device, "/dev/", 5) != 0 || strncmp(priv->device, "/dev/disk/", 10) == 0))
+	if (priv->lvm && (strncmp(priv->device, "/dev/", 5) != 0 ||
+			  strncmp(priv->device, "/dev/disk/", 10) == 0))
 		config_error(report, CONFIG_RESOURCE, r,
 			     "lvm: device must be the path of the logical volume, such as "
 			     "\"/dev/vg1/data\": it has no other name before it is active");
@@ -190,7 +194,7 @@ static void check_disk_config(const struct config *config, uint16_t index, struc
 	}
 }
 
-/* As udev writes labels in names of links: LABEL=my data is /dev/disk/by-label/my\x20data. */
+/* Escapes a label as udev does in link names: LABEL=my data is /dev/disk/by-label/my\x20data. */
 static void escape_udev_label(const char *label, char *ret, size_t size)
 {
 	size_t n = 0;
@@ -206,7 +210,7 @@ static void escape_udev_label(const char *label, char *ret, size_t size)
 	ret[n] = '\0';
 }
 
-/* Rules E5 and U10: who has lost a volume writes to it no more. */
+/* A node that has lost a reservation or a volume can no longer write to it (E5, U10). */
 static bool is_self_fencing(const struct resource_config *r)
 {
 	const struct disk_priv *priv = r->priv;
@@ -235,14 +239,17 @@ static bool get_shared_disk(const struct resource_config *r, struct shared_disk 
 		n = (size_t)snprintf(ret->device, sizeof ret->device, "/dev/disk/%s/",
 				     tags[k].directory);
 		escape_udev_label(priv->device + strlen(tags[k].tag), ret->device + n,
-			    sizeof ret->device - n);
+				  sizeof ret->device - n);
 	}
 	return !disk_is_on_volume(priv);
 }
 
-/* A node needs the device; but not a logical volume, which shows only where it is active. */
+/*
+ * The device must exist on the node, unless it is a logical volume, which appears only where it is
+ * active.
+ */
 static bool get_required_device(const struct resource_config *r, unsigned int i,
-		 char ret[static RESOURCE_PREREQ_SIZE])
+				char ret[static RESOURCE_PREREQ_SIZE])
 {
 	struct shared_disk disk;
 
@@ -252,10 +259,10 @@ static bool get_required_device(const struct resource_config *r, unsigned int i,
 	return true;
 }
 
-/* ---- work ---- */
+/* ---- operations ---- */
 
-static void add_node_list_argument(struct env_builder *b, const char *key, const struct config *config,
-		      uint32_t mask)
+static void add_node_list_argument(struct env_builder *b, const char *key,
+				   const struct config *config, uint32_t mask)
 {
 	char names[NODES_MAX * NAME_SIZE] = "";
 	size_t n = 0;
@@ -268,7 +275,7 @@ static void add_node_list_argument(struct env_builder *b, const char *key, const
 }
 
 static void add_operation_arguments(struct env_builder *b, const struct config *config,
-		      const struct resource_command *cmd)
+				    const struct resource_command *cmd)
 {
 	const struct exec_context *context = &cmd->context;
 
@@ -276,7 +283,7 @@ static void add_operation_arguments(struct env_builder *b, const struct config *
 		env_add(b, "urgent=true");
 	if (!context->priority)
 		env_add(b, "guest=true");
-	/* these nodes have no power, or had none since: they write no more to what they mounted */
+	/* These nodes are or have been powered off, so they no longer write to their mounts. */
 	add_node_list_argument(b, "off", config, context->fenced_nodes);
 	if (!((const struct disk_priv *)cmd->priv)->reservation)
 		return;
@@ -291,7 +298,7 @@ static void add_operation_arguments(struct env_builder *b, const struct config *
 }
 
 char **disk_build_argv(const struct resource_config *r, const char *action,
-		      const struct config *config, const struct resource_command *cmd)
+		       const struct config *config, const struct resource_command *cmd)
 {
 	const struct disk_priv *priv = r->priv;
 	struct env_builder b = env_builder_init(NULL);
@@ -316,7 +323,8 @@ char **disk_build_argv(const struct resource_config *r, const char *action,
 int resources_run_storage_helper(const struct resource_command *cmd, char **argv)
 {
 	char **env = exec_env_new(&cmd->context);
-	struct proc_program program = {.argv = argv, .env = env, .reason_prefix = DISK_REASON, .reason_on_success = true};
+	struct proc_program program = {
+		.argv = argv, .env = env, .reason_prefix = DISK_REASON, .reason_on_success = true};
 	int r = argv ? resources_run_program(cmd, &program) : -ENOENT;
 
 	(void)exec_env_free(env);
@@ -336,7 +344,7 @@ static int start_stop_disk(const struct resource_command *cmd)
 	return run_disk_action(cmd, cmd->stop ? "stop" : "start");
 }
 
-/* The name stands for the same disk on each node: others may have another /dev/sdb. */
+/* Whether the device name denotes the same disk on every node. /dev/sdb, for example, does not. */
 static bool has_global_device_name(const struct resource_config *r)
 {
 	static const char *const names[] = {"UUID=", "PARTUUID=", "/dev/disk/by-id/",
@@ -349,7 +357,10 @@ static bool has_global_device_name(const struct resource_config *r)
 	return false;
 }
 
-/* Looks also where the disk does not belong: no other node may mount it then (rules G22, G30). */
+/*
+ * Also runs on nodes where the disk should not be mounted: if it is, no other node may mount it
+ * (G22, G30).
+ */
 static int probe_disk(const struct resource_command *cmd)
 {
 	return run_disk_action(cmd, "find");

@@ -12,14 +12,21 @@ struct disk_priv {
 	bool lvm, check, reservation;
 };
 
-/* A volume shows only on the node that has it in use (docs/volumes.md). */
+/*
+ * Whether the device is a replicated volume, which exists only on the node that uses it
+ * (docs/volumes.md).
+ */
 static inline bool disk_is_on_volume(const struct disk_priv *priv)
 {
 	return strncmp(priv->device, VOLUME_DEVICES, strlen(VOLUME_DEVICES)) == 0;
 }
 
-/* Of holdfast-disk; made as environments are. `order` NULL: a look while it is online. */
+/*
+ * Builds the argument vector of holdfast-disk, to be freed with exec_env_free(). `cmd` is NULL
+ * outside an operation, as in a health check. Returns NULL if the program is missing or memory is
+ * short.
+ */
 char **disk_build_argv(const struct resource_config *r, const char *action,
-		      const struct config *config, const struct resource_command *cmd);
+		       const struct config *config, const struct resource_command *cmd);
 
 #endif

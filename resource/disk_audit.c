@@ -26,7 +26,7 @@
 #define QUORUM_US (10 * USEC_PER_SEC)
 
 enum audit_mode {
-	CHECK_ELSEWHERE, /* on a machine that is no node, where device names mean something else */
+	CHECK_ELSEWHERE, /* not on a cluster node, so device names may mean other disks */
 	CHECK_ON_NODE,
 	CHECK_WITHOUT_DISKS, /* on a node whose storage may be disconnected */
 	APPLY,		     /* the disk is new or changed, and groups will be stopped for it */
@@ -58,7 +58,7 @@ static void start_audit_job(struct audit_job *job, struct env_builder *b, uint64
 }
 
 static struct env_builder begin_audit_argv(const char *program, const char *device,
-					  uint64_t timeout_us)
+					   uint64_t timeout_us)
 {
 	struct env_builder b = env_builder_init(NULL);
 
@@ -72,7 +72,7 @@ static struct env_builder begin_audit_argv(const char *program, const char *devi
 /* Whether a resource of this type is among the direct or indirect dependencies of `r`. NULL: any
  * type that can create a device, by an iSCSI login or cryptsetup for example. */
 static bool depends_on_type(const struct config *config, const struct resource_config *r,
-		       const struct resource_type *type)
+			    const struct resource_type *type)
 {
 	bool reached[RESOURCES_MAX] = {false};
 	size_t index = (size_t)(r - config->resources);
@@ -92,10 +92,10 @@ static bool depends_on_type(const struct config *config, const struct resource_c
 }
 
 static bool is_finding_fatal(const struct config *config, const struct resource_config *r,
-		     enum disk_finding kind, enum audit_mode mode)
+			     enum disk_finding kind, enum audit_mode mode)
 {
-	bool may_appear =
-		r && (depends_on_type(config, r, NULL) || config->groups[r->group].n_start_after > 0);
+	bool may_appear = r && (depends_on_type(config, r, NULL) ||
+				config->groups[r->group].n_start_after > 0);
 
 	if (mode == CHECK_ELSEWHERE || kind == DISK_FINDING_ADVICE)
 		return false;
@@ -106,8 +106,8 @@ static bool is_finding_fatal(const struct config *config, const struct resource_
 	return r && !may_appear && (kind == DISK_FINDING_MISSING || mode == APPLY);
 }
 
-static void add_finding(const struct config *config, const struct audit_job *job, enum disk_finding kind,
-			const char *text, struct config_report *report)
+static void add_finding(const struct config *config, const struct audit_job *job,
+			enum disk_finding kind, const char *text, struct config_report *report)
 {
 	const struct resource_config *r = job->resource;
 	enum audit_mode mode = job->mode;
@@ -122,8 +122,8 @@ static void add_finding(const struct config *config, const struct audit_job *job
 				  where, text);
 }
 
-static void collect_audit_findings(const struct config *config, struct audit_job *job, enum audit_mode mode,
-		   struct config_report *report)
+static void collect_audit_findings(const struct config *config, struct audit_job *job,
+				   enum audit_mode mode, struct config_report *report)
 {
 	char *line = job->text, *end;
 
@@ -163,14 +163,15 @@ static bool is_shared_disk(const struct config *config, const struct resource_co
 	       !depends_on_type(config, r, &resource_volume);
 }
 
-static void start_resource_audit(struct audit_job *job, const char *program, const struct resource_config *r,
-			   ha_time deadline)
+static void start_resource_audit(struct audit_job *job, const char *program,
+				 const struct resource_config *r, ha_time deadline)
 {
 	const struct disk_priv *priv = r->priv;
 	uint64_t left_us = ha_time_since(deadline, clock_boottime());
 	char need[RESOURCE_PREREQ_SIZE];
 	/* The udev link of UUID= or LABEL=: a search with libblkid would read every disk. */
-	const char *device = r->type->get_prerequisite(r, 0, need) ? need + strlen("device ") : priv->device;
+	const char *device =
+		r->type->get_prerequisite(r, 0, need) ? need + strlen("device ") : priv->device;
 	struct env_builder b = begin_audit_argv(program, device, r->stop_timeout_us);
 
 	env_add(&b, "lvm=%s", priv->lvm ? "true" : "false");
@@ -194,7 +195,7 @@ static void audit_resources(const struct config *config, const bool selected[RES
 		for (; i < config->n_resources && n < PARALLEL; i++)
 			if (selected[i] && is_shared_disk(config, &config->resources[i]))
 				start_resource_audit(&jobs[n++], program, &config->resources[i],
-					       deadline);
+						     deadline);
 		for (size_t k = 0; k < n; k++)
 			collect_audit_findings(config, &jobs[k], mode, report);
 	}
@@ -241,9 +242,9 @@ static int find_local_node(const struct config *config)
 void disk_audit_all(const struct config *config, bool needs_disks, struct config_report *report)
 {
 	int node = find_local_node(config);
-	enum audit_mode mode = node < 0      ? CHECK_ELSEWHERE
-				 : needs_disks ? CHECK_ON_NODE
-					       : CHECK_WITHOUT_DISKS;
+	enum audit_mode mode = node < 0	     ? CHECK_ELSEWHERE
+			       : needs_disks ? CHECK_ON_NODE
+					     : CHECK_WITHOUT_DISKS;
 	bool selected[RESOURCES_MAX] = {false};
 
 	for (uint16_t i = 0; i < config->n_resources; i++)
@@ -256,7 +257,7 @@ void disk_audit_all(const struct config *config, bool needs_disks, struct config
 /* ---- config apply ---- */
 
 static bool is_disk_unchanged(const struct config *from, const struct resource_config *r,
-			 const char *node)
+			      const char *node)
 {
 	int index = config_find_resource(from, r->name);
 	const struct resource_config *old = index >= 0 ? &from->resources[index] : NULL;
@@ -272,11 +273,13 @@ static bool is_disk_unchanged(const struct config *from, const struct resource_c
 void disk_audit_list_changes(const struct config *from, const struct config *to, const char *node,
 			     char ret[static DISK_AUDIT_LIST_SIZE])
 {
-	const struct quorum_disk_config *old_disk = &from->quorum_disk, *new_disk = &to->quorum_disk;
+	const struct quorum_disk_config *old_disk = &from->quorum_disk,
+					*new_disk = &to->quorum_disk;
 	size_t n = 0;
 
 	ret[0] = '\0';
-	if (new_disk->device && (strcmp(old_disk->id, new_disk->id) != 0 || old_disk->timeout_us != new_disk->timeout_us))
+	if (new_disk->device && (strcmp(old_disk->id, new_disk->id) != 0 ||
+				 old_disk->timeout_us != new_disk->timeout_us))
 		n += (size_t)snprintf(ret, DISK_AUDIT_LIST_SIZE, ",q");
 	for (uint16_t i = 0; i < to->n_resources; i++) {
 		const struct resource_config *r = &to->resources[i];

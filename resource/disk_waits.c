@@ -12,11 +12,14 @@
 #include <stdio.h>
 #include <string.h>
 
-#define DEPTH_MAX  8 /* a logical volume on an encrypted disk on a multipath device on disks */
-#define SCSI_TRIES 6 /* Linux gives a command up after so many times its time limit */
+#define DEPTH_MAX  8 /* enough for LVM on an encrypted device on multipath on disks */
+#define SCSI_TRIES 6 /* Linux gives up on a command after this many timeouts */
 #define PATH_SIZE  (PATH_MAX + 64)
 
-/* A number in a file of its own; "off" stands for no limit. False: there is none. */
+/*
+ * Reads a number of seconds from a file, where "off" means no limit. Returns false if there is no
+ * valid value.
+ */
 static bool read_timeout_file(const char *path, uint64_t *ret_s)
 {
 	char text[32];
@@ -29,7 +32,8 @@ static bool read_timeout_file(const char *path, uint64_t *ret_s)
 	return true;
 }
 
-static void record_longest_timeout(struct disk_io_timeout *ret, const char *path, unsigned int tries)
+static void record_longest_timeout(struct disk_io_timeout *ret, const char *path,
+				   unsigned int tries)
 {
 	uint64_t s;
 
@@ -44,7 +48,9 @@ static void record_longest_timeout(struct disk_io_timeout *ret, const char *path
 	(void)snprintf(ret->setting, sizeof ret->setting, "%s", path);
 }
 
-/* An iSCSI disk waits for its session, whose name is a part of its path. */
+/*
+ * An iSCSI disk also waits for its session to recover. The session name is part of the device path.
+ */
 static void scan_iscsi_timeout(const char *sys, const char *disk, struct disk_io_timeout *ret)
 {
 	char link[PATH_SIZE], device[PATH_MAX], path[PATH_SIZE];
@@ -59,7 +65,8 @@ static void scan_iscsi_timeout(const char *sys, const char *disk, struct disk_io
 	record_longest_timeout(ret, path, 1);
 }
 
-static void scan_device_timeouts(const char *sys, const char *name, unsigned int depth, struct disk_io_timeout *ret)
+static void scan_device_timeouts(const char *sys, const char *name, unsigned int depth,
+				 struct disk_io_timeout *ret)
 {
 	char path[PATH_SIZE], disk[PATH_MAX];
 	const struct dirent *entry;

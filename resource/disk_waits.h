@@ -3,8 +3,8 @@
 #define HF_RESOURCE_DISK_WAITS_H
 
 /*
- * How long reads and writes of a disk wait when it has gone. For so long its file system cannot be
- * unmounted, and no other node may mount it.
+ * Determines how long I/O to a disk blocks after the disk has disappeared. During that time its
+ * file system cannot be unmounted, and no other node may mount it.
  */
 
 #include <stdint.h>
@@ -12,12 +12,15 @@
 #define DISK_TIMEOUT_INFINITE UINT64_MAX
 
 struct disk_io_timeout {
-	uint64_t longest_s; /* 0: nothing is known of it */
-	char setting[256];  /* the file with the time limit that makes it so long */
-	unsigned int tries; /* how often that time is waited */
+	uint64_t longest_s; /* 0: unknown */
+	char setting[256];  /* the sysfs file with the timeout responsible */
+	unsigned int tries; /* how many times the kernel waits for that timeout */
 };
 
-/* Of a block device and of all that it is made of. `sys`: "/sys". */
+/*
+ * Finds the longest timeout of block device `name` and all devices below it. `sys` is normally
+ * "/sys".
+ */
 void disk_find_io_timeout(const char *sys, const char *name, struct disk_io_timeout *ret);
 
 #endif

@@ -8,8 +8,11 @@
 #include <string.h>
 #include <sys/utsname.h>
 
-/* START covers what an administrator or the cluster's start causes; whatever replaces a service
- * that was lost elsewhere is FAILOVER. A factor that is missing depends on where the group goes. */
+/*
+ * CLP_EVENT is START for a start by an administrator or at cluster start, and FAILOVER when the
+ * service replaces one that was lost elsewhere. Where no CLP_FACTOR is listed, it depends on the
+ * group's target state.
+ */
 static const struct {
 	bool failover;
 	const char *factor;
@@ -18,7 +21,7 @@ static const struct {
 	[CAUSE_CONFLICT] = {true, "GROUPFAILOVER"}, [CAUSE_MONITOR] = {true, "GROUPFAILOVER"},
 	[CAUSE_FAILBACK] = {true, "GROUPMOVE"},	    [CAUSE_LEAVE] = {true, "SERVERSHUTDOWN"},
 	[CAUSE_RESTART] = {false, "GROUPRESTART"},  [CAUSE_GATE] = {true, "GROUPFAILOVER"},
-	[CAUSE_COLOCATION] = {true, "GROUPMOVE"},	    [CAUSE_LINK] = {true, "GROUPFAILOVER"},
+	[CAUSE_COLOCATION] = {true, "GROUPMOVE"},   [CAUSE_LINK] = {true, "GROUPFAILOVER"},
 };
 
 const char *exec_env_clp_event(uint8_t cause)
@@ -63,7 +66,7 @@ void env_add(struct env_builder *b, const char *format, ...)
 	more[b->n + 1] = NULL;
 	va_start(ap, format);
 	if (vasprintf(&more[b->n], format, ap) < 0) {
-		more[b->n] = NULL; /* not defined after a failure */
+		more[b->n] = NULL; /* undefined after a failure */
 		b->failed = true;
 	}
 	va_end(ap);

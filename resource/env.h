@@ -2,7 +2,10 @@
 #ifndef HF_RESOURCE_ENV_H
 #define HF_RESOURCE_ENV_H
 
-/* Environments of programs, "NAME=value" each; exec_env_new() makes what all have. */
+/*
+ * Builds vectors of strings: environments ("NAME=value") and argument lists. exec_env_new() creates
+ * the variables common to all programs.
+ */
 
 #include "include/resource.h"
 
@@ -13,13 +16,16 @@ struct env_builder {
 	size_t n;
 	bool failed;
 };
-/* `base` is taken over; NULL: nothing yet. */
+/* Takes ownership of the vector `base`, which may be NULL. */
 struct env_builder env_builder_init(char **base);
 void env_add(struct env_builder *b, const char *format, ...) __attribute__((format(printf, 2, 3)));
-/* Allocated NULL-terminated vector; NULL: -ENOMEM, and nothing is left of it. */
+/*
+ * Returns the NULL-terminated vector, to be freed with exec_env_free(). If any step failed, frees
+ * it and returns NULL.
+ */
 char **env_builder_finish(struct env_builder *b);
 
-/* For the tables in tests. */
+/* Return the values of CLP_EVENT and CLP_FACTOR. Exported for tests. */
 const char *exec_env_clp_event(uint8_t cause);
 const char *exec_env_clp_factor(const struct exec_context *context);
 

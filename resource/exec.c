@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Programs: one that starts, one that stops. */
+/* Driver for resources that are started and stopped by configured commands. */
 #include "resource/env.h"
 #include "resource/types.h"
 
@@ -33,7 +33,7 @@ static const struct config_key keys[] = {
 /* clang-format on */
 
 static bool get_required_program(const struct resource_config *r, unsigned int i,
-		 char ret[static RESOURCE_PREREQ_SIZE])
+				 char ret[static RESOURCE_PREREQ_SIZE])
 {
 	const struct exec_priv *priv = r->priv;
 	char *const *const argv[] = {priv->start, priv->stop, priv->promote, priv->demote};
@@ -44,7 +44,8 @@ static bool get_required_program(const struct resource_config *r, unsigned int i
 	return true;
 }
 
-static void check_exec_config(const struct config *config, uint16_t index, struct config_report *report)
+static void check_exec_config(const struct config *config, uint16_t index,
+			      struct config_report *report)
 {
 	const struct resource_config *r = &config->resources[index];
 	const struct exec_priv *priv = r->priv;
@@ -63,7 +64,7 @@ static bool is_promotable(const struct resource_config *resource)
 	return ((const struct exec_priv *)resource->priv)->promote;
 }
 
-/* ---- work ---- */
+/* ---- operations ---- */
 
 static int run_configured_command(const struct resource_command *cmd)
 {
@@ -88,7 +89,7 @@ static bool watches_processes(const struct resource_config *resource)
 }
 
 static void add_footprint_options(const struct resource_config *resource, const void *,
-		      struct env_builder *options)
+				  struct env_builder *options)
 {
 	const struct exec_priv *priv = resource->priv;
 	char *const *command = priv->promote ? priv->promote : priv->start;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Floating IPs. */
+/* Driver for floating IPs. */
 #include "resource/types.h"
 
 #include "util/clock.h"
@@ -13,16 +13,16 @@
 #include <stdio.h>
 #include <string.h>
 
-/* ---- who has an address: what is kept for resources_ask() ---- */
+/* ---- probing the network for a group's addresses: resources_probe_addresses() ---- */
 
 struct group_probe {
 	uint32_t operation;
-	unsigned int pending; /* answers that are missing */
-	uint8_t result;	   /* enum asked_result */
+	unsigned int pending; /* number of outstanding replies */
+	uint8_t result;	      /* enum address_probe_result */
 	char text[NET_TEXT_SIZE];
 };
 
-/* By number of the resource, which has one at a time. */
+/* Indexed by resource number. A resource takes part in one probe at a time. */
 struct probe_table {
 	struct group_probe *by_number[NET_FIPS_MAX];
 };
@@ -45,13 +45,14 @@ static void post_probe_result(struct resources *resources, const struct group_pr
 		ctx->userdata);
 }
 
-/* One answer more. */
-static void merge_probe_reply(struct resources *resources, struct group_probe *q, uint8_t result, const char *text)
+/* Keeps the most significant result. After the last reply, posts it and frees `q`. */
+static void merge_probe_reply(struct resources *resources, struct group_probe *q, uint8_t result,
+			      const char *text)
 {
 	static const int rank[ADDRESS_PROBE_RESULT_COUNT_] = {[ADDRESS_PROBE_CLAIMED] = 1,
-						      [ADDRESS_PROBE_UNCONFIRMED] = 2,
-						      [ADDRESS_PROBE_FOREIGN] = 3,
-						      [ADDRESS_PROBE_REPLIED] = 4};
+							      [ADDRESS_PROBE_UNCONFIRMED] = 2,
+							      [ADDRESS_PROBE_FOREIGN] = 3,
+							      [ADDRESS_PROBE_REPLIED] = 4};
 
 	if (rank[result] > rank[q->result]) {
 		q->result = result;
@@ -68,7 +69,7 @@ static void merge_probe_reply(struct resources *resources, struct group_probe *q
  * address on `lo` or on a link that is down must not keep the others from deciding (rule A5).
  */
 static uint16_t find_probeable_addresses(const struct resource_context *ctx, uint16_t group,
-			       uint16_t ret[RESOURCES_MAX])
+					 uint16_t ret[RESOURCES_MAX])
 {
 	uint16_t n = 0;
 
@@ -87,28 +88,33 @@ void resources_probe_addresses(struct resources *resources, const struct core_ac
 	const struct resource_context *ctx = resources_get_context(resources);
 	struct probe_table *all = resources_get_driver_state(resources, &resource_fip);
 	struct group_probe *q = calloc(1, sizeof *q);
-	uint16_t probeable[RESOURCES_MAX], n = find_probeable_addresses(ctx, action->address_probe.group, probeable);
+	uint16_t probeable[RESOURCES_MAX],
+		n = find_probeable_addresses(ctx, action->address_probe.group, probeable);
 	ha_time now = clock_boottime();
 
 	if (!q) {
-		post_probe_result(resources,
-		       &(struct group_probe){.operation = action->address_probe.operation, .text = "no memory"});
+		post_probe_result(resources, &(struct group_probe){
+						     .operation = action->address_probe.operation,
+						     .text = "no memory"});
 		return;
 	}
 	*q = (struct group_probe){.operation = action->address_probe.operation,
-			       .pending = 1, /* until all were asked */
-			       .result = ADDRESS_PROBE_NO_REPLY};
+				  .pending = 1, /* dropped once all probes have been sent */
+				  .result = ADDRESS_PROBE_NO_REPLY};
 	for (uint16_t i = 0; i < n; i++) {
 		const struct resource_config *resource = &ctx->config->resources[probeable[i]];
 		uint16_t number = resources_index_to_number(resources, probeable[i]);
-		bool chosen = i == (action->address_probe.claim ? 0 : action->address_probe.address_index % n);
+		bool chosen =
+			i ==
+			(action->address_probe.claim ? 0 : action->address_probe.address_index % n);
 		const struct net_query probe = {.claim = action->address_probe.claim,
-						      .wait_us = action->address_probe.wait_us,
-						      .listen = action->address_probe.listen ||
-								!(chosen || action->address_probe.all),
-						      .unicast = action->address_probe.unicast,
-						      .peer = action->address_probe.peer,
-						      .peer_index = action->address_probe.address_index / n};
+						.wait_us = action->address_probe.wait_us,
+						.listen = action->address_probe.listen ||
+							  !(chosen || action->address_probe.all),
+						.unicast = action->address_probe.unicast,
+						.peer = action->address_probe.peer,
+						.peer_index =
+							action->address_probe.address_index / n};
 		int r;
 
 		/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): the initial count keeps q alive */
@@ -121,10 +127,10 @@ void resources_probe_addresses(struct resources *resources, const struct core_ac
 	}
 	/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): only this drops the initial count */
 	merge_probe_reply(resources, q, n ? ADDRESS_PROBE_NO_REPLY : ADDRESS_PROBE_UNCONFIRMED,
-	     n ? "" : "no address can be probed");
+			  n ? "" : "no address can be probed");
 }
 
-/* NET_EVENT_ASKED */
+/* Handles NET_EVENT_QUERY_DONE. */
 static void on_probe_reply(struct resources *resources, const struct net_event *event)
 {
 	struct probe_table *all = resources_get_driver_state(resources, &resource_fip);
@@ -135,7 +141,7 @@ static void on_probe_reply(struct resources *resources, const struct net_event *
 		merge_probe_reply(resources, q, event->query_result, event->text);
 }
 
-/* As resource_type.begin and .end. */
+/* The init() and apply_destroy_event() operations of the type. */
 static int probe_table_new(struct resources *resources, void **ret_state)
 {
 	(void)resources;
@@ -155,7 +161,7 @@ static void probe_table_free(void *state)
 
 #define UPLINKS_MAX 8
 
-/* ---- the address in the file ---- */
+/* ---- parsing the address ---- */
 
 static bool is_loopback(int family, const union config_address *address)
 {
@@ -164,7 +170,7 @@ static bool is_loopback(int family, const union config_address *address)
 	return IN6_IS_ADDR_LOOPBACK(&address->v6);
 }
 
-/* IPv4 addresses of a subnet that no host can have. */
+/* Whether the host part is all zeros or all ones, which no host may use. */
 static bool is_network_or_broadcast(const struct in_addr *address, uint64_t prefix)
 {
 	uint32_t host_mask = prefix < 31 ? UINT32_MAX >> prefix : 0;
@@ -173,8 +179,9 @@ static bool is_network_or_broadcast(const struct in_addr *address, uint64_t pref
 	return host_mask && (host == 0 || host == host_mask);
 }
 
-/* The prefix behind the '/' of an address, 0 if there is none. */
-static int parse_prefix(const char *text, int family, uint64_t *ret_prefix, struct config_errmsg *err)
+/* Parses the prefix length. `text` points at the '/'; if it is NULL, the prefix is 0. */
+static int parse_prefix(const char *text, int family, uint64_t *ret_prefix,
+			struct config_errmsg *err)
 {
 	uint64_t max = family == AF_INET ? 32 : 128;
 
@@ -182,12 +189,13 @@ static int parse_prefix(const char *text, int family, uint64_t *ret_prefix, stru
 	if (!text)
 		return 0;
 	if (parse_u64(text + 1, 1, max, ret_prefix) < 0)
-		return config_set_errmsg(err, "the prefix after / must be a number from 1 to %" PRIu64,
-				      max);
+		return config_set_errmsg(
+			err, "the prefix after / must be a number from 1 to %" PRIu64, max);
 	return 0;
 }
 
-static int parse_address(const struct config_slot *slot, const char *text, struct config_errmsg *err)
+static int parse_address(const struct config_slot *slot, const char *text,
+			 struct config_errmsg *err)
 {
 	struct net_fip_config *fip = slot->field;
 	char host[INET6_ADDRSTRLEN + 1];
@@ -202,18 +210,18 @@ static int parse_address(const struct config_slot *slot, const char *text, struc
 	family = config_address_parse(host, &address, &problem);
 	if (family < 0)
 		return config_set_errmsg(err,
-				      "must be an IPv4 or IPv6 address with or without prefix, "
-				      "such as \"10.0.0.100/24\"");
+					 "must be an IPv4 or IPv6 address with or without prefix, "
+					 "such as \"10.0.0.100/24\"");
 	if (problem)
 		return config_set_errmsg(err, "%s", problem);
 	if (is_loopback(family, &address))
-		return config_set_errmsg(err,
-				      "a loopback address cannot be reached from other machines");
+		return config_set_errmsg(
+			err, "a loopback address cannot be reached from other machines");
 	if (parse_prefix(slash, family, &prefix, err) < 0)
 		return -EINVAL;
 	if (family == AF_INET && prefix && is_network_or_broadcast(&address.v4, prefix))
 		return config_set_errmsg(err,
-				      "this is the network or broadcast address of the subnet");
+					 "this is the network or broadcast address of the subnet");
 	fip->family = family;
 	fip->prefix = (uint8_t)prefix;
 	if (family == AF_INET)
@@ -239,7 +247,7 @@ static const struct config_type address = {.expect = "an address in quotes",
 					   .parse = parse_address,
 					   .print = print_address};
 
-/* ---- what goes with it ---- */
+/* ---- routes and rules ---- */
 
 static const struct config_type rules;
 
@@ -281,7 +289,7 @@ static void free_routes(void *field)
 	*(struct net_route **)field = NULL;
 }
 
-/* Not checked while they are parsed: the address may stand behind the routes in the file. */
+/* This cannot be checked during parsing, because the address may follow the routes in the file. */
 static void check_routes(const struct config_slot *slot, struct config_report *report)
 {
 	const struct net_fip_config *fip = ((const struct resource_config *)slot->object)->fip;
@@ -386,7 +394,7 @@ static void check_fip_config(const struct config *config, uint16_t i, struct con
 			format_duration(must, min_us), fip->check_ms);
 }
 
-/* ---- work ---- */
+/* ---- operations ---- */
 
 static int start_fip(const struct resource_command *cmd)
 {
@@ -394,14 +402,19 @@ static int start_fip(const struct resource_command *cmd)
 	struct net_fip_config fip = *(const struct net_fip_config *)cmd->priv;
 	int r;
 
-	/* The address expires by itself, for where the kernel does not cut it off. Whole seconds,
-	 * and never shorter than the lease that it is held by. */
+	/*
+	 * The address expires by itself, in case the BPF lease filter is not available. The
+	 * lifetime is in whole seconds, and never shorter than the lease.
+	 */
 	fip.lifetime_s = (uint32_t)(ctx->config->timing.lease_us / USEC_PER_SEC) + 2;
 	r = net_fip_start(ctx->net, cmd->number, &fip, cmd->exclusive, clock_boottime());
 	return r < 0 ? r : 0;
 }
 
-/* Rule K12: protected until it is surely gone. What a former agent left is unknown to net/. */
+/*
+ * The lease filter protects the address until it is certainly gone (K12). An orphan of a previous
+ * daemon is unknown to the network module, and is removed separately.
+ */
 static int stop_fip(const struct resource_command *cmd)
 {
 	const struct resource_context *ctx = resources_get_context(cmd->resources);
@@ -409,7 +422,7 @@ static int stop_fip(const struct resource_command *cmd)
 
 	if (r >= 0 && cmd->orphan)
 		r = net_remove_orphans(ctx->net, cmd->priv, 1);
-	if (r >= 0) /* one that others have put here answers as well (rule G24) */
+	if (r >= 0) /* a local duplicate added by others would reply too (G24) */
 		r = net_remove_local_dup(ctx->net, cmd->priv, clock_boottime());
 	if (r < 0)
 		return r;
@@ -417,8 +430,10 @@ static int stop_fip(const struct resource_command *cmd)
 	return RESOURCE_DONE;
 }
 
-/* The start fails if the resources that the address depends on have not brought its interface. An
- * address that depends on none waits for the interface (G16). */
+/*
+ * Fails the start if the resources that the address depends on have not created its interface. An
+ * address without dependencies waits for the interface instead (G16).
+ */
 static bool fail_if_interface_missing(const struct resource_command *cmd)
 {
 	const struct resource_context *ctx = resources_get_context(cmd->resources);
@@ -440,7 +455,7 @@ static int start_stop_fip(const struct resource_command *cmd)
 static int abort_fip_start(const struct resource_command *cmd)
 {
 	if (!cmd->pending)
-		return 0; /* its answer is in the queue */
+		return 0; /* its result is already queued */
 	if (stop_fip(cmd) < 0)
 		log_debug("an address stays until the stop that follows a failed start");
 	return RESOURCE_DONE;
@@ -448,15 +463,17 @@ static int abort_fip_start(const struct resource_command *cmd)
 
 static void reload_fip(const struct resource_command *cmd)
 {
-	int r = net_fip_reconfigure(resources_get_context(cmd->resources)->net, cmd->number, cmd->priv,
-			       clock_boottime());
+	int r = net_fip_reconfigure(resources_get_context(cmd->resources)->net, cmd->number,
+				    cmd->priv, clock_boottime());
 
 	if (r < 0)
 		log_warning("cannot change the routes of resource %s: %s. It keeps the old ones",
 			    cmd->config->name, strerror(-r));
 }
 
-/* Looks after an address again that the kernel has kept. -EALREADY: that has never stopped. */
+/*
+ * Resumes managing an address that the kernel has kept. -EALREADY means that it is managed already.
+ */
 static int adopt_existing_fip(const struct resource_command *cmd)
 {
 	int r = start_fip(cmd);
@@ -480,7 +497,7 @@ static void handle_net_event(struct resources *resources, const struct net_event
 	case NET_EVENT_STARTED:
 	case NET_EVENT_FAILED:
 		resources_report_outcome(resources, event->fip, event->type == NET_EVENT_STARTED,
-				event->text);
+					 event->text);
 		break;
 	case NET_EVENT_ANNOUNCED:
 		resources_log_event(resources, event->fip, EVENT_FIP_ANNOUNCED, event->text);
@@ -490,7 +507,7 @@ static void handle_net_event(struct resources *resources, const struct net_event
 		break;
 	case NET_EVENT_CONFLICT:
 		resources_log_event(resources, event->fip, EVENT_FIP_CONFLICT, event->text);
-		ctx->network_changed(false, ctx->userdata); /* the status is to say it soon */
+		ctx->network_changed(false, ctx->userdata); /* so that the status shows it soon */
 		break;
 	case NET_EVENT_ROUTE_RESTORED:
 		resources_log_event(resources, event->fip, EVENT_ROUTE_RESTORED, event->text);

@@ -131,7 +131,7 @@ static bool text_mentions_item(const char *text, const struct footprint_item *it
 	return false;
 }
 
-/* ---- what the kernel shows ---- */
+/* ---- reading the kernel's state ---- */
 
 bool footprint_parse_mount(char *line, struct footprint_item *ret)
 {
@@ -161,7 +161,10 @@ bool footprint_parse_mount(char *line, struct footprint_item *ret)
 	return true;
 }
 
-/* The reaper follows a script into such a session, but nothing follows a unit there. */
+/*
+ * Lists the sessions opened by su, runuser or sudo. The reaper tracks a script that enters one, but
+ * nothing tracks a unit that does.
+ */
 static int read_login_sessions(struct items *ret)
 {
 	struct env_builder cgroups = env_builder_init(NULL);
@@ -234,7 +237,8 @@ static uint64_t get_mount_device(const struct footprint_item *mount)
 {
 	char path[PATH_MAX];
 
-	return major(mount->id) ? mount->id : stat_block_device(unescape_octal(mount->source, path));
+	return major(mount->id) ? mount->id
+				: stat_block_device(unescape_octal(mount->source, path));
 }
 
 static uint64_t read_diskseq(uint64_t device)
@@ -289,7 +293,7 @@ bool footprint_parse_record(char *line, struct footprint_item *ret)
 }
 
 static const char *format_record_path(const struct query *query, const char *resource,
-			       char ret[static PATH_MAX])
+				      char ret[static PATH_MAX])
 {
 	(void)snprintf(ret, PATH_MAX, "%s/" RECORD_PREFIX "%s", query->run_directory, resource);
 	return ret;
@@ -302,7 +306,8 @@ static int load_record(const struct query *query, const char *resource, struct i
 	char path[PATH_MAX], *rest, *line;
 	struct footprint_item item;
 	size_t size;
-	int r = file_load(format_record_path(query, resource, path), TEXT_MAX, &ret->text, &size, NULL);
+	int r = file_load(format_record_path(query, resource, path), TEXT_MAX, &ret->text, &size,
+			  NULL);
 
 	ret->group = "";
 	if (r < 0)
@@ -323,8 +328,9 @@ static int delete_record(const struct query *query)
 {
 	char path[PATH_MAX];
 
-	return unlink(format_record_path(query, query->resource, path)) < 0 && errno != ENOENT ? -errno
-											: 0;
+	return unlink(format_record_path(query, query->resource, path)) < 0 && errno != ENOENT
+		       ? -errno
+		       : 0;
 }
 
 /* Atomic, but not synchronous: a reboot removes what the record describes. */
@@ -346,7 +352,8 @@ static int save_record(const struct query *query, const struct items *record)
 		(void)fprintf(file, "%d %d %d %" PRIu64 " %" PRIu64 " %" PRIu64 " %s %s\n",
 			      (int)item->kind, item->baseline, item->named, item->id, item->block,
 			      item->sequence, item->name, item->source);
-	if (fclose(file) != 0 || rename(temporary, format_record_path(query, query->resource, path)) < 0)
+	if (fclose(file) != 0 ||
+	    rename(temporary, format_record_path(query, query->resource, path)) < 0)
 		return -errno;
 	return 0;
 }
@@ -358,7 +365,7 @@ static bool is_same_item(const struct footprint_item *a, const struct footprint_
 }
 
 static const struct footprint_item *find_same_item(const struct items *items,
-					      const struct footprint_item *like)
+						   const struct footprint_item *like)
 {
 	for_each_item (item, items)
 		if (is_same_item(item, like))
@@ -366,7 +373,7 @@ static const struct footprint_item *find_same_item(const struct items *items,
 	return NULL;
 }
 
-/* ---- what a start has added (rule G34) ---- */
+/* ---- items added by a start (G34) ---- */
 
 /* The system mounts these by itself, at boot or on access, and they may stay. */
 static bool is_system_mount(const struct items *record, const struct footprint_item *mount)
@@ -422,7 +429,7 @@ static bool is_in_script(const struct query *query, const struct footprint_item 
  * the node's own, or that of a bridge for containers.
  */
 static bool attribute_new_item(const struct query *query, const struct items *record,
-		  struct footprint_item *item)
+			       struct footprint_item *item)
 {
 	/* The sessions of a script or an agent are recorded in case its reaper is killed. */
 	if (item->kind == FOOTPRINT_SESSION)
@@ -441,12 +448,13 @@ static bool attribute_new_item(const struct query *query, const struct items *re
 }
 
 /*
- * The footprint: what was recorded, and what is new since a pending baseline. A baseline stays
- * pending if the start fails or holdfastd dies. It expires, because changes long after the start
- * are more likely to be an administrator's. The strings of *ret belong to the arguments.
+ * Computes the footprint: the recorded items, plus those that are new since a pending baseline. A
+ * baseline stays pending if the start fails or holdfastd dies. It expires, because changes long
+ * after the start are more likely to be an administrator's. The strings of *ret belong to the
+ * arguments.
  */
 static int compute_footprint(const struct query *query, const struct items *record,
-		    const struct items *kernel, struct items *ret)
+			     const struct items *kernel, struct items *ret)
 {
 	uint64_t window_us = 0;
 	int r = 0;
@@ -461,13 +469,14 @@ static int compute_footprint(const struct query *query, const struct items *reco
 	for_each_item (item, kernel) {
 		struct footprint_item copy = *item;
 
-		if (r >= 0 && !find_same_item(record, item) && attribute_new_item(query, record, &copy))
+		if (r >= 0 && !find_same_item(record, item) &&
+		    attribute_new_item(query, record, &copy))
 			r = items_add(ret, &copy);
 	}
 	return r;
 }
 
-/* ---- what remains ---- */
+/* ---- items that remain after a stop ---- */
 
 static bool is_declared_by_other(const struct query *query, const struct footprint_item *item)
 {
@@ -491,8 +500,10 @@ static bool has_better_claim(const struct query *query, const char *resource,
 	       (same->named || !item->named || strcmp(record.group, query->group) == 0);
 }
 
-/* Resources that start at the same time see each other's items. Such an item is checked when the
- * last of them stops, unless it can be told by its name whose it is. */
+/*
+ * Resources that start at the same time see each other's items. Such an item is checked when the
+ * last of them stops, unless its name identifies the owner.
+ */
 static bool belongs_to_other_resource(const struct query *query, const struct footprint_item *item)
 {
 	_cleanup_close_ int marker_fd = run_marker_open_dir(query->run_directory);
@@ -504,7 +515,8 @@ static bool belongs_to_other_resource(const struct query *query, const struct fo
 		const char *resource = entry->d_name + strlen(RECORD_PREFIX);
 
 		found = strncmp(entry->d_name, RECORD_PREFIX, strlen(RECORD_PREFIX)) == 0 &&
-			strcmp(resource, query->resource) != 0 && run_marker_exists(marker_fd, resource) &&
+			strcmp(resource, query->resource) != 0 &&
+			run_marker_exists(marker_fd, resource) &&
 			has_better_claim(query, resource, item);
 	}
 	if (directory)
@@ -524,7 +536,8 @@ static void describe_item(const struct footprint_item *item, char ret[static PRO
 		(void)snprintf(ret, PROC_TEXT_SIZE, "the node has the address %.45s", item->name);
 	} else {
 		(void)snprintf(ret, PROC_TEXT_SIZE, "%.32s is mounted on %.47s",
-			       unescape_octal(item->source, source), unescape_octal(item->name, point));
+			       unescape_octal(item->source, source),
+			       unescape_octal(item->name, point));
 	}
 }
 
@@ -551,7 +564,8 @@ static bool recorded_item_remains(const struct query *query, const struct items 
 		}
 		shared = true;
 	}
-	if (shared || !same_device || !is_device_busy(item) || belongs_to_other_resource(query, item))
+	if (shared || !same_device || !is_device_busy(item) ||
+	    belongs_to_other_resource(query, item))
 		return false;
 	(void)snprintf(ret, PROC_TEXT_SIZE, "%.32s is in use (lazy unmount, or another namespace)",
 		       unescape_octal(item->source, source));
@@ -627,7 +641,7 @@ static const struct footprint_item *find_declared_address(const struct query *qu
 	return NULL;
 }
 
-/* Rule G33. */
+/* Whether a mount, address or cgroup that the resource declares exists (G33). */
 static bool declared_item_exists(const struct query *query, const struct items *kernel,
 				 char ret[static PROC_TEXT_SIZE])
 {
@@ -687,7 +701,7 @@ static int update_footprint_record(const struct query *query, bool before)
 }
 
 static int find_remaining_item(const struct query *query, const struct items *footprint,
-		 char ret[static PROC_TEXT_SIZE])
+			       char ret[static PROC_TEXT_SIZE])
 {
 	_cleanup_(items_free) struct items kernel = {0};
 	int r = read_kernel_items(&kernel);
@@ -710,14 +724,17 @@ static int verify_resource_stopped(const struct query *query)
 	int r = load_record(query, query->resource, &record), tries;
 
 	if (*cgroup && proc_cgroup_is_populated(cgroup, process))
-		proc_cgroup_terminate(cgroup, *get_option(query, "urgent=") ? PROC_TERM_GRACE_US
-									: PROC_REMAINING_GRACE_US);
+		proc_cgroup_terminate(cgroup, *get_option(query, "urgent=")
+						      ? PROC_TERM_GRACE_US
+						      : PROC_REMAINING_GRACE_US);
 	if (r >= 0 && record.pending_since_us)
 		r = read_kernel_items(&kernel);
 	if (r >= 0)
 		r = compute_footprint(query, &record, &kernel, &footprint);
-	/* Before the records of others are read: two resources that stop at the same time must not
-	 * each leave an item to the other. */
+	/*
+	 * Save this before reading the records of other resources: two resources that stop at the
+	 * same time must not each leave an item to the other.
+	 */
 	footprint.stopped = true;
 	if (r >= 0)
 		r = save_record(query, &footprint);

@@ -54,11 +54,11 @@ int run_marker_remove(int fd, const char *resource)
 
 bool run_marker_exists(int fd, const char *resource)
 {
-	/* What cannot be looked up may be there: the safe answer is yes. */
+	/* If the lookup fails, assume that the marker exists, which is safe. */
 	return faccessat(fd, resource, F_OK, AT_SYMLINK_NOFOLLOW) == 0 || errno != ENOENT;
 }
 
-/* The file of an instance is "@NAME": no resource has such a name. */
+/* The file of an instance is "@NAME", which is not a valid resource name. */
 #define INSTANCE_SIZE (1 + 256)
 
 static void format_instance_file_name(const char *resource, char ret[static INSTANCE_SIZE])
@@ -82,7 +82,7 @@ uint8_t run_marker_load_instance(int fd, const char *resource)
 {
 	char name[INSTANCE_SIZE];
 	_cleanup_close_ int file = -1;
-	uint8_t mark = UINT8_MAX; /* what cannot be read may be anything */
+	uint8_t mark = UINT8_MAX; /* if the file is unreadable, any state is possible */
 
 	format_instance_file_name(resource, name);
 	file = openat(fd, name, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);

@@ -3,9 +3,10 @@
 #define HF_RESOURCE_HELD_H
 
 /*
- * Which resources may be running on this machine, for the next agent if this one dies: one file a
- * resource in a directory below /run, which a reboot empties as it ends what ran. It is empty, or
- * has one byte if processes run for the resource: there is no half-written state.
+ * Run markers record which resources may be running on this machine, for the next daemon in case
+ * this one dies. Each marker is a file below /run, so a reboot removes the markers together with
+ * the resources. The file is empty, or has one byte if the resource has processes, so it cannot be
+ * half written.
  */
 
 #include "util/cleanup.h"
@@ -15,18 +16,22 @@
 
 #define RUN_MARKER_DIRECTORY "held" /* in the run directory */
 
-/* Opens (makes) the directory: a descriptor, -errno. */
+/* Opens the marker directory, creating it if necessary. Returns a descriptor or -errno. */
 _must_check_ int run_marker_open_dir(const char *run_directory);
-/* Before a start. -errno: it must not be started. */
+/* Creates the marker before a start. If this returns -errno, the resource must not be started. */
 _must_check_ int run_marker_create(int fd, const char *resource);
-/* Processes run for it: when the last one ends it is lost. -errno. */
+/*
+ * Records that the resource has processes, and fails when the last one exits. Returns 0 or -errno.
+ */
 _must_check_ int run_marker_set_processes(int fd, const char *resource);
 bool run_marker_has_processes(int fd, const char *resource);
-/* After a confirmed stop. */
+/* Removes the marker after a confirmed stop. Returns 0 or -errno. */
 _must_check_ int run_marker_remove(int fd, const char *resource);
 bool run_marker_exists(int fd, const char *resource);
-/* Of a resource that runs on all nodes of its group: instance_mark(). In a file of its own, since
- * it changes while the resource runs. 0: nothing is known of it. */
+/*
+ * Save and load the state of a clone instance, as encoded by clone_encode_state(). It has a
+ * separate file, because it changes while the resource runs. 0 means that no state is recorded.
+ */
 _must_check_ int run_marker_save_instance(int fd, const char *resource, uint8_t mark);
 uint8_t run_marker_load_instance(int fd, const char *resource);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* `holdfast config check`: what only a look at this machine shows. It may wait. */
+/* The checks of `holdfast config check` that depend on this machine. They may block. */
 #include "include/disk.h"
 #include "resource/disk.h"
 #include "resource/disk_waits.h"
@@ -11,20 +11,21 @@
 
 #include <dirent.h>
 
-#define TEST_US	 (10 * USEC_PER_SEC)
-#define CONNECTIONS_CHECK_US	 (5 * USEC_PER_SEC)
-#define FILE_MAX ((size_t)1 << 20)
+#define TEST_US		     (10 * USEC_PER_SEC)
+#define CONNECTIONS_CHECK_US (5 * USEC_PER_SEC)
+#define FILE_MAX	     ((size_t)1 << 20)
 /* Advised start_retries: each takes 0.5 s or more, and `ping-int` of DRBD is 10 s by default. */
 #define RETRIES 20
 
 /* ---- disks ---- */
 
-/* Runs the program, and frees its arguments. False: it has no objection. */
+/* Runs holdfast-disk and frees `argv`. Returns true, with the reason, if it reports a failure. */
 static bool run_disk_test_failed(char **argv, char ret_errmsg[static PROC_TEXT_SIZE])
 {
 	char printed[1024];
 	struct proc_output output = {.data = printed, .size = sizeof printed};
-	struct proc_program program = {.argv = argv, .timeout_us = TEST_US, .dies_with_parent = true};
+	struct proc_program program = {
+		.argv = argv, .timeout_us = TEST_US, .dies_with_parent = true};
 	struct proc_watch watch = {.result.outcome = PROC_NOT_RUN};
 
 	if (argv) {
@@ -46,7 +47,7 @@ static void test_reservation(const struct config *config, const struct resource_
 		config_warning(report, CONFIG_RESOURCE, r, "reservation: %s", errmsg);
 }
 
-/* Here, since the program of the quorum disk is holdfast-disk, too. */
+/* This is here because holdfast-disk also handles the quorum disk. */
 void resource_check_quorum_disk(const struct config *config, bool must_be_there,
 				struct config_report *report)
 {
@@ -54,7 +55,7 @@ void resource_check_quorum_disk(const struct config *config, bool must_be_there,
 	char path[PATH_MAX], errmsg[PROC_TEXT_SIZE];
 	struct env_builder b;
 
-	/* that there is no such device is said by config_check_quorum_device() */
+	/* config_check_quorum_device() reports a missing device. */
 	if (!disk->device || (!must_be_there && access(disk->device, R_OK) < 0) ||
 	    program_find_executable(DISK_PROGRAM, path) < 0)
 		return;
@@ -68,7 +69,10 @@ void resource_check_quorum_disk(const struct config *config, bool must_be_there,
 		config_report_warning(report, disk->line, "quorum_disk: %s", errmsg);
 }
 
-/* A file system is unmounted only when the disk has answered, or the kernel has given it up. */
+/*
+ * A file system can be unmounted only after its I/O has completed or timed out. Warns if that can
+ * take longer than stop_timeout.
+ */
 static void check_disk_io_timeout(const struct resource_config *r, struct config_report *report)
 {
 	static const char kind[] = "device ";
@@ -77,8 +81,9 @@ static void check_disk_io_timeout(const struct resource_config *r, struct config
 	char file[RESOURCE_PREREQ_SIZE], path[PATH_MAX], time[24] = "for ever";
 	struct disk_io_timeout timeout;
 
-	if (!realpath(r->type->get_prerequisite(r, 0, file) ? file + strlen(kind) : priv->device, path))
-		return; /* this machine does not reach it */
+	if (!realpath(r->type->get_prerequisite(r, 0, file) ? file + strlen(kind) : priv->device,
+		      path))
+		return; /* the disk is not attached to this machine */
 	disk_find_io_timeout("/sys", strrchr(path, '/') + 1, &timeout);
 	if (timeout.longest_s <= stop_s)
 		return;
@@ -126,22 +131,26 @@ static bool is_conntrack_sync_broken(char ret_errmsg[static PROC_TEXT_SIZE])
 	return watch.result.outcome == PROC_EXITED && watch.result.code != 0;
 }
 
-/* Checks this node, once; the monitor of the manual page checks all nodes, all the time. */
+/*
+ * Checks only this node, once. The monitor described in the manual page checks all nodes
+ * continuously.
+ */
 static void inspect_connections(const struct config *config, struct config_report *report)
 {
 	char errmsg[PROC_TEXT_SIZE];
 
 	for (uint16_t i = 0; i < config->n_resources; i++)
-		if (config->resources[i].type == &resource_connections && is_conntrack_sync_broken(errmsg))
+		if (config->resources[i].type == &resource_connections &&
+		    is_conntrack_sync_broken(errmsg))
 			config_warning(report, CONFIG_RESOURCE, &config->resources[i],
 				       "a failover from or to this node would cut all connections: "
 				       "%s",
 				       errmsg);
 }
 
-/* ---- a DRBD resource that a program puts in use, and that was set up for Pacemaker ---- */
+/* ---- DRBD resources that were set up for Pacemaker and are started by a command ---- */
 
-/* Whether a line of this file that is no comment calls crm-fence-peer. */
+/* Whether this file mentions crm-fence-peer outside a comment. */
 static bool file_calls_crm_fence_peer(const char *path)
 {
 	_cleanup_free_ char *text = NULL;
@@ -174,7 +183,7 @@ static bool runs_drbdadm(const struct resource_config *r)
 }
 
 void resource_check_drbd_config(const struct config *config, const char *directory,
-			 struct config_report *report)
+				struct config_report *report)
 {
 	struct dirent **files = NULL;
 	char path[512], found[512] = "";

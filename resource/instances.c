@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Resources that run on all nodes of their group (rules G40 to G47). core/instance.c says what
- * comes next; here it is done, one thing at a time for each resource.
+ * Clones: resources that run on all nodes of their group (G40 to G47). core/instance.c decides the
+ * next step of an instance. This file executes it, one step at a time for each resource.
  */
 #include "include/ocf_roles.h"
 #include "resource/held.h"
@@ -12,20 +12,24 @@
 #include <stdio.h>
 #include <string.h>
 
-#define RECONCILE_INTERVAL_US (500 * USEC_PER_MSEC) /* from one tending to the next, at least */
+#define RECONCILE_INTERVAL_US (500 * USEC_PER_MSEC) /* minimum time between reconciliations */
 
 static struct clone_state *get_clone_state(struct resources *r, uint16_t index)
 {
 	return &r->clones[r->runs[index].number];
 }
 
-/* Written before a step begins, and when it has ended: the next agent goes on from there. */
+/*
+ * Called before a step begins and after it ends, so that the next daemon can continue from there.
+ */
 static int save_instance_state(struct resources *r, uint16_t index)
 {
 	struct clone_state *s = get_clone_state(r, index);
 	uint8_t mark = clone_encode_state(&s->instance);
-	int k = mark == s->marker ? 0
-				: run_marker_save_instance(r->marker_dir_fd, resources_config_at(r, index)->name, mark);
+	int k = mark == s->marker
+			? 0
+			: run_marker_save_instance(r->marker_dir_fd,
+						   resources_config_at(r, index)->name, mark);
 
 	if (k >= 0)
 		s->marker = mark;
@@ -43,7 +47,7 @@ static void record_result_text(struct clone_state *s, bool ok, const char *text)
 		memcpy(s->errmsg, s->text, sizeof s->errmsg);
 }
 
-/* ---- what is done ---- */
+/* ---- executing steps ---- */
 
 static bool is_promotable(const struct resource_config *config)
 {
@@ -62,10 +66,12 @@ static void begin_instance_step(struct resources *r, uint16_t index, enum clone_
 	cmd.context.urgent = s->instance.command && s->urgent;
 	cmd.context.standalone = step == CLONE_PROMOTE && s->standalone;
 	cmd.context.force = step == CLONE_PROMOTE && s->force;
-	/* no promotion without its mark: the next agent would not know of it */
+	/*
+	 * Do not promote unless that is recorded, because the next daemon would not know about it.
+	 */
 	if (save_instance_state(r, index) < 0 && step == CLONE_PROMOTE)
 		clones_on_step_done(r, index, RESOURCE_RESULT_FAILED,
-			       "cannot write a note about it to the run directory");
+				    "cannot write a note about it to the run directory");
 	else if (cmd.role_change && !is_promotable(cmd.config))
 		clones_on_step_done(r, index, RESOURCE_RESULT_OK, NULL);
 	else
@@ -75,9 +81,9 @@ static void begin_instance_step(struct resources *r, uint16_t index, enum clone_
 static void report_operation_result(struct resources *r, uint16_t index, bool ok)
 {
 	struct clone_state *s = get_clone_state(r, index);
-	uint8_t result = ok			? RESOURCE_RESULT_OK
+	uint8_t result = ok			 ? RESOURCE_RESULT_OK
 			 : s->instance.cancelled ? RESOURCE_RESULT_TIMEOUT
-						: RESOURCE_RESULT_FAILED;
+						 : RESOURCE_RESULT_FAILED;
 
 	if (ok && !s->instance.promoted)
 		r->orphans[index] = false;
@@ -104,8 +110,9 @@ static void reset_reconcile_result(struct clone_state *s)
 	s->wait_reason[0] = '\0';
 }
 
-/* Rule G48. */
-static void start_reconcile_if_due(struct resources *r, uint16_t index, const struct clone_input *input)
+/* Starts the driver's periodic check and repair of an instance that is up or should be (G48). */
+static void start_reconcile_if_due(struct resources *r, uint16_t index,
+				   const struct clone_input *input)
 {
 	struct clone_state *s = get_clone_state(r, index);
 	const struct clone_instance *i = &s->instance;
@@ -114,8 +121,8 @@ static void start_reconcile_if_due(struct resources *r, uint16_t index, const st
 
 	if (!input->should_run && !i->up)
 		reset_reconcile_result(s);
-	if (!cmd.config->type->reconcile || r->runs[index].operation || i->dirty || !input->lease_valid ||
-	    input->node_leaving || !(input->should_run || i->up) ||
+	if (!cmd.config->type->reconcile || r->runs[index].operation || i->dirty ||
+	    !input->lease_valid || input->node_leaving || !(input->should_run || i->up) ||
 	    !ha_time_reached(s->reconcile_at, clock_boottime()))
 		return;
 	s->reconcile_at = ha_time_add(clock_boottime(), RECONCILE_INTERVAL_US);
@@ -129,7 +136,7 @@ static void start_reconcile_if_due(struct resources *r, uint16_t index, const st
 	(void)snprintf(s->wait_reason, sizeof s->wait_reason, "cannot run " OCF_ROLES_PROGRAM);
 }
 
-/* Kills a tending that is under way: nothing is to wait for it. */
+/* Kills a reconciliation in progress, so that nothing has to wait for it. */
 static void abort_reconcile(struct resources *r, uint16_t index)
 {
 	if ((r->runs[index].operation & OPERATION_RECONCILE) == OPERATION_RECONCILE)
@@ -142,10 +149,11 @@ static void advance_instance(struct resources *r, uint16_t index)
 	struct clone_input input;
 	enum clone_step step;
 
-	/* a look: its answer comes first */
+	/* If a probe is in progress, wait for its result first. */
 	while (!(r->runs[index].operation & OPERATION_PROBE)) {
 		r->ctx.instance(index, &input, r->ctx.userdata);
-		input.dependency_down |= resources_config_at(r, index)->type->reconcile && !s->may_start;
+		input.dependency_down |=
+			resources_config_at(r, index)->type->reconcile && !s->may_start;
 		step = clone_next_step(&s->instance, &input, clock_boottime());
 		if (step == CLONE_SUCCEEDED || step == CLONE_FAILED)
 			report_operation_result(r, index, step == CLONE_SUCCEEDED);
@@ -161,15 +169,15 @@ static void advance_instance(struct resources *r, uint16_t index)
 	report_instance_state(r, index);
 }
 
-/* ---- what has happened ---- */
+/* ---- results ---- */
 
-/* What the core has ordered has events of its own. */
+/* Promotions and demotions are requested by the core, which logs its own events for them. */
 static void log_instance_step(struct resources *r, uint16_t index, enum clone_step step, bool ok)
 {
 	const struct clone_state *s = get_clone_state(r, index);
-	enum event_id id = !ok			    ? EVENT_INSTANCE_FAILED
+	enum event_id id = !ok			 ? EVENT_INSTANCE_FAILED
 			   : step == CLONE_START ? EVENT_INSTANCE_STARTED
-						    : EVENT_INSTANCE_STOPPED;
+						 : EVENT_INSTANCE_STOPPED;
 
 	if (step == CLONE_START || step == CLONE_STOP)
 		r->ctx.log_event(id, index, s->text, r->ctx.userdata);
@@ -199,7 +207,8 @@ void clones_on_probe_done(struct resources *r, uint16_t index)
 void clones_on_instance_failed(struct resources *r, uint16_t index, const char *text)
 {
 	struct clone_state *s = get_clone_state(r, index);
-	bool was_up = s->instance.up, promoted = clone_on_instance_exit(&s->instance, clock_boottime());
+	bool was_up = s->instance.up,
+	     promoted = clone_on_instance_exit(&s->instance, clock_boottime());
 
 	record_result_text(s, false, text);
 	(void)save_instance_state(r, index);
@@ -210,14 +219,19 @@ void clones_on_instance_failed(struct resources *r, uint16_t index, const char *
 	advance_instance(r, index);
 }
 
-/* A second time-out in a row is a failure. A tending that was ended for an order says nothing. */
+/*
+ * A second consecutive timeout is a failure. A reconciliation that was aborted for an operation has
+ * no result.
+ */
 void clones_on_reconcile_done(struct resources *r, uint16_t index, const struct proc_result *end,
-		      const char *text)
+			      const char *text)
 {
 	struct clone_state *s = get_clone_state(r, index);
 	int code = end->outcome == PROC_EXITED && !end->aborted ? end->code : RECONCILE_UNKNOWN;
-	bool timed_out = end->aborted && end->elapsed_us >= resources_config_at(r, index)->start_timeout_us;
-	bool known = code == RECONCILE_READY || code == RECONCILE_NO_PROMOTION || code == RECONCILE_NO_START;
+	bool timed_out =
+		end->aborted && end->elapsed_us >= resources_config_at(r, index)->start_timeout_us;
+	bool known = code == RECONCILE_READY || code == RECONCILE_NO_PROMOTION ||
+		     code == RECONCILE_NO_START;
 	bool failed = (timed_out && s->timed_out) || (!known && code != RECONCILE_UNKNOWN);
 
 	r->runs[index].operation = 0;
@@ -228,7 +242,8 @@ void clones_on_reconcile_done(struct resources *r, uint16_t index, const struct 
 		(void)snprintf(s->wait_reason, sizeof s->wait_reason, "%s",
 			       timed_out ? "its agent does not answer" : text);
 	}
-	if (code == RECONCILE_NO_START && s->instance.promoted) /* no obstacle is told of that */
+	/* not otherwise reported as an unmet prerequisite */
+	if (code == RECONCILE_NO_START && s->instance.promoted)
 		r->ctx.log_event(EVENT_RESOURCE_CHECK, index, s->wait_reason, r->ctx.userdata);
 	if (failed)
 		clones_on_instance_failed(r, index, s->wait_reason);
@@ -254,8 +269,8 @@ void clones_execute_action(struct resources *r, const struct core_action *action
 		s->force = action->resource.force;
 		s->text[0] = '\0';
 		clone_set_command(&s->instance, action->type == CORE_ACTION_RESOURCE_START
-						     ? CLONE_PROMOTE
-						     : CLONE_DEMOTE);
+							? CLONE_PROMOTE
+							: CLONE_DEMOTE);
 	}
 	advance_instance(r, index);
 }
@@ -267,7 +282,7 @@ void resources_advance_clones(struct resources *r)
 			advance_instance(r, i);
 }
 
-/* ---- what others ask ---- */
+/* ---- queries ---- */
 
 bool resources_have_active_clones(const struct resources *r)
 {
@@ -305,7 +320,8 @@ void clones_restore_state(struct resources *r)
 
 		if (!resources_config_at(r, i)->everywhere)
 			continue;
-		s->marker = run_marker_load_instance(r->marker_dir_fd, resources_config_at(r, i)->name);
+		s->marker =
+			run_marker_load_instance(r->marker_dir_fd, resources_config_at(r, i)->name);
 		clone_restore_state(&s->instance, s->marker);
 	}
 }

@@ -1,16 +1,19 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What a unit under lease could write to, and other machines too (docs/kernel.md, rule K18). */
+/* Finds shared file systems that an isolated unit could still write to (docs/kernel.md, K18). */
 #include "resource/mounts.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-/* Types that machines share. All others are of one machine, or are held by their own resource. */
+/*
+ * File system types that machines share. All others are local, or are protected by their own
+ * resource.
+ */
 static const char *const shared[] = {"nfs",  "nfs4",	 "cifs",   "smb3",     "smbfs", "ceph",
 				     "gfs2", "ocfs2",	 "9p",	   "virtiofs", "afs",	"glusterfs",
 				     "gpfs", "orangefs", "beegfs", "lustre",   "coda",	"pvfs2"};
-/* FUSE file systems that are known to show nothing that other machines have. */
+/* FUSE file systems that are known to be local. */
 static const char *const local[] = {"fuse.lxcfs", "fuse.portal", "fuse.gvfsd-fuse", "fuse.snapfuse",
 				    "fuse.squashfuse"};
 
@@ -22,7 +25,10 @@ static bool is_type_in_list(const char *type, const char *const *types, size_t n
 	return false;
 }
 
-/* "rw" or "rw,noatime"; a file system may be read-only in one place alone. */
+/*
+ * The options are those of the mount, such as "rw,noatime": a file system may be read-only at only
+ * one mount point.
+ */
 static bool has_rw_option(const char *options)
 {
 	return strcmp(options, "rw") == 0 || strncmp(options, "rw,", 3) == 0;
@@ -38,7 +44,7 @@ bool mounts_line_is_shared(char *line, const char **ret_where, const char **ret_
 	*parts = '\0';
 	type = strtok_r(parts + 3, " ", &rest);
 	field = strtok_r(line, " ", &rest);
-	for (int i = 0; field && i < 4; i++) /* its number, its parent's, the device, its root */
+	for (int i = 0; field && i < 4; i++) /* skip ID, parent ID, device and root */
 		field = strtok_r(NULL, " ", &rest);
 	*ret_where = field;
 	field = field ? strtok_r(NULL, " ", &rest) : NULL;
@@ -60,7 +66,7 @@ bool mounts_find_writable_shared(pid_t process, char ret[static EVENT_TEXT_SIZE]
 
 	(void)snprintf(path, sizeof path, "/proc/%d/mountinfo", (int)process);
 	lines = fopen(path, "re");
-	if (!lines) { /* in any doubt it could */
+	if (!lines) { /* if in doubt, assume that it can */
 		(void)snprintf(ret, EVENT_TEXT_SIZE, "cannot read its mounts");
 		return true;
 	}

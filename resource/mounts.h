@@ -8,10 +8,15 @@
 #include <stdbool.h>
 #include <sys/types.h>
 
-/* Whether this process can write to a file system that other machines may have too; `ret` says to
- * which. */
+/*
+ * Whether the process can write to a file system that other machines may also have mounted. If so,
+ * `ret` describes it.
+ */
 bool mounts_find_writable_shared(pid_t process, char ret[static EVENT_TEXT_SIZE]);
-/* The same of a line of /proc/PID/mountinfo, which is cut up; *ret_where may become NULL. */
+/*
+ * The same test for one line of /proc/PID/mountinfo, which is modified in place. *ret_where may be
+ * set to NULL.
+ */
 bool mounts_line_is_shared(char *line, const char **ret_where, const char **ret_type);
 
 #endif

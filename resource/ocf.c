@@ -21,7 +21,8 @@ static bool is_valid_agent_name(const char *s, size_t n)
 }
 
 /* Splits "ocf:provider:name". */
-static int split_agent_name(const char *agent, const char **ret_provider, int *ret_n, const char **ret_name)
+static int split_agent_name(const char *agent, const char **ret_provider, int *ret_n,
+			    const char **ret_name)
 {
 	const char *colon;
 
@@ -52,13 +53,15 @@ int ocf_agent_path(const char *agent, char ret[static OCF_PATH_SIZE])
 	return 0;
 }
 
-static int parse_agent_name(const struct config_slot *slot, const char *text, struct config_errmsg *err)
+static int parse_agent_name(const struct config_slot *slot, const char *text,
+			    struct config_errmsg *err)
 {
 	char path[OCF_PATH_SIZE];
 
 	if (ocf_agent_path(text, path) < 0)
-		return config_set_errmsg(err, "must be provider and name of a resource agent, such as "
-					   "\"heartbeat:IPaddr2\" or \"ocf:heartbeat:Dummy\"");
+		return config_set_errmsg(err,
+					 "must be provider and name of a resource agent, such as "
+					 "\"heartbeat:IPaddr2\" or \"ocf:heartbeat:Dummy\"");
 	return config_set_text(slot, strncmp(text, "ocf:", 4) == 0 ? text + 4 : text);
 }
 
@@ -98,7 +101,7 @@ static const struct config_key keys[] = {
 /* clang-format on */
 
 static bool get_required_agent(const struct resource_config *r, unsigned int i,
-		 char ret[static RESOURCE_PREREQ_SIZE])
+			       char ret[static RESOURCE_PREREQ_SIZE])
 {
 	char path[OCF_PATH_SIZE] = "";
 
@@ -118,7 +121,7 @@ char **ocf_env_new(const struct resource_config *resource, uint64_t timeout_us,
 	const char *provider = "", *name = "";
 	int n = 0;
 
-	/* the configuration was checked: what cannot be split was refused there */
+	/* Not expected: malformed names are rejected when the configuration is read. */
 	if (split_agent_name(priv->agent, &provider, &n, &name) < 0)
 		b.failed = true;
 	env_add(&b, "OCF_ROOT=%s", OCF_ROOT);
@@ -130,7 +133,7 @@ char **ocf_env_new(const struct resource_config *resource, uint64_t timeout_us,
 	env_add(&b, "OCF_CHECK_LEVEL=%u", check ? check->depth : 0);
 	if (check)
 		env_add(&b, "OCF_RESKEY_CRM_meta_interval=%llu", check->interval_s * 1000ULL);
-	/* many agents derive their own limits from it */
+	/* Many agents derive their own timeouts from this. */
 	env_add(&b, "OCF_RESKEY_CRM_meta_timeout=%llu",
 		(unsigned long long)(timeout_us / USEC_PER_MSEC));
 	for (size_t i = 0; priv->parameters && priv->parameters[i]; i++)
@@ -148,7 +151,7 @@ char **ocf_secrets_new(const struct resource_config *resource)
 	return env_builder_finish(&b);
 }
 
-/* ---- work ---- */
+/* ---- operations ---- */
 
 void ocf_action_free(struct ocf_action *action)
 {
@@ -156,8 +159,8 @@ void ocf_action_free(struct ocf_action *action)
 	action->secrets = exec_env_free(action->secrets);
 }
 
-int ocf_action_init(struct ocf_action *action, const struct resource_config *r, const char *action_name,
-		    char **env)
+int ocf_action_init(struct ocf_action *action, const struct resource_config *r,
+		    const char *action_name, char **env)
 {
 	*action = (struct ocf_action){.env = env, .secrets = ocf_secrets_new(r)};
 	(void)snprintf(action->name, sizeof action->name, "%s", action_name);
@@ -182,7 +185,7 @@ static int run_agent_action(const struct resource_command *cmd, const char *acti
 	return k < 0 ? k : resources_run_program(cmd, &action.program);
 }
 
-/* ---- on all nodes: holdfast-ocf runs the agent (docs/roles.md) ---- */
+/* ---- clones: holdfast-ocf runs the agent (docs/roles.md) ---- */
 
 static bool is_promotable(const struct resource_config *resource)
 {
@@ -223,7 +226,8 @@ static int run_clone_step(const struct resource_command *cmd, const char *step)
 	char *argv[] = {path, "--step", action.name, action.path, NULL};
 	int k = ocf_action_init(
 		&action, r, step,
-		ocf_env_new(r, limit_us, NULL, add_cluster_variables(cmd, exec_env_new(&cmd->context))));
+		ocf_env_new(r, limit_us, NULL,
+			    add_cluster_variables(cmd, exec_env_new(&cmd->context))));
 
 	if (k >= 0)
 		k = program_find_executable(OCF_ROLES_PROGRAM, path);
@@ -237,7 +241,7 @@ static int reconcile_clone(const struct resource_command *cmd, bool up)
 	return run_clone_step(cmd, up ? "tend" : "tend-stopped");
 }
 
-/* ---- both ---- */
+/* ---- clones and ordinary resources ---- */
 
 static int start_stop_agent(const struct resource_command *cmd)
 {
@@ -269,7 +273,7 @@ const char *ocf_exit_to_string(int code)
 	return code >= 0 && code <= OCF_NOT_RUNNING ? texts[code] : NULL;
 }
 
-/* An exit code that the standard names is told with its name. */
+/* Adds the meaning to an exit code that the standard defines. */
 const char *ocf_describe_exit(const struct proc_result *end, char buf[static EVENT_TEXT_SIZE])
 {
 	const char *meaning = end->outcome == PROC_EXITED ? ocf_exit_to_string(end->code) : NULL;
@@ -280,8 +284,10 @@ const char *ocf_describe_exit(const struct proc_result *end, char buf[static EVE
 	return buf;
 }
 
-/* Only an answer of the agent counts. Some answer with other codes for what is promoted or not
- * quite well, and one that does not know the question knows nothing. */
+/*
+ * Only a regular exit of the agent is conclusive. The codes for promoted and degraded also mean
+ * running. An agent that does not implement the action gives no information.
+ */
 static enum resource_probe_result evaluate_monitor_exit(const struct proc_result *end)
 {
 	if (end->outcome != PROC_EXITED || end->aborted || end->code == OCF_ERR_UNIMPLEMENTED)
@@ -306,7 +312,7 @@ const char *ocf_get_parameter(const struct resource_config *resource, const char
 /* Rule G33. The provider is ignored, because sites keep modified copies of these agents. Many other
  * agents have a parameter `ip` for an address that they only use, so there the name decides. */
 static void add_footprint_options(const struct resource_config *resource, const void *,
-		      struct env_builder *options)
+				  struct env_builder *options)
 {
 	const struct ocf_priv *priv = resource->priv;
 	const char *agent = strrchr(priv->agent, ':') + 1;

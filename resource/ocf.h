@@ -3,9 +3,9 @@
 #define HF_RESOURCE_OCF_H
 
 /*
- * Resources of type ocf: programs that speak the Open Cluster Framework's resource agent interface
- * (OCF Resource Agent API 1.1): one action as argument, parameters as OCF_RESKEY_name in the
- * environment, the outcome as exit code. They are run as any other program (include/proc.h).
+ * Resources of type ocf: programs that implement the OCF Resource Agent API 1.1. An agent takes one
+ * action as its argument and parameters as OCF_RESKEY_name variables, and reports the outcome in
+ * its exit code. It is run like any other program (include/proc.h).
  */
 
 #include "include/config.h"
@@ -13,7 +13,7 @@
 #include "include/resource.h"
 
 #define OCF_ROOT      "/usr/lib/ocf"
-#define OCF_AGENT_DIR    OCF_ROOT "/resource.d"
+#define OCF_AGENT_DIR OCF_ROOT "/resource.d"
 #define OCF_PATH_SIZE 256
 
 enum ocf_exit {
@@ -31,25 +31,31 @@ enum ocf_exit {
 };
 
 /*
- * The file of "provider:name" ("ocf:" may stand before it). -EINVAL: not such a name, or too long.
+ * Builds the path of the agent "provider:name", which may have the prefix "ocf:". Returns -EINVAL
+ * if the name is malformed or too long.
  */
 _must_check_ int ocf_agent_path(const char *agent, char ret[static OCF_PATH_SIZE]);
 
 struct ocf_priv {
 	char *agent;	   /* "heartbeat:IPaddr2" */
 	char **parameters; /* "name=value" */
-	char **secrets;	   /* "name=file": what stands in its first line */
-	/* of one that runs on all nodes */
+	char **secrets;	   /* "name=file": the value is the first line of the file */
+	/* For clones only. */
 	bool promotable;
 	uint64_t monitor_interval_us;
 };
 
-/* Allocated NULL-terminated environment of one action of `resource`, after the variables of `base`,
- * which is taken over. `look`: of a repeated monitor; NULL: any other action, or a first look, to
- * which agents answer otherwise. NULL on -ENOMEM. Freed by exec_env_free(). */
+/*
+ * Builds the environment for one action by appending to `base`, of which it takes ownership.
+ * `check` describes a recurring monitor. It is NULL for other actions and for a probe, which agents
+ * treat differently. Returns a vector to be freed with exec_env_free(), or NULL if memory is short.
+ */
 char **ocf_env_new(const struct resource_config *resource, uint64_t timeout_us,
 		   const struct resource_check *check, char **base);
-/* The resource's secrets as proc_program wants them; allocated and freed in the same way. */
+/*
+ * Returns the resource's secrets in the format of struct proc_program. Allocated and freed like the
+ * environment.
+ */
 char **ocf_secrets_new(const struct resource_config *resource);
 
 /* The value of a parameter, which belongs to the configuration; NULL: it is not set. */
@@ -61,15 +67,18 @@ struct ocf_action {
 	char *argv[3], **env, **secrets;
 	struct proc_program program;
 };
-/* `env`: of ocf_env_new(), taken over. -errno. ocf_action_done() also follows a failure. */
+/*
+ * Takes ownership of `env`, from ocf_env_new(). Returns 0 or -errno. Call ocf_action_free() even
+ * after a failure.
+ */
 _must_check_ int ocf_action_init(struct ocf_action *action, const struct resource_config *resource,
 				 const char *action_name, char **env);
 void ocf_action_free(struct ocf_action *action);
 
-/* What an exit code of an action means, for people; NULL for none that the standard names. */
+/* Describes the exit code of an action. Returns NULL if the standard does not define it. */
 const char *ocf_exit_to_string(int code);
 
-/* The same of a program's end, in `buf` if need be. */
+/* Describes the exit of an agent. The result may point into `buf` or `end`. */
 const char *ocf_describe_exit(const struct proc_result *end, char buf[static EVENT_TEXT_SIZE]);
 
 /* A known fault of an agent of the provider "heartbeat". */
@@ -82,10 +91,10 @@ struct ocf_fault {
 };
 /* Ends with an entry whose agent is NULL. */
 extern const struct ocf_fault ocf_faults[];
-/* As resource_type.check: one warning for each fault that applies. */
+/* The check() operation of the type: adds a warning for each fault that applies. */
 void ocf_check_faults(const struct config *config, uint16_t index, struct config_report *report);
 
-/* Part of resource_inspect(). */
+/* Part of resource_check_on_machine(). */
 void ocf_check_agents(const struct config *config, struct config_report *report);
 
 #endif

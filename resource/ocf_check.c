@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* `holdfast config check`: whether the OCF agents of this machine take what they are given. */
+/*
+ * For `holdfast config check`: checks that the OCF agents on this machine accept their
+ * configuration.
+ */
 #include "resource/env.h"
 #include "resource/ocf.h"
 #include "resource/ocf_metadata.h"
@@ -23,7 +26,8 @@ struct agent_check {
 
 /* ---- parameters ---- */
 
-static const struct ocf_parameter *find_agent_parameter(const struct ocf_metadata *meta, const char *pair)
+static const struct ocf_parameter *find_agent_parameter(const struct ocf_metadata *meta,
+							const char *pair)
 {
 	size_t n = strcspn(pair, "=");
 
@@ -54,7 +58,7 @@ static void warn_unknown_parameter(const struct agent_check *check, const char *
 		warn(check, "the resource agent has no parameter %s", name);
 }
 
-/* What Pacemaker or a trace of the agent is told is no parameter of its own. */
+/* Pacemaker's meta attributes and the tracing options are not declared by the agent. */
 static bool is_generic_parameter(const char *pair)
 {
 	return strncmp(pair, "CRM_meta_", 9) == 0 || strncmp(pair, "trace_", 6) == 0;
@@ -68,7 +72,8 @@ static void check_parameters(const struct agent_check *check)
 
 	for (size_t l = 0; l < 2; l++)
 		for (size_t i = 0; lists[l] && lists[l][i]; i++) {
-			const struct ocf_parameter *p = find_agent_parameter(check->meta, lists[l][i]);
+			const struct ocf_parameter *p =
+				find_agent_parameter(check->meta, lists[l][i]);
 
 			if (p)
 				is_set[p - check->meta->parameters] = true;
@@ -81,10 +86,10 @@ static void check_parameters(const struct agent_check *check)
 			     check->meta->parameters[i].name);
 }
 
-/* ---- times and monitors ---- */
+/* ---- timeouts and monitors ---- */
 
-static void check_advised_timeout(const struct agent_check *check, const char *key, uint64_t limit_us,
-			uint32_t advised_s)
+static void check_advised_timeout(const struct agent_check *check, const char *key,
+				  uint64_t limit_us, uint32_t advised_s)
 {
 	if (limit_us < advised_s * USEC_PER_SEC)
 		warn(check,
@@ -111,7 +116,7 @@ static void check_roles_and_monitor(const struct agent_check *check)
 			    "when the service stops. Add a monitor");
 }
 
-/* ---- its own word ---- */
+/* ---- the agent's own validation ---- */
 
 static void run_validate_all(const struct agent_check *check)
 {
@@ -135,7 +140,7 @@ static void run_validate_all(const struct agent_check *check)
 		     reason[0] ? reason : ocf_describe_exit(&watch.result, reason));
 }
 
-/* ---- all of them ---- */
+/* ---- all resources ---- */
 
 static void check_against_metadata(const struct agent_check *check)
 {
@@ -146,8 +151,10 @@ static void check_against_metadata(const struct agent_check *check)
 	check_advised_timeout(check, "start_timeout", r->start_timeout_us, check->meta->start_s);
 	check_advised_timeout(check, "stop_timeout", r->stop_timeout_us, check->meta->stop_s);
 	check_roles_and_monitor(check);
-	/* Not after a warning, which the agent would only repeat; most agents need root; and those
-	 * for all nodes would miss their cluster. */
+	/*
+	 * Skip validate-all after a warning, which the agent would only repeat. Most agents also
+	 * need root for it, and clones need a running cluster.
+	 */
 	if (check->meta->validates && !r->everywhere && before == check->report->n &&
 	    geteuid() == 0)
 		run_validate_all(check);
@@ -169,9 +176,9 @@ void ocf_check_agents(const struct config *config, struct config_report *report)
 		struct agent_check check = {first, meta, report};
 		int r;
 
-		/* an agent that is not installed was reported already */
-		if (done[i] || !*get_agent_name(first) || ocf_agent_path(get_agent_name(first), path) < 0 ||
-		    access(path, X_OK) < 0)
+		/* An agent that is not installed has already been reported. */
+		if (done[i] || !*get_agent_name(first) ||
+		    ocf_agent_path(get_agent_name(first), path) < 0 || access(path, X_OK) < 0)
 			continue;
 		r = ocf_metadata_read(path, meta, errmsg);
 		if (r < 0)
@@ -180,7 +187,8 @@ void ocf_check_agents(const struct config *config, struct config_report *report)
 			     "checked while it is online. To test it: OCF_ROOT=%s %s meta-data",
 			     errmsg, OCF_ROOT, path);
 		for (uint16_t k = i; k < config->n_resources; k++) {
-			if (strcmp(get_agent_name(&config->resources[k]), get_agent_name(first)) != 0)
+			if (strcmp(get_agent_name(&config->resources[k]), get_agent_name(first)) !=
+			    0)
 				continue;
 			done[k] = true;
 			check.resource = &config->resources[k];

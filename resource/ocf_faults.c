@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Known faults of OCF resource agents. This is the only table: `holdfast config check` prints its
- * warnings, the importer takes them from there by their first words, and a test compares
+ * Known faults of OCF resource agents. This is the only such table: `holdfast config check` prints
+ * its warnings, the importer recognizes them by their first words, and a test compares
  * docs/resource-agents.md with it.
  *
  * The installed version is not consulted. The agents do not report it reliably, it may differ
@@ -41,7 +41,8 @@ static const char *get_configured_device(const struct resource_config *resource)
 {
 	if (resource->type == &resource_disk)
 		return ((const struct disk_priv *)resource->priv)->device;
-	return uses_heartbeat_agent(resource, "Filesystem") ? ocf_get_parameter(resource, "device") : NULL;
+	return uses_heartbeat_agent(resource, "Filesystem") ? ocf_get_parameter(resource, "device")
+							    : NULL;
 }
 
 /* ---- conditions ---- */
@@ -64,7 +65,8 @@ static bool is_block_mount(const struct config *, const struct resource_config *
 	return false;
 }
 
-static bool is_prefix_of_other_device(const struct config *config, const struct resource_config *resource)
+static bool is_prefix_of_other_device(const struct config *config,
+				      const struct resource_config *resource)
 {
 	const char *device = get_configured_device(resource);
 
@@ -83,8 +85,9 @@ static bool shares_squid_port(const struct config *config, const struct resource
 
 	for (uint16_t i = 0; port && i < config->n_resources; i++) {
 		const struct resource_config *other = &config->resources[i];
-		const char *other_port =
-			uses_heartbeat_agent(other, "Squid") ? ocf_get_parameter(other, "squid_port") : NULL;
+		const char *other_port = uses_heartbeat_agent(other, "Squid")
+						 ? ocf_get_parameter(other, "squid_port")
+						 : NULL;
 
 		if (other != resource && other_port && strcmp(other_port, port) == 0)
 			return true;
@@ -103,8 +106,8 @@ static bool is_default_postfix(const struct config *, const struct resource_conf
 
 /* ---- the table ---- */
 
-#define TESTED_VERSIONS	 "4.12.0, 4.16.0"
-#define USE_DISK "Use type = \"disk\""
+#define TESTED_VERSIONS "4.12.0, 4.16.0"
+#define USE_DISK	"Use type = \"disk\""
 
 const struct ocf_fault ocf_faults[] = {
 	{"Filesystem", TESTED_VERSIONS, is_block_mount,

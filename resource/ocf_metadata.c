@@ -12,10 +12,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#define READ_US (15 * USEC_PER_SEC) /* Python on a loaded machine */
+#define READ_US (15 * USEC_PER_SEC) /* enough for a Python agent on a loaded machine */
 #define DAY_S	86400
 
-/* "20s", "1m", or "20", which are seconds. 0: it says nothing that can be used. */
+/* Parses "20s", "1m" or "20" (seconds). Returns 0 if the value is missing or invalid. */
 static uint32_t parse_seconds(const char *text)
 {
 	uint64_t n;
@@ -40,7 +40,8 @@ static void parse_parameter_element(struct xml *xml, const char **attributes)
 	} else if (meta->n_parameters == OCF_PARAMETERS_MAX) {
 		xml_abort_parse(xml, "there are more than %d parameters", OCF_PARAMETERS_MAX);
 	} else {
-		*parameter = (struct ocf_parameter){.required = xml_attribute_is_true(attributes, "required")};
+		*parameter = (struct ocf_parameter){
+			.required = xml_attribute_is_true(attributes, "required")};
 		(void)snprintf(parameter->name, sizeof parameter->name, "%s", name);
 		meta->n_parameters++;
 	}
@@ -79,9 +80,9 @@ static void parse_monitor_action(struct ocf_metadata *meta, const char **attribu
 	const char *role = xml_get_attribute(attributes, "role");
 	const char *depth = xml_get_attribute(attributes, "depth");
 	bool by_role = role && strcasecmp(role, "Started") != 0;
-	struct resource_check check = {.interval_s =
-					     parse_seconds(xml_get_attribute(attributes, "interval")),
-				     .timeout_s = parse_seconds(xml_get_attribute(attributes, "timeout"))};
+	struct resource_check check = {
+		.interval_s = parse_seconds(xml_get_attribute(attributes, "interval")),
+		.timeout_s = parse_seconds(xml_get_attribute(attributes, "timeout"))};
 
 	uint64_t level = 0;
 
@@ -89,7 +90,7 @@ static void parse_monitor_action(struct ocf_metadata *meta, const char **attribu
 	    (depth && parse_u64(depth, 0, UINT8_MAX, &level) < 0))
 		return;
 	check.depth = (uint8_t)level;
-	/* actions without a role are preferred: they are for a resource that has none */
+	/* Prefer actions without a role, which are meant for ordinary resources. */
 	if (by_role != meta->by_role && meta->n_checks > 0 && by_role)
 		return;
 	if (by_role != meta->by_role)
@@ -126,7 +127,8 @@ static void on_element_start(struct xml *xml, const char *tag, const char **attr
 		parse_parameter_element(xml, attributes);
 	else if (strcmp(tag, "action") == 0)
 		parse_action_element(meta, attributes);
-	else if (strcmp(tag, "content") == 0 && meta->n_parameters > 0 && default_value && *default_value)
+	else if (strcmp(tag, "content") == 0 && meta->n_parameters > 0 && default_value &&
+		 *default_value)
 		meta->parameters[meta->n_parameters - 1].required = false;
 }
 
@@ -134,8 +136,10 @@ int ocf_metadata_parse(const char *xml, size_t n, struct ocf_metadata *ret,
 		       char errmsg[static EVENT_TEXT_SIZE])
 {
 	_cleanup_free_ struct ocf_metadata *meta = calloc(1, sizeof *meta);
-	struct xml reader = {
-		.begin = on_element_start, .userdata = meta, .errmsg = errmsg, .errmsg_size = EVENT_TEXT_SIZE};
+	struct xml reader = {.begin = on_element_start,
+			     .userdata = meta,
+			     .errmsg = errmsg,
+			     .errmsg_size = EVENT_TEXT_SIZE};
 	int r = meta ? xml_parse(&reader, "resource-agent", xml, n) : -ENOMEM;
 
 	if (r == -ENOMEM)
@@ -145,7 +149,8 @@ int ocf_metadata_parse(const char *xml, size_t n, struct ocf_metadata *ret,
 	return r;
 }
 
-int ocf_metadata_read(const char *path, struct ocf_metadata *ret, char errmsg[static EVENT_TEXT_SIZE])
+int ocf_metadata_read(const char *path, struct ocf_metadata *ret,
+		      char errmsg[static EVENT_TEXT_SIZE])
 {
 	_cleanup_free_ char *data = malloc(OCF_METADATA_MAX);
 	struct proc_output output = {.discard_stderr = true,

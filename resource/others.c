@@ -11,18 +11,18 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define POLL_CYCLE_US    (60 * USEC_PER_SEC)
-#define MIN_POLL_GAP_US    USEC_PER_SEC
-#define ACCURACY_US USEC_PER_SEC
-#define SETTLE_US   (200 * USEC_PER_MSEC)
-#define DOUBLINGS   10
+#define POLL_CYCLE_US	(60 * USEC_PER_SEC)
+#define MIN_POLL_GAP_US USEC_PER_SEC
+#define ACCURACY_US	USEC_PER_SEC
+#define SETTLE_US	(200 * USEC_PER_MSEC)
+#define DOUBLINGS	10
 
 struct unmanaged_scan {
 	struct resources *resources;
 	sd_event_source *mount_timer, *poll_timer;
-	bool watching_mounts;		      /* for another disk to be mounted */
-	char mounted[PROC_TEXT_SIZE]; /* hash of the mounts at the last look */
-	uint16_t next;		      /* of the round */
+	bool watching_mounts;	      /* the job that waits for a change of mounts is running */
+	char mounted[PROC_TEXT_SIZE]; /* hash of the mounts at the last change */
+	uint16_t next;		      /* index of the next resource to poll */
 	uint32_t cycles;
 	uint8_t found_running[RESOURCES_MAX]; /* how often each resource was found running */
 };
@@ -34,10 +34,11 @@ uint8_t unmanaged_probe_result(const struct resource_type *type, const struct pr
 					  [RESOURCE_PROBE_STOPPED] = RESOURCE_RESULT_FAILED,
 					  [RESOURCE_PROBE_IN_USE] = UNMANAGED_IN_USE};
 
-	/* one that could not be run, or was killed, has not said that it is gone */
+	/* A program that could not run or was killed has not confirmed a stop. */
 	if (end->outcome != PROC_EXITED)
 		return RESOURCE_RESULT_UNCONFIRMED;
-	return type->evaluate_probe ? results[type->evaluate_probe(end)] : resource_result_from_exit(end);
+	return type->evaluate_probe ? results[type->evaluate_probe(end)]
+				    : resource_result_from_exit(end);
 }
 
 static uint16_t count_resources(const struct unmanaged_scan *o)
@@ -45,7 +46,8 @@ static uint16_t count_resources(const struct unmanaged_scan *o)
 	return resources_get_context(o->resources)->config->n_resources;
 }
 
-static const struct resource_config *get_resource_config(const struct unmanaged_scan *o, uint16_t index)
+static const struct resource_config *get_resource_config(const struct unmanaged_scan *o,
+							 uint16_t index)
 {
 	return &resources_get_context(o->resources)->config->resources[index];
 }
@@ -63,7 +65,8 @@ static bool probe_if_applicable(struct unmanaged_scan *o, uint16_t index)
 {
 	const struct resource_config *r = get_resource_config(o, index);
 
-	if (!is_node_in_group(o, index) && !(r->type->can_probe_anywhere && r->type->can_probe_anywhere(r)))
+	if (!is_node_in_group(o, index) &&
+	    !(r->type->can_probe_anywhere && r->type->can_probe_anywhere(r)))
 		return false;
 	resources_probe_in_background(o->resources, index);
 	return true;
@@ -84,7 +87,7 @@ static int on_mounts_settled(sd_event_source *, uint64_t, void *userdata)
 	return 0;
 }
 
-/* Mounts come in swarms. */
+/* Mounts change in bursts, so wait for them to settle. */
 static void schedule_disk_probes(struct unmanaged_scan *o)
 {
 	if (!o->mount_timer)
@@ -99,7 +102,7 @@ static void on_mounts_changed(uint32_t, const struct proc_result *end, void *use
 
 	o->watching_mounts = false;
 	if (!proc_succeeded(end))
-		return; /* the next round begins anew */
+		return; /* the next poll cycle restarts the watcher */
 	(void)snprintf(o->mounted, sizeof o->mounted, "%s", end->text);
 	schedule_disk_probes(o);
 }
@@ -113,8 +116,8 @@ static bool has_mount_resources(const struct unmanaged_scan *o)
 }
 
 /*
- * A process of its own waits: word of a change of mounts comes only once, to whoever asks first,
- * and that would be the loop of the agent, which cannot tell of whom it is.
+ * A separate process waits for the change. The kernel signals it only once, to the first poll. In
+ * the daemon that would be the event loop's, which cannot identify the source.
  */
 static void start_mount_watcher(struct unmanaged_scan *o)
 {
@@ -127,23 +130,25 @@ static void start_mount_watcher(struct unmanaged_scan *o)
 					     .reason_on_success = true,
 					     .dies_with_parent = true};
 
-	if (o->watching_mounts || !has_mount_resources(o) || program_find_executable(DISK_PROGRAM, path) < 0)
+	if (o->watching_mounts || !has_mount_resources(o) ||
+	    program_find_executable(DISK_PROGRAM, path) < 0)
 		return;
 	o->watching_mounts = proc_job_start(ctx->jobs, &program, on_mounts_changed, o) >= 0;
 }
 
-/* ---- from time to time ---- */
+/* ---- periodic polling ---- */
 
 /*
- * An agent that says on each node that its service runs would have it stopped at every round: it is
- * asked ever more rarely.
+ * A resource agent that reports "running" on every node would cause a stop in every cycle, so its
+ * probes back off exponentially.
  */
 static bool is_probe_due(const struct unmanaged_scan *o, uint16_t index)
 {
-	return get_resource_config(o, index)->type->needs_polling && o->cycles % (1U << o->found_running[index]) == 0;
+	return get_resource_config(o, index)->type->needs_polling &&
+	       o->cycles % (1U << o->found_running[index]) == 0;
 }
 
-/* One at a time, so that they never make a load. */
+/* Probes one resource at a time, to keep the load low. */
 static int on_poll_timer(sd_event_source *source, uint64_t, void *userdata)
 {
 	struct unmanaged_scan *o = userdata;
@@ -159,15 +164,17 @@ static int on_poll_timer(sd_event_source *source, uint64_t, void *userdata)
 		o->cycles++;
 		start_mount_watcher(o);
 	}
-	(void)sd_event_source_set_time_relative(source, n && POLL_CYCLE_US / n > MIN_POLL_GAP_US ? POLL_CYCLE_US / n
-										     : MIN_POLL_GAP_US);
+	(void)sd_event_source_set_time_relative(source, n && POLL_CYCLE_US / n > MIN_POLL_GAP_US
+								? POLL_CYCLE_US / n
+								: MIN_POLL_GAP_US);
 	(void)sd_event_source_set_enabled(source, SD_EVENT_ONESHOT);
 	return 0;
 }
 
 bool unmanaged_record_probe(struct unmanaged_scan *o, uint16_t index, uint8_t result)
 {
-	if (result == RESOURCE_RESULT_OK && !get_resource_config(o, index)->type->probe_on_mount_change &&
+	if (result == RESOURCE_RESULT_OK &&
+	    !get_resource_config(o, index)->type->probe_on_mount_change &&
 	    o->found_running[index] < DOUBLINGS)
 		o->found_running[index]++;
 	return result != RESOURCE_RESULT_UNCONFIRMED;
@@ -194,12 +201,12 @@ static bool has_polled_type(const struct unmanaged_scan *o)
 static int create_timers(struct unmanaged_scan *o)
 {
 	const struct resource_context *ctx = resources_get_context(o->resources);
-	int r = sd_event_add_time_relative(ctx->event, &o->mount_timer, CLOCK_BOOTTIME, SETTLE_US, 0,
-					   on_mounts_settled, o);
+	int r = sd_event_add_time_relative(ctx->event, &o->mount_timer, CLOCK_BOOTTIME, SETTLE_US,
+					   0, on_mounts_settled, o);
 
 	if (r >= 0)
-		r = sd_event_add_time_relative(ctx->event, &o->poll_timer, CLOCK_BOOTTIME, POLL_CYCLE_US,
-					       ACCURACY_US, on_poll_timer, o);
+		r = sd_event_add_time_relative(ctx->event, &o->poll_timer, CLOCK_BOOTTIME,
+					       POLL_CYCLE_US, ACCURACY_US, on_poll_timer, o);
 	if (r >= 0)
 		r = sd_event_source_set_priority(o->mount_timer, ctx->priority);
 	return r >= 0 ? sd_event_source_set_priority(o->poll_timer, ctx->priority) : r;

@@ -3,8 +3,8 @@
 #define HF_RESOURCE_OTHERS_H
 
 /*
- * What others start or mount on this node though Holdfast does not run it here (rules G22, G30).
- * Types that hear of it say so by resources_touched(); for all others this looks again and again.
+ * Detects resources that were started or mounted on this node outside Holdfast (G22, G30). Drivers
+ * that are notified of that call resources_on_external_change(); this module polls the others.
  */
 
 #include "include/resource.h"
@@ -12,13 +12,15 @@
 struct unmanaged_scan;
 _must_check_ int unmanaged_scan_new(struct resources *resources, struct unmanaged_scan **ret);
 struct unmanaged_scan *unmanaged_scan_free(struct unmanaged_scan *others);
-/* Resources have other indexes now. */
+/* Call this after a reload, which changes the resource indexes. */
 void unmanaged_reload(struct unmanaged_scan *others);
-/* The answer to a look. False: it says nothing new. */
+/* Records the result of a background probe. Returns false if it is inconclusive. */
 bool unmanaged_record_probe(struct unmanaged_scan *others, uint16_t index, uint8_t result);
 
-/* How a program ended that was asked whether a resource runs: an enum resource_result, or IN_USE
- * (RESOURCE_IN_USE). */
+/*
+ * unmanaged_probe_result() converts the exit of a probe program to an enum resource_result, or to
+ * this value for RESOURCE_PROBE_IN_USE.
+ */
 #define UNMANAGED_IN_USE UINT8_MAX
 uint8_t unmanaged_probe_result(const struct resource_type *type, const struct proc_result *end);
 

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* A PostgreSQL on both nodes of its group, which is the primary where the group is
- * (docs/postgres.md). The work is done by a program of its own (postgres/). */
+/*
+ * Driver for PostgreSQL. It runs on both nodes of its group, and is the primary on the node that
+ * owns the group (docs/postgres.md). holdfast-postgres does the work.
+ */
 #include "include/postgres.h"
 #include "include/disk.h"
 #include "resource/env.h"
@@ -12,7 +14,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#define DATABASE_ID_FLAG 0x80000000U /* no volume has such an id */
+#define DATABASE_ID_FLAG 0x80000000U /* never set in the ID of a volume */
 
 struct postgres_priv {
 	char *data_directory, *config_file, *user;
@@ -37,14 +39,18 @@ static const struct config_key keys[] = {
 };
 /* clang-format on */
 
-/* Another name or data directory gives another id: nobody knows then which copy was the newest. */
+/*
+ * The ID depends on the name and the data directory. If either changes, the cluster no longer knows
+ * which replica is the newest.
+ */
 static struct database_config get_database_config(const struct resource_config *r)
 {
 	const struct postgres_priv *priv = r->priv;
 	uint32_t id = crc32c(priv->id, r->name, strlen(r->name));
 
 	return (struct database_config){
-		.id = DATABASE_ID_FLAG | crc32c(id, priv->data_directory, strlen(priv->data_directory)),
+		.id = DATABASE_ID_FLAG |
+		      crc32c(id, priv->data_directory, strlen(priv->data_directory)),
 		.timeout_us = priv->standby_timeout_us};
 }
 
@@ -53,7 +59,8 @@ static bool is_safe_path(const char *path)
 	return !path || (!strpbrk(path, "'\\") && path[strlen(path) - 1] != '/');
 }
 
-static void check_postgres_config(const struct config *config, uint16_t index, struct config_report *report)
+static void check_postgres_config(const struct config *config, uint16_t index,
+				  struct config_report *report)
 {
 	const struct resource_config *r = &config->resources[index];
 	const struct postgres_priv *priv = r->priv;
@@ -92,7 +99,7 @@ static int run_postgres_helper(const struct resource_command *cmd)
 	static const char *const actions[] = {"start", "stop", "promote", "demote"};
 	const struct config *config = resources_get_context(cmd->resources)->config;
 	const struct postgres_priv *priv = cmd->priv;
-	struct env_builder b = env_builder_init(NULL); /* arguments are made as environments are */
+	struct env_builder b = env_builder_init(NULL); /* also builds argument vectors */
 	char **argv, **env = exec_env_new(&cmd->context), path[PATH_MAX] = "";
 	struct proc_program program = {.env = env, .reason_prefix = DISK_REASON};
 	int r = program_find_executable(POSTGRES_PROGRAM, path);
@@ -128,7 +135,7 @@ const struct resource_type resource_postgres = {
 	.priv_size = sizeof(struct postgres_priv),
 	.check = check_postgres_config,
 	.database = get_database_config,
-	.is_self_fencing = always_true, /* whoever has lost it acknowledges no commit (rule U21) */
+	.is_self_fencing = always_true, /* a node that has lost it acknowledges no commit (U21) */
 	.is_promotable = always_true,
 	.start_stop = run_postgres_helper,
 	.error_prefix = {"cannot run " POSTGRES_PROGRAM, "cannot run " POSTGRES_PROGRAM},

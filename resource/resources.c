@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * What is common to resources of every type: operations, marks of what runs, answers. An order of
- * the core comes to resources_action(), which has the type's run() carry it out (fip.c, exec.c...).
- * The operation ends in ended(), at once or when the type says so, and the core gets its answer.
+ * The type-independent handling of resources: operations, run markers and results.
+ *
+ * resources_action() receives an action from the core and calls the start_stop() operation of the
+ * driver. The driver's result arrives in handle_driver_result(), immediately or later, and is
+ * posted to the core.
  */
 #include "resource/held.h"
 #include "resource/internal.h"
@@ -14,9 +16,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#define PROBE_TIMEOUT_US	  (20 * USEC_PER_SEC)
-#define PROBE_CGROUP "/look" /* of its cgroup */
-#define ROLE_CGROUP "/role"
+#define PROBE_TIMEOUT_US (20 * USEC_PER_SEC)
+#define PROBE_CGROUP	 "/look" /* suffix of the resource's cgroup */
+#define ROLE_CGROUP	 "/role"
 
 const struct resource_context *resources_get_context(const struct resources *r)
 {
@@ -43,12 +45,13 @@ static uint16_t number_to_index(const struct resources *r, uint16_t number)
 	for (uint16_t i = 0; i < r->ctx.config->n_resources; i++)
 		if (r->runs[i].number == number)
 			return i;
-	return UINT16_MAX; /* it is in no configuration any more */
+	return UINT16_MAX; /* a reload has removed the resource */
 }
 
-/* ---- what the core is told ---- */
+/* ---- events for the core ---- */
 
-void resources_post_result(struct resources *r, uint32_t operation, uint8_t result, const char *text)
+void resources_post_result(struct resources *r, uint32_t operation, uint8_t result,
+			   const char *text)
 {
 	r->ctx.post(
 		&(struct core_event){
@@ -60,8 +63,8 @@ void resources_post_result(struct resources *r, uint32_t operation, uint8_t resu
 void resources_post_lost(struct resources *r, uint16_t index, const char *text)
 {
 	r->ctx.post(&(struct core_event){.type = CORE_EVENT_RESOURCE_LOST,
-					  .resource_lost = {.resource = index, .text = text}},
-		     r->ctx.userdata);
+					 .resource_lost = {.resource = index, .text = text}},
+		    r->ctx.userdata);
 }
 
 static void handle_resource_lost(struct resources *r, uint16_t index, const char *text)
@@ -74,11 +77,12 @@ static void handle_resource_lost(struct resources *r, uint16_t index, const char
 		resources_post_lost(r, index, text);
 }
 
-void resources_post_found(struct resources *r, uint16_t index, enum unmanaged_state state, const char *text)
+void resources_post_found(struct resources *r, uint16_t index, enum unmanaged_state state,
+			  const char *text)
 {
 	r->ctx.post(&(struct core_event){.type = CORE_EVENT_UNMANAGED,
-					  .unmanaged = {index, (uint8_t)state, text}},
-		     r->ctx.userdata);
+					 .unmanaged = {index, (uint8_t)state, text}},
+		    r->ctx.userdata);
 }
 
 static uint8_t *get_monitor_trust(struct resources *r, uint16_t index)
@@ -92,8 +96,8 @@ bool resources_monitor_is_blind(const struct resources *r, uint16_t index)
 }
 
 /*
- * A monitor that never says "not running" would hide every crash of its service (rule G22a).
- * Returns true if this answer was only a test of the monitor, which the core must not act on.
+ * A monitor that never reports "not running" would hide every crash of its service (G22a). Returns
+ * true if this result was only a test of the monitor, which the core must not act on.
  */
 static bool update_monitor_trust(struct resources *r, uint16_t index, uint8_t result)
 {
@@ -122,11 +126,16 @@ static void test_monitor_after_stop(struct resources *r, uint16_t index)
 	if (*get_monitor_trust(r, index) != MONITOR_SUSPECT || r->runs[index].operation)
 		return;
 	start_probe(r, index, true);
-	*get_monitor_trust(r, index) = r->runs[index].operation ? MONITOR_UNDER_TEST : MONITOR_TRUSTED;
+	*get_monitor_trust(r, index) =
+		r->runs[index].operation ? MONITOR_UNDER_TEST : MONITOR_TRUSTED;
 }
 
-/* What does not run is told both as lost and as not found: the core knows which is news. */
-static void handle_probe_result(struct resources *r, uint16_t index, uint8_t result, const char *text)
+/*
+ * A resource that is not running is reported both as lost and as not found. The core knows which of
+ * the two is a change.
+ */
+static void handle_probe_result(struct resources *r, uint16_t index, uint8_t result,
+				const char *text)
 {
 	if (update_monitor_trust(r, index, result))
 		return;
@@ -138,10 +147,10 @@ static void handle_probe_result(struct resources *r, uint16_t index, uint8_t res
 	    (r->runs[index].background && !unmanaged_record_probe(r->unmanaged, index, result)))
 		return;
 	resources_post_found(r, index,
-			result == RESOURCE_RESULT_OK ? UNMANAGED_RUNNING
-			: result == UNMANAGED_IN_USE    ? UNMANAGED_DISK_IN_USE
-						     : UNMANAGED_NONE,
-			text);
+			     result == RESOURCE_RESULT_OK ? UNMANAGED_RUNNING
+			     : result == UNMANAGED_IN_USE ? UNMANAGED_DISK_IN_USE
+							  : UNMANAGED_NONE,
+			     text);
 }
 
 void resources_report_lost(struct resources *r, uint16_t number, const char *text)
@@ -160,13 +169,13 @@ void resources_log_event(struct resources *r, uint16_t number, enum event_id id,
 		r->ctx.log_event(id, index, text, r->ctx.userdata);
 }
 
-/* Nothing of it runs here any more. */
+/* Clears the run marker and the orphan flag after a successful stop. */
 static void record_resource_stopped(struct resources *r, uint16_t index)
 {
 	const struct resource_config *config = resources_config_at(r, index);
 	int k = config->type->is_address ? 0 : run_marker_remove(r->marker_dir_fd, config->name);
 
-	if (k < 0) /* costs one needless stop after a crash */
+	if (k < 0) /* only costs an unnecessary stop after a crash */
 		log_warning(
 			"cannot remove the note that %s runs from the run directory: %s, ignoring",
 			config->name, strerror(-k));
@@ -175,7 +184,10 @@ static void record_resource_stopped(struct resources *r, uint16_t index)
 	r->orphans[index] = false;
 }
 
-/* The resource whose operation this is; UINT16_MAX: another one has taken its place. */
+/*
+ * Returns the index of the resource with this pending operation, or UINT16_MAX if the operation has
+ * been superseded.
+ */
 static uint16_t find_index_by_operation(const struct resources *r, uint32_t operation)
 {
 	for (uint16_t i = 0; i < r->ctx.config->n_resources; i++)
@@ -184,16 +196,17 @@ static uint16_t find_index_by_operation(const struct resources *r, uint32_t oper
 	return UINT16_MAX;
 }
 
-/* Rules U10, E13: a stop that failed counts as done if what is left can never harm the next
- * owner. */
+/* A failed stop counts as done if the remains can never harm the next owner (U10, E13). */
 static bool is_failed_stop_harmless(const struct resources *r, uint16_t index, uint8_t result)
 {
 	return r->runs[index].stop && result != RESOURCE_RESULT_OK &&
-	       !resources_config_at(r, index)->everywhere && resource_is_self_fencing(resources_config_at(r, index)) &&
+	       !resources_config_at(r, index)->everywhere &&
+	       resource_is_self_fencing(resources_config_at(r, index)) &&
 	       !resource_uses_reservation(resources_config_at(r, index));
 }
 
-static void complete_operation(struct resources *r, uint32_t operation, uint8_t result, const char *text)
+static void complete_operation(struct resources *r, uint32_t operation, uint8_t result,
+			       const char *text)
 {
 	uint16_t index = find_index_by_operation(r, operation);
 	char left[EVENT_TEXT_SIZE];
@@ -220,8 +233,9 @@ static void complete_operation(struct resources *r, uint32_t operation, uint8_t 
 		test_monitor_after_stop(r, index);
 }
 
-/* The driver has answered. */
-static void handle_driver_result(struct resources *r, uint32_t operation, uint8_t result, const char *text)
+/* Completes the operation, unless the driver's result has to be verified first. */
+static void handle_driver_result(struct resources *r, uint32_t operation, uint8_t result,
+				 const char *text)
 {
 	uint16_t index = find_index_by_operation(r, operation);
 	int k = index == UINT16_MAX ? 0 : verify_driver_result(r, index, result, text);
@@ -241,14 +255,15 @@ void resources_report_outcome(struct resources *r, uint16_t number, bool ok, con
 
 	if (index != UINT16_MAX && r->runs[index].operation)
 		handle_driver_result(r, r->runs[index].operation,
-		      ok ? RESOURCE_RESULT_OK : RESOURCE_RESULT_FAILED, text);
+				     ok ? RESOURCE_RESULT_OK : RESOURCE_RESULT_FAILED, text);
 	else if (index != UINT16_MAX && !ok)
 		handle_resource_lost(r, index, text);
 }
 
-/* ---- orders ---- */
+/* ---- operations ---- */
 
-struct resource_command resources_make_command(struct resources *r, uint16_t index, uint32_t operation)
+struct resource_command resources_make_command(struct resources *r, uint16_t index,
+					       uint32_t operation)
 {
 	const struct resource_config *config = resources_config_at(r, index);
 
@@ -286,7 +301,8 @@ static void call_driver_start_stop(struct resources *r, const struct resource_co
 }
 
 /* Calls the driver for a start that has waited for verify_before_start(). */
-static void resume_deferred_start(struct resources *r, uint16_t index, const struct resource_command *saved)
+static void resume_deferred_start(struct resources *r, uint16_t index,
+				  const struct resource_command *saved)
 {
 	struct resource_command cmd = resources_make_command(r, index, saved->operation);
 	struct exec_context context = saved->context;
@@ -305,8 +321,10 @@ static void on_verify_job_done(uint32_t job, const struct proc_result *end, void
 	struct resources *r = userdata;
 	uint16_t index;
 
-	/* The lease may have ended while this process was stalled. The core then cancels the start
-	 * in this turn, before its driver is called. */
+	/*
+	 * The lease may have expired while this process was stalled. Let the core run first, so
+	 * that it can cancel the start before the driver is called.
+	 */
 	r->ctx.process_events(r->ctx.userdata);
 	v = verify_collect_job(r, job, end);
 	index = v ? find_index_by_operation(r, v->operation) : UINT16_MAX;
@@ -329,23 +347,26 @@ void resources_begin_operation(struct resources *r, struct resource_command *cmd
 	if (*get_monitor_trust(r, index) == MONITOR_UNDER_TEST ||
 	    (*get_monitor_trust(r, index) == MONITOR_SUSPECT && !cmd->stop))
 		*get_monitor_trust(r, index) = MONITOR_TRUSTED;
-	/* Also if this ends a start that was not answered: the core has replaced its operation. */
+	/* This also drops a start without a result, because the core has replaced its operation. */
 	verify_cancel_job(r, cmd->number);
-	r->runs[index] = (struct driver_run){.operation = cmd->operation,
-				      .watch_job = cmd->role_change ? r->runs[index].watch_job : 0,
-				      .stop = cmd->stop && !cmd->role_change,
-				      .role_change = cmd->role_change,
-				      .demote = cmd->stop && cmd->role_change,
-				      .urgent = cmd->context.urgent,
-				      .number = cmd->number};
-	if (!type->is_address) /* for programs; there may be very many addresses */
+	r->runs[index] =
+		(struct driver_run){.operation = cmd->operation,
+				    .watch_job = cmd->role_change ? r->runs[index].watch_job : 0,
+				    .stop = cmd->stop && !cmd->role_change,
+				    .role_change = cmd->role_change,
+				    .demote = cmd->stop && cmd->role_change,
+				    .urgent = cmd->context.urgent,
+				    .number = cmd->number};
+	if (!type->is_address) /* only programs need this, and there may be many addresses */
 		r->ctx.describe(index, &cmd->context, r->ctx.userdata);
-	/* Without the mark a successor would not know that it must be stopped. */
+	/*
+	 * Without the run marker, the next daemon would not know that the resource must be stopped.
+	 */
 	if (!cmd->stop && !cmd->role_change && !type->is_address)
 		k = run_marker_create(r->marker_dir_fd, cmd->config->name);
 	if (k < 0) {
-		fail_operation(r, cmd->operation, "cannot write a note that it runs to the run directory",
-		     k);
+		fail_operation(r, cmd->operation,
+			       "cannot write a note that it runs to the run directory", k);
 		return;
 	}
 	if (!verify_before_start(r, index, cmd))
@@ -403,9 +424,9 @@ void resources_stop_all_fips(struct resources *r)
 	}
 }
 
-/* `services`: NULL if it is unknown which instances are promoted. */
+/* `services` is NULL if it is unknown which clone instances are promoted. */
 static bool group_may_be_running(const struct config *config, uint16_t group, int marker_dir_fd,
-			  const struct resources *services)
+				 const struct resources *services)
 {
 	for (uint16_t i = 0; i < config->n_resources; i++) {
 		const struct resource_config *resource = &config->resources[i];
@@ -430,7 +451,8 @@ bool resources_fip_may_be_served(const struct resources *r, int family, const vo
 
 		if (fip && fip->family == family &&
 		    memcmp(&fip->address, ip, family == AF_INET ? 4 : 16) == 0)
-			return group_may_be_running(config, config->resources[i].group, r->marker_dir_fd, r);
+			return group_may_be_running(config, config->resources[i].group,
+						    r->marker_dir_fd, r);
 	}
 	return false;
 }
@@ -446,7 +468,7 @@ bool resources_orphans_may_serve(const struct config *config)
 	return false;
 }
 
-/* ---- its processes ---- */
+/* ---- watching processes ---- */
 
 static bool watches_processes(const struct resource_config *config)
 {
@@ -463,19 +485,23 @@ static void on_last_process_exit(uint32_t job, const struct proc_result *end, vo
 	while (i < r->ctx.config->n_resources && r->runs[i].watch_job != job)
 		i++;
 	if (i == r->ctx.config->n_resources || !watches_processes(resources_config_at(r, i)))
-		return; /* it was stopped, or nobody wants to know any more */
+		return; /* it was stopped, or is no longer watched */
 	r->runs[i].watch_job = 0;
-	if (end->outcome != PROC_EXITED) { /* who looked has died */
+	if (end->outcome != PROC_EXITED) { /* the watching job itself has died */
 		start_process_watch(r, i);
 		return;
 	}
 	if (end->left_processes) {
-		/* a mark without processes: the next agent does not watch it either */
+		/*
+		 * Reset the marker to "no processes", so that the next daemon does not watch them
+		 * either.
+		 */
 		if (run_marker_create(r->marker_dir_fd, resources_config_at(r, i)->name) < 0)
 			log_warning("cannot note in the run directory that %s is not watched",
 				    resources_config_at(r, i)->name);
-		resources_log_event(r, r->runs[i].number, EVENT_RESOURCE_CHECK,
-			      "its processes are in another cgroup now, as those of su(1) are");
+		resources_log_event(
+			r, r->runs[i].number, EVENT_RESOURCE_CHECK,
+			"its processes are in another cgroup now, as those of su(1) are");
 		return;
 	}
 	handle_resource_lost(r, i, "its last process has ended");
@@ -492,8 +518,11 @@ static void start_process_watch(struct resources *r, uint16_t index)
 	r->runs[index].watch_job = k < 0 ? 0 : (uint32_t)k;
 }
 
-/* The resource was started. Returns what there is to say. */
-static const char *watch_started_processes(struct resources *r, uint16_t index, const struct proc_result *end)
+/*
+ * Begins to watch the processes that a successful start has left. Returns the text of the result.
+ */
+static const char *watch_started_processes(struct resources *r, uint16_t index,
+					   const struct proc_result *end)
 {
 	const struct resource_config *config = resources_config_at(r, index);
 	int k;
@@ -510,7 +539,7 @@ static const char *watch_started_processes(struct resources *r, uint16_t index, 
 	return "";
 }
 
-/* ---- does it run? ---- */
+/* ---- probes ---- */
 
 static void start_probe(struct resources *r, uint16_t index, bool background)
 {
@@ -521,15 +550,16 @@ static void start_probe(struct resources *r, uint16_t index, bool background)
 	if (r->runs[index].operation ||
 	    (cmd.config->everywhere &&
 	     (cmd.config->type->reconcile || !r->clones[cmd.number].instance.up)))
-		return; /* it will be known at its end */
-	if (!r->runs[index].watch_job && run_marker_has_processes(r->marker_dir_fd, cmd.config->name))
+		return; /* the state is known once the operation or reconciliation ends */
+	if (!r->runs[index].watch_job &&
+	    run_marker_has_processes(r->marker_dir_fd, cmd.config->name))
 		start_process_watch(r, index);
 	if (!cmd.config->type->probe)
 		return;
 	r->runs[index] = (struct driver_run){.operation = operation,
-				      .watch_job = r->runs[index].watch_job,
-				      .background = background,
-				      .number = cmd.number};
+					     .watch_job = r->runs[index].watch_job,
+					     .background = background,
+					     .number = cmd.number};
 	cmd.exclusive = true;
 	cmd.context.cause = CAUSE_RESTART;
 	r->ctx.describe(index, &cmd.context, r->ctx.userdata);
@@ -561,9 +591,10 @@ void resources_on_external_change(struct resources *r, uint16_t index)
 		resources_probe(r, index);
 }
 
-/* ---- answers ---- */
+/* ---- results ---- */
 
-void resources_report_result(struct resources *r, uint32_t operation, uint8_t result, const char *text)
+void resources_report_result(struct resources *r, uint32_t operation, uint8_t result,
+			     const char *text)
 {
 	handle_driver_result(r, operation, result, text);
 	r->ctx.process_events(r->ctx.userdata);
@@ -576,9 +607,9 @@ uint8_t resource_result_from_exit(const struct proc_result *end)
 	return proc_succeeded(end) ? RESOURCE_RESULT_OK : RESOURCE_RESULT_FAILED;
 }
 
-/* How a program ended, for people. */
 static const char *describe_program_exit(const struct resources *r, uint16_t index,
-				const struct proc_result *end, char buf[static EVENT_TEXT_SIZE])
+					 const struct proc_result *end,
+					 char buf[static EVENT_TEXT_SIZE])
 {
 	const struct resource_config *config = resources_config_at(r, index);
 
@@ -593,7 +624,7 @@ static const char *describe_program_exit(const struct resources *r, uint16_t ind
 	return config->type->describe_exit ? config->type->describe_exit(end, buf) : end->text;
 }
 
-/* The end of a program that was given up, and another one begun, is ignored. */
+/* The exit of a program whose operation has been superseded is ignored. */
 static void on_program_exit(uint32_t job, const struct proc_result *end, void *userdata)
 {
 	struct resources *r = userdata;
@@ -615,7 +646,8 @@ static void on_program_exit(uint32_t job, const struct proc_result *end, void *u
 		}
 		if (is_probe)
 			result = unmanaged_probe_result(resources_config_at(r, i)->type, end);
-		text = started ? watch_started_processes(r, i, end) : describe_program_exit(r, i, end, buf);
+		text = started ? watch_started_processes(r, i, end)
+			       : describe_program_exit(r, i, end, buf);
 		resources_report_result(r, run->operation, result, text);
 		return;
 	}
@@ -636,15 +668,15 @@ int resources_run_program(const struct resource_command *cmd, struct proc_progra
 	program->tracked = cmd->config->type->footprint && !(cmd->operation & OPERATION_PROBE);
 	program->dies_with_parent = true;
 	if (cmd->operation & OPERATION_PROBE) {
-		/* the core has a limit of its own for what it orders */
+		/* The core enforces timeouts only for its own operations. */
 		program->timeout_us = PROBE_TIMEOUT_US;
-		/* one that hangs is ended without the service */
+		/* A separate cgroup allows killing a hung probe without killing the service. */
 		(void)snprintf(part, sizeof part, "%s" PROBE_CGROUP, cmd->config->name);
 		program->cgroup = part;
 	}
 	if (cmd->operation & OPERATION_INSTANCE)
-		program->timeout_us = cmd->stop ? cmd->config->stop_timeout_us
-						: cmd->config->start_timeout_us;
+		program->timeout_us =
+			cmd->stop ? cmd->config->stop_timeout_us : cmd->config->start_timeout_us;
 	if (cmd->role_change) {
 		(void)snprintf(part, sizeof part, "%s" ROLE_CGROUP, cmd->config->name);
 		program->cgroup = part;
@@ -671,10 +703,14 @@ void resources_dispatch_events(struct resources *r)
 			r->ctx.types[i]->dispatch(r);
 }
 
-/* ---- another configuration: what a resource had stays with it, under another index ---- */
+/* ---- reload: a resource keeps its state, possibly under another index ---- */
 
-/* The resource of `config` with name, type and group's name of another one; UINT16_MAX: none. */
-static uint16_t find_matching_resource(const struct config *config, const struct config *other, uint16_t index)
+/*
+ * Returns the index of the resource in `config` with the same name, type and group name as resource
+ * `index` of `other`, or UINT16_MAX.
+ */
+static uint16_t find_matching_resource(const struct config *config, const struct config *other,
+				       uint16_t index)
 {
 	const struct resource_config *like = &other->resources[index];
 	const char *group = other->groups[like->group].name;
@@ -707,7 +743,7 @@ void resources_reload(struct resources *r, const struct config *config)
 		used[runs[i].number] = true;
 	}
 	for (uint16_t i = 0; i < config->n_resources; i++) {
-		while (is_new[i] && used[next]) /* there are as many numbers as resources */
+		while (is_new[i] && used[next]) /* a free number always exists */
 			next++;
 		if (!is_new[i])
 			continue;
@@ -735,7 +771,7 @@ void resources_find_orphans(struct resources *r)
 	for (uint16_t i = 0; i < r->ctx.config->n_resources; i++) {
 		const struct resource_config *config = resources_config_at(r, i);
 
-		if (config->everywhere) /* only its promotion is the core's */
+		if (config->everywhere) /* the core manages only the promotion of a clone */
 			r->orphans[i] = r->clones[r->runs[i].number].instance.promoted;
 		else if (!config->type->is_address)
 			r->orphans[i] = run_marker_exists(r->marker_dir_fd, config->name);

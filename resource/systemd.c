@@ -1,9 +1,14 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- *   (held: sockets? -> known? --> reload -> known? -->)
- *   asked --reply: job path--> job --JobRemoved--> looking --ActiveState--> answered
- *     |                         |                     |
- *     +----- error, lost -------+---------------------+--> answered: failed
+ * Starts, stops and probes systemd units. An operation goes through these steps:
+ *
+ *   1. Isolated units only: reject socket activation, and reload systemd if it
+ *      does not know the BPF program yet.
+ *   2. Call StartUnit or StopUnit, which returns the path of a job.
+ *   3. Wait for the signal JobRemoved.
+ *   4. Query ActiveState, and report the result.
+ *
+ * An error or a lost connection at any step fails the operation.
  */
 #include "resource/systemd_internal.h"
 
@@ -18,12 +23,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define NO_SUCH_UNIT	MANAGER_NAME ".NoSuchUnit"
-#define CALL_TIMEOUT_US 25000000ULL /* of one call; a job may take as long as the core lets it */
-#define MAX_UNIT_IN_HINT	32	    /* a longer one is cut, which is no use in a command */
-#define OPERATIONS_MAX	(2 * RESOURCES_MAX)
-#define FILTER_RETRY_US		(100 * USEC_PER_MSEC)
-#define FILTER_RETRIES	30
+#define NO_SUCH_UNIT	 MANAGER_NAME ".NoSuchUnit"
+#define CALL_TIMEOUT_US	 25000000ULL /* for one call; the core limits the duration of a job */
+#define MAX_UNIT_IN_HINT 32	     /* a longer name would be truncated in the suggested command */
+#define OPERATIONS_MAX	 (2 * RESOURCES_MAX)
+#define FILTER_RETRY_US	 (100 * USEC_PER_MSEC)
+#define FILTER_RETRIES	 30
 
 static void query_active_state(struct unit_operation *op);
 
@@ -68,7 +73,7 @@ static void close_bus(struct systemd *systemd)
 {
 	systemd->disconnect_source = sd_event_source_disable_unref(systemd->disconnect_source);
 	if (systemd->bus)
-		(void)sd_bus_detach_event(systemd->bus); /* closing it follows anyway */
+		(void)sd_bus_detach_event(systemd->bus); /* it is closed next anyway */
 	systemd->bus = sd_bus_close_unref(systemd->bus);
 }
 
@@ -79,7 +84,9 @@ static int handle_connection_lost(sd_event_source *source, void *userdata)
 	(void)source;
 	log_warning("the connection to systemd is lost");
 	close_bus(systemd);
-	/* Answers may bring new operations, on a new connection: only those of now are lost. */
+	/*
+	 * The callbacks may start new operations on a new connection. Fail only the existing ones.
+	 */
 	for (size_t n = systemd->n_operations; n && systemd->operations; n--) {
 		struct unit_operation *op = systemd->operations;
 
@@ -91,7 +98,7 @@ static int handle_connection_lost(sd_event_source *source, void *userdata)
 	return 0;
 }
 
-/* The bus must not be closed from a handler of its own. */
+/* The bus must not be closed from one of its own handlers. */
 static int on_disconnected(sd_bus_message *m, void *userdata, sd_bus_error *error)
 {
 	struct systemd *systemd = userdata;
@@ -99,7 +106,8 @@ static int on_disconnected(sd_bus_message *m, void *userdata, sd_bus_error *erro
 	(void)m;
 	(void)error;
 	if (!systemd->disconnect_source &&
-	    sd_event_add_defer(systemd->config.event, &systemd->disconnect_source, handle_connection_lost, systemd) < 0)
+	    sd_event_add_defer(systemd->config.event, &systemd->disconnect_source,
+			       handle_connection_lost, systemd) < 0)
 		log_err("no memory to notice that the connection to systemd is lost");
 	return 0;
 }
@@ -164,8 +172,8 @@ static int subscribe_to_manager(struct systemd *systemd, sd_bus *bus)
 					      systemd_log_reply_error, systemd);
 	if (r >= 0)
 		r = sd_bus_call_method_async(bus, NULL, MANAGER_NAME, MANAGER_PATH,
-					     MANAGER_INTERFACE, "Subscribe", systemd_log_reply_error, NULL,
-					     NULL);
+					     MANAGER_INTERFACE, "Subscribe",
+					     systemd_log_reply_error, NULL, NULL);
 	return r;
 }
 
@@ -177,7 +185,7 @@ int systemd_connect(struct systemd *systemd)
 	if (systemd->bus && !systemd->disconnect_source)
 		return 0;
 	if (systemd->disconnect_source)
-		return -ENOTCONN; /* its operations are answered first */
+		return -ENOTCONN; /* its operations must be failed first */
 	r = sd_bus_open_system(&bus);
 	if (r < 0)
 		return r;
@@ -227,8 +235,11 @@ static int on_isolation_retry(sd_event_source *, uint64_t, void *userdata)
 	return 0;
 }
 
-/* Rule K18. Systemd starts a unit also if it could not do what its properties say. But it calls one
- * active when its process has only just been made, which then goes to its cgroup by itself. */
+/*
+ * systemd starts a unit even if it could not attach the BPF program, so verify that (K18). It also
+ * reports a unit as active before the new process has moved itself into the cgroup, so retry for a
+ * while.
+ */
 static int on_main_pid_reply(sd_bus_message *m, void *userdata, sd_bus_error *)
 {
 	struct unit_operation *op = userdata;
@@ -240,8 +251,9 @@ static int on_main_pid_reply(sd_bus_message *m, void *userdata, sd_bus_error *)
 	if (process && config->is_isolated(process, errmsg, config->userdata))
 		complete_operation(op, RESOURCE_RESULT_OK, NULL);
 	else if (op->filter_checks++ == FILTER_RETRIES ||
-		 sd_event_add_time_relative(config->event, &op->retry_timer, CLOCK_BOOTTIME, FILTER_RETRY_US,
-					    USEC_PER_MSEC, on_isolation_retry, op) < 0)
+		 sd_event_add_time_relative(config->event, &op->retry_timer, CLOCK_BOOTTIME,
+					    FILTER_RETRY_US, USEC_PER_MSEC, on_isolation_retry,
+					    op) < 0)
 		systemd_fail_operation(op, "cannot be isolated: %s", errmsg);
 	return 0;
 }
@@ -255,9 +267,11 @@ static int on_cgroup_reply(sd_bus_message *m, void *userdata, sd_bus_error *)
 	op->call = sd_bus_slot_unref(op->call);
 	systemd->remaining_cgroup = cgroup && cgroup[0] == '/' ? cgroup : NULL;
 	if (op->probe_only)
-		systemd_fail_operation(op, "%s is %s", op->unit, op->failed ? "failed" : "inactive");
+		systemd_fail_operation(op, "%s is %s", op->unit,
+				       op->failed ? "failed" : "inactive");
 	else if (!cgroup)
-		systemd_fail_operation(op, "%s: systemd does not say whether processes remain", op->unit);
+		systemd_fail_operation(op, "%s: systemd does not say whether processes remain",
+				       op->unit);
 	else
 		complete_operation(op, RESOURCE_RESULT_OK, NULL);
 	systemd->remaining_cgroup = NULL;
@@ -278,9 +292,10 @@ static void query_remaining_cgroup(struct unit_operation *op, const char *state)
 
 	op->failed = strcmp(state, "failed") == 0;
 	if (!suffix || strcmp(suffix, ".service") == 0) {
-		if (systemd_get_property(op->systemd, op->unit, SERVICE_INTERFACE, "ControlGroup", &call) <
-		    0)
-			systemd_fail_operation(op, "%s: cannot ask systemd for its cgroup", op->unit);
+		if (systemd_get_property(op->systemd, op->unit, SERVICE_INTERFACE, "ControlGroup",
+					 &call) < 0)
+			systemd_fail_operation(op, "%s: cannot ask systemd for its cgroup",
+					       op->unit);
 	} else if (op->probe_only) {
 		systemd_fail_operation(op, "%s is %s", op->unit, state);
 	} else {
@@ -288,7 +303,7 @@ static void query_remaining_cgroup(struct unit_operation *op, const char *state)
 	}
 }
 
-/* The unit has started. */
+/* Reports success, after checking the isolation of the main process if that is required. */
 static void confirm_unit_started(struct unit_operation *op)
 {
 	const struct systemd_call call = {&op->call, on_main_pid_reply, op};
@@ -340,7 +355,7 @@ static int on_active_state_reply(sd_bus_message *m, void *userdata, sd_bus_error
 }
 
 int systemd_get_property(struct systemd *systemd, const char *unit, const char *interface,
-		const char *property, const struct systemd_call *call)
+			 const char *property, const struct systemd_call *call)
 {
 	_cleanup_free_ char *path = NULL;
 	int r = sd_bus_path_encode(UNIT_PREFIX, unit, &path);
@@ -352,14 +367,15 @@ int systemd_get_property(struct systemd *systemd, const char *unit, const char *
 						property);
 }
 
-/* The job has ended: what counts is the state of the unit. */
+/* The state of the unit decides the result, not the result of the job. */
 static void query_active_state(struct unit_operation *op)
 {
 	const struct systemd_call call = {&op->call, on_active_state_reply, op};
 	int r = systemd_get_property(op->systemd, op->unit, UNIT_INTERFACE, "ActiveState", &call);
 
 	if (r < 0)
-		systemd_fail_operation(op, "%s: cannot ask for its state: %s", op->unit, strerror(-r));
+		systemd_fail_operation(op, "%s: cannot ask for its state: %s", op->unit,
+				       strerror(-r));
 }
 
 static int on_job_queued(sd_bus_message *m, void *userdata, sd_bus_error *error)
@@ -372,7 +388,7 @@ static int on_job_queued(sd_bus_message *m, void *userdata, sd_bus_error *error)
 	op->call = sd_bus_slot_unref(op->call);
 	if (e && op->stop && sd_bus_error_has_name(e, NO_SUCH_UNIT)) {
 		complete_operation(op, RESOURCE_RESULT_OK,
-		       "systemd does not know the unit, so it is not running");
+				   "systemd does not know the unit, so it is not running");
 		return 0;
 	}
 	if (e) {
@@ -389,7 +405,7 @@ static int on_job_queued(sd_bus_message *m, void *userdata, sd_bus_error *error)
 	return 0;
 }
 
-/* An operation that is not in the list yet, and whose connection is there. */
+/* Connects if necessary, and allocates an operation that is not linked into the list yet. */
 static int operation_new(struct systemd *systemd, uint32_t number, const char *unit,
 			 struct unit_operation **ret)
 {
@@ -421,15 +437,15 @@ static void link_operation(struct unit_operation *op)
 }
 
 /*
- * Systemd refuses to start a unit that has just failed several times, also after its cause was
- * mended. That is right only where it is restarted because it has failed: it is to go elsewhere.
+ * systemd refuses to start a unit that has just failed several times, even after the cause was
+ * fixed. Keep that limit only for a restart right after a failure, so that the group fails over.
  */
 static void reset_failed_unit(struct systemd *systemd, const char *unit)
 {
 	if (strcmp(systemd->lost_unit, unit) == 0 &&
 	    ha_time_since(clock_boottime(), systemd->lost_at) < USEC_PER_SEC)
 		return;
-	/* no answer: it may not be loaded yet */
+	/* Ignore the reply: the unit may not be loaded yet. */
 	if (sd_bus_call_method_async(systemd->bus, NULL, MANAGER_NAME, MANAGER_PATH,
 				     MANAGER_INTERFACE, "ResetFailedUnit", NULL, NULL, "s",
 				     unit) < 0)
@@ -463,8 +479,8 @@ static int link_or_free_operation(struct unit_operation *op, int r)
 	return r;
 }
 
-int systemd_start_stop_isolated(struct systemd *systemd, uint32_t operation, const char *unit, bool stop,
-		     const char *program)
+int systemd_start_stop_isolated(struct systemd *systemd, uint32_t operation, const char *unit,
+				bool stop, const char *program)
 {
 	struct unit_operation *op;
 	int r = operation_new(systemd, operation, unit, &op);
@@ -474,16 +490,18 @@ int systemd_start_stop_isolated(struct systemd *systemd, uint32_t operation, con
 	op->stop = stop;
 	if (!stop)
 		reset_failed_unit(systemd, unit);
-	return link_or_free_operation(op, program && !stop ? systemd_prepare_isolation(op, program) : send_start_stop_call(op));
+	return link_or_free_operation(op, program && !stop ? systemd_prepare_isolation(op, program)
+							   : send_start_stop_call(op));
 }
 
-int systemd_start_stop_unit(struct systemd *systemd, uint32_t operation, const char *unit, bool stop)
+int systemd_start_stop_unit(struct systemd *systemd, uint32_t operation, const char *unit,
+			    bool stop)
 {
 	return systemd_start_stop_isolated(systemd, operation, unit, stop, NULL);
 }
 
 int systemd_probe_isolated_unit(struct systemd *systemd, uint32_t operation, const char *unit,
-		      const char *program)
+				const char *program)
 {
 	struct unit_operation *op;
 	int r = operation_new(systemd, operation, unit, &op);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What a unit under lease needs of systemd (docs/kernel.md, rule K18). */
+/* Configures systemd to attach the BPF lease filter to an isolated unit (docs/kernel.md, K18). */
 #include "resource/systemd_internal.h"
 #include "util/file.h"
 
@@ -20,7 +20,8 @@ int systemd_get_main_pid(struct systemd *systemd, const char *unit, const struct
 	return systemd_get_property(systemd, unit, SERVICE_INTERFACE, "MainPID", call);
 }
 
-static int get_egress_filter_path(struct systemd *systemd, const char *unit, const struct systemd_call *call)
+static int get_egress_filter_path(struct systemd *systemd, const char *unit,
+				  const struct systemd_call *call)
 {
 	return systemd_get_property(systemd, unit, SERVICE_INTERFACE, "IPEgressFilterPath", call);
 }
@@ -64,7 +65,8 @@ static bool reply_lists_filter(sd_bus_message *m, const char *program)
 }
 
 /* Returns 1 if the file has changed, 0 if it has not, or -errno. */
-static int write_filter_drop_in(const struct systemd *systemd, const char *unit, const char *program)
+static int write_filter_drop_in(const struct systemd *systemd, const char *unit,
+				const char *program)
 {
 	_cleanup_free_ char *old_text = NULL;
 	char directory[PATH_MAX], path[PATH_MAX + sizeof DROP_IN], text[2 * PATH_MAX + 300];
@@ -97,7 +99,7 @@ static int request_daemon_reload(struct systemd *systemd, const struct systemd_c
 					NULL);
 }
 
-/* ---- before a start, or a look ---- */
+/* ---- before a start or a probe ---- */
 
 static int on_daemon_reloaded(sd_bus_message *, void *userdata, sd_bus_error *);
 
@@ -105,14 +107,16 @@ static int on_filter_path_reply(sd_bus_message *m, void *userdata, sd_bus_error 
 {
 	struct unit_operation *op = userdata;
 	const struct systemd_call call = {&op->call, on_daemon_reloaded, op};
-	bool reloaded = op->reloaded, known = reply_lists_filter(m, op->program) && (reloaded || !op->rewritten);
+	bool reloaded = op->reloaded,
+	     known = reply_lists_filter(m, op->program) && (reloaded || !op->rewritten);
 
 	op->call = sd_bus_slot_unref(op->call);
 	op->reloaded = true;
-	if (known || (reloaded && op->probe_only)) /* whoever only looks goes on */
+	if (known || (reloaded && op->probe_only)) /* a probe continues even without the filter */
 		systemd_continue_operation(op);
 	else if (reloaded)
-		systemd_fail_operation(op, "cannot be isolated: a file of its unit has other IP filters");
+		systemd_fail_operation(
+			op, "cannot be isolated: a file of its unit has other IP filters");
 	else if (request_daemon_reload(op->systemd, &call) < 0)
 		systemd_fail_operation(op, "cannot be isolated: systemd does not answer");
 	return 0;
@@ -135,7 +139,9 @@ static int on_daemon_reloaded(sd_bus_message *, void *userdata, sd_bus_error *)
 	return 0;
 }
 
-/* The sockets of the unit would be those of another unit, which nothing holds. */
+/*
+ * With socket activation, the sockets would belong to the socket unit, which has no lease filter.
+ */
 static int on_triggered_by_reply(sd_bus_message *m, void *userdata, sd_bus_error *)
 {
 	struct unit_operation *op = userdata;
@@ -161,5 +167,6 @@ int systemd_prepare_isolation(struct unit_operation *op, const char *program)
 	if (r < 0 || !op->program)
 		return r < 0 ? r : -ENOMEM;
 	return op->probe_only ? query_filter_path(op)
-			: systemd_get_property(op->systemd, op->unit, UNIT_INTERFACE, "TriggeredBy", &call);
+			      : systemd_get_property(op->systemd, op->unit, UNIT_INTERFACE,
+						     "TriggeredBy", &call);
 }

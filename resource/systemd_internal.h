@@ -2,7 +2,10 @@
 #ifndef HF_RESOURCE_SYSTEMD_INTERNAL_H
 #define HF_RESOURCE_SYSTEMD_INTERNAL_H
 
-/* Between systemd.c, which starts and stops units, and systemd_watch.c, which sees them end. */
+/*
+ * Shared by resource/systemd.c, which starts and stops units, resource/systemd_held.c, which
+ * isolates them, and resource/systemd_watch.c, which detects their failure.
+ */
 
 #include "resource/systemd.h"
 #include "util/time.h"
@@ -24,32 +27,33 @@ struct unit_watch;
 struct unit_operation {
 	struct unit_operation *next;
 	struct systemd *systemd;
-	sd_bus_slot *call; /* in progress */
+	sd_bus_slot *call; /* the method call in progress */
 	uint32_t number;
 	bool stop;
-	bool probe_only;   /* there is no job */
-	bool failed; /* the state of the stopped unit; else it is inactive */
+	bool probe_only; /* only query the state; there is no job */
+	bool failed;	 /* the stopped unit is "failed" rather than "inactive" */
 	char *unit;
-	char *program;		/* rule K18: what is to hold it; NULL: nothing */
-	sd_event_source *retry_timer; /* it is not held yet */
+	char *program;		      /* path of the BPF lease filter to attach (K18); NULL: none */
+	sd_event_source *retry_timer; /* runs while the filter is not attached yet */
 	unsigned int filter_checks;
-	bool reloaded;			/* systemd has read that it is to be held */
+	bool reloaded;			/* systemd has read the drop-in that attaches the filter */
 	bool rewritten;			/* systemd may have an older version of the drop-in */
-	char job[PATH_SIZE];		/* "": not known yet */
-	char early_job[PATH_SIZE];		/* a job of this unit that ended before the reply came, */
-	char early_result[RESULT_SIZE]; /* and how */
+	char job[PATH_SIZE];		/* object path; "": not known yet */
+	char early_job[PATH_SIZE];	/* a job of this unit that ended before the reply arrived */
+	char early_result[RESULT_SIZE]; /* the result of that job */
 	char result[RESULT_SIZE];	/* of the job; "": it has not ended */
 };
 
 struct systemd {
 	struct systemd_config config;
-	sd_bus *bus;	       /* NULL: not connected */
-	sd_event_source *disconnect_source; /* to leave the bus's own handlers before it is closed */
+	sd_bus *bus; /* NULL: not connected */
+	/* defers closing the bus until its handlers have returned */
+	sd_event_source *disconnect_source;
 	struct unit_operation *operations;
 	size_t n_operations;
 	struct unit_watch *watches;
-	sd_event_source *reconnect_timer; /* timer: watches go on by a new connection */
-	char lost_unit[256];	/* the unit that was lost last, and when */
+	sd_event_source *reconnect_timer; /* resumes the watches on a new connection */
+	char lost_unit[256];		  /* the unit that failed last, and when */
 	ha_time lost_at;
 	const char *remaining_cgroup; /* see systemd_remaining_cgroup() */
 };
@@ -61,30 +65,39 @@ struct systemd_call {
 	void *userdata;
 };
 
-/* Asks for a property of a unit. -errno: it was not asked. */
+/* Requests a property of a unit asynchronously. Returns -errno if the request was not sent. */
 int systemd_get_property(struct systemd *systemd, const char *unit, const char *interface,
-		const char *property, const struct systemd_call *call);
-/* Rule K18. The number of its main process, to be read by systemd_read_main(). -errno. */
-int systemd_get_main_pid(struct systemd *systemd, const char *unit, const struct systemd_call *call);
-/* 0: it has none, or there is no answer. */
+			 const char *property, const struct systemd_call *call);
+/*
+ * Requests the main PID of a unit; systemd_read_main_pid() parses the reply (K18). Returns -errno
+ * on failure.
+ */
+int systemd_get_main_pid(struct systemd *systemd, const char *unit,
+			 const struct systemd_call *call);
+/* Returns the PID, or 0 if the unit has no main process or the reply is an error. */
 uint32_t systemd_read_main_pid(sd_bus_message *m);
-/* First of all systemd is told of the program that is to be at the cgroup of the unit. Then the
- * operation goes on, or has failed. -errno: it has not begun. */
+/*
+ * Configures systemd to attach the BPF program to the unit's cgroup. The operation then continues
+ * or fails asynchronously. Returns -errno if it could not begin.
+ */
 int systemd_prepare_isolation(struct unit_operation *op, const char *program);
 void systemd_continue_operation(struct unit_operation *op);
-/* Answers; `op` is no more. */
+/* Reports the operation as failed, and frees `op`. */
 void systemd_fail_operation(struct unit_operation *op, const char *format, ...)
 	__attribute__((format(printf, 2, 3)));
-/* The answer, for as long as the message is there. NULL: an error, or it cannot be read. */
+/*
+ * Returns the string in a property reply, valid as long as the message is. Returns NULL if the
+ * reply is an error or malformed.
+ */
 const char *systemd_read_string_reply(sd_bus_message *m);
-/* By its ActiveState. What is neither is on its way, or fails. */
+/* Classify an ActiveState. Any other state is a transition. */
 bool systemd_is_stopped(const char *state);
 bool systemd_is_running(const char *state);
-/* For replies that are of no use. */
+/* Handler for replies that carry no data. It only logs errors. */
 int systemd_log_reply_error(sd_bus_message *m, void *userdata, sd_bus_error *error);
-/* One of our operations on this unit goes on. */
+/* Whether one of our operations on this unit is in progress. */
 bool systemd_has_pending_operation(const struct systemd *systemd, const char *unit);
-/* Goes on with all watches by a new connection, soon. */
+/* Schedules a reconnection, after which all watches are resumed. */
 void systemd_schedule_reconnect(struct systemd *systemd);
 void systemd_unwatch_all(struct systemd *systemd);
 

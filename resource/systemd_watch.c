@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Units that run: whether they have ended, though nobody here has stopped them. */
+/* Watches running units, and reports those that stop without a request from Holdfast. */
 #include "resource/systemd_internal.h"
 
 #include "include/core.h"
@@ -16,21 +16,29 @@ struct unit_watch {
 	uint16_t number;
 	char *unit;
 	sd_bus_slot *signals, *call, *substate_call;
-	sd_event_source *timer;	  /* it had stopped a moment ago: asked again */
-	sd_event_source *restart_loop_timer; /* systemd says nothing while it waits */
-	sd_event_source *isolation_timer;	  /* rule K18: looked at now and then; NULL: it is not */
+	sd_event_source *timer; /* queries the state again shortly after the unit has stopped */
+	/* needed because systemd sends no signal between restarts */
+	sd_event_source *restart_loop_timer;
+	/* periodic check of the lease filter (K18); NULL: not isolated */
+	sd_event_source *isolation_timer;
 	sd_bus_slot *main_pid_call;
-	bool isolation_lost;			      /* it was not held a moment ago */
+	bool isolation_lost;		      /* the previous check found it not isolated */
 	ha_time active_since, restarts_since; /* HA_TIME_NEVER: not active; not restarted */
 };
 
-/* A unit that has stopped is asked again after so long: `systemctl restart` stops it first. */
+/*
+ * A unit that has stopped is queried again after this time, because `systemctl restart` stops it
+ * first.
+ */
 #define RESTART_US (500 * USEC_PER_MSEC)
-/* Systemd restarts some units for ever. One that has not run for so long in between is lost. */
-#define RESTART_LOOP_US (20 * USEC_PER_SEC)
-#define ISOLATION_CHECK_US	   (20 * USEC_PER_SEC)
-#define ISOLATION_RECHECK_US   (2 * USEC_PER_SEC) /* for who is just being started anew */
-#define RECONNECT_US   (5 * USEC_PER_SEC) /* until another connection is tried */
+/*
+ * systemd restarts some units forever. A unit counts as lost if it keeps restarting for this long
+ * without once staying active for this long.
+ */
+#define RESTART_LOOP_US	     (20 * USEC_PER_SEC)
+#define ISOLATION_CHECK_US   (20 * USEC_PER_SEC)
+#define ISOLATION_RECHECK_US (2 * USEC_PER_SEC) /* tolerates a unit that is just restarting */
+#define RECONNECT_US	     (5 * USEC_PER_SEC) /* delay before the next connection attempt */
 
 static void query_active_state(struct unit_watch *watch);
 
@@ -95,7 +103,8 @@ static void detect_restart_loop(struct unit_watch *watch, const char *state)
 		watch->restarts_since = HA_TIME_NEVER;
 	watch->active_since = HA_TIME_NEVER;
 	if (!watch->substate_call && strcmp(state, "activating") == 0)
-		(void)systemd_get_property(watch->systemd, watch->unit, UNIT_INTERFACE, "SubState", &call);
+		(void)systemd_get_property(watch->systemd, watch->unit, UNIT_INTERFACE, "SubState",
+					   &call);
 }
 
 static int on_active_state_reply(sd_bus_message *m, void *userdata, sd_bus_error *)
@@ -105,16 +114,20 @@ static int on_active_state_reply(sd_bus_message *m, void *userdata, sd_bus_error
 	const char *state = systemd_read_string_reply(m);
 
 	watch->call = sd_bus_slot_unref(watch->call);
-	/* who does not answer has not said that it is gone; the next signal asks again */
-	if (!state || !systemd_is_stopped(state) || systemd_has_pending_operation(systemd, watch->unit)) {
+	/*
+	 * An error reply does not mean that the unit has stopped. The next signal triggers another
+	 * query.
+	 */
+	if (!state || !systemd_is_stopped(state) ||
+	    systemd_has_pending_operation(systemd, watch->unit)) {
 		watch->timer = sd_event_source_disable_unref(watch->timer);
 		if (state)
 			detect_restart_loop(watch, state);
 		return 0;
 	}
-	if (!watch->timer &&
-	    sd_event_add_time_relative(systemd->config.event, &watch->timer, CLOCK_BOOTTIME,
-				       RESTART_US, USEC_PER_MSEC, on_restart_grace_expired, watch) >= 0)
+	if (!watch->timer && sd_event_add_time_relative(systemd->config.event, &watch->timer,
+							CLOCK_BOOTTIME, RESTART_US, USEC_PER_MSEC,
+							on_restart_grace_expired, watch) >= 0)
 		return 0;
 	watch->timer = sd_event_source_disable_unref(watch->timer);
 	report_unit_lost(watch, state);
@@ -126,22 +139,24 @@ static void query_active_state(struct unit_watch *watch)
 	const struct systemd_call call = {&watch->call, on_active_state_reply, watch};
 
 	if (!watch->call && watch->systemd->bus)
-		(void)systemd_get_property(watch->systemd, watch->unit, UNIT_INTERFACE, "ActiveState",
-				  &call);
+		(void)systemd_get_property(watch->systemd, watch->unit, UNIT_INTERFACE,
+					   "ActiveState", &call);
 }
 
 static int on_properties_changed(sd_bus_message *, void *userdata, sd_bus_error *)
 {
 	struct unit_watch *watch = userdata;
 
-	if (!watch->timer) /* else it is asked soon */
+	if (!watch->timer) /* otherwise the timer queries it soon */
 		query_active_state(watch);
 	return 0;
 }
 
-/* ---- under lease ---- */
+/* ---- isolated units ---- */
 
-/* Somebody may have restarted the unit without the BPF program, or mounted shared storage. */
+/*
+ * An administrator may have restarted the unit without the BPF program, or mounted shared storage.
+ */
 static int on_main_pid_reply(sd_bus_message *m, void *userdata, sd_bus_error *)
 {
 	struct unit_watch *watch = userdata;
@@ -150,7 +165,7 @@ static int on_main_pid_reply(sd_bus_message *m, void *userdata, sd_bus_error *)
 	char errmsg[EVENT_TEXT_SIZE] = "", text[EVENT_TEXT_SIZE];
 
 	watch->main_pid_call = sd_bus_slot_unref(watch->main_pid_call);
-	/* one that ends, or is restarted just now, is seen by its state */
+	/* A unit that is stopping or restarting is handled by the watch on its state. */
 	if (!process || systemd_has_pending_operation(watch->systemd, watch->unit) ||
 	    config->is_isolated(process, errmsg, config->userdata)) {
 		watch->isolation_lost = false;
@@ -158,7 +173,8 @@ static int on_main_pid_reply(sd_bus_message *m, void *userdata, sd_bus_error *)
 	}
 	watch->isolation_lost = !watch->isolation_lost;
 	if (watch->isolation_lost)
-		return sd_event_source_set_time_relative(watch->isolation_timer, ISOLATION_RECHECK_US);
+		return sd_event_source_set_time_relative(watch->isolation_timer,
+							 ISOLATION_RECHECK_US);
 	(void)snprintf(text, sizeof text, "not isolated: %.80s", errmsg);
 	config->lost(watch->unit, text, config->userdata);
 	return 0;
@@ -171,7 +187,8 @@ static int on_isolation_timer(sd_event_source *source, uint64_t, void *userdata)
 	int r = sd_event_source_set_time_relative(source, ISOLATION_CHECK_US);
 
 	if (!watch->main_pid_call && watch->systemd->bus)
-		(void)systemd_get_main_pid(watch->systemd, watch->unit, &call); /* the next time */
+		/* retried on the next tick */
+		(void)systemd_get_main_pid(watch->systemd, watch->unit, &call);
 	return r < 0 ? r : sd_event_source_set_enabled(source, SD_EVENT_ONESHOT);
 }
 
@@ -182,8 +199,9 @@ void systemd_watch_isolation(struct systemd *systemd, uint16_t number)
 	while (watch && watch->number != number)
 		watch = watch->next;
 	if (watch && !watch->isolation_timer &&
-	    sd_event_add_time_relative(systemd->config.event, &watch->isolation_timer, CLOCK_BOOTTIME, ISOLATION_CHECK_US,
-				       USEC_PER_SEC, on_isolation_timer, watch) < 0)
+	    sd_event_add_time_relative(systemd->config.event, &watch->isolation_timer,
+				       CLOCK_BOOTTIME, ISOLATION_CHECK_US, USEC_PER_SEC,
+				       on_isolation_timer, watch) < 0)
 		log_err("no memory to watch whether %s is isolated", watch->unit);
 }
 
@@ -199,10 +217,10 @@ static int subscribe_to_unit(struct unit_watch *watch)
 	if (r >= 0)
 		r = sd_bus_match_signal_async(watch->systemd->bus, &watch->signals, MANAGER_NAME,
 					      path, "org.freedesktop.DBus.Properties",
-					      "PropertiesChanged", on_properties_changed, systemd_log_reply_error,
-					      watch);
+					      "PropertiesChanged", on_properties_changed,
+					      systemd_log_reply_error, watch);
 	if (r >= 0)
-		query_active_state(watch); /* what was said before that is lost */
+		query_active_state(watch); /* signals sent before the subscription were missed */
 	return r;
 }
 
@@ -222,8 +240,9 @@ static int on_reconnect_timer(sd_event_source *, uint64_t, void *userdata)
 void systemd_schedule_reconnect(struct systemd *systemd)
 {
 	if (systemd->watches && !systemd->reconnect_timer &&
-	    sd_event_add_time_relative(systemd->config.event, &systemd->reconnect_timer, CLOCK_BOOTTIME,
-				       RECONNECT_US, USEC_PER_MSEC, on_reconnect_timer, systemd) < 0)
+	    sd_event_add_time_relative(systemd->config.event, &systemd->reconnect_timer,
+				       CLOCK_BOOTTIME, RECONNECT_US, USEC_PER_MSEC,
+				       on_reconnect_timer, systemd) < 0)
 		log_err("no memory to watch the units of systemd");
 }
 

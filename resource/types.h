@@ -2,11 +2,11 @@
 #ifndef HF_RESOURCE_TYPES_H
 #define HF_RESOURCE_TYPES_H
 
-/* For the types of resources. */
+/* The interface that the resource layer offers to drivers. */
 
 #include "include/resource.h"
 
-/* Each in a file of its name; types.c has the table. */
+/* The drivers. resource/types.c has the table of them. */
 extern const struct resource_type resource_fip, resource_exec, resource_systemd, resource_ocf,
 	resource_disk, resource_volume, resource_connections, resource_postgres;
 
@@ -14,37 +14,59 @@ extern const struct resource_type resource_fip, resource_exec, resource_systemd,
 
 const struct resource_context *resources_get_context(const struct resources *resources);
 
-/* What a type keeps (begin()), and the number that a resource keeps while its index changes. */
-void *resources_get_driver_state(const struct resources *resources, const struct resource_type *type);
+/*
+ * Return the per-type state created by init(), and the number of a resource, which is stable across
+ * reloads.
+ */
+void *resources_get_driver_state(const struct resources *resources,
+				 const struct resource_type *type);
 uint16_t resources_index_to_number(const struct resources *resources, uint16_t index);
 
-/* What became of a resource, by its number: the answer to its operation, if one is open. If none
- * is, bad news mean that it is lost. */
-void resources_report_outcome(struct resources *resources, uint16_t number, bool ok, const char *text);
+/*
+ * Reports the outcome of the pending operation of resource `number`. If no operation is pending, a
+ * failure means that the resource is lost.
+ */
+void resources_report_outcome(struct resources *resources, uint16_t number, bool ok,
+			      const char *text);
 void resources_report_lost(struct resources *resources, uint16_t number, const char *text);
-/* Somebody else has started or stopped a resource, by its index. One that an agent has started is
- * watched in other ways. */
+/*
+ * Call this when a resource was started or stopped outside Holdfast. It is ignored for a resource
+ * that the daemon has started, which is watched by other means.
+ */
 void resources_on_external_change(struct resources *resources, uint16_t index);
-/* As resources_look(), of what is not to run here: nobody waits for the answer. */
+/*
+ * Like resources_probe(), for a resource that should not run here. The core does not wait for the
+ * result.
+ */
 void resources_probe_in_background(struct resources *resources, uint16_t index);
 void resources_log_event(struct resources *resources, uint16_t number, enum event_id id,
-		   const char *text);
+			 const char *text);
 
-/* As resource_type.run and .judge, for programs that end as include/disk.h says. `argv` is freed;
- * NULL: the program is missing. */
+/*
+ * Helpers for start_stop() and evaluate_probe(), for programs with the exit codes of
+ * include/disk.h. `argv` is freed; NULL means that the program is missing.
+ */
 _must_check_ int resources_run_storage_helper(const struct resource_command *cmd, char **argv);
 enum resource_probe_result resources_parse_storage_exit(const struct proc_result *end);
 
-/* Of holdfast-volume; made as environments are. `context` NULL: a look while it is online. */
+/*
+ * Builds the argument vector of holdfast-volume, to be freed with exec_env_free(). `context` is
+ * NULL for a health check. Returns NULL if the program is missing or memory is short.
+ */
 char **volume_build_argv(const struct resource_config *r, const char *action,
-			const struct config *config, const struct exec_context *context);
+			 const struct config *config, const struct exec_context *context);
 
-/* Programs that use DRBD, of which `folder` has the configuration: it may need Pacemaker. */
+/*
+ * Warns about resources that run drbdadm, for example if the DRBD configuration in `directory`
+ * needs Pacemaker.
+ */
 void resource_check_drbd_config(const struct config *config, const char *directory,
-			 struct config_report *report);
+				struct config_report *report);
 
-/* For types that run programs, as resource_type.run and .kill. What stands in `program`: argv, env
- * (NULL: -ENOMEM), user and secrets. */
+/*
+ * Helpers for start_stop() and kill(), for types that run programs. The caller fills in argv, env,
+ * user and secrets of `program`. An env of NULL yields -ENOMEM.
+ */
 _must_check_ int resources_run_program(const struct resource_command *cmd,
 				       struct proc_program *program);
 int resources_kill_program(const struct resource_command *cmd);

@@ -12,10 +12,10 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
-#define FIRST_US    (300 * USEC_PER_MSEC) /* most stops are over by then, and cost no process */
+#define FIRST_US    (300 * USEC_PER_MSEC) /* most stops finish by then, without needing a process */
 #define CYCLE_US    USEC_PER_SEC
 #define ACCURACY_US (50 * USEC_PER_MSEC)
-#define RETRY_US    (10 * USEC_PER_SEC) /* after multipathd has not restored a setting */
+#define RETRY_US    (10 * USEC_PER_SEC) /* after multipathd failed to restore a setting */
 #define LIMIT_US    (60 * USEC_PER_SEC)
 
 struct task {
@@ -52,9 +52,9 @@ static void on_queueing_job_done(uint32_t job, const struct proc_result *end, vo
 			resources_log_event(u->resources, number, EVENT_QUEUEING_FAILED, end->text);
 		else if (!failed && end->has_reason)
 			resources_log_event(u->resources, number,
-				      task->restores ? EVENT_QUEUEING_RESTORED
-						     : EVENT_QUEUEING_DISABLED,
-				      end->text);
+					    task->restores ? EVENT_QUEUEING_RESTORED
+							   : EVENT_QUEUEING_DISABLED,
+					    end->text);
 		if (failed && task->restores)
 			task->retry_at = ha_time_add(clock_boottime(), RETRY_US);
 		task->failing = failed;
@@ -62,8 +62,8 @@ static void on_queueing_job_done(uint32_t job, const struct proc_result *end, vo
 	}
 }
 
-static void start_queueing_job(struct unblock *u, const struct resource_config *disk, struct task *task,
-		      bool restores)
+static void start_queueing_job(struct unblock *u, const struct resource_config *disk,
+			       struct task *task, bool restores)
 {
 	const struct resource_context *ctx = resources_get_context(u->resources);
 	char **argv = disk_build_argv(disk, restores ? "requeue" : "unblock", ctx->config, NULL);
@@ -96,7 +96,7 @@ static bool has_maps_to_restore(const struct config *config, const struct resour
 }
 
 /* The disk can become due to stop while a service already hangs in its own stop. No operation
- * begins then, so nothing would call unblock_wake(). */
+ * begins then, so nothing would call unblock_schedule_check(). */
 static bool has_stop_in_progress(const struct resources *r, uint16_t group)
 {
 	for (uint16_t i = 0; i < r->ctx.config->n_resources; i++)
@@ -106,7 +106,7 @@ static bool has_stop_in_progress(const struct resources *r, uint16_t group)
 	return false;
 }
 
-/* Returns whether the disk needs another round. */
+/* Returns whether the disk needs another cycle. */
 static bool update_disk_queueing(struct unblock *u, uint16_t index)
 {
 	const struct resource_context *ctx = resources_get_context(u->resources);
@@ -150,7 +150,7 @@ void unblock_schedule_check(void *state)
 		}
 }
 
-/* The first round continues the work of the previous daemon. */
+/* The first cycle continues the work of the previous daemon. */
 int unblock_begin(struct resources *resources, void **ret_state)
 {
 	const struct resource_context *ctx = resources_get_context(resources);
@@ -160,8 +160,8 @@ int unblock_begin(struct resources *resources, void **ret_state)
 	if (!u)
 		return -ENOMEM;
 	u->resources = resources;
-	r = sd_event_add_time_relative(ctx->event, &u->timer, CLOCK_BOOTTIME, FIRST_US,
-				       ACCURACY_US, on_cycle_timer, u);
+	r = sd_event_add_time_relative(ctx->event, &u->timer, CLOCK_BOOTTIME, FIRST_US, ACCURACY_US,
+				       on_cycle_timer, u);
 	if (r >= 0)
 		r = sd_event_source_set_priority(u->timer, ctx->priority);
 	if (r < 0) {

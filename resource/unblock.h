@@ -3,13 +3,13 @@
 #define HF_RESOURCE_UNBLOCK_H
 
 /*
- * Keeps the stop of a group from waiting for a multipath map without paths (docs/disk-stop.md,
- * rules E14 and E15). The services that use a disk stop before it, and cannot end while their I/O
- * is queued. So the queue is failed as soon as the disk is due to stop, and not when its turn
- * comes.
+ * Keeps the stop of a group from waiting for a multipath map without paths (docs/disk-stop.md, E14
+ * and E15). The services that use a disk stop before it, and cannot exit while their I/O is queued.
+ * Queued I/O is therefore failed as soon as the disk is due to stop, and not only when its own stop
+ * begins.
  *
- * Each round compares the core's goal with the journal of holdfast-disk in the run directory.
- * Nothing else is remembered, so a daemon that was killed or restarted continues the work.
+ * Each cycle compares the core's target state with the journal of holdfast-disk in the run
+ * directory. There is no other state, so a daemon that was killed or restarted continues the work.
  */
 
 #include "include/resource.h"

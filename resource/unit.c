@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Units of systemd, as a type of resources. */
+/* Driver for resources of type systemd. */
 #include "resource/env.h"
 #include "resource/mounts.h"
 #include "resource/systemd.h"
@@ -13,7 +13,7 @@
 
 struct unit_priv {
 	char *unit;    /* "nginx.service" */
-	bool isolated; /* rule K18 */
+	bool isolated; /* its traffic is blocked when the lease expires (K18) */
 };
 
 /* clang-format off */
@@ -28,7 +28,6 @@ static const struct config_key keys[] = {
 };
 /* clang-format on */
 
-/* Rule K18. */
 static bool is_isolated(const struct resource_config *r)
 {
 	return ((const struct unit_priv *)r->priv)->isolated;
@@ -41,7 +40,8 @@ static bool is_service_unit(const char *unit)
 	return !end || strcmp(end, ".service") == 0;
 }
 
-static void check_unit_config(const struct config *config, uint16_t index, struct config_report *report)
+static void check_unit_config(const struct config *config, uint16_t index,
+			      struct config_report *report)
 {
 	const struct resource_config *r = &config->resources[index];
 	const char *unit = ((const struct unit_priv *)r->priv)->unit;
@@ -78,9 +78,10 @@ static void check_unit_config(const struct config *config, uint16_t index, struc
 }
 
 static bool get_required_unit(const struct resource_config *r, unsigned int i,
-		 char ret[static RESOURCE_PREREQ_SIZE])
+			      char ret[static RESOURCE_PREREQ_SIZE])
 {
-	(void)snprintf(ret, RESOURCE_PREREQ_SIZE, "unit %s", ((const struct unit_priv *)r->priv)->unit);
+	(void)snprintf(ret, RESOURCE_PREREQ_SIZE, "unit %s",
+		       ((const struct unit_priv *)r->priv)->unit);
 	return i == 0;
 }
 
@@ -89,7 +90,7 @@ static void on_operation_done(uint32_t operation, uint8_t result, const char *te
 	resources_report_result(userdata, operation, result, text);
 }
 
-/* The resource whose unit it is; UINT16_MAX: it is in no configuration any more. */
+/* Returns the resource index, or UINT16_MAX if no resource has this unit. */
 static uint16_t find_resource_by_unit(const struct resources *resources, const char *unit)
 {
 	const struct config *config = resources_get_context(resources)->config;
@@ -145,12 +146,14 @@ static bool has_packet_socket(pid_t process, char errmsg[static EVENT_TEXT_SIZE]
 	return false;
 }
 
-static bool is_process_isolated(uint32_t process, char errmsg[static EVENT_TEXT_SIZE], void *userdata)
+static bool is_process_isolated(uint32_t process, char errmsg[static EVENT_TEXT_SIZE],
+				void *userdata)
 {
 	const struct resource_context *ctx = resources_get_context(userdata);
 
 	return ctx->is_filter_attached((pid_t)process, errmsg, ctx->userdata) &&
-	       !mounts_find_writable_shared((pid_t)process, errmsg) && !has_packet_socket((pid_t)process, errmsg);
+	       !mounts_find_writable_shared((pid_t)process, errmsg) &&
+	       !has_packet_socket((pid_t)process, errmsg);
 }
 
 static int init_systemd_driver(struct resources *resources, void **ret_state)
@@ -192,14 +195,15 @@ static int start_stop_unit(const struct resource_command *cmd)
 	const struct unit_priv *priv = cmd->priv;
 	char program[PATH_MAX] = "", errmsg[EVENT_TEXT_SIZE] = "", text[EVENT_TEXT_SIZE];
 
-	if (priv->isolated && !cmd->stop && ctx->get_lease_filter(program, errmsg, ctx->userdata) < 0) {
+	if (priv->isolated && !cmd->stop &&
+	    ctx->get_lease_filter(program, errmsg, ctx->userdata) < 0) {
 		(void)snprintf(text, sizeof text, "cannot be isolated: %.70s", errmsg);
 		resources_report_outcome(cmd->resources, cmd->number, false, text);
 		return 0;
 	}
 	update_unit_watch(cmd);
 	return systemd_start_stop_isolated(cmd->state, cmd->operation, priv->unit, cmd->stop,
-				priv->isolated ? program : NULL);
+					   priv->isolated ? program : NULL);
 }
 
 static int cancel_unit_job(const struct resource_command *cmd)
@@ -215,14 +219,14 @@ static int probe_unit(const struct resource_command *cmd)
 	const struct unit_priv *priv = cmd->priv;
 
 	update_unit_watch(cmd);
-	/* systemd is told of the program now, not when somebody waits for the start */
+	/* Configure the lease filter in systemd now, so that this does not delay a later start. */
 	if (priv->isolated && ctx->get_lease_filter(program, errmsg, ctx->userdata) >= 0)
 		return systemd_probe_isolated_unit(cmd->state, cmd->operation, priv->unit, program);
 	return systemd_probe_unit(cmd->state, cmd->operation, priv->unit);
 }
 
 static void add_footprint_options(const struct resource_config *, const void *state,
-		      struct env_builder *options)
+				  struct env_builder *options)
 {
 	const char *cgroup = state ? systemd_remaining_cgroup(state) : NULL;
 

@@ -44,7 +44,7 @@ static bool is_declaring_option(const char *option)
 	       strncmp(option, "cgroup=", 7) == 0;
 }
 
-/* Adds the mount points and addresses that `config` declares, one a line. */
+/* Prints the mount points and addresses that `config` declares, one per line. */
 static void print_declared_items(const struct resource_config *config, FILE *out)
 {
 	const char *point = get_configured_mount_point(config);
@@ -65,7 +65,8 @@ static void print_declared_items(const struct resource_config *config, FILE *out
 	(void)exec_env_free(options);
 }
 
-static void add_other_resources_option(const struct config *config, uint16_t index, struct env_builder *b)
+static void add_other_resources_option(const struct config *config, uint16_t index,
+				       struct env_builder *b)
 {
 	_cleanup_free_ char *text = NULL;
 	size_t size;
@@ -82,7 +83,7 @@ static void add_other_resources_option(const struct config *config, uint16_t ind
 
 /* Returns NULL on -ENOMEM. *ret_declares: the resource has a declared footprint. */
 static char **build_footprint_argv(struct resources *r, uint16_t index, enum verify_stage stage,
-			     bool *ret_declares)
+				   bool *ret_declares)
 {
 	static const char *const actions[] = {"before", "after", "verify", "probe", "forget"};
 	const struct config *config = r->ctx.config;
@@ -95,7 +96,7 @@ static char **build_footprint_argv(struct resources *r, uint16_t index, enum ver
 	env_add(&b, "%s", resource->name);
 	env_add(&b, "%s", config->groups[resource->group].name);
 	first = b.n;
-	/* A demoted instance keeps running, and with it what the resource declares. */
+	/* A demoted instance keeps running, so its declared items may remain. */
 	if (stage != STAGE_VERIFY || !r->runs[index].role_change)
 		resource->type->footprint(resource, find_driver_state(r, resource->type), &b);
 	for (size_t i = first; !b.failed && i < b.n; i++)
@@ -114,7 +115,8 @@ static char **build_footprint_argv(struct resources *r, uint16_t index, enum ver
 /* A stop that cannot be verified has failed. */
 static void evaluate_stop_verification(struct verification *v, const struct proc_result *end)
 {
-	bool present = end->outcome == PROC_EXITED && end->code == FOOTPRINT_PRESENT && end->has_reason;
+	bool present =
+		end->outcome == PROC_EXITED && end->code == FOOTPRINT_PRESENT && end->has_reason;
 
 	if (end->outcome != PROC_EXITED || end->code != 0)
 		v->result = end->aborted ? RESOURCE_RESULT_TIMEOUT : RESOURCE_RESULT_FAILED;
@@ -126,7 +128,7 @@ static void evaluate_stop_verification(struct verification *v, const struct proc
 }
 
 static void evaluate_stage_result(const struct resource_config *config, struct verification *v,
-		  const struct proc_result *end)
+				  const struct proc_result *end)
 {
 	if (v->stage == STAGE_VERIFY) {
 		evaluate_stop_verification(v, end);
@@ -146,7 +148,8 @@ static void evaluate_stage_result(const struct resource_config *config, struct v
 	}
 }
 
-struct verification *verify_collect_job(struct resources *r, uint32_t job, const struct proc_result *end)
+struct verification *verify_collect_job(struct resources *r, uint32_t job,
+					const struct proc_result *end)
 {
 	for (uint16_t i = 0; i < r->ctx.config->n_resources; i++) {
 		struct verification **slot = get_verification_slot(r, i);
@@ -167,14 +170,14 @@ static int start_stage_job(struct resources *r, uint16_t index, const struct ver
 	_cleanup_free_ struct verification *v = malloc(sizeof *v);
 	bool declares = false;
 	char **argv = build_footprint_argv(r, index, initial->stage, &declares);
-	const struct proc_program program = {.name = "verify",
-					     .argv = argv,
-					     .entry = footprint_main,
-					     .reason_prefix = FOOTPRINT_REASON,
-					     .reason_on_success = true,
-					     .timeout_us = initial->stage == STAGE_VERIFY ? VERIFY_US
-										       : OBSERVE_US,
-					     .dies_with_parent = true};
+	const struct proc_program program = {
+		.name = "verify",
+		.argv = argv,
+		.entry = footprint_main,
+		.reason_prefix = FOOTPRINT_REASON,
+		.reason_on_success = true,
+		.timeout_us = initial->stage == STAGE_VERIFY ? VERIFY_US : OBSERVE_US,
+		.dies_with_parent = true};
 	int k = v && argv ? 0 : -ENOMEM;
 
 	if (k == 0 && (initial->stage != STAGE_PROBE || declares))
@@ -190,7 +193,10 @@ static int start_stage_job(struct resources *r, uint16_t index, const struct ver
 	return 1;
 }
 
-/* What an instance does on all nodes cannot conflict; what its promotion does can. */
+/*
+ * The instances of a clone run on all nodes and cannot conflict. Only the effects of a promotion
+ * can.
+ */
 static bool needs_footprint_record(const struct resources *r, uint16_t index)
 {
 	const struct resource_config *config = resources_config_at(r, index);
@@ -216,11 +222,14 @@ int verify_driver_result(struct resources *r, uint16_t index, uint8_t result, co
 		return 0;
 	(void)snprintf(v.text, sizeof v.text, "%s", text ? text : "");
 	if (run->operation & OPERATION_PROBE) {
-		/* Of a resource that we have started, "not running" is a failure, and a stop
-		 * follows. */
+		/*
+		 * For a resource that we have started, "not running" is a failure and a stop
+		 * follows, so no check is needed.
+		 */
 		v.stage = STAGE_PROBE;
 		return result != RESOURCE_RESULT_OK && config->verify_stop && !config->everywhere &&
-		       !run_marker_exists(r->marker_dir_fd, config->name) && start_stage_job(r, index, &v) > 0;
+		       !run_marker_exists(r->marker_dir_fd, config->name) &&
+		       start_stage_job(r, index, &v) > 0;
 	}
 	if (result != RESOURCE_RESULT_OK)
 		return 0;

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Replicated volumes (docs/volumes.md): one is in use where its group runs. The work is done by a
- * program of its own (volume/), since disks and DRBD may hang. */
+/*
+ * Driver for replicated volumes, which are in use on the node that runs their group
+ * (docs/volumes.md). Disks and DRBD can hang, so holdfast-volume does the work.
+ */
 #include "include/disk.h"
 #include "include/volume.h"
 #include "resource/env.h"
@@ -20,7 +22,8 @@ static const struct config_key keys[] = {
 };
 /* clang-format on */
 
-static void check_volume_config(const struct config *config, uint16_t index, struct config_report *report)
+static void check_volume_config(const struct config *config, uint16_t index,
+				struct config_report *report)
 {
 	const struct resource_config *r = &config->resources[index];
 
@@ -32,14 +35,14 @@ static void check_volume_config(const struct config *config, uint16_t index, str
 				     config->resources[i].name);
 }
 
-/* Rule U10: whoever has lost it acknowledges no write. */
+/* A node that has lost the volume acknowledges no write (U10). */
 static bool is_self_fencing(const struct resource_config *)
 {
 	return true;
 }
 
 char **volume_build_argv(const struct resource_config *r, const char *action,
-			const struct config *config, const struct exec_context *context)
+			 const struct config *config, const struct exec_context *context)
 {
 	const struct volume_config *volume = &config->volumes[r->volume];
 	struct env_builder b = env_builder_init(NULL);
@@ -65,8 +68,8 @@ static int run_volume_action(const struct resource_command *cmd, const char *act
 {
 	const struct config *config = resources_get_context(cmd->resources)->config;
 
-	return resources_run_storage_helper(cmd,
-				  volume_build_argv(cmd->config, action, config, &cmd->context));
+	return resources_run_storage_helper(
+		cmd, volume_build_argv(cmd->config, action, config, &cmd->context));
 }
 
 static int start_stop_volume(const struct resource_command *cmd)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Calls of the agent: one connection each. */
+/* Calls from the API server to the agent, each on its own connection. */
 #include "rest/gateway.h"
 
 #include <errno.h>
@@ -8,7 +8,7 @@
 #define INTRODUCE_TIMEOUT_US (5 * USEC_PER_SEC)
 
 int rest_connect_agent(const struct gateway *g, const char *node, struct varlink_client **ret,
-		struct failure *f)
+		       struct failure *f)
 {
 	const char *socket = g->config->socket;
 	char errmsg[VARLINK_HOST_ERROR_SIZE] = "";
@@ -26,11 +26,11 @@ int rest_connect_agent(const struct gateway *g, const char *node, struct varlink
 }
 
 static void describe_call_error(const struct varlink_client *client, uint64_t timeout_us, int r,
-			  struct failure *f)
+				struct failure *f)
 {
 	if (r == -EREMOTEIO)
-		(void)operate_translate_error(varlink_client_error(client), varlink_client_error_parameters(client),
-				     f);
+		(void)operate_translate_error(varlink_client_error(client),
+					      varlink_client_error_parameters(client), f);
 	else if (r == -EBADMSG)
 		(void)failure_set(f, FAILURE_ANALYZING, "the answer of holdfastd is not Varlink");
 	else if (r == -ECONNRESET)
@@ -55,14 +55,16 @@ json_t *rest_query_agent(struct gateway *g, const struct operate_call *call, str
 	return reply;
 }
 
-/* An agent that does not know this method names the gateway's user. */
+/*
+ * Errors are ignored: an agent without this method attributes the call to the gateway's own user.
+ */
 static void send_user_name(struct varlink_client *client, const char *user)
 {
 	json_t *reply = NULL;
 
 	if (user && *user &&
-	    varlink_client_call(client, "Introduce", json_pack("{s:s}", "user", user), INTRODUCE_TIMEOUT_US,
-			    &reply) >= 0)
+	    varlink_client_call(client, "Introduce", json_pack("{s:s}", "user", user),
+				INTRODUCE_TIMEOUT_US, &reply) >= 0)
 		json_decref(reply);
 }
 
@@ -77,7 +79,7 @@ json_t *rest_call_agent(const struct gateway *g, const struct operate_call *call
 	if (r >= 0) {
 		send_user_name(client, call->user);
 		r = varlink_client_call(client, call->method, json_incref(call->parameters),
-				    call->timeout_us, &reply);
+					call->timeout_us, &reply);
 		if (r < 0)
 			describe_call_error(client, call->timeout_us, r, f);
 	}

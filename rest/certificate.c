@@ -22,8 +22,10 @@
 #define PEM_MAX	      (256 * 1024)
 #define ADDRESSES_MAX 64
 #define DAY	      (24 * 3600)
-/* Nobody renews what was made without being asked for, and one that runs out takes the interface
- * away on a day when it may be needed. Who wants a shorter one has a certificate of his own. */
+/*
+ * A generated certificate is unlikely to be renewed, and its expiry would make the API unavailable
+ * just when it may be needed. Administrators that want a shorter validity can supply their own.
+ */
 #define VALID_DAYS 3650
 #define WARN_DAYS  30
 
@@ -136,10 +138,11 @@ static int check_private_key(const char *path, const char *pem)
 	return 0;
 }
 
-/* As the server will take them. */
+/* Loads the pair in the same way as the HTTPS server will. */
 static int check_key_matches_cert(const struct certificate *c)
 {
-	const gnutls_datum_t certificate = string_to_datum(c->certificate), key = string_to_datum(c->key);
+	const gnutls_datum_t certificate = string_to_datum(c->certificate),
+			     key = string_to_datum(c->key);
 	gnutls_certificate_credentials_t credentials;
 	int code = gnutls_certificate_allocate_credentials(&credentials);
 
@@ -175,7 +178,7 @@ static int load_cert_and_key(const char *certificate, const char *key, struct ce
 	return 0;
 }
 
-/* ---- making ---- */
+/* ---- Generating a certificate ---- */
 
 static int add_dns_alt_name(gnutls_x509_crt_t crt, const char *name)
 {
@@ -189,7 +192,7 @@ static int add_ip_alt_name(gnutls_x509_crt_t crt, const void *address, unsigned 
 						    GNUTLS_FSAN_APPEND);
 }
 
-/* Adds the addresses by which other hosts may know this one. */
+/* Adds the address unless it is loopback or link-local. Returns 1 if it was added. */
 static int add_routable_address(gnutls_x509_crt_t crt, const struct sockaddr *address)
 {
 	const struct sockaddr_in6 *v6 = (const void *)address;
@@ -244,7 +247,8 @@ static int add_subject_names(gnutls_x509_crt_t crt)
 		if (add_dns_alt_name(crt, host) < 0)
 			return -EBADMSG;
 	}
-	if (add_dns_alt_name(crt, "localhost") < 0 || add_ip_alt_name(crt, &loopback, sizeof loopback) < 0 ||
+	if (add_dns_alt_name(crt, "localhost") < 0 ||
+	    add_ip_alt_name(crt, &loopback, sizeof loopback) < 0 ||
 	    add_ip_alt_name(crt, &in6addr_loopback, sizeof in6addr_loopback) < 0)
 		return -EBADMSG;
 	return add_interface_addresses(crt);
@@ -256,7 +260,6 @@ void certificate_validity_period(time_t now, time_t built, time_t *ret_from, tim
 	*ret_until = (now > built ? now : built) + (time_t)VALID_DAYS * DAY;
 }
 
-/* When this program was built, or installed. */
 static time_t get_build_time(void)
 {
 	struct stat s;
@@ -264,18 +267,21 @@ static time_t get_build_time(void)
 	return stat("/proc/self/exe", &s) < 0 ? 0 : s.st_mtime;
 }
 
-/* What clients look at beside names. Every right that is not forbidden is given: who puts the
- * certificate itself among those that he trusts needs it to sign itself. */
+/*
+ * Sets the fields that clients check besides the names. Key usage is left unrestricted, because a
+ * client that trusts the certificate directly needs it to be able to sign itself.
+ */
 static int set_certificate_fields(gnutls_x509_crt_t crt, gnutls_x509_privkey_t key)
 {
 	uint8_t serial[16], id[20];
 	size_t n = sizeof id;
 	time_t from, until;
 
-	certificate_validity_period((time_t)(clock_wall_us() / USEC_PER_SEC), get_build_time(), &from, &until);
+	certificate_validity_period((time_t)(clock_wall_us() / USEC_PER_SEC), get_build_time(),
+				    &from, &until);
 	if (getrandom(serial, sizeof serial, 0) != sizeof serial)
 		return -EIO;
-	serial[0] = (uint8_t)((serial[0] & 0x7f) | 0x40); /* a positive number */
+	serial[0] = (uint8_t)((serial[0] & 0x7f) | 0x40); /* The serial number must be positive. */
 	if (gnutls_x509_crt_set_version(crt, 3) < 0 ||
 	    gnutls_x509_crt_set_serial(crt, serial, sizeof serial) < 0 ||
 	    gnutls_x509_crt_set_activation_time(crt, from) < 0 ||
@@ -310,7 +316,7 @@ static int export_pem(gnutls_x509_crt_t crt, gnutls_x509_privkey_t key, struct c
 	return 0;
 }
 
-/* People compare it when a client asks whether it is the right server. */
+/* Users compare the fingerprint when a client asks whether to trust the server. */
 static void log_fingerprint(const char *path, gnutls_x509_crt_t crt)
 {
 	char text[3 * 32 + 1] = "";
@@ -325,17 +331,19 @@ static void log_fingerprint(const char *path, gnutls_x509_crt_t crt)
 		   text);
 }
 
-/* The certificate comes last: where it is, its key is too. */
+/* The certificate is written last, so that its existence implies that of the key. */
 static int write_cert_and_key(const char *certificate, const char *key, const struct certificate *c)
 {
 	int r;
 
-	(void)unlink(key); /* else the new one would take its mode */
+	(void)unlink(key); /* Otherwise the new file would inherit the old one's mode. */
 	r = file_write_atomic(key, c->key, strlen(c->key), NULL);
-	return r < 0 ? r : file_write_atomic(certificate, c->certificate, strlen(c->certificate), NULL);
+	return r < 0 ? r
+		     : file_write_atomic(certificate, c->certificate, strlen(c->certificate), NULL);
 }
 
-static int generate_self_signed(const char *certificate, const char *key_path, struct certificate *ret)
+static int generate_self_signed(const char *certificate, const char *key_path,
+				struct certificate *ret)
 {
 	const unsigned int bits = GNUTLS_CURVE_TO_BITS(GNUTLS_ECC_CURVE_SECP256R1);
 	_cleanup_(cleanup_private_key) gnutls_x509_privkey_t key = NULL;

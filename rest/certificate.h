@@ -2,7 +2,10 @@
 #ifndef HF_REST_CERTIFICATE_H
 #define HF_REST_CERTIFICATE_H
 
-/* The certificate that is served: that of the settings, else one made at first start. Root. */
+/*
+ * The TLS certificate: the configured one, or a self-signed one that is generated at first start.
+ * This code runs as root.
+ */
 
 #include "rest/config.h"
 
@@ -16,19 +19,23 @@ struct certificate {
 };
 
 /*
- * What is wrong is logged with the name of the file. -EBADMSG: it is no certificate (key), or the
- * two do not fit together; -errno of reading or writing. One that was made and is damaged is an
- * error, too: to replace it would look like an attack to everybody who trusts it.
+ * Loads or generates the certificate. Errors are logged with the file name. Returns -EBADMSG if the
+ * certificate or key is invalid or they do not match, or -errno for an I/O error. A damaged
+ * generated certificate is not replaced, because that would look like an attack to clients that
+ * trust it.
  */
 _must_check_ int certificate_load(const struct rest_config *config, struct certificate *ret);
-/* The same, but nothing is made. */
+/* Like certificate_load(), but never generates a certificate. */
 _must_check_ int certificate_check(const struct rest_config *config);
 void certificate_cleanup(struct certificate *c); /* wipes the key */
-/* Warns if it expires within 30 days: for who looks every day. */
+/* Warns if the certificate expires within 30 days. Meant to be called daily. */
 void certificate_check_expiry(const struct rest_config *config, const struct certificate *c);
 
-/* Of one that is made now. A machine without a clock believes that it is years ago, until a time
- * server answers it; the program was built later than that. */
+/*
+ * Computes the validity period of a new certificate. A machine without a hardware clock may be
+ * years behind until it reaches a time server, so the program's build time serves as a lower bound
+ * for the expiry.
+ */
 void certificate_validity_period(time_t now, time_t built, time_t *ret_from, time_t *ret_until);
 
 #endif

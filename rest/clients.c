@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Clients of other products, on paths of their own (docs/rest.md, Dialects). What they say is
- * understood by another program (rest/clients/), which asks us for each call of the agent.
+ * Serves the APIs of other storage products under their own paths (docs/rest.md, Dialects). A
+ * helper program (rest/clients/) interprets the requests and calls back for each call to the agent.
  */
 #include "include/status.h"
 #include "rest/gateway.h"
@@ -18,16 +18,17 @@
 #include <sys/socket.h>
 #include <sys/wait.h>
 
-#define PROGRAM	  "holdfast-clients"
-#define HELPER_TIMEOUT_S 120 /* of it; the gateway of another site may take most of that */
+#define PROGRAM "holdfast-clients"
+/* Receive timeout; a call to another site's gateway may take most of it. */
+#define HELPER_TIMEOUT_S 120
 
-/* ---- the program, which ends with us ---- */
+/* ---- The helper program, which exits with this process ---- */
 
-/* Under the lock. Whoever has a question hands it over with a connection of its own. */
+/* Protected by the gateway lock. Each request passes the helper a socket of its own. */
 static struct {
 	int fd;
 	pid_t pid;   /* 0: there is none */
-	bool missed; /* that is said once */
+	bool missed; /* The failure to start it has been logged. */
 } helper;
 
 static int spawn_compat_helper(const char *constants, int input)
@@ -67,7 +68,7 @@ static int start_compat_helper(const struct gateway *g)
 	int pair[2], r;
 
 	json_decref(constants);
-	if (helper.pid > 0) { /* the one before has ended */
+	if (helper.pid > 0) { /* Clean up after the previous helper, which has exited. */
 		(void)close(helper.fd);
 		(void)waitpid(helper.pid, NULL, WNOHANG);
 		helper.pid = 0;
@@ -90,10 +91,11 @@ static int start_compat_helper(const struct gateway *g)
 
 static int send_fd_to_helper(int fd)
 {
-	return helper.pid ? file_send_with_fds(helper.fd, "", 1, (struct passed_fds){1, {fd}}) : -EPIPE;
+	return helper.pid ? file_send_with_fds(helper.fd, "", 1, (struct passed_fds){1, {fd}})
+			  : -EPIPE;
 }
 
-/* A connection for one question. -errno. */
+/* Returns a socket for one request, or -errno. */
 static int open_helper_connection(const struct gateway *g)
 {
 	const struct timeval timeout = {.tv_sec = HELPER_TIMEOUT_S};
@@ -114,7 +116,7 @@ static int open_helper_connection(const struct gateway *g)
 	return r < 0 ? r : pair[0];
 }
 
-/* ---- what it asks for ---- */
+/* ---- Calls from the helper ---- */
 
 static const char *const failure_kind_names[FAILURE_KIND_COUNT_] = {
 	[FAILURE_NONE] = "none",	   [FAILURE_URL] = "url",
@@ -126,11 +128,11 @@ static const char *const failure_kind_names[FAILURE_KIND_COUNT_] = {
 
 static json_t *failure_to_json(const struct failure *f)
 {
-	return json_pack("{s:s, s:s, s:s}", "kind", failure_kind_names[f->kind], "message", f->detail, "reason",
-			 f->reason);
+	return json_pack("{s:s, s:s, s:s}", "kind", failure_kind_names[f->kind], "message",
+			 f->detail, "reason", f->reason);
 }
 
-/* A login that is kept, of who has given his password now. */
+/* Issues a session token to a client that has just sent its password. */
 static json_t *create_session_token(struct request *r, uint64_t until_s)
 {
 	const char *header = request_header(r, MHD_HTTP_HEADER_AUTHORIZATION);
@@ -148,7 +150,10 @@ static json_t *create_session_token(struct request *r, uint64_t until_s)
 	return reply;
 }
 
-/* With the right of who asks, whatever the program was made to believe. NULL: r->failure. */
+/*
+ * Enforces the client's own permissions, even if the helper is compromised. Returns NULL and sets
+ * r->failure on error.
+ */
 static json_t *call_agent_for_helper(struct request *r, const json_t *call)
 {
 	const char *method = field_get_string(call, "call");
@@ -167,10 +172,11 @@ static json_t *call_agent_for_helper(struct request *r, const json_t *call)
 		return create_session_token(r, (uint64_t)field_get_int(parameters, "until"));
 	if (!field_get_bool(call, "order"))
 		return rest_query_member(r, method, json_incref(parameters));
-	return rest_check_may_operate(r) ? rest_send_command(r, method, json_incref(parameters)) : NULL;
+	return rest_check_may_operate(r) ? rest_send_command(r, method, json_incref(parameters))
+					 : NULL;
 }
 
-/* Nobody waits for the answer any more. */
+/* Returns true if the reply is no longer needed. */
 static bool is_client_gone(const struct request *r)
 {
 	struct pollfd end = {.fd = r->connection->fd, .events = POLLRDHUP};
@@ -190,9 +196,11 @@ static json_t *serve_helper_call(struct request *r, const json_t *call)
 	return result;
 }
 
-/* ---- a question ---- */
+/* ---- Requests to the helper ---- */
 
-/* Takes `said` over; the next line of the program. Without the lock. */
+/*
+ * Sends `message`, taking ownership, and returns the helper's next line. Called without the lock.
+ */
 static json_t *exchange_json_line(int fd, FILE *lines, json_t *message)
 {
 	_cleanup_free_ char *line = NULL;
@@ -203,7 +211,9 @@ static json_t *exchange_json_line(int fd, FILE *lines, json_t *message)
 	return sent && getline(&line, &size, lines) > 0 ? json_loads(line, 0, NULL) : NULL;
 }
 
-/* Takes `question` over. The caller's; NULL: r->failure. */
+/*
+ * Takes ownership of `message`. Returns a reply that the caller owns, or NULL with r->failure set.
+ */
 static json_t *run_helper_request(struct request *r, json_t *message)
 {
 	int fd = open_helper_connection(r->gateway);
@@ -228,8 +238,9 @@ static json_t *run_helper_request(struct request *r, json_t *message)
 	return result;
 }
 
-/* MHD_KeyValueIterator. Passwords are no business of the program. */
-static enum MHD_Result add_header_to_json(void *cls, enum MHD_ValueKind, const char *key, const char *value)
+/* MHD_KeyValueIterator. The Authorization header is withheld from the helper. */
+static enum MHD_Result add_header_to_json(void *cls, enum MHD_ValueKind, const char *key,
+					  const char *value)
 {
 	char name[64];
 	size_t n = 0;
@@ -244,13 +255,13 @@ static enum MHD_Result add_header_to_json(void *cls, enum MHD_ValueKind, const c
 
 /* MHD_KeyValueIterator. */
 static enum MHD_Result add_query_param_to_json(void *cls, enum MHD_ValueKind, const char *key,
-				     const char *value)
+					       const char *value)
 {
 	(void)json_object_set_new(cls, key, json_string(value ? value : ""));
 	return MHD_YES;
 }
 
-/* `body`: taken over; NULL: only the head is there. */
+/* Takes ownership of `body`, which is NULL if only the headers have arrived. */
 static json_t *request_to_json(struct request *r, json_t *body)
 {
 	const char *login = request_header(r, MHD_HTTP_HEADER_AUTHORIZATION);
@@ -259,37 +270,42 @@ static json_t *request_to_json(struct request *r, json_t *body)
 	char user[AUTH_USER_SIZE];
 
 	(void)MHD_get_connection_values(r->http, MHD_HEADER_KIND, add_header_to_json, headers);
-	(void)MHD_get_connection_values(r->http, MHD_GET_ARGUMENT_KIND, add_query_param_to_json, query);
-	return json_pack("{s:b, s:o, s:o, s:o, s:o, s:o*, s:s, s:b, s:o, s:o}", "begins", !body,
-			 "method", status_string_to_json(r->method), "path", status_string_to_json(r->path), "headers",
-			 headers, "query", query, "body", body, "user",
-			 r->login ? auth_format_user_name(r, user) : "", "operate",
-			 (r->login & LOGIN_MAY_OPERATE) != 0, "session",
-			 token ? status_string_to_json(login + strlen("Session ")) : json_null(), "failure",
-			 r->failure.kind == FAILURE_NONE ? json_null() : failure_to_json(&r->failure));
+	(void)MHD_get_connection_values(r->http, MHD_GET_ARGUMENT_KIND, add_query_param_to_json,
+					query);
+	return json_pack(
+		"{s:b, s:o, s:o, s:o, s:o, s:o*, s:s, s:b, s:o, s:o}", "begins", !body, "method",
+		status_string_to_json(r->method), "path", status_string_to_json(r->path), "headers",
+		headers, "query", query, "body", body, "user",
+		r->login ? auth_format_user_name(r, user) : "", "operate",
+		(r->login & LOGIN_MAY_OPERATE) != 0, "session",
+		token ? status_string_to_json(login + strlen("Session ")) : json_null(), "failure",
+		r->failure.kind == FAILURE_NONE ? json_null() : failure_to_json(&r->failure));
 }
 
 static void route_compat_request(struct request *r)
 {
 	json_t *head = run_helper_request(r, request_to_json(r, NULL));
 
-	r->route.right = field_equals(head, "right", "none")      ? PERMISSION_NONE
+	r->route.right = field_equals(head, "right", "none")	  ? PERMISSION_NONE
 			 : field_equals(head, "right", "operate") ? PERMISSION_OPERATE
-							      : PERMISSION_READ;
+								  : PERMISSION_READ;
 	if (json_object_get(head, "challenge"))
 		r->challenge = field_get_string(head, "challenge");
 	if (json_object_get(head, "login"))
-		auth_use_session_token(r, field_get_string(head, "login"), field_get_string(head, "user"));
-	r->result = head; /* which has the challenge */
+		auth_use_session_token(r, field_get_string(head, "login"),
+				       field_get_string(head, "user"));
+	r->result = head; /* Keeps the challenge string alive. */
 }
 
 static struct MHD_Response *build_http_response(struct request *r, const json_t *result)
 {
 	json_t *reply = json_object_get(result, "reply");
-	const char *text = field_get_string(result, "body"), *type = field_get_string(result, "type");
+	const char *text = field_get_string(result, "body"),
+		   *type = field_get_string(result, "type");
 	const char *allow = field_get_string(result, "allow");
-	struct MHD_Response *response = reply ? http_json_response(json_incref(reply), type)
-					      : http_text_response(strdup(text), strlen(text), type);
+	struct MHD_Response *response =
+		reply ? http_json_response(json_incref(reply), type)
+		      : http_text_response(strdup(text), strlen(text), type);
 
 	r->status = (unsigned int)field_get_int(result, "status");
 	if (response && *allow)
@@ -306,10 +322,11 @@ static struct MHD_Response *reply_compat_request(struct request *r)
 
 	if (before.kind == FAILURE_NONE &&
 	    operate_parse_body(r->body, r->received, &body, &r->failure) < 0)
-		body = NULL; /* r->failure says why */
+		body = NULL; /* r->failure has the reason. */
 	result = run_helper_request(r, request_to_json(r, body ? body : json_object()));
 	if (!result)
-		return http_json_response(failure_to_result_json(&r->failure, true), "application/json");
+		return http_json_response(failure_to_result_json(&r->failure, true),
+					  "application/json");
 	response = build_http_response(r, result);
 	log = field_get_string(result, "log");
 	r->failure = (struct failure){0};
@@ -319,12 +336,14 @@ static struct MHD_Response *reply_compat_request(struct request *r)
 	if (*log)
 		rest_log_operation(r, log);
 	r->failure = before;
-	if (r->status == MHD_HTTP_UNAUTHORIZED) /* it is told how to log in */
+	if (r->status == MHD_HTTP_UNAUTHORIZED) /* Adds the WWW-Authenticate header. */
 		r->failure.kind = FAILURE_LOGIN;
 	json_decref(result);
 	return response;
 }
 
-const struct compat_api rest_element_api = {.path = "/json-rpc/", .begin = route_compat_request, .reply = reply_compat_request};
-const struct compat_api rest_config_manager_api = {
-	.path = "/ConfigurationManager/", .begin = route_compat_request, .reply = reply_compat_request};
+const struct compat_api rest_element_api = {
+	.path = "/json-rpc/", .begin = route_compat_request, .reply = reply_compat_request};
+const struct compat_api rest_config_manager_api = {.path = "/ConfigurationManager/",
+						   .begin = route_compat_request,
+						   .reply = reply_compat_request};

@@ -12,7 +12,7 @@
 #define SOCKET_MAX 107 /* sun_path without its NUL */
 #define NAME_MAX_  255
 
-/* ---- types of values that only this file has ---- */
+/* ---- Value types specific to this file ---- */
 
 /* Every key is printed, also one that is empty. */
 static void print_string_value(struct config_slot *slot)
@@ -33,32 +33,38 @@ static void print_string_list(struct config_slot *slot)
 		config_put_unquoted(slot, "[ ]");
 }
 
-static int parse_listen(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
+static int parse_listen(const struct config_slot *slot, const char *text,
+			struct config_errmsg *errmsg)
 {
 	struct in6_addr address;
 
-	/* each interface has link-local ones of its own */
+	/* A link-local address is ambiguous without an interface. */
 	if (inet_pton(AF_INET, text, &address) != 1 &&
 	    (inet_pton(AF_INET6, text, &address) != 1 || IN6_IS_ADDR_LINKLOCAL(&address)))
-		return config_set_errmsg(errmsg, "must be a numeric address of IPv4 or IPv6, but none "
-					   "of fe80::");
+		return config_set_errmsg(errmsg,
+					 "must be a numeric address of IPv4 or IPv6, but none "
+					 "of fe80::");
 	return config_set_text(slot, text);
 }
 
-/* "": there is none, where a file may do without. */
-static int parse_file(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
+/* An empty string means no file, if the key allows that. */
+static int parse_file(const struct config_slot *slot, const char *text,
+		      struct config_errmsg *errmsg)
 {
 	size_t n = strlen(text);
 
 	if (n < slot->key->min || n > slot->key->max || (*text && *text != '/'))
 		return config_set_errmsg(errmsg,
-				      "must be a full path, beginning with /, of at most %d "
-				      "bytes",
-				      (int)slot->key->max);
+					 "must be a full path, beginning with /, of at most %d "
+					 "bytes",
+					 (int)slot->key->max);
 	return config_set_text(slot, text);
 }
 
-/* Whatever a name service may call an account; PAM takes the name of a service for a file's. */
+/*
+ * Accepts any account name that a name service might use, except '/' and ':'. PAM uses a service
+ * name as a file name.
+ */
 static bool validate_account_name(const char *text, struct config_errmsg *errmsg)
 {
 	if (*text && strlen(text) <= NAME_MAX_ && !strpbrk(text, "/:"))
@@ -66,17 +72,20 @@ static bool validate_account_name(const char *text, struct config_errmsg *errmsg
 	return config_set_errmsg(errmsg, "must be a name without '/' and ':'") >= 0;
 }
 
-static int parse_name(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
+static int parse_name(const struct config_slot *slot, const char *text,
+		      struct config_errmsg *errmsg)
 {
 	return validate_account_name(text, errmsg) ? config_set_text(slot, text) : -EINVAL;
 }
 
-static int parse_groups(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
+static int parse_groups(const struct config_slot *slot, const char *text,
+			struct config_errmsg *errmsg)
 {
 	return validate_account_name(text, errmsg) ? config_append_string(slot, text) : -EINVAL;
 }
 
-static int parse_storage(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
+static int parse_storage(const struct config_slot *slot, const char *text,
+			 struct config_errmsg *errmsg)
 {
 	size_t n = strspn(text, "0123456789");
 
@@ -91,7 +100,7 @@ static int parse_storage(const struct config_slot *slot, const char *text, struc
 	     .print = print_string_value, .free = config_free_text)
 #define WORD(name, ...)                                                            \
 	TYPE(name, .expect = "a word in quotes", .kinds = KIND_STRING, .width = 4, \
-	     .parse = config_parse_keyword, .print = config_print_keyword,               \
+	     .parse = config_parse_keyword, .print = config_print_keyword,         \
 	     .choices = (const char *const[]){__VA_ARGS__, NULL})
 
 TEXT(listen, "an address in quotes");

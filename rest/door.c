@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Connections: let in, told apart by their first byte, given to the library, cut off when slow. */
+/*
+ * Accepts connections, tells HTTP from HTTPS by the first byte, passes them to libmicrohttpd, and
+ * closes slow ones.
+ */
 #include "rest/gateway.h"
 #include "util/clock.h"
 #include "util/hash.h"
@@ -12,7 +15,7 @@
 
 #define TLS_HANDSHAKE 0x16 /* RFC 8446, 5.1: the type of a connection's first record */
 #define DRAIN_IDLE_US USEC_PER_SEC
-#define CLOSE_WAIT_MS      1000
+#define CLOSE_WAIT_MS 1000
 
 /* ---- the list ---- */
 
@@ -35,17 +38,17 @@ static void close_connection(struct connection *c)
 		free_connection(c);
 	} else if (c->started) {
 		c->closing = true;
-		(void)shutdown(c->fd, SHUT_RDWR); /* the library finds it closed */
+		(void)shutdown(c->fd, SHUT_RDWR); /* libmicrohttpd will see that it is closed. */
 		c->deadline = HA_TIME_NEVER;
 	} else if (!c->closing) {
-		c->closing = true; /* as soon as the library begins with it */
+		c->closing = true; /* It is closed as soon as libmicrohttpd starts on it. */
 		c->deadline = ha_time_add(clock_boottime(), HEAD_US);
-	} else { /* it could not, and the descriptor is not ours any more */
+	} else { /* libmicrohttpd never started on it, and the descriptor is no longer ours. */
 		free_connection(c);
 	}
 }
 
-/* ---- the library's word on them ---- */
+/* ---- Notifications from libmicrohttpd ---- */
 
 static struct connection *find_pending_mhd_connection(struct gateway *g, int fd)
 {
@@ -57,14 +60,15 @@ static struct connection *find_pending_mhd_connection(struct gateway *g, int fd)
 }
 
 void listener_on_mhd_notify(void *cls, struct MHD_Connection *http, void **context,
-		     enum MHD_ConnectionNotificationCode code)
+			    enum MHD_ConnectionNotificationCode code)
 {
 	const union MHD_ConnectionInfo *info =
 		MHD_get_connection_info(http, MHD_CONNECTION_INFO_CONNECTION_FD);
 
 	gateway_lock();
 	if (code == MHD_CONNECTION_NOTIFY_STARTED) {
-		struct connection *c = info ? find_pending_mhd_connection(cls, info->connect_fd) : NULL;
+		struct connection *c =
+			info ? find_pending_mhd_connection(cls, info->connect_fd) : NULL;
 
 		if (c)
 			c->started = true;
@@ -77,9 +81,9 @@ void listener_on_mhd_notify(void *cls, struct MHD_Connection *http, void **conte
 	gateway_unlock();
 }
 
-/* ---- room for all ---- */
+/* ---- Connection limits ---- */
 
-/* Strangers have not logged in on their connection. */
+/* Counts either the authenticated or the anonymous connections. */
 static unsigned int count_connections(const struct gateway *g, bool authenticated)
 {
 	unsigned int n = 0;
@@ -89,24 +93,30 @@ static unsigned int count_connections(const struct gateway *g, bool authenticate
 	return n;
 }
 
-/* Connections of strangers by source. Two sources may share a count: then the one with less may
- * have to give way, too. */
+/*
+ * Hash buckets that count anonymous connections per source. After a collision, a source with few
+ * connections may be evicted as well.
+ */
 #define SOURCE_BUCKETS 1024
 struct source_counts {
 	uint16_t n[SOURCE_BUCKETS];
 };
 
-static uint16_t *get_source_counter(struct source_counts *counts, const struct sockaddr_storage *address)
+static uint16_t *get_source_counter(struct source_counts *counts,
+				    const struct sockaddr_storage *address)
 {
 	struct client_source source = client_source_from_address(address);
 
 	return &counts->n[hash64(HASH64_INIT, source.byte, sizeof source.byte) % SOURCE_BUCKETS];
 }
 
-/* The stranger who gives way to a newcomer: of the source that has most of them the oldest; one who
- * waits for the answer to his login only if nobody idles, and not to his own source. */
+/*
+ * Chooses the anonymous connection to evict: the oldest from the source that has the most. A
+ * connection that waits for its login result is chosen only if none is idle, and never for a new
+ * connection from the same source.
+ */
 static struct connection *find_anonymous_to_evict(const struct gateway *g,
-					const struct sockaddr_storage *newcomer)
+						  const struct sockaddr_storage *newcomer)
 {
 	struct client_source from = client_source_from_address(newcomer);
 	struct connection *last = NULL;
@@ -118,10 +128,11 @@ static struct connection *find_anonymous_to_evict(const struct gateway *g,
 			++*get_source_counter(&counts, &c->address);
 	for (struct connection *c = g->connections; c; c = c->next) { /* the newest first */
 		struct client_source source = client_source_from_address(&c->address);
-		unsigned int weight = *get_source_counter(&counts, &c->address) + (c->busy ? 0U : UINT16_MAX);
+		unsigned int weight =
+			*get_source_counter(&counts, &c->address) + (c->busy ? 0U : UINT16_MAX);
 
-		if (c->authenticated || c->closing || (c->busy && client_source_equal(&source, &from)) ||
-		    weight < most)
+		if (c->authenticated || c->closing ||
+		    (c->busy && client_source_equal(&source, &from)) || weight < most)
 			continue;
 		most = weight;
 		last = c;
@@ -129,13 +140,16 @@ static struct connection *find_anonymous_to_evict(const struct gateway *g,
 	return last;
 }
 
-/* Who has not logged in keeps out nobody: if strangers have all places that those who have logged
- * in leave them, one gives his up. */
+/*
+ * Anonymous clients must not lock out others. If they occupy all slots that authenticated clients
+ * leave free, one is evicted.
+ */
 static void evict_anonymous_if_full(struct gateway *g, const struct sockaddr_storage *newcomer)
 {
 	struct connection *c;
 
-	if (count_connections(g, false) + count_connections(g, true) < g->config->connections + CONNECTIONS_SPARE)
+	if (count_connections(g, false) + count_connections(g, true) <
+	    g->config->connections + CONNECTIONS_SPARE)
 		return;
 	c = find_anonymous_to_evict(g, newcomer);
 	if (!c)
@@ -145,8 +159,10 @@ static void evict_anonymous_if_full(struct gateway *g, const struct sockaddr_sto
 	close_connection(c);
 }
 
-/* Who holds more than half of the places: if somebody does, he is left when of any two who differ
- * both are struck out. */
+/*
+ * Finds the source that holds more than half of the slots, if any, using the Boyer-Moore majority
+ * vote.
+ */
 static bool find_dominant_source(const struct gateway *g, struct client_source *ret)
 {
 	unsigned int left = 0, n = 0;
@@ -171,8 +187,9 @@ static bool find_dominant_source(const struct gateway *g, struct client_source *
 	return 2 * n > g->config->connections;
 }
 
-/* An idle connection of the source that has more than half of the places; NULL: none. */
-static struct connection *find_idle_to_evict(const struct gateway *g, const struct connection *newcomer)
+/* Returns an idle connection of the source that holds more than half of the slots, or NULL. */
+static struct connection *find_idle_to_evict(const struct gateway *g,
+					     const struct connection *newcomer)
 {
 	struct client_source from = client_source_from_address(&newcomer->address), most;
 	struct connection *last = NULL;
@@ -182,7 +199,8 @@ static struct connection *find_idle_to_evict(const struct gateway *g, const stru
 	for (struct connection *c = g->connections; c; c = c->next) {
 		struct client_source source = client_source_from_address(&c->address);
 
-		if (c->authenticated && !c->closing && !c->busy && client_source_equal(&source, &most) &&
+		if (c->authenticated && !c->closing && !c->busy &&
+		    client_source_equal(&source, &most) &&
 		    ha_time_before(c->deadline, last ? last->deadline : HA_TIME_NEVER))
 			last = c;
 	}
@@ -208,7 +226,7 @@ bool connection_claim_user_slot(struct connection *c)
 	return true;
 }
 
-/* ---- from the first byte on ---- */
+/* ---- New connections ---- */
 
 static void pass_connection_to_mhd(struct connection *c, unsigned char first)
 {
@@ -218,13 +236,16 @@ static void pass_connection_to_mhd(struct connection *c, unsigned char first)
 	c->first_byte = sd_event_source_disable_unref(c->first_byte);
 	c->passed_to_mhd = true;
 	gateway_unlock();
-	/* It closes the descriptor in any case; one that it cannot serve ends at its deadline. */
+	/*
+	 * libmicrohttpd closes the descriptor even on failure. Our entry is then removed at its
+	 * deadline.
+	 */
 	(void)MHD_add_connection(g->http[c->scheme], c->fd, (struct sockaddr *)&c->address,
 				 c->address_size);
 	gateway_lock();
 }
 
-/* True: it is dealt with; false: nothing was said yet. */
+/* Returns false if the client has not sent anything yet. */
 static bool peek_first_byte(struct connection *c)
 {
 	unsigned char first;
@@ -248,7 +269,7 @@ static int on_first_byte(sd_event_source *, int, uint32_t, void *userdata)
 }
 
 static void register_connection(struct gateway *g, int fd, const struct sockaddr_storage *address,
-		   socklen_t size)
+				socklen_t size)
 {
 	struct connection *c = calloc(1, sizeof *c);
 
@@ -273,14 +294,17 @@ static void register_connection(struct gateway *g, int fd, const struct sockaddr
 	}
 }
 
-/* Who was told to leave may take a moment to do so. Others are not waited for: nobody hears what
- * they wait for meanwhile. */
+/*
+ * Waits briefly for connections that are already closing. It does not wait for others, because the
+ * event loop that they depend on is blocked meanwhile.
+ */
 static bool wait_for_free_slot(const struct gateway *g)
 {
 	unsigned int max = g->config->connections + CONNECTIONS_MORE;
 
 	for (int ms = 0; g->n_connections >= max; ms++) {
-		if (ms == CLOSE_WAIT_MS || count_connections(g, false) + count_connections(g, true) >= max)
+		if (ms == CLOSE_WAIT_MS ||
+		    count_connections(g, false) + count_connections(g, true) >= max)
 			return false;
 		gateway_unlock();
 		(void)poll(NULL, 0, 1);
@@ -298,11 +322,11 @@ static int on_accept(sd_event_source *source, int listen_fd, uint32_t, void *use
 			 SOCK_NONBLOCK | SOCK_CLOEXEC);
 
 	if (fd < 0 && (errno == EMFILE || errno == ENFILE || errno == ENOBUFS)) {
-		gateway_arm_timer(g); /* its tick begins to accept again */
+		gateway_arm_timer(g); /* The timer will resume accepting. */
 		return sd_event_source_set_enabled(source, SD_EVENT_OFF);
 	}
 	if (fd < 0)
-		return 0; /* that one has gone already */
+		return 0; /* The client has already disconnected. */
 	evict_anonymous_if_full(g, &address);
 	if (wait_for_free_slot(g)) {
 		register_connection(g, fd, &address, size);
@@ -313,13 +337,13 @@ static int on_accept(sd_event_source *source, int listen_fd, uint32_t, void *use
 	return 0;
 }
 
-/* ---- too slow ---- */
+/* ---- Timeouts ---- */
 
 void connection_set_idle_deadline(struct connection *c)
 {
 	uint64_t us = c->authenticated ? IDLE_US : HEAD_US;
 
-	/* Who sends a request just now is still served, and told that it was the last one. */
+	/* A request that is being sent right now is still served, with "Connection: close". */
 	if (c->gateway->draining)
 		us = DRAIN_IDLE_US;
 	c->deadline = ha_time_add(clock_boottime(), us);
@@ -340,7 +364,7 @@ void listener_expire_connections(struct gateway *g, ha_time now)
 				(void)sd_event_source_set_enabled(g->accept[i], SD_EVENT_ON);
 }
 
-/* ---- beginning and end ---- */
+/* ---- Startup and shutdown ---- */
 
 int listener_start_accepting(struct gateway *g)
 {
@@ -358,7 +382,8 @@ void listener_start_draining(struct gateway *g)
 	for (size_t i = 0; i < REST_PORTS; i++) {
 		g->accept[i] = sd_event_source_disable_unref(g->accept[i]);
 		if (g->listen_fd[i] >= 0)
-			(void)close(g->listen_fd[i]); /* the last one to do so ends the service */
+			/* The port closes when the last process has closed its descriptor. */
+			(void)close(g->listen_fd[i]);
 	}
 	for (struct connection *c = g->connections; c; c = c->next)
 		if (!c->busy)

@@ -8,10 +8,13 @@
 #include <stdio.h>
 #include <string.h>
 
-/* For a GET those of 400 to 405 and of 500 are of the guide's chapter 4, word for word. */
+/*
+ * For GET, the messages for 400 to 405 and 500 are quoted from chapter 4 of the CLUSTERPRO API
+ * guide.
+ */
 static const struct {
 	unsigned int http;
-	const char *message; /* NULL: what the cluster said */
+	const char *message; /* NULL: use the cluster's message. */
 } kinds[FAILURE_KIND_COUNT_] = {
 	[FAILURE_NONE] = {200, ""},
 	[FAILURE_URL] = {400, "The requested URL has an error."},
@@ -52,6 +55,7 @@ json_t *failure_to_result_json(const struct failure *f, bool post)
 
 	return json_pack("{s:i, s:s, s:s*, s:s*}", "code",
 			 f->kind == FAILURE_NONE ? 0 : (int)kinds[f->kind].http, "message",
-			 has_fixed_message ? message : f->detail, "reason", *f->reason ? f->reason : NULL,
-			 "detail", has_fixed_message && *f->detail ? f->detail : NULL);
+			 has_fixed_message ? message : f->detail, "reason",
+			 *f->reason ? f->reason : NULL, "detail",
+			 has_fixed_message && *f->detail ? f->detail : NULL);
 }

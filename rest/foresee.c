@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What would happen: `holdfast simulate` for clients. The tool decides as the agents do, on a copy
- * of the present state; it has no right here, and little time. */
+/*
+ * `holdfast simulate` for API clients. holdfast-tool runs the agents' decision code on a copy of
+ * the current state, without privileges and with a time limit.
+ */
 #include "include/status.h"
 #include "rest/gateway.h"
 #include "util/file.h"
@@ -15,8 +17,9 @@
 #define OUTPUT_MAX (4 * 1024 * 1024)
 #define VALUE_MAX  512
 
-/* As options of the command. */
-static const char *const scenario_options[] = {"down", "leave", "cut", "fail", "move", "start", "stop"};
+/* Query parameters, named like the command's options. */
+static const char *const scenario_options[] = {"down", "leave", "cut", "fail",
+					       "move", "start", "stop"};
 #define N_SCENARIO_OPTIONS (sizeof scenario_options / sizeof *scenario_options)
 
 struct tool {
@@ -40,7 +43,7 @@ static void add_tool_argument(struct tool *t, const char *option, const char *va
 		t->n++;
 }
 
-/* False: r->failure says what is wrong. */
+/* Returns false and sets r->failure if a parameter is invalid. */
 static bool build_simulator_args(struct request *r, struct tool *t)
 {
 	add_tool_argument(t, "holdfast-tool", NULL);
@@ -91,10 +94,11 @@ static char *read_output_file(int fd)
 	return text;
 }
 
-/* Its last words begin with its name. */
+/* Strips the program name from the tool's error message. */
 static void report_simulator_error(struct request *r, const struct tool *t)
 {
-	char *captured = read_output_file(t->error), *text = captured ? strstr(captured, ": ") : NULL;
+	char *captured = read_output_file(t->error),
+	     *text = captured ? strstr(captured, ": ") : NULL;
 
 	if (text)
 		text[strcspn(text, "\n")] = '\0';
@@ -103,7 +107,7 @@ static void report_simulator_error(struct request *r, const struct tool *t)
 	free(captured);
 }
 
-/* Without the lock. */
+/* Called without the lock. */
 static int run_simulator(struct tool *t, const char *state)
 {
 	t->in = file_create_memfd("holdfast-state", state, strlen(state));

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Beginning, loop and end of the gateway process. */
+/* Startup, main loop and shutdown of the gateway process. */
 #include "rest/gateway.h"
 #include "util/clock.h"
 #include "util/log.h"
@@ -22,7 +22,7 @@ int gateway_run_iteration(struct gateway *g, uint64_t timeout_us)
 	return r > 0 ? sd_event_dispatch(g->event) : r;
 }
 
-/* ---- time ---- */
+/* ---- Timer ---- */
 
 static int on_deadline_timer(sd_event_source *, uint64_t, void *userdata)
 {
@@ -38,7 +38,7 @@ static int on_deadline_timer(sd_event_source *, uint64_t, void *userdata)
 	return 0;
 }
 
-/* ---- the end ---- */
+/* ---- Shutdown ---- */
 
 static int on_sigterm(sd_event_source *, const struct signalfd_siginfo *, void *userdata)
 {
@@ -55,7 +55,7 @@ static int on_sigterm(sd_event_source *, const struct signalfd_siginfo *, void *
 	return 0;
 }
 
-/* ---- the beginning ---- */
+/* ---- Startup ---- */
 
 static int setup_signal_handlers(struct gateway *g)
 {
@@ -63,7 +63,8 @@ static int setup_signal_handlers(struct gateway *g)
 	int r;
 
 	(void)signal(SIGPIPE, SIG_IGN);
-	(void)signal(SIGHUP, SIG_IGN); /* meant for the keeper, also if all of a terminal get it */
+	/* These signals are meant for the parent, even if a terminal sends them to both. */
+	(void)signal(SIGHUP, SIG_IGN);
 	(void)signal(SIGINT, SIG_IGN);
 	(void)sigemptyset(&set);
 	(void)sigaddset(&set, SIGTERM);
@@ -100,7 +101,7 @@ int gateway_init(struct gateway *g, const struct gateway_params *start)
 	return r;
 }
 
-/* The keeper waits for it before it lets a former gateway go. */
+/* The parent waits for this message before it stops the previous gateway. */
 static int notify_parent_ready(const struct gateway *g)
 {
 	const struct login_reply ready = {.id = 0};
@@ -127,7 +128,7 @@ int gateway_main(const struct gateway_params *start)
 	struct gateway g;
 	int r, code = 1;
 
-	(void)mallopt(M_ARENA_MAX, 1); /* else threads keep much that is free */
+	(void)mallopt(M_ARENA_MAX, 1); /* Per-thread arenas would retain much free memory. */
 	r = gateway_init(&g, start);
 
 	if (r >= 0)
@@ -140,7 +141,8 @@ int gateway_main(const struct gateway_params *start)
 		r = sd_event_get_exit_code(g.event, &code);
 	if (r < 0)
 		log_err("the gateway ends: %s", strerror(-r));
-	if (g.n_connections == 0) /* else the end of the process does it: some may wait */
+	/* Otherwise threads may still be blocked, so leave the cleanup to process exit. */
+	if (g.n_connections == 0)
 		gateway_cleanup(&g);
 	return code;
 }

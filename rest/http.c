@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The library, which speaks HTTP and HTTPS, and the lock that all threads share. */
+/* Setup of libmicrohttpd for HTTP and HTTPS, and the lock that all threads share. */
 #include "rest/gateway.h"
 
 #include <errno.h>
@@ -53,16 +53,16 @@ void gateway_arm_timer(struct gateway *g)
 	(void)sd_event_source_set_enabled(g->tick, SD_EVENT_ONESHOT);
 }
 
-/* ---- the library ---- */
+/* ---- libmicrohttpd ---- */
 
-/* A name with a NUL in it would end there: such a path stays as it was written, and is none. */
+/* An encoded NUL would truncate the name, so such a path is left encoded and matches nothing. */
 static size_t unescape_url(void *, struct MHD_Connection *, char *text)
 {
 	return strstr(text, "%00") ? strlen(text) : MHD_http_unescape(text);
 }
 
 static struct MHD_Daemon *start_mhd_daemon(struct gateway *g, const struct gateway_params *start,
-					const struct http_calls *calls, enum scheme scheme)
+					   const struct http_calls *calls, enum scheme scheme)
 {
 	const struct MHD_OptionItem tls[] = {
 		{MHD_OPTION_HTTPS_MEM_CERT, 0, (void *)start->certificate},
@@ -80,11 +80,12 @@ static struct MHD_Daemon *start_mhd_daemon(struct gateway *g, const struct gatew
 		g->config->connections + CONNECTIONS_MORE + 1, MHD_OPTION_CONNECTION_MEMORY_LIMIT,
 		(size_t)HEAD_POOL, MHD_OPTION_CONNECTION_TIMEOUT, (unsigned int)REPLY_STALL_S,
 		MHD_OPTION_NOTIFY_CONNECTION, calls->connection, g, MHD_OPTION_NOTIFY_COMPLETED,
-		calls->completed, g, MHD_OPTION_UNESCAPE_CALLBACK, unescape_url, NULL, MHD_OPTION_ARRAY,
-		scheme == SCHEME_HTTPS ? tls : none, MHD_OPTION_END);
+		calls->completed, g, MHD_OPTION_UNESCAPE_CALLBACK, unescape_url, NULL,
+		MHD_OPTION_ARRAY, scheme == SCHEME_HTTPS ? tls : none, MHD_OPTION_END);
 }
 
-int http_start_daemons(struct gateway *g, const struct gateway_params *start, const struct http_calls *calls)
+int http_start_daemons(struct gateway *g, const struct gateway_params *start,
+		       const struct http_calls *calls)
 {
 	for (int s = 0; s < SCHEME_COUNT_; s++) {
 		g->http[s] = start_mhd_daemon(g, start, calls, (enum scheme)s);

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Who asks, and what he may (docs/rest.md, Rights). The keeper asks PAM; here is what saves it from
- * being asked too often: what is known already, lock-outs, one question for many connections. */
+/*
+ * Authenticates clients and determines their permissions (docs/rest.md, Rights). The privileged
+ * parent queries PAM. This file limits those queries with a cache, with lockouts, and by sharing
+ * one query among connections.
+ */
 #include "rest/gateway.h"
 #include "util/address.h"
 #include "util/clock.h"
@@ -15,22 +18,26 @@
 #include <sys/epoll.h>
 #include <sys/socket.h>
 
-#define HEADER_MAX    1200		 /* of the longest name and password in base64 */
-#define SLOW_DOWN_US  USEC_PER_SEC	 /* between a failure and the next question of a source */
-#define REPLY_MARGIN_US  (5 * USEC_PER_SEC) /* more than the keeper allows itself */
-#define HMAC_KEY_SIZE 32
-#define RENEW_PART    4 /* in the last quarter of its time a login is renewed */
+#define HEADER_MAX 1200 /* Fits the longest name and password in base64. */
+/* Delay between a failed login and the next check for the same source. */
+#define SLOW_DOWN_US	USEC_PER_SEC
+#define REPLY_MARGIN_US (5 * USEC_PER_SEC) /* Added to the parent's own timeout. */
+#define HMAC_KEY_SIZE	32
+#define RENEW_PART	4 /* A cached login is refreshed in the last quarter of its lifetime. */
 
 struct pending_login {
 	struct pending_login *next;
 	struct login_digest digest;
 	struct client_source source;
-	uint64_t user; /* with its source, see known.h */
-	bool trusted;  /* this user has logged in from there before: strangers do not hold him up */
+	uint64_t user; /* Hash of source and user name; see rest/known.h. */
+	/*
+	 * The user has logged in from this source before, and so has priority over unknown clients.
+	 */
+	bool trusted;
 	struct login_request request;
-	bool sent, abandoned;	 /* the latter: who asked has gone */
-	ha_time until;		 /* of one that was sent */
-	struct request *waiting; /* NULL: what is known is renewed */
+	bool sent, abandoned;	 /* `abandoned` means that a waiting client has disconnected. */
+	ha_time until;		 /* Deadline once the request has been sent. */
+	struct request *waiting; /* The waiting requests; NULL when refreshing a cached login. */
 };
 
 struct authenticator {
@@ -44,10 +51,11 @@ struct authenticator {
 	uint8_t token_key[TOKEN_KEY_SIZE];
 };
 
-/* ---- what a header says ---- */
+/* ---- Parsing the Authorization header ---- */
 
 struct credentials {
-	gnutls_datum_t text; /* name, NUL, password, NUL; wiped and freed by credentials_done() */
+	/* The decoded name and password; wiped and freed by wipe_credentials(). */
+	gnutls_datum_t text;
 	const char *user, *password;
 };
 
@@ -58,14 +66,15 @@ static void wipe_credentials(struct credentials *c)
 	gnutls_free(c->text.data);
 }
 
-/* As it was typed, or from what a browser keeps of it. */
-static bool decode_auth_header(const struct authenticator *auth, const char *header, gnutls_datum_t *ret)
+/* Decodes Basic credentials or a browser's Bearer token. */
+static bool decode_auth_header(const struct authenticator *auth, const char *header,
+			       gnutls_datum_t *ret)
 {
 	gnutls_datum_t base64;
 
 	if (strncasecmp(header, "Bearer ", 7) == 0)
 		return token_decrypt(auth->token_key, header + 7 + strspn(header + 7, " "),
-				 clock_wall_us() / USEC_PER_SEC, ret) >= 0;
+				     clock_wall_us() / USEC_PER_SEC, ret) >= 0;
 	if (strncasecmp(header, "Basic ", 6) != 0)
 		return false;
 	header += 6 + strspn(header + 6, " ");
@@ -73,8 +82,12 @@ static bool decode_auth_header(const struct authenticator *auth, const char *hea
 	return base64.size > 0 && gnutls_base64_decode2(&base64, ret) >= 0;
 }
 
-/* RFC 7617, 2: the name has no colon. False: it says nothing that could be asked. */
-static bool parse_credentials(const struct authenticator *auth, const char *header, struct credentials *c)
+/*
+ * The name cannot contain a colon (RFC 7617, 2). Returns false if the header has no usable
+ * credentials.
+ */
+static bool parse_credentials(const struct authenticator *auth, const char *header,
+			      struct credentials *c)
 {
 	unsigned char *colon;
 
@@ -98,7 +111,6 @@ static size_t password_length(const struct credentials *c)
 	return c->text.size - user_name_length(c) - 1;
 }
 
-/* Name and password fit into a question. */
 static bool fits_login_request(const struct credentials *c)
 {
 	struct login_request q;
@@ -110,13 +122,14 @@ static bool fits_login_request(const struct credentials *c)
 void auth_use_session_token(struct request *r, const char *login, const char *user)
 {
 	if (asprintf(&r->authorization, "Bearer %s", login) < 0)
-		r->authorization = NULL; /* then it is nobody's */
+		r->authorization = NULL; /* The request is then treated as having no token. */
 	(void)snprintf(r->user, sizeof r->user, "%s", user);
 }
 
 static const char *get_authorization(const struct request *r)
 {
-	return r->authorization ? r->authorization : request_header(r, MHD_HTTP_HEADER_AUTHORIZATION);
+	return r->authorization ? r->authorization
+				: request_header(r, MHD_HTTP_HEADER_AUTHORIZATION);
 }
 
 char *auth_format_user_name(const struct request *r, char user[AUTH_USER_SIZE])
@@ -152,16 +165,16 @@ int auth_create_token(const struct request *r, uint64_t until_s, char ret[TOKEN_
 
 /* ---- digests ---- */
 
-static void compute_source_hmac(struct authenticator *auth, const struct client_source *source, const void *text, size_t n,
-		   struct login_digest *ret)
+static void compute_source_hmac(struct authenticator *auth, const struct client_source *source,
+				const void *text, size_t n, struct login_digest *ret)
 {
 	(void)gnutls_hmac(auth->hmac, source, sizeof *source);
 	(void)gnutls_hmac(auth->hmac, text, n);
-	gnutls_hmac_output(auth->hmac, ret->byte); /* and it begins anew */
+	gnutls_hmac_output(auth->hmac, ret->byte); /* This also resets the HMAC state. */
 }
 
 static uint64_t compute_user_hash(struct authenticator *auth, const struct client_source *source,
-			    const struct credentials *c)
+				  const struct credentials *c)
 {
 	struct login_digest d;
 	uint64_t user;
@@ -171,7 +184,7 @@ static uint64_t compute_user_hash(struct authenticator *auth, const struct clien
 	return user;
 }
 
-/* ---- questions ---- */
+/* ---- Pending login checks ---- */
 
 static void free_pending_login(struct authenticator *auth, struct pending_login *q)
 {
@@ -184,15 +197,20 @@ static void free_pending_login(struct authenticator *auth, struct pending_login 
 	free(q);
 }
 
-/* At most so many as the keeper works on, one of a source, and not right after a failure: who
- * guesses is slow, and keeps nobody else waiting. One is left for who has logged in before. */
-static bool may_start_login_check(const struct authenticator *auth, const struct pending_login *pending, ha_time now)
+/*
+ * Limits the checks to as many as the parent runs at once, to one per source, and delays them after
+ * a failure. This slows down password guessing without delaying other clients. One slot is reserved
+ * for users that have logged in before.
+ */
+static bool may_start_login_check(const struct authenticator *auth,
+				  const struct pending_login *pending, ha_time now)
 {
 	ha_time last = lockout_last_failure(&auth->lockout, &pending->source);
 	unsigned int n = 0;
 
 	for (const struct pending_login *q = auth->pending; q; q = q->next) {
-		if (q->sent && client_source_equal(&q->source, &pending->source) && !pending->trusted)
+		if (q->sent && client_source_equal(&q->source, &pending->source) &&
+		    !pending->trusted)
 			return false;
 		n += q->sent;
 	}
@@ -202,8 +220,9 @@ static bool may_start_login_check(const struct authenticator *auth, const struct
 	       (last.us == 0 || ha_time_reached(ha_time_add(last, SLOW_DOWN_US), now));
 }
 
-/* The question is answered: those who wait for it go on. */
-static void complete_pending_login(struct authenticator *auth, struct pending_login *q, uint32_t bits)
+/* Delivers the result and wakes the waiting requests. */
+static void complete_pending_login(struct authenticator *auth, struct pending_login *q,
+				   uint32_t bits)
 {
 	for (struct request *r = q->waiting; r; r = r->next) {
 		if (bits & LOGIN_UNKNOWN)
@@ -225,7 +244,9 @@ static void send_pending_logins(struct authenticator *auth, ha_time now)
 		next = q->next;
 		if (q->sent)
 			continue;
-		/* Guesses that were sent all at once are not more than guesses one by one. */
+		/*
+		 * Recheck the lockout, so that parallel guesses gain nothing over sequential ones.
+		 */
 		if (lockout_is_active(&auth->lockout, &q->source, q->user, now)) {
 			complete_pending_login(auth, q, 0);
 			continue;
@@ -242,10 +263,12 @@ static void send_pending_logins(struct authenticator *auth, ha_time now)
 }
 
 /*
- * Where there is no such user, as when the directory is out of reach, no password was guessed: that
- * slows its source down like any failure, but is counted apart, since the user may come back.
+ * If the user does not exist, for example because the directory service is down, no password was
+ * guessed. The source is still slowed down, but the failure is counted separately because the user
+ * may come back.
  */
-static void record_failed_login(struct authenticator *auth, const struct pending_login *q, uint32_t bits, ha_time now)
+static void record_failed_login(struct authenticator *auth, const struct pending_login *q,
+				uint32_t bits, ha_time now)
 {
 	uint64_t counted = bits & LOGIN_NO_USER ? ~q->user : q->user;
 	char user[AUTH_USER_SIZE] = "?";
@@ -253,7 +276,8 @@ static void record_failed_login(struct authenticator *auth, const struct pending
 
 	memcpy(&guess, q->digest.byte, sizeof guess);
 	auth->gateway->counters.logins_failed++;
-	if (!lockout_record_failure(&auth->lockout, &q->source, counted, guess, now) || counted != q->user)
+	if (!lockout_record_failure(&auth->lockout, &q->source, counted, guess, now) ||
+	    counted != q->user)
 		return;
 	login_cache_remove_user(&auth->cache, q->user);
 	if (q->waiting)
@@ -271,13 +295,15 @@ static void handle_login_result(struct authenticator *auth, struct pending_login
 		log_warning("PAM could not check a login");
 	} else if (bits & LOGIN_PASSWORD_OK) {
 		lockout_clear(&auth->lockout, &q->source, q->user);
-		login_cache_add(&auth->cache,
-			  &(struct login_cache_entry){
-				  .digest = q->digest,
-				  .user = q->user,
-				  .bits = bits,
-				  .until = ha_time_add(now, auth->gateway->config->login_cache_us)});
-	} else if (!q->waiting && !q->abandoned) { /* it was right before: no guess */
+		login_cache_add(
+			&auth->cache,
+			&(struct login_cache_entry){
+				.digest = q->digest,
+				.user = q->user,
+				.bits = bits,
+				.until = ha_time_add(now, auth->gateway->config->login_cache_us)});
+	} else if (!q->waiting && !q->abandoned) {
+		/* A refresh of a previously valid login is not a guess. */
 		login_cache_remove_user(&auth->cache, q->user);
 	} else {
 		record_failed_login(auth, q, bits, now);
@@ -294,7 +320,8 @@ static int on_login_reply(sd_event_source *source, int fd, uint32_t, void *userd
 
 	if (n < 0 && (errno == EAGAIN || errno == EINTR))
 		return 0;
-	if (n <= 0) { /* without the keeper nobody can log in, and nobody would end us */
+	/* Without the parent, no client can log in and no process would stop this one. */
+	if (n <= 0) {
 		log_err("holdfast-rest has ended");
 		return sd_event_exit(sd_event_source_get_event(source), 1);
 	}
@@ -327,7 +354,7 @@ void auth_cancel_connection(struct authenticator *auth, const struct connection 
 			if (r->connection != c)
 				continue;
 			*at = r->next;
-			q->abandoned = true; /* it was a guess all the same */
+			q->abandoned = true; /* The attempt still counts as a guess. */
 			(void)failure_set(&r->failure, FAILURE_FULL, "too many logins are waiting");
 			r->login_pending = false;
 			gateway_cond_broadcast();
@@ -337,7 +364,8 @@ void auth_cancel_connection(struct authenticator *auth, const struct connection 
 
 /* ---- requests ---- */
 
-static struct pending_login *find_pending_login(const struct authenticator *auth, const struct login_digest *d)
+static struct pending_login *find_pending_login(const struct authenticator *auth,
+						const struct login_digest *d)
 {
 	struct pending_login *q = auth->pending;
 
@@ -347,8 +375,8 @@ static struct pending_login *find_pending_login(const struct authenticator *auth
 }
 
 static struct pending_login *add_pending_login(struct authenticator *auth, const struct request *r,
-				     const struct credentials *c, const struct login_digest *d,
-				     uint64_t user)
+					       const struct credentials *c,
+					       const struct login_digest *d, uint64_t user)
 {
 	struct pending_login *q = calloc(1, sizeof *q), **last = &auth->pending;
 
@@ -361,7 +389,7 @@ static struct pending_login *add_pending_login(struct authenticator *auth, const
 	memcpy(q->request.user, c->user, user_name_length(c));
 	memcpy(q->request.password, c->password, password_length(c));
 	address_format_unmapped(&r->connection->address, q->request.source);
-	q->request.id = ++auth->last_id ? auth->last_id : ++auth->last_id; /* 0 is no question */
+	q->request.id = ++auth->last_id ? auth->last_id : ++auth->last_id; /* ID 0 is reserved. */
 	while (*last && (!q->trusted || (*last)->trusted))
 		last = &(*last)->next;
 	q->next = *last;
@@ -369,8 +397,12 @@ static struct pending_login *add_pending_login(struct authenticator *auth, const
 	return q;
 }
 
-/* The logins of a source wait for one another, each in a connection that others could use. */
-static bool has_too_many_pending(const struct authenticator *auth, const struct client_source *source)
+/*
+ * Logins from one source are checked sequentially, and each waiting one occupies a connection that
+ * others could use.
+ */
+static bool has_too_many_pending(const struct authenticator *auth,
+				 const struct client_source *source)
 {
 	unsigned int n = 0;
 
@@ -379,19 +411,23 @@ static bool has_too_many_pending(const struct authenticator *auth, const struct 
 	return 2 * n > auth->gateway->config->connections;
 }
 
-/* `d` is not known: r has to wait for the answer of the keeper, unless asking is of no use. */
-static void queue_login_check(struct authenticator *auth, struct request *r, const struct login_digest *d,
-		    const struct credentials *c)
+/*
+ * Called on a cache miss. Makes the request wait for the parent's reply, unless the check is bound
+ * to fail.
+ */
+static void queue_login_check(struct authenticator *auth, struct request *r,
+			      const struct login_digest *d, const struct credentials *c)
 {
 	struct client_source source = client_source_from_address(&r->connection->address);
 	uint64_t user = compute_user_hash(auth, &source, c);
 	struct pending_login *q = find_pending_login(auth, d);
 
-	if (r->connection->closing) { /* nobody would give it up any more */
+	if (r->connection->closing) { /* A closing connection would never be cancelled again. */
 		(void)failure_set(&r->failure, FAILURE_FULL, "too many logins are waiting");
 		return;
 	}
-	if (!fits_login_request(c) || lockout_is_active(&auth->lockout, &source, user, clock_boottime()))
+	if (!fits_login_request(c) ||
+	    lockout_is_active(&auth->lockout, &source, user, clock_boottime()))
 		return;
 	if (!q && has_too_many_pending(auth, &source)) {
 		(void)failure_set(&r->failure, FAILURE_FULL,
@@ -408,9 +444,12 @@ static void queue_login_check(struct authenticator *auth, struct request *r, con
 	send_pending_logins(auth, clock_boottime());
 }
 
-/* PAM is asked once more while `e` still holds: who polls never waits for it. */
-static void refresh_cached_login(struct authenticator *auth, const struct request *r, const struct credentials *c,
-		  struct login_cache_entry *e, ha_time now)
+/*
+ * Queries PAM again while the entry is still valid, so that a polling client never waits for PAM.
+ */
+static void refresh_cached_login(struct authenticator *auth, const struct request *r,
+				 const struct credentials *c, struct login_cache_entry *e,
+				 ha_time now)
 {
 	uint64_t part_us = auth->gateway->config->login_cache_us / RENEW_PART;
 
@@ -422,7 +461,7 @@ static void refresh_cached_login(struct authenticator *auth, const struct reques
 }
 
 static uint32_t lookup_cached_login(struct authenticator *auth, const struct request *r,
-			   const struct credentials *c, const struct login_digest *d)
+				    const struct credentials *c, const struct login_digest *d)
 {
 	ha_time now = clock_boottime();
 	struct login_cache_entry *e = login_cache_find(&auth->cache, d, now);
@@ -453,7 +492,7 @@ bool auth_authenticate_request(struct authenticator *auth, struct request *r)
 	return r->login;
 }
 
-/* ---- beginning and end ---- */
+/* ---- Creation and cleanup ---- */
 
 int auth_new(struct gateway *g, const uint8_t *token_key, struct authenticator **ret)
 {
@@ -479,7 +518,8 @@ int auth_new(struct gateway *g, const uint8_t *token_key, struct authenticator *
 		r = -EIO;
 	}
 	if (r >= 0)
-		r = sd_event_add_io(g->event, &auth->reply_source, g->parent_fd, EPOLLIN, on_login_reply, auth);
+		r = sd_event_add_io(g->event, &auth->reply_source, g->parent_fd, EPOLLIN,
+				    on_login_reply, auth);
 	if (r < 0) {
 		(void)auth_free(auth);
 		return r;
@@ -493,7 +533,7 @@ struct authenticator *auth_free(struct authenticator *auth)
 	if (!auth)
 		return NULL;
 	sd_event_source_disable_unref(auth->reply_source);
-	while (auth->pending) /* nobody waits any more, but what is known may be renewed */
+	while (auth->pending) /* No request waits any more, but cache refreshes may be pending. */
 		free_pending_login(auth, auth->pending);
 	if (auth->hmac)
 		gnutls_hmac_deinit(auth->hmac, NULL);

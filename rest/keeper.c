@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/*
- * The privileged half: which gateway runs when and with which settings, and questions about users.
- */
+/* The privileged parent: starts, replaces and restarts gateways, and checks logins for them. */
 #include "rest/settings.h"
 
 #include "include/proc.h"
@@ -31,7 +29,7 @@
 #include <sysexits.h>
 #include <systemd/sd-daemon.h>
 
-/* ---- what a new process does before anything else ---- */
+/* ---- Common setup of child processes ---- */
 
 static int redirect_stdio_to_null(void)
 {
@@ -42,17 +40,17 @@ static int redirect_stdio_to_null(void)
 	return 0;
 }
 
-/* Priority, input, output and environment. -errno. */
+/* Sets the priority, standard streams and environment. Returns 0 or -errno. */
 static int init_child_process(int niceness)
 {
 	(void)setpriority(PRIO_PROCESS, 0, niceness);
-	(void)unsetenv("NOTIFY_SOCKET"); /* the keeper reports to the service manager */
+	(void)unsetenv("NOTIFY_SOCKET"); /* Only the parent reports to the service manager. */
 	return redirect_stdio_to_null();
 }
 
-/* ---- without rights ---- */
+/* ---- Dropping privileges ---- */
 
-/* Tried, not only asked for. */
+/* Verifies the drop by trying to regain root. */
 static int verify_privileges_dropped(const struct settings *s)
 {
 	struct __user_cap_header_struct header = {.version = _LINUX_CAPABILITY_VERSION_3};
@@ -74,7 +72,10 @@ static int verify_privileges_dropped(const struct settings *s)
 	return 0;
 }
 
-/* For ever: neither root nor any of its rights comes back. -errno: they may be there still. */
+/*
+ * Drops root and all capabilities irreversibly. If this returns -errno, the process may still be
+ * privileged.
+ */
 static int drop_privileges(pid_t parent, const struct settings *s)
 {
 	const struct rlimit no_core = {0};
@@ -92,20 +93,26 @@ static int drop_privileges(pid_t parent, const struct settings *s)
 	    setrlimit(RLIMIT_CORE, &no_core) < 0 || chdir("/") < 0)
 		return -errno;
 	(void)umask(077);
-	/* Another user's process does not end with its parent by itself. A gateway without a keeper
-	 * could let nobody in, and would keep the port from the next one. */
+	/*
+	 * Changing the user clears the parent-death signal, so set it again. An orphaned gateway
+	 * could not log in any client and would keep the port from its successor.
+	 */
 	if (prctl(PR_SET_PDEATHSIG, SIGKILL) < 0)
 		return -errno;
 	return getppid() == parent ? verify_privileges_dropped(s) : -ESRCH;
 }
 
-/* ---- questions of gateways about users: one process each ---- */
+/* ---- Login checks, each in its own process ---- */
 
-/* Normal: else nobody could log in to an overloaded node, to end the overload. Guessers are held
- * back by their number and pace (docs/rest.md, Rights). */
+/*
+ * Normal priority, so that an administrator can still log in to an overloaded node. Password
+ * guessing is limited by count and rate instead (docs/rest.md, Rights).
+ */
 #define LOGIN_NICENESS 0
-/* Of data, since address space is reserved freely by some runtimes. A module that needs more is out
- * of its mind, and the agent lives on this machine, too. */
+/*
+ * Limits data rather than address space, which some runtimes reserve generously. A PAM module that
+ * needs more is broken and would endanger the agent on this machine.
+ */
 #define MEMORY_MAX (512UL * 1024 * 1024)
 
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
@@ -158,7 +165,7 @@ static void release_login_slot(struct login *login)
 	*login = (struct login){0};
 }
 
-/* ---- who guesses ---- */
+/* ---- Lockout ---- */
 
 static void compute_lockout_hashes(struct login *login, const struct login_request *q)
 {
@@ -168,7 +175,7 @@ static void compute_lockout_hashes(struct login *login, const struct login_reque
 	uint8_t digest[LOCKOUT_KEY_SIZE] = {0};
 	int n;
 
-	(void)!address_parse(q->source, &address); /* it was checked */
+	(void)!address_parse(q->source, &address); /* The address has already been validated. */
 	login->source = client_source_from_address(&address);
 	n = snprintf(text, sizeof text, "%s%c%s", q->user, 0, q->password);
 	(void)gnutls_hmac_fast(GNUTLS_MAC_SHA256, k->lockout_key, sizeof k->lockout_key, q->user,
@@ -202,7 +209,7 @@ static int on_login_process_exit(sd_event_source *, const siginfo_t *info, void 
 			    info->si_status, strsignal(info->si_status));
 	if (bits == 0)
 		(void)lockout_record_failure(&k->lockout, &login->source, login->user, login->guess,
-				     clock_boottime());
+					     clock_boottime());
 	send_login_reply(login->gateway, login->id, bits);
 	release_login_slot(login);
 	update_all_gateway_polling(k);
@@ -218,7 +225,8 @@ static int on_login_timeout(sd_event_source *, uint64_t, void *userdata)
 		    "a server?",
 		    login->parent->settings->config->pam_service,
 		    (unsigned int)(login->parent->options->login_us / USEC_PER_SEC));
-	proc_kill_tree(login->pid); /* a script of pam_exec is in a session of its own */
+	/* Kill the whole tree, because a pam_exec script runs in its own session. */
+	proc_kill_tree(login->pid);
 	return 0;
 }
 
@@ -227,7 +235,7 @@ struct login_fork {
 	struct login_request *question;
 };
 
-/* The exit status of this process is the answer. */
+/* The result is returned as the exit status. */
 static void run_login_process(int fd, void *userdata)
 {
 	const struct login_fork *args = userdata;
@@ -248,7 +256,7 @@ static void run_login_process(int fd, void *userdata)
 }
 
 static int arm_oneshot_timer(struct privsep *k, sd_event_source **source, uint64_t us,
-		      sd_event_time_handler_t handler, void *userdata);
+			     sd_event_time_handler_t handler, void *userdata);
 
 static int spawn_login_process(struct login *login, struct login_request *request)
 {
@@ -256,11 +264,11 @@ static int spawn_login_process(struct login *login, struct login_request *reques
 	struct login_fork args = {k, request};
 	int fd, r;
 	pid_t pid = proc_fork_helper(&(struct proc_child){.name = "rest-login",
-						   .run = run_login_process,
-						   .userdata = &args,
-						   .reset_attributes = true,
-						   .dies_with_parent = true},
-			      &fd);
+							  .run = run_login_process,
+							  .userdata = &args,
+							  .reset_attributes = true,
+							  .dies_with_parent = true},
+				     &fd);
 
 	if (pid < 0)
 		return pid;
@@ -268,7 +276,8 @@ static int spawn_login_process(struct login *login, struct login_request *reques
 	login->pid = pid;
 	r = sd_event_add_child(k->event, &login->child, pid, WEXITED, on_login_process_exit, login);
 	if (r >= 0)
-		r = arm_oneshot_timer(k, &login->deadline, k->options->login_us, on_login_timeout, login);
+		r = arm_oneshot_timer(k, &login->deadline, k->options->login_us, on_login_timeout,
+				      login);
 	if (r < 0) {
 		proc_kill_tree(login->pid);
 		(void)waitpid(pid, NULL, 0);
@@ -276,7 +285,7 @@ static int spawn_login_process(struct login *login, struct login_request *reques
 	return r;
 }
 
-/* The gateway is exposed: it may have become somebody else's. */
+/* The gateway is exposed to the network and may be compromised, so its requests are validated. */
 static bool is_valid_login_request(const struct login_request *q)
 {
 	return q->id != 0 && memchr(q->user, '\0', sizeof q->user) && *q->user &&
@@ -300,7 +309,7 @@ void privsep_start_login_check(struct gateway_process *g, struct login_request *
 	}
 	*login = (struct login){.parent = k, .gateway = g, .id = request->id};
 	compute_lockout_hashes(login, request);
-	if (is_locked_out(k, login)) { /* the answer is that of a wrong password */
+	if (is_locked_out(k, login)) { /* Reply as for a wrong password. */
 		send_login_reply(g, login->id, 0);
 		release_login_slot(login);
 		return;
@@ -335,10 +344,11 @@ static void kill_login_processes(struct privsep *k)
 	}
 }
 
-/* ---- processes of the unprivileged half ---- */
+/* ---- Gateway processes ---- */
 
-#define GATEWAY_NICENESS 5   /* never before a heartbeat */
-#define EXTRA_FDS	 128 /* beside one a client: those of the agent's socket, and a few more */
+#define GATEWAY_NICENESS 5 /* Never compete with heartbeats for the CPU. */
+/* Descriptors needed besides one per client, mainly for connections to the agent. */
+#define EXTRA_FDS 128
 
 /* ---- in the child ---- */
 
@@ -360,10 +370,10 @@ static void run_gateway_process(int fd, void *userdata)
 	const struct gateway_fork *args = userdata;
 	const struct settings *s = args->settings;
 	struct gateway_params start = {.config = s->config,
-				      .parent_fd = fd,
-				      .certificate = s->certificate.certificate,
-				      .key = s->certificate.key,
-				      .token_key = s->token_key};
+				       .parent_fd = fd,
+				       .certificate = s->certificate.certificate,
+				       .key = s->certificate.key,
+				       .token_key = s->token_key};
 	int r = init_child_process(GATEWAY_NICENESS);
 
 	memcpy(start.listen_fd, s->listen_fd, sizeof start.listen_fd);
@@ -381,7 +391,7 @@ static void run_gateway_process(int fd, void *userdata)
 	_exit(args->keeper->options->gateway(&start));
 }
 
-/* ---- what it says ---- */
+/* ---- Messages from a gateway ---- */
 
 static void handle_gateway_ready(struct gateway_process *g);
 
@@ -393,23 +403,27 @@ static int on_gateway_message(sd_event_source *source, int fd, uint32_t, void *u
 
 	if (n < 0 && (errno == EAGAIN || errno == EINTR))
 		return 0;
-	if (n <= 0) { /* it is ending */
+	if (n <= 0) { /* The gateway is exiting. */
 		g->requests = sd_event_source_disable_unref(source);
 		return 0;
 	}
 	if (n == sizeof(struct login_reply) && message.id == 0) {
-		if (g->state == GATEWAY_STARTING) /* else it was told to end meanwhile */
+		/* Otherwise it has been told to stop in the meantime. */
+		if (g->state == GATEWAY_STARTING)
 			handle_gateway_ready(g);
 		return 0;
 	}
 	if (n != sizeof message)
-		message.id = 0; /* which is no question */
+		message.id = 0; /* Makes the request invalid. */
 	privsep_start_login_check(g, &message);
 	explicit_bzero(&message, sizeof message);
 	return 0;
 }
 
-/* What the gateway asks is read while a login process is free; what it tells, always. */
+/*
+ * Login requests are read only while a login slot is free. A starting gateway is always polled, for
+ * its ready message.
+ */
 static void update_gateway_polling(struct gateway_process *g)
 {
 	bool on = g->state == GATEWAY_STARTING || has_free_login_slot(g->parent);
@@ -418,7 +432,7 @@ static void update_gateway_polling(struct gateway_process *g)
 		(void)sd_event_source_set_enabled(g->requests, on ? SD_EVENT_ON : SD_EVENT_OFF);
 }
 
-/* ---- its life ---- */
+/* ---- Life cycle of a gateway ---- */
 
 static void free_gateway_process(struct gateway_process *g)
 {
@@ -437,6 +451,7 @@ static void free_gateway_process(struct gateway_process *g)
 	free(g);
 }
 
+/* `code` is the gateway's exit status, or 128 plus the signal number. */
 static void handle_gateway_exit(struct privsep *k, const struct gateway_process *was, int code);
 
 static int on_gateway_exit(sd_event_source *, const siginfo_t *info, void *userdata)
@@ -461,14 +476,15 @@ static int on_gateway_timeout(sd_event_source *, uint64_t, void *userdata)
 	return 0;
 }
 
-/* in good order, else by force after drain_us */
+/* Asks the gateway to stop, and kills it after drain_us. */
 static void stop_gateway(struct gateway_process *g)
 {
 	if (g->state == GATEWAY_ENDING)
 		return;
 	g->state = GATEWAY_ENDING;
 	(void)kill(g->pid, SIGTERM);
-	if (arm_oneshot_timer(g->parent, &g->deadline, g->parent->options->drain_us, on_gateway_timeout, g) < 0)
+	if (arm_oneshot_timer(g->parent, &g->deadline, g->parent->options->drain_us,
+			      on_gateway_timeout, g) < 0)
 		(void)kill(g->pid, SIGKILL);
 }
 
@@ -517,16 +533,16 @@ static int spawn_gateway(struct privsep *k, const struct settings *settings)
 	return r;
 }
 
-/* ---- which gateway runs when ---- */
+/* ---- Supervision ---- */
 
 static void start_reload(struct privsep *k);
 static void schedule_gateway_restart(struct privsep *k);
 
 #define DAY_US (24 * 3600 * USEC_PER_SEC)
 
-/* A timer that goes off once; it takes the place of *source. */
+/* Replaces *source with a new one-shot timer. */
 static int arm_oneshot_timer(struct privsep *k, sd_event_source **source, uint64_t us,
-		      sd_event_time_handler_t handler, void *userdata)
+			     sd_event_time_handler_t handler, void *userdata)
 {
 	*source = sd_event_source_disable_unref(*source);
 	return sd_event_add_time_relative(k->event, source, CLOCK_BOOTTIME, us, USEC_PER_MSEC,
@@ -577,7 +593,7 @@ static void start_reload(struct privsep *k)
 	finish_reload(k);
 }
 
-/* ---- gateways come and go ---- */
+/* ---- Gateway startup and exit ---- */
 
 static void switch_to_new_gateway(struct privsep *k, struct gateway_process *successor)
 {
@@ -589,7 +605,6 @@ static void switch_to_new_gateway(struct privsep *k, struct gateway_process *suc
 	successor->successor = false;
 }
 
-/* What the keeper decides. `code`: of its end; 128 and the signal. */
 static void handle_gateway_ready(struct gateway_process *g)
 {
 	struct privsep *k = g->parent;
@@ -607,7 +622,7 @@ static void handle_gateway_ready(struct gateway_process *g)
 	finish_reload(k);
 }
 
-/* A gateway may run for months. */
+/* The certificate is checked daily because a gateway may run for months. */
 static int on_certificate_timer(sd_event_source *, uint64_t, void *userdata)
 {
 	struct privsep *k = userdata;
@@ -660,7 +675,7 @@ static void handle_gateway_exit(struct privsep *k, const struct gateway_process 
 			(void)sd_event_exit(k->event, EXIT_SUCCESS);
 		return;
 	}
-	if (!k->ready) { /* the service manager shall know that it does not work */
+	if (!k->ready) { /* Exit so that the service manager sees the failed start. */
 		(void)sd_event_exit(k->event, code > 0 && code < 128 ? code : EXIT_FAILURE);
 		return;
 	}
@@ -683,7 +698,7 @@ static int on_reload_signal(sd_event_source *, const struct signalfd_siginfo *, 
 	return 0;
 }
 
-/* A socket listens as long as anybody has it; the gateway closes its own. */
+/* A socket keeps listening while any process has it open. The gateway closes its own copy. */
 static void close_listen_sockets(struct settings *settings)
 {
 	for (size_t i = 0; settings && i < REST_PORTS; i++)
@@ -691,7 +706,7 @@ static void close_listen_sockets(struct settings *settings)
 			(void)close(TAKE_FD(settings->listen_fd[i]));
 }
 
-/* Who says it twice does not want to wait. */
+/* A second signal kills the gateways without waiting. */
 static int on_stop_signal(sd_event_source *, const struct signalfd_siginfo *, void *userdata)
 {
 	struct privsep *k = userdata;
@@ -715,7 +730,8 @@ static int setup_signal_handlers(struct privsep *k)
 	static const struct {
 		int signal;
 		sd_event_signal_handler_t handler;
-	} handlers[PRIVSEP_SIGNALS] = {{SIGTERM, on_stop_signal}, {SIGINT, on_stop_signal}, {SIGHUP, on_reload_signal}};
+	} handlers[PRIVSEP_SIGNALS] = {
+		{SIGTERM, on_stop_signal}, {SIGINT, on_stop_signal}, {SIGHUP, on_reload_signal}};
 	sigset_t blocked;
 	int r = 0;
 
@@ -732,11 +748,11 @@ static int setup_signal_handlers(struct privsep *k)
 	return r;
 }
 
-/* ---- from beginning to end ---- */
+/* ---- Main loop ---- */
 
 static int run_event_loop(struct privsep *k)
 {
-	/* Not the default one: a gateway asks for that, and must not get ours. */
+	/* Do not use the default event loop, which a forked gateway could otherwise inherit. */
 	int r = sd_event_new(&k->event);
 
 	if (r >= 0)
@@ -754,7 +770,8 @@ static int run_event_loop(struct privsep *k)
 
 static void cleanup_privsep(struct privsep *k)
 {
-	for (struct gateway_process *g = k->gateways, *next; g; g = next) { /* after an error */
+	/* Gateways remain only after an error. */
+	for (struct gateway_process *g = k->gateways, *next; g; g = next) {
 		next = g->next;
 		(void)kill(g->pid, SIGKILL);
 		sd_event_source_disable_unref(g->requests);
@@ -799,7 +816,7 @@ int privsep_main(const char *config_path, int (*gateway)(const struct gateway_pa
 		.config_path = config_path,
 		.gateway = gateway,
 		.ready_us = 30 * USEC_PER_SEC,
-		.drain_us = 35 * USEC_PER_SEC, /* the gateway cuts off after 30 s itself */
+		.drain_us = 35 * USEC_PER_SEC, /* The gateway itself gives up after 30 s. */
 		.backoff_min_us = USEC_PER_SEC,
 		.backoff_max_us = 60 * USEC_PER_SEC,
 		.login_us = PRIVSEP_LOGIN_US,

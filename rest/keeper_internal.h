@@ -3,12 +3,13 @@
 #define HF_REST_KEEPER_INTERNAL_H
 
 /*
- * Shared by keeper.c and its test.
+ * State of the privileged parent, shared by rest/keeper.c and its test. A gateway process goes
+ * through these states:
  *
- *	fork ──> STARTING ──ready──> SERVING ──successor is ready, stop──> ENDING ──> gone
- *	            └──── stop ─────────────────────────────────────────────^
+ *   fork --> STARTING --ready--> SERVING --successor ready, or stop--> ENDING --> exit
+ *               `------------------ stop ------------------------------^
  *
- * Whoever goes without having been told to has died, and is followed by another one after a pause.
+ * A gateway that exits without being told to is restarted after a delay.
  */
 
 #include "rest/keeper.h"
@@ -22,15 +23,17 @@
 struct privsep_options {
 	const char *config_path;
 	int (*gateway)(const struct gateway_params *start);
-	uint64_t ready_us; /* from the fork until a gateway serves */
-	uint64_t drain_us; /* until it has ended what it had begun */
-	/* Before one that died is followed: from the first, doubled each time, to the longest; from
-	 * the first again once it has run for as long as the longest. */
+	uint64_t ready_us; /* Time limit from the fork until a gateway serves. */
+	uint64_t drain_us; /* Time limit for a gateway to finish its open requests. */
+	/*
+	 * The restart delay starts at the minimum and doubles up to the maximum. It is reset once a
+	 * gateway has run for as long as the maximum.
+	 */
 	uint64_t backoff_min_us, backoff_max_us;
 	uint64_t login_us;
 };
 
-#define LOCKOUT_KEY_SIZE 32 /* as long as what it makes */
+#define LOCKOUT_KEY_SIZE 32 /* Same size as the HMAC's output. */
 #define PRIVSEP_SIGNALS	 3  /* TERM, INT, HUP */
 
 enum gateway_state { GATEWAY_STARTING, GATEWAY_SERVING, GATEWAY_ENDING };
@@ -39,20 +42,20 @@ struct gateway_process {
 	struct privsep *parent;
 	struct gateway_process *next;
 	enum gateway_state state;
-	bool successor; /* made of keeper->successor, the settings of a reload */
+	bool successor; /* The process was started with the settings of a pending reload. */
 	pid_t pid;
-	int fd; /* our end */
+	int fd; /* Our end of the socket pair. */
 	ha_time started;
 	sd_event_source *requests, *child, *deadline;
 };
 
 struct login {
 	struct privsep *parent;
-	struct gateway_process *gateway; /* who asked; NULL: it has gone */
+	struct gateway_process *gateway; /* The requesting gateway, or NULL if it has exited. */
 	uint32_t id;
-	pid_t pid; /* 0: free */
-	bool timed_out; /* and killed for it */
-	/* what is counted if it was wrong */
+	pid_t pid;	/* 0 marks a free slot. */
+	bool timed_out; /* The process was killed because it timed out. */
+	/* Identifies the attempt for the lockout if the password is wrong. */
 	struct client_source source;
 	uint64_t user;
 	uint32_t guess;
@@ -62,26 +65,30 @@ struct login {
 struct privsep {
 	const struct privsep_options *options;
 	sd_event *event;
-	struct settings *settings;  /* in force */
-	struct settings *successor; /* of a reload, until their gateway is ready; else NULL */
+	struct settings *settings; /* The active settings. */
+	/* Settings of a reload until their gateway is ready; otherwise NULL. */
+	struct settings *successor;
 	struct gateway_process *gateways;
 	struct login logins[PRIVSEP_LOGINS_MAX];
-	/* For all gateways: who guesses is counted on when another one begins, and
-	 * when somebody else has logged in from his address. */
+	/*
+	 * Shared by all gateways, so that failure counts survive a gateway restart and another
+	 * user's login from the same address.
+	 */
 	struct lockout lockout;
 	uint8_t lockout_key[LOCKOUT_KEY_SIZE];
 	struct log_ratelimit malformed;
 	sd_event_source *signals[PRIVSEP_SIGNALS], *restart;
-	sd_event_source *certificate_timer; /* at the certificate, every day */
+	sd_event_source *certificate_timer; /* Checks the certificate's expiry daily. */
 	uint64_t backoff_us;
-	bool ready;  /* some gateway has served */
-	bool reload; /* asked for while it could not be done */
+	bool ready;  /* At least one gateway has become ready. */
+	bool reload; /* A reload was requested while none could be started. */
 	bool stopping;
 };
 
 int privsep_run_with_options(const struct privsep_options *options);
-/* The caller wipes the question, the process that it is for its own copy. */
+/* Starts a login check. The caller wipes `request`, and the child process wipes its own copy. */
 void privsep_start_login_check(struct gateway_process *g, struct login_request *request);
-void privsep_detach_logins(struct privsep *k, const struct gateway_process *g); /* it has gone */
+/* Called when gateway `g` has exited. */
+void privsep_detach_logins(struct privsep *k, const struct gateway_process *g);
 
 #endif

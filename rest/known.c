@@ -3,8 +3,10 @@
 
 #include <string.h>
 
-/* The digests are made with a secret key, so that a comparison which ends early tells nothing that
- * could be used; it goes to the end all the same. */
+/*
+ * Compares in constant time as a precaution, although the digests are keyed and their timing would
+ * reveal nothing useful.
+ */
 static bool login_digest_equal(const struct login_digest *a, const struct login_digest *b)
 {
 	unsigned int differs = 0;
@@ -14,7 +16,8 @@ static bool login_digest_equal(const struct login_digest *a, const struct login_
 	return differs == 0;
 }
 
-struct login_cache_entry *login_cache_find(struct login_cache *cache, const struct login_digest *digest, ha_time now)
+struct login_cache_entry *login_cache_find(struct login_cache *cache,
+					   const struct login_digest *digest, ha_time now)
 {
 	for (size_t i = 0; i < LOGIN_CACHE_MAX; i++) {
 		struct login_cache_entry *e = &cache->entry[i];
@@ -57,7 +60,7 @@ void login_cache_remove_user(struct login_cache *cache, uint64_t user)
 			cache->entry[i] = (struct login_cache_entry){0};
 }
 
-/* ---- wrong ones ---- */
+/* ---- Lockout ---- */
 
 struct client_source client_source_from_address(const struct sockaddr_storage *address)
 {
@@ -66,7 +69,7 @@ struct client_source client_source_from_address(const struct sockaddr_storage *a
 	struct client_source source = {0};
 
 	if (address->ss_family == AF_INET) {
-		source.byte[10] = source.byte[11] = 0xff; /* as it is mapped into IPv6 */
+		source.byte[10] = source.byte[11] = 0xff; /* Use the IPv4-mapped IPv6 form. */
 		memcpy(source.byte + 12, &v4->sin_addr, 4);
 	} else if (address->ss_family == AF_INET6) {
 		bool mapped = IN6_IS_ADDR_V4MAPPED(&v6->sin6_addr);
@@ -81,14 +84,15 @@ bool client_source_equal(const struct client_source *a, const struct client_sour
 	return memcmp(a, b, sizeof *a) == 0;
 }
 
-static bool is_entry_expired(const struct lockout *lockout, const struct lockout_entry *e, ha_time now)
+static bool is_entry_expired(const struct lockout *lockout, const struct lockout_entry *e,
+			     ha_time now)
 {
-	/* Once locked the time begins anew: it counts from the failure that did it. */
+	/* When a lockout starts, `since` is reset, so it lasts from the failure that caused it. */
 	return ha_time_reached(ha_time_add(e->since, lockout->time_us), now);
 }
 
-static struct lockout_entry *find_lockout_entry(const struct lockout *lockout, const struct client_source *source,
-				  uint64_t user)
+static struct lockout_entry *find_lockout_entry(const struct lockout *lockout,
+						const struct client_source *source, uint64_t user)
 {
 	for (size_t i = 0; i < LOCKOUT_MAX; i++) {
 		const struct lockout_entry *e = &lockout->entry[i];
@@ -99,25 +103,30 @@ static struct lockout_entry *find_lockout_entry(const struct lockout *lockout, c
 	return NULL;
 }
 
-bool lockout_is_active(const struct lockout *lockout, const struct client_source *source, uint64_t user,
-		   ha_time now)
+bool lockout_is_active(const struct lockout *lockout, const struct client_source *source,
+		       uint64_t user, ha_time now)
 {
 	const struct lockout_entry *e = find_lockout_entry(lockout, source, user);
 
-	return lockout->failures && e && e->count >= lockout->failures && !is_entry_expired(lockout, e, now);
+	return lockout->failures && e && e->count >= lockout->failures &&
+	       !is_entry_expired(lockout, e, now);
 }
 
-static size_t count_source_entries(const struct lockout *lockout, const struct client_source *source)
+static size_t count_source_entries(const struct lockout *lockout,
+				   const struct client_source *source)
 {
 	size_t n = 0;
 
 	for (size_t i = 0; i < LOCKOUT_MAX; i++)
-		n += lockout->entry[i].count && client_source_equal(&lockout->entry[i].source, source);
+		n += lockout->entry[i].count &&
+		     client_source_equal(&lockout->entry[i].source, source);
 	return n;
 }
 
-/* A free place, one whose time is over, or else the oldest of the source that has most of them: who
- * fills the table loses his own. */
+/*
+ * Returns a free or expired entry, or else the oldest entry of the source that has the most. An
+ * attacker that fills the table therefore evicts only its own entries.
+ */
 static struct lockout_entry *find_entry_to_reuse(struct lockout *lockout, ha_time now)
 {
 	struct lockout_entry *slot = NULL;
@@ -152,8 +161,8 @@ static bool is_repeated_guess(const struct lockout_entry *e, uint32_t guess)
 	return false;
 }
 
-bool lockout_record_failure(struct lockout *lockout, const struct client_source *source, uint64_t user,
-		    uint32_t guess, ha_time now)
+bool lockout_record_failure(struct lockout *lockout, const struct client_source *source,
+			    uint64_t user, uint32_t guess, ha_time now)
 {
 	struct lockout_entry *e = find_lockout_entry(lockout, source, user);
 
@@ -185,7 +194,8 @@ ha_time lockout_last_failure(const struct lockout *lockout, const struct client_
 	ha_time last = HA_TIME_ZERO;
 
 	for (size_t i = 0; i < LOCKOUT_MAX; i++)
-		if (lockout->entry[i].count && client_source_equal(&lockout->entry[i].source, source))
+		if (lockout->entry[i].count &&
+		    client_source_equal(&lockout->entry[i].source, source))
 			last = ha_time_max(last, lockout->entry[i].last);
 	return last;
 }

@@ -3,8 +3,8 @@
 #define HF_REST_KNOWN_H
 
 /*
- * What the gateway remembers of logins (docs/rest.md, Rights): the right ones for some seconds, the
- * wrong ones for the lock-out. Both tables have a fixed size. Pure.
+ * Fixed-size tables of recent logins (docs/rest.md, Rights). Successful logins are cached for a few
+ * seconds, and failed ones are counted for the lockout. Pure functions.
  */
 
 #include "util/time.h"
@@ -15,12 +15,12 @@
 #include <stdint.h>
 #include <sys/socket.h>
 
-/* ---- right logins ---- */
+/* ---- Cache of successful logins ---- */
 
 #define LOGIN_DIGEST_SIZE 32
 #define LOGIN_CACHE_MAX	  256
 
-/* Of source, user and password, under a key that nobody outside of this process has. */
+/* HMAC of source, user and password, with a key that is private to this process. */
 struct login_digest {
 	uint8_t byte[LOGIN_DIGEST_SIZE];
 };
@@ -29,27 +29,33 @@ struct login_cache {
 	struct login_cache_entry {
 		struct login_digest digest;
 		uint64_t user;
-		uint32_t bits; /* of the answer; 0: a free place */
+		uint32_t bits; /* The login result; 0 marks a free entry. */
 		ha_time until;
-		bool renewing; /* it was asked about again before its end */
+		bool renewing; /* A refresh has been requested. */
 	} entry[LOGIN_CACHE_MAX];
 };
 
-/* What was answered; NULL if it is not remembered, or not any more. Until the next change. */
-struct login_cache_entry *login_cache_find(struct login_cache *cache, const struct login_digest *digest, ha_time now);
-/* Where there is no place the one that ends first gives way. */
+/*
+ * Returns the cached entry, or NULL if it is absent or expired. The pointer is valid until the
+ * cache is modified.
+ */
+struct login_cache_entry *login_cache_find(struct login_cache *cache,
+					   const struct login_digest *digest, ha_time now);
+/* If the cache is full, the entry that expires first is replaced. */
 void login_cache_add(struct login_cache *cache, const struct login_cache_entry *entry);
-/* The user had a right login from there, be it over by now. */
+/* Returns true if the user has a cached login from this source, even an expired one. */
 bool login_cache_has_user(const struct login_cache *cache, uint64_t user);
 void login_cache_remove_user(struct login_cache *cache, uint64_t user);
 
-/* ---- wrong ones ---- */
+/* ---- Lockout after failed logins ---- */
 
 #define LOCKOUT_MAX	1024
 #define LOCKOUT_GUESSES 8
 
-/* An IPv4 address, or the first 64 bits of an IPv6 one: what one host can change at will is no
- * other source. */
+/*
+ * An IPv4 address, or the first 64 bits of an IPv6 address, since a host can choose the remaining
+ * bits freely.
+ */
 struct client_source {
 	uint8_t byte[16];
 };
@@ -57,28 +63,33 @@ struct client_source client_source_from_address(const struct sockaddr_storage *a
 bool client_source_equal(const struct client_source *a, const struct client_source *b);
 
 struct lockout {
-	uint32_t failures; /* allowed within `time_us`; 0: nobody is locked out */
+	uint32_t failures; /* Failures allowed within `time_us`; 0 disables the lockout. */
 	uint64_t time_us;
 	struct lockout_entry {
 		struct client_source source;
-		uint64_t user;	/* entries of count 0 are free */
-		uint32_t count; /* of wrong passwords since `since`; 0: a free place */
-		uint32_t guess[LOCKOUT_GUESSES]; /* the newest of them, in turn */
+		uint64_t user;
+		uint32_t count; /* Wrong passwords since `since`; 0 marks a free entry. */
+		/* Ring buffer with hashes of the latest wrong passwords. */
+		uint32_t guess[LOCKOUT_GUESSES];
 		ha_time since, last;
 	} entry[LOCKOUT_MAX];
 };
 
-/* `user`, here and above, is a hash of source and name that strangers cannot foresee. True: to be
- * refused, whatever the password. */
-bool lockout_is_active(const struct lockout *lockout, const struct client_source *source, uint64_t user,
-		   ha_time now);
-/* A wrong password. `guess` is a hash of it that strangers cannot foresee: one that comes again, as
- * from a program that polls, is no other guess. True: it is locked out from now on. */
-bool lockout_record_failure(struct lockout *lockout, const struct client_source *source, uint64_t user,
-		    uint32_t guess, ha_time now);
-/* A right one: what failed before is forgotten. */
+/*
+ * Returns true if the login must be rejected regardless of the password. Throughout this file,
+ * `user` is a keyed hash of source and name that an attacker cannot predict.
+ */
+bool lockout_is_active(const struct lockout *lockout, const struct client_source *source,
+		       uint64_t user, ha_time now);
+/*
+ * Records a wrong password, and returns true if this starts a lockout. `guess` is a keyed hash of
+ * the password. A repeated one, as from a polling program, is counted only once.
+ */
+bool lockout_record_failure(struct lockout *lockout, const struct client_source *source,
+			    uint64_t user, uint32_t guess, ha_time now);
+/* Clears the failures after a successful login. */
 void lockout_clear(struct lockout *lockout, const struct client_source *source, uint64_t user);
-/* The last failure of any user from there; zero: none is remembered. */
+/* Returns the time of the last failure of any user from this source, or zero. */
 ha_time lockout_last_failure(const struct lockout *lockout, const struct client_source *source);
 
 #endif

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The status as it changes, with the events, for everybody who looks at a page. However many these
- * are, the agent is asked once: by the thread of one of them, while the others wait.
+ * Streams status changes and events to all viewers of the web UI. However many viewers there are,
+ * the thread of only one of them queries the agent, while the others wait.
  */
 #include "rest/live.h"
 
@@ -53,20 +53,26 @@ bool live_status_equal(const json_t *a, const json_t *b)
 	return json_object_size(a) == json_object_size(b);
 }
 
-#define POLL_US       USEC_PER_SEC /* while nothing happens */
-#define POLL_MAX_US   (2 * USEC_PER_SEC)
-#define POLL_FACTOR   100 /* times as long as the agent took: 1 % of a processor */
-#define FIRST_US       (50 * USEC_PER_MSEC) /* for the events that there are */
-#define GATHER_US      (25 * USEC_PER_MSEC) /* what happens together is told together */
-#define GATHER_ROUNDS  8
-#define FRESH_US       (3 * USEC_PER_SEC)
-#define SITES_ROUNDS   10
-#define STREAM_LIFETIME_US	       (600 * USEC_PER_SEC) /* who comes back is asked for his right again */
-#define EVENTS_SHOWN   100
-#define CALL_US	       (5 * USEC_PER_SEC)
-#define SEARCH_US      (25 * USEC_PER_SEC) /* more than the agent allows itself */
-#define SEARCH_FACTOR  20		   /* of the time that a search took, between two */
-#define SEARCH_REST_US (5 * USEC_PER_SEC)  /* at most */
+#define POLL_US	    USEC_PER_SEC /* Polling interval while no events arrive. */
+#define POLL_MAX_US (2 * USEC_PER_SEC)
+/*
+ * The interval is this multiple of the agent's response time, which limits the load to 1 % of a
+ * CPU.
+ */
+#define POLL_FACTOR   100
+#define FIRST_US      (50 * USEC_PER_MSEC) /* Initial wait for existing events. */
+#define GATHER_US     (25 * USEC_PER_MSEC) /* Events this close together are sent as one update. */
+#define GATHER_ROUNDS 8
+#define FRESH_US      (3 * USEC_PER_SEC)
+#define SITES_ROUNDS  10
+/* The stream ends so that the client must authenticate again. */
+#define STREAM_LIFETIME_US (600 * USEC_PER_SEC)
+#define EVENTS_SHOWN	   100
+#define CALL_US		   (5 * USEC_PER_SEC)
+#define SEARCH_US	   (25 * USEC_PER_SEC) /* Longer than the agent's own timeout. */
+/* The pause between two searches is this multiple of a search's duration. */
+#define SEARCH_FACTOR  20
+#define SEARCH_REST_US (5 * USEC_PER_SEC) /* Upper limit of that pause. */
 #define PAUSE_MS       50
 #define BLOCK	       16384
 
@@ -75,12 +81,12 @@ struct viewer {
 	struct connection *connection;
 	char *text; /* to be sent: text[at..n) */
 	size_t at, n;
-	uint64_t round, changed; /* of what he has */
-	json_int_t event;	 /* the newest one that he has */
+	uint64_t round, changed; /* The last rounds that this viewer has received. */
+	json_int_t event;	 /* The newest event that this viewer has received. */
 	ha_time until;
 };
 
-/* ---- what the agent says ---- */
+/* ---- Polling the agent ---- */
 
 static json_t *build_follow_parameters(const struct live *l)
 {
@@ -102,7 +108,7 @@ static void append_recent_events(struct live *l, const json_t *reply)
 	}
 }
 
-/* Without the lock: nobody else has the client. */
+/* Called without the lock; only the polling thread uses the connection. */
 static json_t *read_next_events(struct gateway *g, uint64_t timeout_us)
 {
 	struct live *l = &g->live;
@@ -115,7 +121,7 @@ static json_t *read_next_events(struct gateway *g, uint64_t timeout_us)
 		l->client = varlink_client_free(l->client);
 	if (l->client)
 		r = varlink_client_next_reply(l->client, timeout_us, &reply);
-	if (r == -EREMOTEIO) /* there is no agent, or no manager that knows of events */
+	if (r == -EREMOTEIO) /* The agent, or the manager that serves events, is not running. */
 		(void)poll(NULL, 0, (int)(timeout_us / USEC_PER_MSEC));
 	if (r <= 0 && r != -ETIMEDOUT)
 		l->client = varlink_client_free(l->client);
@@ -136,14 +142,14 @@ static bool wait_for_events(struct gateway *g, uint64_t timeout_us)
 	return any;
 }
 
-/* Waits for events, so long at most. False: there were none. */
+/* Waits at most `timeout_us` for events. Returns false if none arrived. */
 static bool wait_for_event_batch(struct gateway *g, uint64_t timeout_us)
 {
 	if (!wait_for_events(g, timeout_us))
 		return false;
 	for (int i = 0; i < GATHER_ROUNDS && wait_for_events(g, GATHER_US); i++)
 		;
-	status_cache_invalidate(g); /* what was asked for before does not know of them */
+	status_cache_invalidate(g); /* The cached status predates these events. */
 	return true;
 }
 
@@ -163,7 +169,7 @@ static json_t *query_member(struct gateway *g, const char *method)
 	return rest_query_agent(g, &call, &ignored);
 }
 
-/* Which other sites there are, and which one is active. */
+/* Fetches the list of other sites and their roles. */
 static json_t *fetch_site_info(struct gateway *g)
 {
 	json_t *list = query_member(g, "SiteList"), *roles = query_member(g, "SiteStatus");
@@ -174,8 +180,10 @@ static json_t *fetch_site_info(struct gateway *g)
 	return sites;
 }
 
-/* `node`: whose gateway this is; the status may be that of another node, if this one is in no
- * cluster. */
+/*
+ * The "node" field names this gateway's node. The status may come from another node if this one is
+ * not in the cluster.
+ */
 static json_t *build_snapshot(struct gateway *g, bool any_event)
 {
 	struct live *l = &g->live;
@@ -184,8 +192,8 @@ static json_t *build_snapshot(struct gateway *g, bool any_event)
 	const char *node = field_get_string(g->status.local.json, "self");
 
 	if (!status)
-		return json_pack("{s:o, s:s}", "failure", failure_to_result_json(&failure, true), "node",
-				 node);
+		return json_pack("{s:o, s:s}", "failure", failure_to_result_json(&failure, true),
+				 "node", node);
 	if (!l->sites || any_event || l->round % SITES_ROUNDS == 0) {
 		json_t *sites = fetch_site_info(g);
 
@@ -193,7 +201,7 @@ static json_t *build_snapshot(struct gateway *g, bool any_event)
 		l->sites = sites;
 	}
 	snapshot = json_pack("{s:o, s:s}", "status", status, "node",
-			 field_get_string(g->status.local.json, "self"));
+			     field_get_string(g->status.local.json, "self"));
 	(void)json_object_update(snapshot, l->sites);
 	return snapshot;
 }
@@ -203,7 +211,6 @@ static bool is_snapshot_fresh(const struct live *l)
 	return l->round && ha_time_since(clock_boottime(), l->at) < FRESH_US;
 }
 
-/* One turn of whoever does it for all. */
 static void poll_for_all_viewers(struct gateway *g)
 {
 	struct live *l = &g->live;
@@ -225,9 +232,9 @@ static void poll_for_all_viewers(struct gateway *g)
 	gateway_cond_broadcast();
 }
 
-/* ---- what a viewer gets ---- */
+/* ---- Output to a viewer ---- */
 
-/* What was seen last. Who comes later gets it with the times of now. */
+/* Serializes the latest snapshot once per round, so that new viewers get current times. */
 static const char *serialize_snapshot(struct live *l)
 {
 	if (l->written != l->round) {
@@ -255,7 +262,7 @@ static void write_new_events(const struct live *l, struct viewer *v, FILE *out)
 	json_decref(unseen);
 }
 
-/* If there is no news, that there is none: what he has is how it is. */
+/* Always ends with a comment line, which tells the viewer that its state is still current. */
 static void prepare_viewer_update(struct viewer *v)
 {
 	struct live *l = &v->gateway->live;
@@ -356,9 +363,12 @@ struct MHD_Response *live_handle_status(struct request *r)
 	return NULL;
 }
 
-/* ---- the newest failovers ---- */
+/* ---- Recent failovers ---- */
 
-/* The agent looks through its whole journal for them: once after an event, for all pages. */
+/*
+ * The agent scans its whole journal for failovers, so this runs only once after an event, for all
+ * viewers.
+ */
 static void refresh_failover_list(struct gateway *g)
 {
 	struct operate_call call = {.method = "GetFailovers", .timeout_us = SEARCH_US};
@@ -376,7 +386,8 @@ static void refresh_failover_list(struct gateway *g)
 	*(struct agent_reply *)s = reply;
 	s->event = event;
 	s->requested_at = began;
-	s->next_at = ha_time_add(clock_boottime(), rest_us < SEARCH_REST_US ? rest_us : SEARCH_REST_US);
+	s->next_at =
+		ha_time_add(clock_boottime(), rest_us < SEARCH_REST_US ? rest_us : SEARCH_REST_US);
 	gateway_cond_broadcast();
 }
 

@@ -2,13 +2,12 @@
 #ifndef HF_REST_LIVE_H
 #define HF_REST_LIVE_H
 
-/* Whether there is news in a status. Pure. */
+/* Detects relevant changes in the status. Pure function. */
 
 #include <jansson.h>
 #include <stdbool.h>
 
-/* Whether two texts are the same but for times that pass and counters, which are different each
- * time. */
+/* Returns true if two JSON values are equal apart from running times and counters. */
 bool live_status_equal(const json_t *a, const json_t *b);
 
 #endif

@@ -14,7 +14,7 @@ static const uint32_t outcomes[] = {0, LOGIN_PASSWORD_OK, LOGIN_PASSWORD_OK | LO
 				    LOGIN_NO_USER};
 #define OUTCOMES (sizeof outcomes / sizeof *outcomes)
 
-/* Four bits and their reverse. */
+/* Encodes four bits followed by their complement. */
 static int encode_outcome(unsigned int outcome)
 {
 	return (int)(outcome | (~outcome & 15U) << 4);
@@ -36,7 +36,7 @@ uint32_t login_from_exit_status(int status)
 	return LOGIN_UNKNOWN;
 }
 
-/* ---- talking with PAM ---- */
+/* ---- PAM conversation ---- */
 
 static void free_pam_responses(struct pam_response *responses, int n)
 {
@@ -48,9 +48,12 @@ static void free_pam_responses(struct pam_response *responses, int n)
 	free(responses);
 }
 
-/* The password is the answer to what is not echoed. What else is asked, nobody is there to answer;
- * what is told, nobody is there to read. */
-static int on_pam_conversation(int n, const struct pam_message **messages, struct pam_response **ret, void *user)
+/*
+ * Hidden prompts get the password. Any other prompt fails because no user is present, and
+ * informational messages are ignored.
+ */
+static int on_pam_conversation(int n, const struct pam_message **messages,
+			       struct pam_response **ret, void *user)
 {
 	const char *password = user;
 	struct pam_response *responses;
@@ -75,19 +78,20 @@ static int on_pam_conversation(int n, const struct pam_message **messages, struc
 	return PAM_SUCCESS;
 }
 
-/* The gateway slows failures down itself, without a process that sleeps. */
+/* The gateway delays failed logins itself, without a sleeping process. */
 static void skip_pam_fail_delay(int, unsigned int, void *)
 {
 }
 
-static int start_pam_session(const char *service, const struct login_request *q, const struct pam_conv *conv,
-		 pam_handle_t **ret)
+static int start_pam_session(const char *service, const struct login_request *q,
+			     const struct pam_conv *conv, pam_handle_t **ret)
 {
 	void (*delay)(int, unsigned int, void *) = skip_pam_fail_delay;
 	const void *handler;
 	int code = pam_start(service, q->user, conv, ret);
 
-	memcpy(&handler, &delay, sizeof handler); /* a function as an item: PAM wants it so */
+	/* PAM takes this function pointer as a data pointer. */
+	memcpy(&handler, &delay, sizeof handler);
 	if (code == PAM_SUCCESS)
 		code = pam_set_item(*ret, PAM_RHOST, q->source);
 	if (code == PAM_SUCCESS)
@@ -95,9 +99,9 @@ static int start_pam_session(const char *service, const struct login_request *q,
 	return code;
 }
 
-/* ---- what it means ---- */
+/* ---- Interpreting the result ---- */
 
-/* A no; everything else means that no answer was found. */
+/* Returns true for a definite denial. Any other error means that PAM could not decide. */
 static bool is_pam_denial(int code)
 {
 	static const int refusals[] = {
@@ -124,7 +128,7 @@ static bool is_in_any_group(char *const *names, const gid_t *gids, int n)
 	return false;
 }
 
-/* A module may have given the user another name than the one he typed. */
+/* A module may have mapped the typed name to another user. */
 static const struct passwd *find_pam_account(pam_handle_t *pam)
 {
 	const void *user = NULL;
@@ -141,20 +145,23 @@ static uint32_t get_user_permissions(const struct rest_config *config, pam_handl
 	if (!account)
 		return 0;
 	if (getgrouplist(account->pw_name, account->pw_gid, gids, &n) < 0)
-		n = sizeof gids / sizeof *gids; /* those that fit */
+		n = sizeof gids / sizeof *gids; /* Use the groups that fit. */
 	if (is_in_any_group(config->operate_groups, gids, n))
 		return LOGIN_MAY_READ | LOGIN_MAY_OPERATE;
 	return is_in_any_group(config->read_groups, gids, n) ? LOGIN_MAY_READ : 0;
 }
 
-static uint32_t authenticate_user(const struct rest_config *config, pam_handle_t *pam, int *ret_code)
+static uint32_t authenticate_user(const struct rest_config *config, pam_handle_t *pam,
+				  int *ret_code)
 {
 	const int flags = PAM_SILENT | PAM_DISALLOW_NULL_AUTHTOK;
 
 	*ret_code = pam_authenticate(pam, flags);
 	if (*ret_code != PAM_SUCCESS && !is_pam_denial(*ret_code))
 		return LOGIN_UNKNOWN;
-	/* Without an account nobody learns whether the password was right: it was no guess. */
+	/*
+	 * Without an account, the client learns nothing about the password, so this is not a guess.
+	 */
 	if (!find_pam_account(pam))
 		return LOGIN_NO_USER;
 	if (*ret_code != PAM_SUCCESS)
@@ -185,8 +192,10 @@ static uint32_t run_pam_check(const struct rest_config *config, struct login_req
 
 uint32_t login_check_password(const struct rest_config *config, struct login_request *q)
 {
-	/* An account without a password is for the console, whatever PAM is told to allow. A name
-	 * that cannot be printed is no account's, but modules would write it into logs. */
+	/*
+	 * An empty password is only for the console, whatever PAM allows. An unprintable name
+	 * cannot be an account, and modules would write it to their logs.
+	 */
 	uint32_t bits = *q->password && utf8_is_printable(q->user) ? run_pam_check(config, q) : 0;
 
 	explicit_bzero(q->password, sizeof q->password);

@@ -2,16 +2,19 @@
 #ifndef HF_REST_LOGIN_H
 #define HF_REST_LOGIN_H
 
-/* The process that asks PAM about one user. A module may hang, sleep or crash in it. */
+/*
+ * Checks one login with PAM. This runs in a separate process because a module may hang, sleep or
+ * crash.
+ */
 
 #include "rest/keeper.h"
 
-/* enum login_answer_bits. Blocks. The password is wiped. */
+/* Returns a mask of enum login_result_bits. Blocks, and wipes the password. */
 uint32_t login_check_password(const struct rest_config *config, struct login_request *question);
 
 /*
- * The bits as an exit status, and back. It holds them twice, so that the status of a module that
- * ends the process, of a shell or of a sanitizer is no answer: LOGIN_UNKNOWN.
+ * Convert between result bits and an exit status. The status holds the result twice, so that an
+ * exit by a module, a shell or a sanitizer decodes as LOGIN_UNKNOWN.
  */
 int login_to_exit_status(uint32_t bits);
 uint32_t login_from_exit_status(int status);

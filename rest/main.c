@@ -17,7 +17,10 @@
 
 /* ---- --check and --print: nothing is started, and nothing is changed ---- */
 
-/* What the settings lead to. What is logged of it goes into `report`, without our name. */
+/*
+ * Checks the account and certificate that the settings refer to. Log messages are added to `report`
+ * without the program name.
+ */
 static int check_settings_as_root(struct rest_config *config, struct config_report *report)
 {
 	_cleanup_free_ char *captured = NULL;
@@ -38,7 +41,7 @@ static int check_settings_as_root(struct rest_config *config, struct config_repo
 	return r;
 }
 
-/* `text`: all settings; NULL: there are errors. */
+/* `text` is the formatted configuration, or NULL if it has errors. */
 static void print_check_json(const char *path, const char *text, const struct config_report *report)
 {
 	json_t *root = json_pack("{s:s, s:b, s:o, s:s*}", "file", path, "valid", text != NULL,
@@ -49,7 +52,10 @@ static void print_check_json(const char *path, const char *text, const struct co
 	json_decref(root);
 }
 
-/* holdfast-rest --check and, with `print`, --print; `json`: all of it as one object. Exit code. */
+/*
+ * Implements --check and, with `print`, --print. With `json`, the output is one object. Returns the
+ * exit code.
+ */
 static int check_or_print_config(const char *path, bool print, bool json)
 {
 	struct config_report report = {0};
@@ -57,7 +63,7 @@ static int check_or_print_config(const char *path, bool print, bool json)
 	_cleanup_free_ char *text = NULL;
 	int r = rest_config_read(path, &report, &config);
 
-	if (r >= 0 && !print && geteuid() == 0) /* only root may read all of that */
+	if (r >= 0 && !print && geteuid() == 0) /* Only root can read all the files involved. */
 		r = check_settings_as_root(config, &report);
 	if (r >= 0)
 		text = rest_config_format(config);

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * First the rows of one kind (all servers, all links, ...) are collected with their labels, then
- * each member of theirs that include/status_fields.h has a metric for is written for all of them.
- * So a family stays together, as the format wants it. What an agent of another version does not
- * say is left out.
+ * The rows of one kind, such as all nodes or all links, are first collected with their labels. Each
+ * field that has a metric in include/status_fields.h is then written for all rows, which keeps a
+ * metric family together as the format requires. Fields that an agent of another version omits are
+ * skipped.
  */
 #include "rest/metrics.h"
 
@@ -29,8 +29,8 @@ struct metric_row {
 struct metric_rows {
 	struct metric_row *row;
 	size_t n, size;
-	bool failed;		 /* no memory */
-	struct metric_row spare; /* what is written to then */
+	bool failed;		 /* An allocation has failed. */
+	struct metric_row spare; /* Dummy row that is returned after such a failure. */
 };
 
 /* ---- rows ---- */
@@ -64,19 +64,22 @@ static void add_row_label(struct metric_row *row, const char *name, const char *
 }
 
 struct section {
-	void (*collect)(struct metric_rows *rows, const json_t *source, const struct section *section);
+	void (*collect)(struct metric_rows *rows, const json_t *source,
+			const struct section *section);
 	const struct status_field *fields;
 	const char *key, *label;
 };
 
-/* The member `key`; without one all of it. */
-static void collect_single_object(struct metric_rows *rows, const json_t *source, const struct section *section)
+/* Collects the field `key`, or the whole object if there is no key. */
+static void collect_single_object(struct metric_rows *rows, const json_t *source,
+				  const struct section *section)
 {
 	(void)add_metric_row(rows, section->key ? json_object_get(source, section->key) : source);
 }
 
-/* A list of objects, whose names are the label. */
-static void collect_named_objects(struct metric_rows *rows, const json_t *source, const struct section *section)
+/* Collects a list of objects, labeled by their names. */
+static void collect_named_objects(struct metric_rows *rows, const json_t *source,
+				  const struct section *section)
 {
 	const json_t *object;
 
@@ -84,12 +87,13 @@ static void collect_named_objects(struct metric_rows *rows, const json_t *source
 		const char *name = field_get_string(object, "name");
 
 		add_row_label(add_metric_row(rows, object), section->label,
-		      *name ? name : field_get_string(object, section->label));
+			      *name ? name : field_get_string(object, section->label));
 	}
 }
 
-/* An object of numbers, whose keys are the label. */
-static void collect_counter_map(struct metric_rows *rows, const json_t *source, const struct section *section)
+/* Collects an object of numbers, labeled by their keys. */
+static void collect_counter_map(struct metric_rows *rows, const json_t *source,
+				const struct section *section)
 {
 	const char *key;
 	json_t *value;
@@ -99,7 +103,8 @@ static void collect_counter_map(struct metric_rows *rows, const json_t *source, 
 	}
 }
 
-static void collect_info_labels(struct metric_rows *rows, const json_t *status, const struct section *)
+static void collect_info_labels(struct metric_rows *rows, const json_t *status,
+				const struct section *)
 {
 	struct metric_row *row = add_metric_row(rows, json_true());
 
@@ -109,8 +114,9 @@ static void collect_info_labels(struct metric_rows *rows, const json_t *status, 
 	add_row_label(row, "config_hash", field_get_string(status, "config_hash"));
 }
 
-/* Links that one of the two servers does not have are none. */
-static void collect_link_rows(struct metric_rows *rows, const json_t *status, const struct section *)
+/* Skips links that one of the two nodes does not have. */
+static void collect_link_rows(struct metric_rows *rows, const json_t *status,
+			      const struct section *)
 {
 	static const char digits[][2] = {"0", "1", "2", "3", "4", "5", "6", "7", "8", "9"};
 	const json_t *server, *link;
@@ -130,7 +136,7 @@ static void collect_link_rows(struct metric_rows *rows, const json_t *status, co
 }
 
 static void collect_failed_monitors(struct metric_rows *rows, const json_t *status,
-			      const struct section *)
+				    const struct section *)
 {
 	const json_t *server, *monitor;
 
@@ -143,7 +149,8 @@ static void collect_failed_monitors(struct metric_rows *rows, const json_t *stat
 		}
 }
 
-static void collect_unmet_prerequisites(struct metric_rows *rows, const json_t *status, const struct section *)
+static void collect_unmet_prerequisites(struct metric_rows *rows, const json_t *status,
+					const struct section *)
 {
 	const json_t *group, *obstacle;
 
@@ -157,8 +164,12 @@ static void collect_unmet_prerequisites(struct metric_rows *rows, const json_t *
 		}
 }
 
-/* By a node that is in the cluster: who is cut off does not know, and may believe that it is he. */
-static void collect_group_owners(struct metric_rows *rows, const json_t *status, const struct section *)
+/*
+ * Reported only by cluster members, because a partitioned node may wrongly believe that it is the
+ * owner.
+ */
+static void collect_group_owners(struct metric_rows *rows, const json_t *status,
+				 const struct section *)
 {
 	const json_t *group, *name;
 
@@ -167,27 +178,32 @@ static void collect_group_owners(struct metric_rows *rows, const json_t *status,
 	field_each (group, status, "groups")
 		field_each (name, group, "servers") {
 			const json_t *owner = json_object_get(group, "owner");
-			struct metric_row *row = add_metric_row(rows, json_boolean(json_equal(name, owner)));
+			struct metric_row *row =
+				add_metric_row(rows, json_boolean(json_equal(name, owner)));
 
 			add_row_label(row, "group", field_get_string(group, "name"));
 			add_row_label(row, "server", json_string_value(name));
 		}
 }
 
-/* Of each node about itself alone, so that the sum over all nodes is how many serve a group. */
-static void collect_locally_served(struct metric_rows *rows, const json_t *status, const struct section *)
+/* Each node reports only itself, so the sum over all nodes is the number that serve the group. */
+static void collect_locally_served(struct metric_rows *rows, const json_t *status,
+				   const struct section *)
 {
 	const json_t *group;
 
 	field_each (group, status, "groups") {
-		bool here = field_get_bool(status, "lease_valid") && field_get_bool(group, "served") &&
+		bool here = field_get_bool(status, "lease_valid") &&
+			    field_get_bool(group, "served") &&
 			    field_equals(group, "current", field_get_string(status, "self"));
 
-		add_row_label(add_metric_row(rows, json_boolean(here)), "group", field_get_string(group, "name"));
+		add_row_label(add_metric_row(rows, json_boolean(here)), "group",
+			      field_get_string(group, "name"));
 	}
 }
 
-static void collect_replica_rows(struct metric_rows *rows, const json_t *status, const struct section *)
+static void collect_replica_rows(struct metric_rows *rows, const json_t *status,
+				 const struct section *)
 {
 	const json_t *volume, *replica;
 
@@ -200,7 +216,8 @@ static void collect_replica_rows(struct metric_rows *rows, const json_t *status,
 		}
 }
 
-static void collect_site_pair_rows(struct metric_rows *rows, const json_t *status, const struct section *)
+static void collect_site_pair_rows(struct metric_rows *rows, const json_t *status,
+				   const struct section *)
 {
 	const json_t *volume;
 
@@ -215,7 +232,8 @@ static void collect_site_pair_rows(struct metric_rows *rows, const json_t *statu
 	}
 }
 
-static void collect_resource_rows(struct metric_rows *rows, const json_t *status, const struct section *)
+static void collect_resource_rows(struct metric_rows *rows, const json_t *status,
+				  const struct section *)
 {
 	const json_t *resource;
 
@@ -227,7 +245,8 @@ static void collect_resource_rows(struct metric_rows *rows, const json_t *status
 	}
 }
 
-static void collect_check_statistics(struct metric_rows *rows, const json_t *status, const struct section *section)
+static void collect_check_statistics(struct metric_rows *rows, const json_t *status,
+				     const struct section *section)
 {
 	collect_named_objects(rows, status, section);
 	for (size_t i = 0; i < rows->n; i++)
@@ -235,12 +254,13 @@ static void collect_check_statistics(struct metric_rows *rows, const json_t *sta
 }
 
 static void collect_bpf_counters(struct metric_rows *rows, const json_t *status,
-			    const struct section *section)
+				 const struct section *section)
 {
 	collect_counter_map(rows, json_object_get(status, "kernel"), section);
 }
 
-static void collect_dropped_datagrams(struct metric_rows *rows, const json_t *status, const struct section *section)
+static void collect_dropped_datagrams(struct metric_rows *rows, const json_t *status,
+				      const struct section *section)
 {
 	collect_counter_map(rows, json_object_get(status, "counters"), section);
 }
@@ -250,7 +270,7 @@ static void collect_dropped_datagrams(struct metric_rows *rows, const json_t *st
 /* clang-format off */
 #define METRIC(key, text, meaning) \
 	{.name = key, .type = STATUS_NUMBER, .metric = text, .help = meaning}
-#define VALUE(text, meaning) /* of the row itself */ \
+#define VALUE(text, meaning) /* The row itself is the value. */ \
 	(const struct status_field[]){METRIC("", text, meaning), {.name = NULL}}
 static const struct section status_sections[] = {
 	{collect_info_labels, VALUE("info", "Always 1; the labels say what runs here."), NULL, NULL},
@@ -324,9 +344,12 @@ static void write_label(FILE *out, const char *name, const char *value, bool fir
 	fputc('"', out);
 }
 
-/* All of a sample but its value. `state`: value of a last label, named like the key, or NULL. */
-static void write_sample_name(FILE *out, const struct status_field *field, const struct metric_row *row,
-		     const char *state)
+/*
+ * Writes a sample's name and labels. `state`, unless NULL, is the value of a final label named
+ * after the field.
+ */
+static void write_sample_name(FILE *out, const struct status_field *field,
+			      const struct metric_row *row, const char *state)
 {
 	size_t i;
 
@@ -338,7 +361,10 @@ static void write_sample_name(FILE *out, const struct status_field *field, const
 	fputs(i ? "} " : " ", out);
 }
 
-/* Without floating point: exact, and the same in every locale. Times are in seconds. */
+/*
+ * Avoids floating point, so that the output is exact and independent of the locale. Times are
+ * written in seconds.
+ */
 static void write_sample_value(FILE *out, json_int_t value, enum status_type type)
 {
 	uint64_t size = value < 0 ? -(uint64_t)value : (uint64_t)value;
@@ -352,7 +378,7 @@ static void write_sample_value(FILE *out, json_int_t value, enum status_type typ
 		fprintf(out, "%s%" PRIu64 "\n", sign, size);
 }
 
-/* False: there is none. */
+/* Returns false if the field has no value to export. */
 static bool get_metric_value(const struct status_field *field, const json_t *value, json_int_t *ret)
 {
 	bool text = field->type == STATUS_TEXT || field->type == STATUS_STATE;
@@ -366,13 +392,13 @@ static bool get_metric_value(const struct status_field *field, const json_t *val
 	else if (json_is_integer(value))
 		*ret = json_integer_value(value);
 	else if (text || field->type == STATUS_JSON)
-		*ret = !json_is_null(value); /* whether there is such a thing */
+		*ret = !json_is_null(value); /* 1 if the field is present. */
 	else
 		return false;
 	return *ret != 0 || !field->rare || field->type != STATUS_US;
 }
 
-/* Names of counters end in _total, and no others do. */
+/* A metric is a counter if and only if its name ends in _total. */
 static void write_family_header(FILE *out, const struct status_field *field)
 {
 	size_t n = strlen(field->metric), end = strlen("_total");
@@ -382,9 +408,9 @@ static void write_family_header(FILE *out, const struct status_field *field)
 		field->metric, counter ? "counter" : "gauge");
 }
 
-/* For each of the words whether it is that. */
-static void write_state_samples(FILE *out, const struct status_field *field, const struct metric_row *row,
-		       const char *value)
+/* Writes one sample per possible state, with 1 for the current one. */
+static void write_state_samples(FILE *out, const struct status_field *field,
+				const struct metric_row *row, const char *value)
 {
 	char states[128], *next = states, *state;
 
@@ -395,8 +421,9 @@ static void write_state_samples(FILE *out, const struct status_field *field, con
 	}
 }
 
-/* Without a sample there is no head either. */
-static void write_metric_family(FILE *out, const struct status_field *field, const struct metric_rows *rows)
+/* The header is omitted if there are no samples. */
+static void write_metric_family(FILE *out, const struct status_field *field,
+				const struct metric_rows *rows)
 {
 	bool states = field->words && strchr(field->words, '|'), begun = false;
 
@@ -436,8 +463,8 @@ static int write_sections(FILE *out, const struct section *section, const json_t
 	return rows.failed ? -ENOMEM : 0;
 }
 
-int metrics_format_prometheus(const json_t *status, const struct metrics_gateway *gateway, char **ret,
-		  size_t *ret_n)
+int metrics_format_prometheus(const json_t *status, const struct metrics_gateway *gateway,
+			      char **ret, size_t *ret_n)
 {
 	json_t *gateway_json = json_pack(
 		"{s:b, s:I, s:I, s:I, s:{s:I, s:I, s:I, s:I, s:I}}", "up", status != NULL,

@@ -10,17 +10,22 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* What the gateway tells of itself. */
+/* The gateway's own counters. */
 struct metrics_gateway {
-	uint64_t requests[6]; /* replies by the first digit of their HTTP status: [1] to [5] */
-	uint64_t connections; /* open now */
-	uint64_t refused;     /* connections, because there were too many */
+	/* Replies by the first digit of their HTTP status, at indexes 1 to 5. */
+	uint64_t requests[6];
+	uint64_t connections; /* Currently open connections. */
+	uint64_t refused;     /* Connections rejected because of the limit. */
 	uint64_t logins_failed;
 };
 
-/* `status`: as in show.h; NULL: the agent is not reachable, which is a value too (holdfast_up 0).
- * *ret is the caller's, `*ret_n` bytes and a NUL. -ENOMEM. */
-_must_check_ int metrics_format_prometheus(const json_t *status, const struct metrics_gateway *gateway,
-			       char **ret, size_t *ret_n);
+/*
+ * Formats the metrics. `status` is as in show.h, or NULL if the agent is unreachable, which is
+ * reported as holdfast_up 0. The caller frees *ret, which has *ret_n bytes and a NUL. Returns 0 or
+ * -ENOMEM.
+ */
+_must_check_ int metrics_format_prometheus(const json_t *status,
+					   const struct metrics_gateway *gateway, char **ret,
+					   size_t *ret_n);
 
 #endif

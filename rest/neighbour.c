@@ -10,8 +10,10 @@
 
 #define HOST_MAX 253
 
-/* Length of the name or address in it, and where it begins; behind it may come a port. 0: it is
- * nothing that can stand in a URL. */
+/*
+ * Finds the name or address, which a port may follow. Returns its length, or 0 if it is not valid
+ * in a URL.
+ */
 static size_t parse_host_header(const char *host, const char **ret_name)
 {
 	bool bracket = *host == '[';
@@ -35,7 +37,8 @@ static bool equals_ignoring_case(const char *text, const char *part, size_t n)
 }
 
 /* The address of `node` on the link on which this node has the address name[0..n). */
-static const char *find_peer_address(const json_t *status, const char *node, const char *name, size_t n)
+static const char *find_peer_address(const json_t *status, const char *node, const char *name,
+				     size_t n)
 {
 	const json_t *server = field_find_by_name(status, "servers", node), *link;
 
@@ -45,8 +48,8 @@ static const char *find_peer_address(const json_t *status, const char *node, con
 	return "";
 }
 
-bool peer_origin_build_url(const json_t *status, const char *scheme, const char *host, const char *node,
-		   char ret[PEER_URL_SIZE])
+bool peer_origin_build_url(const json_t *status, const char *scheme, const char *host,
+			   const char *node, char ret[PEER_URL_SIZE])
 {
 	const char *self = field_get_string(status, "self"), *name = "", *other;
 	size_t n = parse_host_header(host, &name), n_self = strlen(self), domain = n;
@@ -68,23 +71,24 @@ bool peer_origin_build_url(const json_t *status, const char *scheme, const char 
 	size = snprintf(ret, PEER_URL_SIZE, "%s://%s%s%s%.*s%s", scheme,
 			strchr(other, ':') ? "[" : "", other, strchr(other, ':') ? "]" : "",
 			(int)(n - domain), name + domain, port);
-	for (char *c = ret; *c; c++) /* as browsers write it */
+	for (char *c = ret; *c; c++) /* Browsers send the origin in lower case. */
 		*c = (char)tolower((unsigned char)*c);
 	return size < PEER_URL_SIZE;
 }
 
 enum origin_kind peer_origin_classify(const json_t *status, const char *scheme, const char *host,
-				   const char *origin)
+				      const char *origin)
 {
 	const char *from = strstr(origin, "://");
 	const json_t *server;
 	char url[PEER_URL_SIZE];
 
-	/* What stands before it is changed by who ends TLS for us. */
+	/* Ignore the scheme, which a TLS-terminating proxy changes. */
 	if (from && strcasecmp(from + strlen("://"), host) == 0)
 		return ORIGIN_SELF;
 	field_each (server, status, "servers")
-		if (peer_origin_build_url(status, scheme, host, field_get_string(server, "name"), url) &&
+		if (peer_origin_build_url(status, scheme, host, field_get_string(server, "name"),
+					  url) &&
 		    strcasecmp(url, origin) == 0)
 			return ORIGIN_PEER;
 	return ORIGIN_FOREIGN;

@@ -14,7 +14,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* ---- the body of a POST, whatever type it claims to have: curl says that JSON is a form ---- */
+/* ---- The POST body. Its content type is ignored, because curl labels JSON as a form ---- */
 
 static bool is_json_escape(const char *s, size_t n)
 {
@@ -27,10 +27,10 @@ static bool is_json_escape(const char *s, size_t n)
 }
 
 /*
- * People paste paths of Windows, and so does the guide: "C:\tmp\script.log". If a backslash has no
- * meaning in JSON, none of that text was meant to have one: this is the text with all of them
- * doubled. Only \" stays, so every string still ends where JSON says it does. NULL: there is no
- * such backslash, or no memory.
+ * Users paste Windows paths such as "C:\tmp\script.log", as the API guide does. If any backslash is
+ * invalid in JSON, all are taken literally, and this returns the text with all of them doubled.
+ * Only \" is kept, so that strings still end in the same place. Returns NULL if there is no invalid
+ * backslash or no memory.
  */
 static char *double_backslashes(const char *text, size_t n, size_t *ret_n)
 {
@@ -48,7 +48,8 @@ static char *double_backslashes(const char *text, size_t n, size_t *ret_n)
 			continue;
 		}
 		copy[k++] = '\\';
-		if (i + 1 < n && text[i + 1] == '\\') { /* a pair, so that a quote may follow */
+		/* Consume both backslashes, so that a following quote is not treated as escaped. */
+		if (i + 1 < n && text[i + 1] == '\\') {
 			copy[k++] = text[++i];
 			copy[k++] = '\\';
 		}
@@ -68,7 +69,7 @@ static bool is_blank(const char *text, size_t n)
 	return n == 0;
 }
 
-/* jansson refuses what is nested more than 2048 deep. */
+/* jansson limits the nesting depth to 2048. */
 int operate_parse_body(const char *text, size_t n, json_t **ret, struct failure *f)
 {
 	_cleanup_free_ char *literal = NULL;
@@ -98,8 +99,8 @@ int operate_parse_body(const char *text, size_t n, json_t **ret, struct failure 
 }
 
 #define COMMAND_US	(20 * USEC_PER_SEC)
-#define SCRIPT_S	180   /* the guide's, if no time is given */
-#define SCRIPT_MAX_S	86400 /* the agent's */
+#define SCRIPT_S	180   /* Default timeout according to the API guide. */
+#define SCRIPT_MAX_S	86400 /* The agent's limit. */
 #define SCRIPT_GRACE_US (30 * USEC_PER_SEC)
 #define FENCING_US	(300 * USEC_PER_SEC)
 
@@ -107,7 +108,7 @@ int operate_parse_body(const char *text, size_t n, json_t **ret, struct failure 
 
 struct parameter {
 	const char *name;
-	json_type type; /* string, integer or true, which stands for both flags */
+	json_type type; /* JSON_STRING, JSON_INTEGER, or JSON_TRUE for any boolean. */
 	bool needed;
 };
 
@@ -118,12 +119,12 @@ static const struct parameter force_optional[] = {{"force", JSON_TRUE, false}, {
 static const struct parameter ratio_parameters[] = {
 	{"ratio", JSON_INTEGER, true}, {"time", JSON_STRING, false}, {0}};
 static const struct parameter script_parameters[] = {{"script", JSON_STRING, true},
-					    {"target", JSON_STRING, true},
-					    {"timeout", JSON_INTEGER, false},
-					    {"logdir", JSON_STRING, false},
-					    {0}};
+						     {"target", JSON_STRING, true},
+						     {"timeout", JSON_INTEGER, false},
+						     {"logdir", JSON_STRING, false},
+						     {0}};
 
-/* One that is null is not given. */
+/* A null value counts as absent. */
 static const json_t *get_parameter(const json_t *body, const char *name)
 {
 	const json_t *value = json_object_get(body, name);
@@ -175,11 +176,11 @@ struct operation {
 	const char *method;
 	const struct parameter *parameters;
 	int (*plan)(const struct plan_input *a, struct operate_plan *plan);
-	const char *object; /* what the name in the path is; NULL: there is none */
-	bool idle;	    /* not while another operation on it is under way */
+	const char *object; /* Type of the object named in the path, or NULL. */
+	bool idle; /* The operation is rejected while another one on the object is in progress. */
 };
 
-/* Takes over `parameters`; NULL: there was no memory for them. */
+/* Takes ownership of `parameters`, which is NULL if their allocation failed. */
 static int add_call_to_plan(struct operate_plan *plan, const char *method, json_t *parameters)
 {
 	struct operate_call *calls =
@@ -195,7 +196,7 @@ static int add_call_to_plan(struct operate_plan *plan, const char *method, json_
 	return 0;
 }
 
-/* The agent knows whether there is such an object, and whether it can be done now. */
+/* The agent checks whether the object exists and whether the command is possible now. */
 static int plan_single_command(const struct plan_input *a, struct operate_plan *plan)
 {
 	json_t *parameters = json_pack("{s:s*}", "server", a->target);
@@ -210,11 +211,11 @@ static int plan_single_command(const struct plan_input *a, struct operate_plan *
 	return add_call_to_plan(plan, a->operation->method, parameters);
 }
 
-/* Of the node that is asked; devices may be slow. */
+/* Runs on the node that received the request, with a long timeout because devices may be slow. */
 static int plan_fence_command(const struct plan_input *a, struct operate_plan *plan)
 {
 	int r = add_call_to_plan(plan, a->operation->method,
-			 json_pack("{s:s}", a->operation->object, a->route->name));
+				 json_pack("{s:s}", a->operation->object, a->route->name));
 
 	if (r >= 0)
 		plan->calls->timeout_us = FENCING_US;
@@ -244,14 +245,14 @@ static int plan_timeout_ratio(const struct plan_input *a, struct operate_plan *p
 			"\"time\" must be a whole number with m, h or d (2m, 3h, 4d), at "
 			"least 1m and at most 30d");
 	return add_call_to_plan(plan, a->operation->method,
-			json_pack("{s:I, s:I}", "ratio", ratio, "time_us", (json_int_t)us));
+				json_pack("{s:I, s:I}", "ratio", ratio, "time_us", (json_int_t)us));
 }
 
 /* ---- all groups of a server ---- */
 
 static bool can_group_start_on(const json_t *group, const char *server)
 {
-	/* one that has failed there stays there, and may be tried again */
+	/* A group that has failed on this node stays assigned to it, and may be retried. */
 	if (*field_get_string(group, "current") &&
 	    (!field_equals(group, "current", server) || !field_equals(group, "status", "Error")))
 		return false;
@@ -283,8 +284,9 @@ static int plan_all_groups_on_node(const struct plan_input *a, struct operate_pl
 				    : !field_equals(group, "current", a->target)))
 			continue;
 		r = add_call_to_plan(plan, a->operation->method,
-			     json_pack("{s:s, s:s, s:b}", "group", field_get_string(group, "name"),
-				       "server", a->target, "idle", 1));
+				     json_pack("{s:s, s:s, s:b}", "group",
+					       field_get_string(group, "name"), "server", a->target,
+					       "idle", 1));
 		if (r >= 0)
 			plan->calls[plan->n - 1].already_requested =
 				field_equals(group, "wanted", start ? "online" : "offline");
@@ -294,7 +296,7 @@ static int plan_all_groups_on_node(const struct plan_input *a, struct operate_pl
 
 /* ---- dummy failures ---- */
 
-/* Clients name no node by an empty text: then it fails on all. */
+/* Clients send an empty target to mean all nodes. */
 static int plan_monitor_test_failure(const struct plan_input *a, struct operate_plan *plan)
 {
 	struct plan_input input = *a;
@@ -304,7 +306,7 @@ static int plan_monitor_test_failure(const struct plan_input *a, struct operate_
 	return plan_single_command(&input, plan);
 }
 
-/* Of a node: all monitors that check there. */
+/* Applies to all monitors that are configured on the node. */
 static int plan_node_test_failure(const struct plan_input *a, struct operate_plan *plan)
 {
 	const char *name = a->route->name;
@@ -319,8 +321,9 @@ static int plan_node_test_failure(const struct plan_input *a, struct operate_pla
 
 		if (r >= 0 && (!nodes || string_array_contains(nodes, name)))
 			r = add_call_to_plan(plan, a->operation->method,
-				     json_pack("{s:s, s:s}", "monitor",
-					       field_get_string(monitor, "name"), "server", name));
+					     json_pack("{s:s, s:s}", "monitor",
+						       field_get_string(monitor, "name"), "server",
+						       name));
 	}
 	return r;
 }
@@ -350,7 +353,10 @@ static bool link_has_address(const json_t *link, const char *key, const struct i
 	       memcmp(&other, address, sizeof other) == 0;
 }
 
-/* Our own addresses stand beside those of our peers. NULL: nobody of them has it. */
+/*
+ * The local addresses are listed in the peers' link entries. Returns NULL if no node has the
+ * address.
+ */
 static const char *find_node_by_address(const json_t *status, const struct in6_addr *address)
 {
 	const json_t *server, *link;
@@ -365,7 +371,7 @@ static const char *find_node_by_address(const json_t *status, const struct in6_a
 	return NULL;
 }
 
-/* Whose agent runs the script. */
+/* Determines the node whose agent runs the script. */
 static int find_script_node(const struct plan_input *a, char ret[OPERATE_SERVER_SIZE])
 {
 	const char *target = json_string_value(get_parameter(a->body, "target")), *name = target;
@@ -378,7 +384,10 @@ static int find_script_node(const struct plan_input *a, char ret[OPERATE_SERVER_
 			name = field_get_string(a->status, "self");
 		else if (json_array_size(field_get_array(a->status, "servers")) > 1)
 			name = find_node_by_address(a->status, &address);
-		/* else: who has no peers shows no address, and the channel knows ours */
+		/*
+		 * Otherwise pass the address on: a single node lists no addresses, but the proxy
+		 * knows them.
+		 */
 	}
 	if (!name || strlen(name) >= OPERATE_SERVER_SIZE)
 		return failure_set(a->f, FAILURE_URL, "no node has the name or address \"%.64s\"",
@@ -388,7 +397,7 @@ static int find_script_node(const struct plan_input *a, char ret[OPERATE_SERVER_
 	return 0;
 }
 
-/* C:\tmp\script.log, as in the guide's example, is /tmp/script.log here. */
+/* A Windows path such as the guide's C:\tmp\script.log is mapped to /tmp/script.log. */
 static int parse_log_path(const struct plan_input *a, char ret[PATH_MAX])
 {
 	const char *path = json_string_value(get_parameter(a->body, "logdir"));
@@ -439,8 +448,9 @@ static int plan_script_run(const struct plan_input *a, struct operate_plan *plan
 	if (r < 0)
 		return r;
 	r = add_call_to_plan(plan, a->operation->method,
-		     json_pack("{s:O, s:I, s:s*}", "script", get_parameter(a->body, "script"), "timeout_s",
-			       timeout_s, "log", *log ? log : NULL));
+			     json_pack("{s:O, s:I, s:s*}", "script",
+				       get_parameter(a->body, "script"), "timeout_s", timeout_s,
+				       "log", *log ? log : NULL));
 	if (r < 0)
 		return r;
 	memcpy(plan->calls->server, server, sizeof server);
@@ -453,33 +463,53 @@ static int plan_script_run(const struct plan_input *a, struct operate_plan *plan
 static const struct operation operations[ENDPOINT_COUNT_] = {
 	[ENDPOINT_CLUSTER_START] = {"ClusterStart", no_parameters, plan_single_command, NULL, true},
 	[ENDPOINT_CLUSTER_STOP] = {"ClusterStop", no_parameters, plan_single_command, NULL, true},
-	[ENDPOINT_CLUSTER_REBOOT] = {"ClusterReboot", no_parameters, plan_single_command, NULL, true},
-	[ENDPOINT_CLUSTER_SHUTDOWN] = {"ClusterShutdown", no_parameters, plan_single_command, NULL, true},
-	[ENDPOINT_CLUSTER_SUSPEND] = {"ClusterSuspend", no_parameters, plan_single_command, NULL, false},
-	[ENDPOINT_CLUSTER_RESUME] = {"ClusterResume", no_parameters, plan_single_command, NULL, false},
+	[ENDPOINT_CLUSTER_REBOOT] = {"ClusterReboot", no_parameters, plan_single_command, NULL,
+				     true},
+	[ENDPOINT_CLUSTER_SHUTDOWN] = {"ClusterShutdown", no_parameters, plan_single_command, NULL,
+				       true},
+	[ENDPOINT_CLUSTER_SUSPEND] = {"ClusterSuspend", no_parameters, plan_single_command, NULL,
+				      false},
+	[ENDPOINT_CLUSTER_RESUME] = {"ClusterResume", no_parameters, plan_single_command, NULL,
+				     false},
 	[ENDPOINT_RATIO_SET] = {"RatioSet", ratio_parameters, plan_timeout_ratio, NULL, false},
 	[ENDPOINT_RATIO_RESET] = {"RatioReset", no_parameters, plan_single_command, NULL, false},
-	[ENDPOINT_SERVER_START] = {"ServerStart", no_parameters, plan_single_command, "server", true},
-	[ENDPOINT_SERVER_STOP] = {"ServerStop", force_optional, plan_single_command, "server", true},
-	[ENDPOINT_SERVER_REBOOT] = {"ServerReboot", force_optional, plan_single_command, "server", true},
-	[ENDPOINT_SERVER_SHUTDOWN] = {"ServerShutdown", force_optional, plan_single_command, "server", true},
-	[ENDPOINT_GROUPS_START] = {"GroupStart", target_required, plan_all_groups_on_node, NULL, true},
-	[ENDPOINT_GROUPS_STOP] = {"GroupStop", target_required, plan_all_groups_on_node, NULL, true},
-	[ENDPOINT_GROUP_START] = {"GroupStart", target_required, plan_single_command, "group", true},
+	[ENDPOINT_SERVER_START] = {"ServerStart", no_parameters, plan_single_command, "server",
+				   true},
+	[ENDPOINT_SERVER_STOP] = {"ServerStop", force_optional, plan_single_command, "server",
+				  true},
+	[ENDPOINT_SERVER_REBOOT] = {"ServerReboot", force_optional, plan_single_command, "server",
+				    true},
+	[ENDPOINT_SERVER_SHUTDOWN] = {"ServerShutdown", force_optional, plan_single_command,
+				      "server", true},
+	[ENDPOINT_GROUPS_START] = {"GroupStart", target_required, plan_all_groups_on_node, NULL,
+				   true},
+	[ENDPOINT_GROUPS_STOP] = {"GroupStop", target_required, plan_all_groups_on_node, NULL,
+				  true},
+	[ENDPOINT_GROUP_START] = {"GroupStart", target_required, plan_single_command, "group",
+				  true},
 	[ENDPOINT_GROUP_STOP] = {"GroupStop", target_optional, plan_single_command, "group", true},
 	[ENDPOINT_GROUP_MOVE] = {"GroupMove", target_optional, plan_single_command, "group", true},
-	[ENDPOINT_RESOURCE_START] = {"ResourceStart", target_required, plan_single_command, "resource", true},
-	[ENDPOINT_RESOURCE_STOP] = {"ResourceStop", no_parameters, plan_single_command, "resource", true},
-	[ENDPOINT_MONITOR_RESUME] = {"MonitorResume", target_required, plan_single_command, "monitor", false},
-	[ENDPOINT_MONITOR_SUSPEND] = {"MonitorSuspend", target_required, plan_single_command, "monitor", false},
-	[ENDPOINT_MONITOR_FAIL] = {"MonitorFail", target_required, plan_monitor_test_failure, "monitor", false},
-	[ENDPOINT_MONITOR_UNFAIL] = {"MonitorUnfail", target_required, plan_monitor_test_failure, "monitor", false},
-	[ENDPOINT_SERVER_FAIL] = {"MonitorFail", no_parameters, plan_node_test_failure, NULL, false},
-	[ENDPOINT_SERVER_UNFAIL] = {"MonitorUnfail", no_parameters, plan_node_test_failure, NULL, false},
+	[ENDPOINT_RESOURCE_START] = {"ResourceStart", target_required, plan_single_command,
+				     "resource", true},
+	[ENDPOINT_RESOURCE_STOP] = {"ResourceStop", no_parameters, plan_single_command, "resource",
+				    true},
+	[ENDPOINT_MONITOR_RESUME] = {"MonitorResume", target_required, plan_single_command,
+				     "monitor", false},
+	[ENDPOINT_MONITOR_SUSPEND] = {"MonitorSuspend", target_required, plan_single_command,
+				      "monitor", false},
+	[ENDPOINT_MONITOR_FAIL] = {"MonitorFail", target_required, plan_monitor_test_failure,
+				   "monitor", false},
+	[ENDPOINT_MONITOR_UNFAIL] = {"MonitorUnfail", target_required, plan_monitor_test_failure,
+				     "monitor", false},
+	[ENDPOINT_SERVER_FAIL] = {"MonitorFail", no_parameters, plan_node_test_failure, NULL,
+				  false},
+	[ENDPOINT_SERVER_UNFAIL] = {"MonitorUnfail", no_parameters, plan_node_test_failure, NULL,
+				    false},
 	[ENDPOINT_SCRIPT_RUN] = {"ScriptRun", script_parameters, plan_script_run, NULL, false},
 	[ENDPOINT_FENCE_TEST] = {"FenceTest", no_parameters, plan_fence_command, "server", false},
 	[ENDPOINT_FENCE_OFF] = {"FenceOff", no_parameters, plan_fence_command, "server", false},
-	[ENDPOINT_FENCE_CONFIRM] = {"FenceConfirm", no_parameters, plan_fence_command, "server", false},
+	[ENDPOINT_FENCE_CONFIRM] = {"FenceConfirm", no_parameters, plan_fence_command, "server",
+				    false},
 };
 
 json_t *operate_required_status(const struct route *route)
@@ -494,14 +524,14 @@ json_t *operate_required_status(const struct route *route)
 }
 
 int operate_build_plan(const struct route *route, const json_t *body, const json_t *status,
-		 struct operate_plan *ret, struct failure *f)
+		       struct operate_plan *ret, struct failure *f)
 {
 	struct plan_input input = {.operation = &operations[route->endpoint],
-			      .route = route,
-			      .body = body,
-			      .status = status,
-			      .target = json_string_value(get_parameter(body, "target")),
-			      .f = f};
+				   .route = route,
+				   .body = body,
+				   .status = status,
+				   .target = json_string_value(get_parameter(body, "target")),
+				   .f = f};
 	struct operate_plan plan = {0};
 	int r;
 
@@ -525,7 +555,7 @@ void operate_plan_cleanup(struct operate_plan *plan)
 	*plan = (struct operate_plan){0};
 }
 
-/* ---- what the agent answered, for the client ---- */
+/* ---- Translating the agent's errors ---- */
 
 #define AGENT	"io.holdfast.Agent."
 #define VARLINK "org.varlink.service."
@@ -542,7 +572,7 @@ static int translate_refusal(const json_t *parameters, struct failure *f)
 	return -EINVAL;
 }
 
-/* The agent's name of a parameter is not always that of the guide. */
+/* Some of the agent's parameter names differ from those in the API guide. */
 static const char *to_api_parameter_name(const char *parameter)
 {
 	static const char *const names[][2] = {{"server", "target"},
@@ -582,8 +612,12 @@ static const char *describe_key_problem(const char *reason)
 	return "the key is damaged, or was made by another program";
 }
 
-/* Errors that only dialects meet: they have names of their own for these reasons. */
-static bool translate_volume_error(const char *varlink_error, const json_t *parameters, struct failure *f)
+/*
+ * These errors occur only in the compatibility APIs, which map the reasons to their own error
+ * names.
+ */
+static bool translate_volume_error(const char *varlink_error, const json_t *parameters,
+				   struct failure *f)
 {
 	static const struct {
 		const char *error, *reason, *parameter, *before, *behind;
@@ -614,7 +648,8 @@ static bool translate_volume_error(const char *varlink_error, const json_t *para
 				  errors[i].before, json_integer_value(value), errors[i].behind);
 	else
 		(void)failure_set(f, FAILURE_REFUSED, "%s%s%s", errors[i].before,
-				  field_get_string(parameters, errors[i].parameter), errors[i].behind);
+				  field_get_string(parameters, errors[i].parameter),
+				  errors[i].behind);
 	(void)snprintf(f->reason, sizeof f->reason, "%s", errors[i].reason);
 	return true;
 }
@@ -645,8 +680,9 @@ int operate_translate_error(const char *varlink_error, const json_t *parameters,
 		return failure_set(f, FAILURE_SENDING,
 				   "the gateway has too many connections to holdfastd");
 	if (strcmp(varlink_error, VARLINK "InvalidParameter") == 0)
-		return failure_set(f, FAILURE_URL, "\"%s\" is not valid",
-				   to_api_parameter_name(field_get_string(parameters, "parameter")));
+		return failure_set(
+			f, FAILURE_URL, "\"%s\" is not valid",
+			to_api_parameter_name(field_get_string(parameters, "parameter")));
 	(void)failure_set(f, FAILURE_ANALYZING, "holdfastd answered with the error %s",
 			  varlink_error);
 	if (strncmp(varlink_error, VARLINK "MethodNot", strlen(VARLINK "MethodNot")) == 0)

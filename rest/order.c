@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Operations: the calls of a plan, one after the other. */
+/* Executes operations by making the calls of their plan in order. */
 #include "include/status.h"
 #include "rest/gateway.h"
 #include "util/address.h"
@@ -13,8 +13,9 @@
 #define STATUS_US (5 * USEC_PER_SEC)
 #define CALL_US	  (20 * USEC_PER_SEC)
 
-/* Of a call that waits for its end, the reply says how that was. */
-static bool did_call_succeed(const struct operate_call *call, const json_t *reply, struct failure *f)
+/* For calls that wait for completion, the reply contains the outcome. */
+static bool did_call_succeed(const struct operate_call *call, const json_t *reply,
+			     struct failure *f)
 {
 	if (strcmp(call->method, "ScriptRun") == 0)
 		return operate_check_script_reply(reply, f) >= 0;
@@ -23,7 +24,7 @@ static bool did_call_succeed(const struct operate_call *call, const json_t *repl
 
 static void execute_plan(struct gateway *g, const struct operate_plan *plan, struct failure *ret)
 {
-	struct failure first = {0}; /* of the calls that were not accepted */
+	struct failure first = {0}; /* The first failure among the calls. */
 	size_t done = 0;
 
 	for (size_t i = 0; i < plan->n && (plan->any || first.kind == FAILURE_NONE); i++) {
@@ -44,7 +45,10 @@ static void execute_plan(struct gateway *g, const struct operate_plan *plan, str
 		*ret = first;
 }
 
-/* Whose agent is asked: a node that is not in the cluster can start, run scripts, and fence. */
+/*
+ * Starts, scripts and fencing go to the local agent, since they work outside the cluster too. All
+ * other commands go to a member.
+ */
 static void choose_target_node(struct request *r, char ret[OPERATE_SERVER_SIZE])
 {
 	enum endpoint endpoint = r->route.endpoint;
@@ -55,7 +59,7 @@ static void choose_target_node(struct request *r, char ret[OPERATE_SERVER_SIZE])
 		status_cache_get_member(r->gateway, ret);
 }
 
-/* `needs`: what has to be known of the status. */
+/* `needs` selects the parts of the status that the plan requires. */
 static void plan_and_execute(struct request *r, json_t *needs)
 {
 	struct operate_call call = {
@@ -109,9 +113,9 @@ bool rest_check_may_operate(struct request *r)
 	return false;
 }
 
-/* For each source of its own: else one that knocks all the time would hide what others do. */
+/* The rate limit is per source, so that one noisy client cannot hide the actions of others. */
 static bool may_log_rejection(struct gateway *g, const struct sockaddr_storage *address,
-		    unsigned int *ret_suppressed)
+			      unsigned int *ret_suppressed)
 {
 	struct client_source source = client_source_from_address(address);
 	struct reject_log *found = &g->reject_logs[0];
@@ -132,7 +136,8 @@ static bool may_log_rejection(struct gateway *g, const struct sockaddr_storage *
 void rest_log_operation(const struct request *r, const char *operation)
 {
 	unsigned int suppressed = 0;
-	bool known = r->route.right != PERMISSION_NONE || *r->user; /* else a name was not looked at */
+	/* Otherwise no user name was checked. */
+	bool known = r->route.right != PERMISSION_NONE || *r->user;
 	char user[AUTH_USER_SIZE], source[INET6_ADDRSTRLEN];
 
 	address_format_unmapped(&r->connection->address, source);
@@ -147,9 +152,12 @@ void rest_log_operation(const struct request *r, const char *operation)
 		 *r->failure.detail ? ": " : "", r->failure.detail);
 }
 
-/* ---- dialects ---- */
+/* ---- Compatibility APIs ---- */
 
-/* Without parameters a call would be about something else. */
+/*
+ * If allocating the parameters failed, the call must not be made, since it would mean something
+ * else without them.
+ */
 static bool check_parameters_allocated(struct request *r, const json_t *parameters)
 {
 	if (!parameters)
@@ -177,7 +185,7 @@ json_t *rest_send_command(struct request *r, const char *method, json_t *paramet
 }
 
 json_t *rest_send_command_timeout(struct request *r, const char *method, json_t *parameters,
-		       uint64_t timeout_us)
+				  uint64_t timeout_us)
 {
 	struct operate_call call = {
 		.method = method, .parameters = parameters, .timeout_us = timeout_us};

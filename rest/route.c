@@ -11,7 +11,8 @@
 static const struct endpoint_row {
 	enum endpoint endpoint;
 	const char *method, *path;
-	unsigned int since; /* minor version of the API; our own are in all of them */
+	/* Minor API version that introduced the path; 0 for Holdfast's own extensions. */
+	unsigned int since;
 	enum permission right;
 } routes[] = {
 	{ENDPOINT_CLUSTER, "GET", API "cluster", 0, PERMISSION_READ},
@@ -60,8 +61,10 @@ static const struct endpoint_row {
 	{ENDPOINT_RESOURCE_STOP, "POST", API "resources/*/stop", 0, PERMISSION_OPERATE},
 	{ENDPOINT_MONITOR_RESUME, "POST", API "monitors/*/resume", 0, PERMISSION_OPERATE},
 	{ENDPOINT_MONITOR_SUSPEND, "POST", API "monitors/*/suspend", 0, PERMISSION_OPERATE},
-	{ENDPOINT_MONITOR_FAIL, "POST", API "monitors/*/dummy-failure/start", 3, PERMISSION_OPERATE},
-	{ENDPOINT_MONITOR_UNFAIL, "POST", API "monitors/*/dummy-failure/stop", 3, PERMISSION_OPERATE},
+	{ENDPOINT_MONITOR_FAIL, "POST", API "monitors/*/dummy-failure/start", 3,
+	 PERMISSION_OPERATE},
+	{ENDPOINT_MONITOR_UNFAIL, "POST", API "monitors/*/dummy-failure/stop", 3,
+	 PERMISSION_OPERATE},
 	{ENDPOINT_SERVER_FAIL, "POST", API "servers/*/dummy-failure/start", 3, PERMISSION_OPERATE},
 	{ENDPOINT_SERVER_UNFAIL, "POST", API "servers/*/dummy-failure/stop", 3, PERMISSION_OPERATE},
 	{ENDPOINT_SCRIPT_RUN, "POST", API "scripts/run", 2, PERMISSION_OPERATE},
@@ -70,7 +73,7 @@ static const struct endpoint_row {
 	{ENDPOINT_FENCE_CONFIRM, "POST", API "servers/*/fence/confirm", 0, PERMISSION_OPERATE},
 };
 
-/* One slash behind the path is let pass, as by the servers that clients of this API know. */
+/* One trailing slash is accepted, as by the servers that these clients were written for. */
 bool route_path_matches(const char *pattern, const char *path, struct route_part *ret_name)
 {
 	for (; *pattern; pattern++) {
@@ -87,9 +90,9 @@ bool route_path_matches(const char *pattern, const char *path, struct route_part
 	return !*path || strcmp(path, "/") == 0;
 }
 
-/* No path has two rows of one method. */
+/* Each combination of method and path has at most one entry. */
 static const struct endpoint_row *find_route_entry(const char *method, const char *path,
-					  struct route_part *ret_name)
+						   struct route_part *ret_name)
 {
 	for (size_t i = 0; i < sizeof routes / sizeof *routes; i++) {
 		*ret_name = (struct route_part){"", 0};
@@ -107,7 +110,8 @@ static int reject_newer_api_feature(struct failure *f, unsigned int since, unsig
 			   since, version);
 }
 
-static int parse_route_object_name(const struct route_part *part, struct route *route, struct failure *f)
+static int parse_route_object_name(const struct route_part *part, struct route *route,
+				   struct failure *f)
 {
 	if (part->n < sizeof route->name) {
 		memcpy(route->name, part->text, part->n);
@@ -118,8 +122,9 @@ static int parse_route_object_name(const struct route_part *part, struct route *
 	return failure_set(f, FAILURE_URL, "\"%.*s\" cannot be a name", (int)part->n, part->text);
 }
 
-/* The guide has `name` for lists only; of one object it is no less clear. */
-static int parse_select_parameter(const struct route_request *request, struct route *route, struct failure *f)
+/* The API guide allows select=name only for lists, but we also accept it for a single object. */
+static int parse_select_parameter(const struct route_request *request, struct route *route,
+				  struct failure *f)
 {
 	bool objects = route->endpoint >= ENDPOINT_SERVERS && route->endpoint <= ENDPOINT_MONITORS;
 	const char *select = request->select;

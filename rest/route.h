@@ -2,7 +2,10 @@
 #ifndef HF_REST_ROUTE_H
 #define HF_REST_ROUTE_H
 
-/* From method, path and query to an endpoint. Pure. Source of the paths: the guide's chapter 3. */
+/*
+ * Maps method, path and query to an endpoint. The paths are from chapter 3 of the CLUSTERPRO API
+ * guide. Pure functions.
+ */
 
 #include "rest/failure.h"
 
@@ -12,10 +15,11 @@
 enum permission { PERMISSION_NONE, PERMISSION_READ, PERMISSION_OPERATE };
 
 enum endpoint {
-	/* GET, answered from the status */
+	/* GET requests served from the cached status. */
 	ENDPOINT_CLUSTER,
 	ENDPOINT_RATIO,
-	ENDPOINT_SERVERS, /* with a name or without, like the next three and the uptimes */
+	/* The name is optional here, in the next three endpoints and in the uptimes. */
+	ENDPOINT_SERVERS,
 	ENDPOINT_GROUPS,
 	ENDPOINT_RESOURCES,
 	ENDPOINT_MONITORS,
@@ -23,15 +27,15 @@ enum endpoint {
 	ENDPOINT_APPLIED,
 	ENDPOINT_METRICS, /* /metrics, for Prometheus */
 	ENDPOINT_HEALTH,  /* /healthz */
-	/* GET, answered by a call of the agent, or by nobody */
+	/* GET requests that need their own call to the agent, or none at all. */
 	ENDPOINT_EVENTS,
 	ENDPOINT_EXPLAIN,
 	ENDPOINT_FAILOVERS,
-	ENDPOINT_STATUS, /* all of it */
+	ENDPOINT_STATUS, /* The complete status. */
 	ENDPOINT_SIMULATE,
 	ENDPOINT_LOGIN,
 	ENDPOINT_OPENAPI,
-	ENDPOINT_PAGE, /* a file of it */
+	ENDPOINT_PAGE, /* A file of the web UI. */
 	/* POST */
 	ENDPOINT_CLUSTER_START,
 	ENDPOINT_CLUSTER_STOP,
@@ -45,7 +49,7 @@ enum endpoint {
 	ENDPOINT_SERVER_STOP,
 	ENDPOINT_SERVER_REBOOT,
 	ENDPOINT_SERVER_SHUTDOWN,
-	ENDPOINT_GROUPS_START, /* all of a server */
+	ENDPOINT_GROUPS_START, /* All groups of a node. */
 	ENDPOINT_GROUPS_STOP,
 	ENDPOINT_GROUP_START,
 	ENDPOINT_GROUP_STOP,
@@ -56,7 +60,7 @@ enum endpoint {
 	ENDPOINT_MONITOR_SUSPEND,
 	ENDPOINT_MONITOR_FAIL,
 	ENDPOINT_MONITOR_UNFAIL,
-	ENDPOINT_SERVER_FAIL, /* all its monitors */
+	ENDPOINT_SERVER_FAIL, /* All monitors of a node. */
 	ENDPOINT_SERVER_UNFAIL,
 	ENDPOINT_SCRIPT_RUN,
 	ENDPOINT_FENCE_TEST,
@@ -67,14 +71,14 @@ enum endpoint {
 
 enum select { SELECT_ALL, SELECT_NAME, SELECT_RESOURCES };
 
-#define ROUTE_NAME_SIZE 32 /* names are at most 31 characters, see parse_name() */
+#define ROUTE_NAME_SIZE 32 /* names are at most 31 characters, see parse_object_name() */
 #define API_VERSION_MAX 3  /* 1.3 */
 
 struct route {
 	enum endpoint endpoint;
 	enum permission right;
 	enum select select;
-	char name[ROUTE_NAME_SIZE]; /* of the object in the path; "": none */
+	char name[ROUTE_NAME_SIZE]; /* Object name from the path, or empty. */
 };
 
 struct route_part {
@@ -82,26 +86,28 @@ struct route_part {
 	size_t n;
 };
 
-/* '*' in the pattern stands for one part of the path, *ret_name. */
+/* A '*' in the pattern matches one path segment, which is stored in *ret_name. */
 bool route_path_matches(const char *pattern, const char *path, struct route_part *ret_name);
 
-/* Whether `methods`, such as "POST PUT", has this one. */
+/* Returns true if `methods`, such as "POST PUT", contains `method`. */
 bool route_method_in_list(const char *methods, const char *method);
 
 struct route_request {
 	const char *method;
 	const char *path;     /* decoded, without the query */
-	const char *select;   /* that parameter of the query, or NULL */
-	unsigned int version; /* the minor one of the API that is served: 0 to 3 */
+	const char *select;   /* Value of the "select" query parameter, or NULL. */
+	unsigned int version; /* Minor version of the API being served, from 0 to 3. */
 };
 
-/* -EINVAL: *f says why (FAILURE_URL, FAILURE_METHOD). */
+/* Returns 0, or -EINVAL with *f set to FAILURE_URL or FAILURE_METHOD. */
 _must_check_ int route_resolve_request(const struct route_request *request, struct route *ret,
-			    struct failure *f);
-/* Whether the endpoint knows this parameter of a query. */
+				       struct failure *f);
+/* Returns true if the endpoint accepts this query parameter. */
 bool route_accepts_parameter(enum endpoint endpoint, const char *parameter);
-/* "GET", "POST" or "GET, POST": what the path takes, for the header Allow; NULL: there is no such
- * path. */
+/*
+ * Returns the Allow header for the path ("GET", "POST" or "GET, POST"), or NULL if the path does
+ * not exist.
+ */
 const char *route_allowed_methods(const char *path, unsigned int version);
 
 #endif

@@ -14,7 +14,7 @@
 #define NONCE_SIZE 12 /* of AES-GCM */
 #define TAG_SIZE   16
 #define PLAIN_MAX  (TOKEN_TEXT_SIZE * 3 / 4 - NONCE_SIZE - TAG_SIZE)
-#define PURPOSE	   "holdfast-rest login 1" /* of the key, which has others */
+#define PURPOSE	   "holdfast-rest login 1" /* Separates this use of the cluster key from others. */
 
 int token_derive_key(const char *path, uint8_t ret[TOKEN_KEY_SIZE])
 {
@@ -46,9 +46,9 @@ static gnutls_aead_cipher_hd_t init_cipher(const uint8_t key[TOKEN_KEY_SIZE])
 										       : cipher;
 }
 
-/* A nonce, then the time and the text, encrypted, and their tag. */
+/* A token consists of a nonce, the encrypted expiry time and text, and the authentication tag. */
 int token_encrypt(const uint8_t key[TOKEN_KEY_SIZE], const void *text, size_t n, uint64_t until_s,
-	       char ret[TOKEN_TEXT_SIZE])
+		  char ret[TOKEN_TEXT_SIZE])
 {
 	unsigned char plain[PLAIN_MAX], token[NONCE_SIZE + PLAIN_MAX + TAG_SIZE];
 	const uint64_t until = htobe64(until_s);
@@ -82,8 +82,9 @@ int token_encrypt(const uint8_t key[TOKEN_KEY_SIZE], const void *text, size_t n,
 	return r;
 }
 
-/* In place: *sealed becomes what was in it. */
-static int decrypt_in_place(const uint8_t key[TOKEN_KEY_SIZE], gnutls_datum_t *token, uint64_t *ret_until_s)
+/* Replaces *token with its plaintext. */
+static int decrypt_in_place(const uint8_t key[TOKEN_KEY_SIZE], gnutls_datum_t *token,
+			    uint64_t *ret_until_s)
 {
 	unsigned char plain[PLAIN_MAX];
 	uint64_t until;
@@ -112,7 +113,7 @@ static int decrypt_in_place(const uint8_t key[TOKEN_KEY_SIZE], gnutls_datum_t *t
 }
 
 int token_decrypt(const uint8_t key[TOKEN_KEY_SIZE], const char *token, uint64_t now_s,
-	      gnutls_datum_t *ret)
+		  gnutls_datum_t *ret)
 {
 	const gnutls_datum_t base64 = {(unsigned char *)token, (unsigned int)strlen(token)};
 	gnutls_datum_t text = {NULL, 0};

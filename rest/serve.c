@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* One request, from its head to its reply. The library calls serve_request() once with the head,
- * then with pieces of the body, then without any. */
+/*
+ * Handles one request from its headers to its reply. libmicrohttpd calls request_on_mhd_access()
+ * once with the headers, then with each piece of the body, and finally with no data.
+ */
 #include "rest/gateway.h"
 #include "rest/openapi.h"
 #include "util/clock.h"
@@ -12,11 +14,12 @@
 #define JSON	   "application/json"
 #define PROMETHEUS "text/plain; version=0.0.4; charset=utf-8"
 #define CHALLENGE  "Basic realm=\"holdfast\", charset=\"UTF-8\""
-#define SCRIPT_CHALLENGE   "Bearer" /* a browser does not ask for a password then, behind the page's back */
+/* Keeps the browser from showing its own password dialog over the web UI. */
+#define SCRIPT_CHALLENGE "Bearer"
 
 /* ---- replies ---- */
 
-/* A page logs in by itself. */
+/* The web UI has its own login form. */
 static const char *choose_auth_challenge(const struct request *r)
 {
 	const char *fetch_dest =
@@ -43,7 +46,7 @@ static void add_response_headers(struct request *r, struct MHD_Response *respons
 		(void)MHD_add_response_header(response, MHD_HTTP_HEADER_CONNECTION, "close");
 }
 
-/* Replies with `response`, which is taken over. NULL: no memory, and the connection is closed. */
+/* Takes ownership of `response`. If it is NULL for lack of memory, the connection is closed. */
 static enum MHD_Result queue_response(struct request *r, struct MHD_Response *response)
 {
 	unsigned int http = r->status ? r->status : failure_http_status(&r->failure);
@@ -59,7 +62,10 @@ static enum MHD_Result queue_response(struct request *r, struct MHD_Response *re
 	return sent;
 }
 
-/* The envelope, with what `r->result` has beside it, or the blank objects of a failed GET. */
+/*
+ * Sends the result envelope with the fields of `r->result`, or with the blank objects of a failed
+ * GET.
+ */
 static enum MHD_Result reply_with_envelope(struct request *r)
 {
 	struct MHD_Response *response = NULL;
@@ -89,11 +95,12 @@ static enum MHD_Result reply_metrics(struct request *r, const json_t *status)
 	counters->connections = r->gateway->n_connections;
 	if (metrics_format_prometheus(status, counters, &text, &n) < 0)
 		return MHD_NO;
-	r->failure = (struct failure){0}; /* an agent that is not there is a value too */
+	/* An unreachable agent is reported as a metric, not as an error. */
+	r->failure = (struct failure){0};
 	return queue_response(r, http_text_response(text, n, PROMETHEUS));
 }
 
-/* These paths are of this node, for who watches it or sends clients to it. */
+/* These endpoints describe this node, for monitoring systems and load balancers. */
 static bool is_node_local_endpoint(enum endpoint endpoint)
 {
 	return endpoint == ENDPOINT_METRICS || endpoint == ENDPOINT_HEALTH;
@@ -107,11 +114,12 @@ static enum MHD_Result reply_from_status(struct request *r)
 	json_t *json = NULL;
 
 	if (r->route.right == PERMISSION_NONE)
-		r->failure.detail[0] = '\0'; /* strangers need not learn where the agent is */
+		/* Do not reveal the agent's socket path to anonymous clients. */
+		r->failure.detail[0] = '\0';
 	if (r->route.endpoint == ENDPOINT_METRICS)
 		return reply_metrics(r, status);
-	if (!status ||
-	    rest_build_get_reply(&r->route, r->gateway->config->api_version, status, &json, &r->failure) < 0)
+	if (!status || rest_build_get_reply(&r->route, r->gateway->config->api_version, status,
+					    &json, &r->failure) < 0)
 		return reply_with_envelope(r);
 	return queue_response(r, http_json_response(json, JSON));
 }
@@ -132,11 +140,11 @@ static enum MHD_Result handle_post_operation(struct request *r)
 	return reply_with_envelope(r);
 }
 
-/* ---- the head ---- */
+/* ---- Request headers ---- */
 
-/* MHD_KeyValueIterator: what is misspelt must not be taken for all. */
+/* MHD_KeyValueIterator. A misspelled filter must not silently select everything. */
 static enum MHD_Result check_query_parameter(void *cls, enum MHD_ValueKind, const char *key,
-				   const char *value)
+					     const char *value)
 {
 	struct request *r = cls;
 
@@ -150,10 +158,12 @@ static enum MHD_Result check_query_parameter(void *cls, enum MHD_ValueKind, cons
 	return MHD_NO;
 }
 
-/* MHD_KeyValueIterator: a body whose end is not clear could hide a request from a proxy before us,
- * or nobody would know when it is there (RFC 9112, 6.3). */
+/*
+ * MHD_KeyValueIterator. Ambiguous framing could smuggle a request past a proxy, or leave the end of
+ * the body unknown (RFC 9112, 6.3).
+ */
 static enum MHD_Result check_framing_header(void *cls, enum MHD_ValueKind, const char *key,
-				     const char *value)
+					    const char *value)
 {
 	struct request *r = cls;
 	bool coding = strcasecmp(key, MHD_HTTP_HEADER_TRANSFER_ENCODING) == 0;
@@ -172,7 +182,7 @@ static void validate_and_route(struct request *r)
 {
 	const union MHD_ConnectionInfo *head =
 		MHD_get_connection_info(r->http, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE);
-	/* The library keeps back the body of a reply to HEAD. */
+	/* libmicrohttpd omits the body of a reply to HEAD. */
 	const struct route_request request = {.method =
 						      strcmp(r->method, "HEAD") ? r->method : "GET",
 					      .path = r->path,
@@ -201,14 +211,18 @@ static void validate_and_route(struct request *r)
 	}
 	r->routed = route_resolve_request(&request, &r->route, &r->route_failure) >= 0;
 	if (r->routed)
-		(void)MHD_get_connection_values(r->http, MHD_GET_ARGUMENT_KIND, check_query_parameter, r);
+		(void)MHD_get_connection_values(r->http, MHD_GET_ARGUMENT_KIND,
+						check_query_parameter, r);
 	if (r->route_failure.kind == FAILURE_METHOD)
 		r->allowed = route_allowed_methods(r->path, request.version);
 }
 
-/* ---- the way of a request ---- */
+/* ---- Request processing ---- */
 
-/* What comes from somewhere else than the newest status. NULL: r->failure or r->result. */
+/*
+ * Handles GET requests that are not served from the cached status. Returns NULL with r->failure or
+ * r->result set if there is no separate response.
+ */
 static struct MHD_Response *handle_uncached_get(struct request *r)
 {
 	switch ((unsigned int)r->route.endpoint) {
@@ -239,7 +253,7 @@ static enum MHD_Result dispatch_request(struct request *r)
 		return queue_response(r, web_ui_accept_preflight(r));
 	if (r->failure.kind != FAILURE_NONE)
 		return reply_with_envelope(r);
-	r->connection->deadline = HA_TIME_NEVER; /* what it waits for has limits of its own */
+	r->connection->deadline = HA_TIME_NEVER; /* The operations below have their own timeouts. */
 	if (r->compat_api)
 		return queue_response(r, r->compat_api->reply(r));
 	if (endpoint >= ENDPOINT_CLUSTER_START)
@@ -270,7 +284,7 @@ static void set_body_too_large(struct request *r)
 	(void)failure_set(&r->failure, FAILURE_BODY_SIZE, "at most %d bytes", OPERATE_BODY_MAX);
 }
 
-/* Of a body that nobody will read to its end. */
+/* Returns true if the body has no clear end or is too large even to discard. */
 static bool is_body_unreadable(const struct request *r)
 {
 	const char *length = MHD_lookup_connection_value(r->http, MHD_HEADER_KIND,
@@ -314,7 +328,7 @@ static enum MHD_Result handle_request_headers(struct request *r)
 		return MHD_YES;
 	if (r->failure.kind == FAILURE_NONE)
 		set_body_too_large(r);
-	return reply_with_envelope(r); /* and the library closes the connection */
+	return reply_with_envelope(r); /* libmicrohttpd then closes the connection. */
 }
 
 static enum MHD_Result append_body_chunk(struct request *r, const char *data, size_t n)
@@ -322,7 +336,8 @@ static enum MHD_Result append_body_chunk(struct request *r, const char *data, si
 	r->received += n;
 	if (r->received > OPERATE_BODY_MAX && r->failure.kind == FAILURE_NONE)
 		set_body_too_large(r);
-	if (r->failure.kind != FAILURE_NONE) /* read to its end, or the reply might get lost */
+	/* Discard the rest of the body, because the reply might otherwise be lost. */
+	if (r->failure.kind != FAILURE_NONE)
 		return r->received > BODY_DISCARD_MAX ? MHD_NO : MHD_YES;
 	if (!r->body)
 		r->body = malloc(OPERATE_BODY_MAX);
@@ -332,12 +347,12 @@ static enum MHD_Result append_body_chunk(struct request *r, const char *data, si
 	return MHD_YES;
 }
 
-/* ---- its beginning ---- */
+/* ---- Start of a request ---- */
 
 static const struct compat_api *find_compat_api(const char *path)
 {
-	static const struct compat_api *const dialects[] = {&rest_element_api, &rest_config_manager_api,
-							 &rest_federation_api, NULL};
+	static const struct compat_api *const dialects[] = {
+		&rest_element_api, &rest_config_manager_api, &rest_federation_api, NULL};
 	const struct compat_api *const *d = dialects;
 
 	while (*d && strncmp(path, (*d)->path, strlen((*d)->path)) != 0)
@@ -345,7 +360,7 @@ static const struct compat_api *find_compat_api(const char *path)
 	return *d;
 }
 
-/* A client may send all of the URL, as it would to a proxy (RFC 9112, 3.2.2). */
+/* A client may send an absolute URL, as it would to a proxy (RFC 9112, 3.2.2). */
 static const char *get_url_path(const char *url)
 {
 	size_t scheme = strncasecmp(url, "http://", 7) == 0    ? 7
@@ -355,8 +370,8 @@ static const char *get_url_path(const char *url)
 	return scheme ? url + scheme + strcspn(url + scheme, "/") : url;
 }
 
-static struct request *create_request(struct gateway *g, struct MHD_Connection *http, const char *url,
-			     const char *method)
+static struct request *create_request(struct gateway *g, struct MHD_Connection *http,
+				      const char *url, const char *method)
 {
 	const union MHD_ConnectionInfo *info =
 		MHD_get_connection_info(http, MHD_CONNECTION_INFO_SOCKET_CONTEXT);
@@ -377,8 +392,8 @@ static struct request *create_request(struct gateway *g, struct MHD_Connection *
 }
 
 enum MHD_Result request_on_mhd_access(void *cls, struct MHD_Connection *http, const char *url,
-			      const char *method, const char *, const char *data, size_t *data_n,
-			      void **request)
+				      const char *method, const char *, const char *data,
+				      size_t *data_n, void **request)
 {
 	struct request *r = *request;
 	size_t n = *data_n;
@@ -392,12 +407,13 @@ enum MHD_Result request_on_mhd_access(void *cls, struct MHD_Connection *http, co
 		result = handle_request_headers(r);
 	}
 	gateway_unlock();
-	http_restart_idle_timer(http); /* while we worked the client could not */
+	/* Time spent in this handler must not count as client inactivity. */
+	http_restart_idle_timer(http);
 	return result;
 }
 
 void request_on_mhd_completed(void *, struct MHD_Connection *, void **request,
-		     enum MHD_RequestTerminationCode)
+			      enum MHD_RequestTerminationCode)
 {
 	struct request *r = *request;
 

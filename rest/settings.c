@@ -16,11 +16,12 @@
 #include <sys/socket.h>
 #include <sysexits.h>
 
-/* ---- the socket that clients connect to ---- */
+/* ---- The listening socket ---- */
 
 #define BACKLOG 256
 
-char *settings_format_endpoint(const struct rest_config *config, uint32_t port, char buf[LISTEN_NAME_SIZE])
+char *settings_format_endpoint(const struct rest_config *config, uint32_t port,
+			       char buf[LISTEN_NAME_SIZE])
 {
 	bool v6 = strchr(config->address, ':') != NULL;
 
@@ -33,7 +34,7 @@ static struct sockaddr_storage make_socket_address(const char *address, uint32_t
 {
 	struct sockaddr_storage endpoint;
 
-	(void)!address_parse(address, &endpoint); /* the settings are checked */
+	(void)!address_parse(address, &endpoint); /* The address has already been validated. */
 	address_set_port(&endpoint, (uint16_t)port);
 	return endpoint;
 }
@@ -48,7 +49,7 @@ static int try_bind(int fd, const struct sockaddr_storage *endpoint)
 	return bind(fd, (const struct sockaddr *)endpoint, address_size(endpoint)) < 0 ? -errno : 0;
 }
 
-/* A floating IP is of this server today and of another one tomorrow. */
+/* The address may be a floating IP that is currently on another node. */
 static int bind_with_freebind(int fd, const struct sockaddr_storage *endpoint, const char *name)
 {
 	int r = try_bind(fd, endpoint);
@@ -64,7 +65,8 @@ static int bind_with_freebind(int fd, const struct sockaddr_storage *endpoint, c
 	return r;
 }
 
-static int create_listen_socket(const struct sockaddr_storage *endpoint, int old, const char *name, int *ret)
+static int create_listen_socket(const struct sockaddr_storage *endpoint, int old, const char *name,
+				int *ret)
 {
 	_cleanup_close_ int fd =
 		socket(endpoint->ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
@@ -77,9 +79,12 @@ static int create_listen_socket(const struct sockaddr_storage *endpoint, int old
 		r = set_int_sockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, 0);
 	if (r >= 0)
 		r = bind_with_freebind(fd, endpoint, name);
-	/* Sockets that share a port by this option must both have it: nobody else gets in between,
-	 * as they lose it again. */
-	if (r == -EADDRINUSE && old >= 0 && set_int_sockopt(old, SOL_SOCKET, SO_REUSEPORT, 1) >= 0) {
+	/*
+	 * Both sockets need SO_REUSEPORT to share the port. It is cleared again afterwards, so that
+	 * no other process can bind.
+	 */
+	if (r == -EADDRINUSE && old >= 0 &&
+	    set_int_sockopt(old, SOL_SOCKET, SO_REUSEPORT, 1) >= 0) {
 		r = set_int_sockopt(fd, SOL_SOCKET, SO_REUSEPORT, 1);
 		if (r >= 0)
 			r = bind_with_freebind(fd, endpoint, name);
@@ -95,14 +100,16 @@ static int create_listen_socket(const struct sockaddr_storage *endpoint, int old
 }
 
 /*
- * *ret: listens on this port of the address of `config`, non-blocking. `old`: a socket of ours, or
- * -1, which may still listen on the same port of other addresses. -EADDRINUSE, -errno, logged.
+ * Opens a non-blocking listener on the configured address and this port. `old` is our previous
+ * socket, which may still listen on the same port of another address, or -1. Errors such as
+ * -EADDRINUSE are logged.
  */
 static int listen_on_port(const struct rest_config *config, uint32_t port, int old, int *ret)
 {
 	struct sockaddr_storage endpoint = make_socket_address(config->address, port);
 	char name[LISTEN_NAME_SIZE];
-	int r = create_listen_socket(&endpoint, old, settings_format_endpoint(config, port, name), ret);
+	int r = create_listen_socket(&endpoint, old, settings_format_endpoint(config, port, name),
+				     ret);
 
 	if (r == -EAFNOSUPPORT && strcmp(config->address, "::") == 0) { /* a kernel without IPv6 */
 		endpoint = make_socket_address("0.0.0.0", port);
@@ -115,7 +122,7 @@ static int listen_on_port(const struct rest_config *config, uint32_t port, int o
 	return r;
 }
 
-/* ---- all that a gateway is made of ---- */
+/* ---- Loading the settings ---- */
 
 int settings_exit_code(int r)
 {
@@ -203,7 +210,7 @@ static int resolve_gateway_user(struct settings *s)
 	return load_user_groups(s, user);
 }
 
-/* A name that nobody has gives nobody a right, and no reply says why. */
+/* A missing group grants no access, and no reply would reveal why. */
 static void warn_about_missing_groups(const char *key, char *const *names)
 {
 	for (; names && *names; names++)
@@ -217,10 +224,11 @@ static void check_configured_groups(const struct rest_config *config)
 	warn_about_missing_groups("operate_groups", config->operate_groups);
 }
 
-/* A shared socket refuses nobody while one gateway follows another. */
-static int open_or_share_listener(struct settings *s, const struct settings *old, uint32_t port, int *ret)
+/* Sharing the socket ensures that no connection is refused while one gateway replaces another. */
+static int open_or_share_listener(struct settings *s, const struct settings *old, uint32_t port,
+				  int *ret)
 {
-	int ours = -1; /* that listens on this port */
+	int ours = -1; /* Our existing socket on this port, if any. */
 
 	for (size_t i = 0; old && i < REST_PORTS; i++)
 		if (rest_config_get_port(old->config, i) == port)

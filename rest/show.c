@@ -9,7 +9,7 @@
 #include <string.h>
 #include <time.h>
 
-/* What is shown, and the first member that the status should have and has not. */
+/* The request being served, and the first required field that the status lacks. */
 struct reply_builder {
 	const struct route *route;
 	unsigned int version;
@@ -24,7 +24,8 @@ static void cleanup_json(json_t **json)
 
 /* ---- reading the status ---- */
 
-static json_t *require_field(struct reply_builder *s, const json_t *object, const char *key, json_type type)
+static json_t *require_field(struct reply_builder *s, const json_t *object, const char *key,
+			     json_type type)
 {
 	json_t *value = json_object_get(object, key);
 
@@ -47,14 +48,15 @@ static json_int_t require_integer(struct reply_builder *s, const json_t *object,
 	return json_integer_value(require_field(s, object, key, JSON_INTEGER));
 }
 
-/* Clients compare with this word. */
+/* Clients expect the literal string "None". */
 static const char *get_current_node(struct reply_builder *s, const json_t *object)
 {
-	return json_is_null(json_object_get(object, "current")) ? "None"
-								: require_string(s, object, "current");
+	return json_is_null(json_object_get(object, "current"))
+		       ? "None"
+		       : require_string(s, object, "current");
 }
 
-/* ---- what each endpoint says of the status, or of one object in it ---- */
+/* ---- Replies of the individual endpoints ---- */
 
 static json_t *build_cluster_reply(struct reply_builder *s, const json_t *status)
 {
@@ -80,7 +82,7 @@ static json_t *build_resource_names(struct reply_builder *s, const json_t *group
 	return rows;
 }
 
-/* By name the status of a monitor on the servers that are told apart. */
+/* Maps node names to the monitor's status, for the nodes that the status lists explicitly. */
 static json_t *index_monitor_status(struct reply_builder *s, const json_t *monitor)
 {
 	json_t *by_name = json_object();
@@ -93,7 +95,7 @@ static json_t *index_monitor_status(struct reply_builder *s, const json_t *monit
 	return by_name;
 }
 
-/* Strings are shared, not copied: of 512 monitors on 32 servers there are many. */
+/* The strings are shared rather than copied, since there may be 512 monitors on 32 nodes. */
 static json_t *build_node_status_entry(json_t *name, json_t *status)
 {
 	json_t *row = json_object();
@@ -103,7 +105,9 @@ static json_t *build_node_status_entry(json_t *name, json_t *status)
 	return row;
 }
 
-/* The agent leaves out what is the same on most servers; clients of this API expect all. */
+/*
+ * The agent omits the nodes that have the common status, but clients of this API expect all nodes.
+ */
 static json_t *build_monitor_node_list(struct reply_builder *s, const json_t *monitor)
 {
 	_cleanup_(cleanup_json) json_t *by_node = index_monitor_status(s, monitor);
@@ -125,7 +129,8 @@ static json_t *build_monitor_node_list(struct reply_builder *s, const json_t *mo
 			break;
 		}
 		status = json_object_get(by_node, json_string_value(name));
-		(void)json_array_append_new(rows, build_node_status_entry(name, status ? status : elsewhere));
+		(void)json_array_append_new(
+			rows, build_node_status_entry(name, status ? status : elsewhere));
 	}
 	return rows;
 }
@@ -146,22 +151,28 @@ static const char *to_clusterpro_monitor_type(const char *type)
 	return type;
 }
 
-static json_t *build_field_value(struct reply_builder *s, const struct status_field *field, const json_t *source)
+static json_t *build_field_value(struct reply_builder *s, const struct status_field *field,
+				 const json_t *source)
 {
 	bool monitor = s->route->endpoint == ENDPOINT_MONITORS;
 
 	if (field->type == STATUS_JSON)
-		return monitor ? build_monitor_node_list(s, source) : build_resource_names(s, source);
+		return monitor ? build_monitor_node_list(s, source)
+			       : build_resource_names(s, source);
 	if (field->none && json_is_null(json_object_get(source, field->name)))
 		return json_string(field->none);
 	if (monitor && strcmp(field->name, "type") == 0)
-		return json_string(to_clusterpro_monitor_type(require_string(s, source, field->name)));
+		return json_string(
+			to_clusterpro_monitor_type(require_string(s, source, field->name)));
 	return json_incref(require_field(s, source, field->name, JSON_STRING));
 }
 
-/* One object, with what the table of the status has for this version of the API; as in the guide
- * first what it is. */
-static json_t *build_object_fields(struct reply_builder *s, const struct status_field *fields, const json_t *source)
+/*
+ * Includes the fields that the status table lists for this API version. Name and type come first,
+ * as in the API guide.
+ */
+static json_t *build_object_fields(struct reply_builder *s, const struct status_field *fields,
+				   const json_t *source)
 {
 	json_t *row = json_pack("{s:n, s:n}", "name", "type");
 
@@ -178,12 +189,13 @@ static json_t *build_group_uptime(struct reply_builder *s, const json_t *object)
 	json_int_t up_us = require_integer(s, object, "uptime_us");
 	json_int_t up = up_us > 0 ? up_us / (json_int_t)USEC_PER_SEC : 0;
 
-	return json_pack("{s:s, s:s, s:{s:I, s:I, s:I, s:I}}", "name", require_string(s, object, "name"),
-			 "current", get_current_node(s, object), "uptime", "days", up / 86400, "hours",
-			 up / 3600 % 24, "minutes", up / 60 % 60, "seconds", up % 60);
+	return json_pack("{s:s, s:s, s:{s:I, s:I, s:I, s:I}}", "name",
+			 require_string(s, object, "name"), "current", get_current_node(s, object),
+			 "uptime", "days", up / 86400, "hours", up / 3600 % 24, "minutes",
+			 up / 60 % 60, "seconds", up % 60);
 }
 
-/* As in "2023-07-17T01:19:03+09:00", on this server's clock. */
+/* Formats local time, as in "2023-07-17T01:19:03+09:00". */
 static json_t *build_applied_date(struct reply_builder *s, const json_t *status)
 {
 	const char *key = "config_applied_wall_us";
@@ -202,11 +214,12 @@ static json_t *build_applied_date(struct reply_builder *s, const json_t *status)
 /* ---- the reply ---- */
 
 static const struct shape {
-	const char *key;    /* in the reply */
-	const char *object; /* it is an array of these, as in the status; NULL: it is of all */
+	const char *key; /* Key in the reply. */
+	/* Object type if the reply is an array; NULL if it describes the whole cluster. */
+	const char *object;
 	json_t *(*value)(struct reply_builder *s, const json_t *source);
-	const struct status_field *fields; /* else */
-	bool blank;			   /* a failure carries it */
+	const struct status_field *fields; /* Used if there is no `value` function. */
+	bool blank;			   /* A failed request includes a blank version. */
 } shapes[ENDPOINT_COUNT_] = {
 	[ENDPOINT_CLUSTER] = {"cluster", NULL, build_cluster_reply, NULL, true},
 	[ENDPOINT_RATIO] = {"cluster", NULL, build_ratio_reply, NULL, true},
@@ -218,16 +231,18 @@ static const struct shape {
 	[ENDPOINT_APPLIED] = {"config", NULL, build_applied_date, NULL, false},
 };
 
-static json_t *build_selected_object(struct reply_builder *s, const struct shape *shape, const json_t *source)
+static json_t *build_selected_object(struct reply_builder *s, const struct shape *shape,
+				     const json_t *source)
 {
 	if (s->route->select == SELECT_NAME)
 		return json_pack("{s:s}", "name", require_string(s, source, "name"));
 	if (s->route->select == SELECT_RESOURCES)
 		return json_pack("{s:o}", "resources", build_resource_names(s, source));
-	return shape->fields ? build_object_fields(s, shape->fields, source) : shape->value(s, source);
+	return shape->fields ? build_object_fields(s, shape->fields, source)
+			     : shape->value(s, source);
 }
 
-/* All objects, or the one that is asked for: else none. */
+/* Returns all objects, or only the requested one. The array is empty if that does not exist. */
 static json_t *build_object_list(struct reply_builder *s, const struct shape *shape)
 {
 	const char *wanted = s->route->name;
@@ -253,7 +268,7 @@ static json_t *build_success_result(void)
 	return failure_to_result_json(&none, false);
 }
 
-/* Of a server that cannot keep a service running nobody should think that it is well. */
+/* A node that cannot run services must not appear healthy. */
 static int build_health_reply(const json_t *status, json_t **ret, struct failure *f)
 {
 	if (!json_is_true(json_object_get(status, "quorate")))
@@ -264,8 +279,8 @@ static int build_health_reply(const json_t *status, json_t **ret, struct failure
 	return *ret ? 0 : -ENOMEM;
 }
 
-int rest_build_get_reply(const struct route *route, unsigned int version, const json_t *status, json_t **ret,
-	       struct failure *f)
+int rest_build_get_reply(const struct route *route, unsigned int version, const json_t *status,
+			 json_t **ret, struct failure *f)
 {
 	struct reply_builder s = {.route = route, .version = version, .status = status};
 	const struct shape *shape = &shapes[route->endpoint];
@@ -289,7 +304,10 @@ int rest_build_get_reply(const struct route *route, unsigned int version, const 
 	return 0;
 }
 
-/* A status of one object without a name goes the way of all others: so the keys are the same. */
+/*
+ * Runs a dummy status with one unnamed object through the normal code, so that the keys always
+ * match.
+ */
 json_t *rest_build_blank_reply(const struct route *route, unsigned int version)
 {
 	struct route all = *route;

@@ -2,23 +2,25 @@
 #ifndef HF_REST_SHOW_H
 #define HF_REST_SHOW_H
 
-/* The replies to GET, made of a status of the agent, in the shapes of the guide's chapters 3.1 to
- * 3.5 and 3.12. Pure. */
+/*
+ * Builds the replies to GET requests from the agent's status, in the formats of chapters 3.1 to 3.5
+ * and 3.12 of the CLUSTERPRO API guide. Pure functions.
+ */
 
 #include "rest/route.h"
 
 /*
- * The whole reply with its "result", for endpoints from ENDPOINT_CLUSTER to ENDPOINT_APPLIED, and
- * ENDPOINT_HEALTH. `status` is the object `status` of io.holdfast.Agent.GetStatus. -EINVAL: *f says
- * why: there is no such object (FAILURE_URL), the status lacks something (FAILURE_ANALYZING), this
- * server is not well (FAILURE_PROCESSING, of ENDPOINT_HEALTH); -ENOMEM.
+ * Builds the complete reply, including "result", for ENDPOINT_CLUSTER to ENDPOINT_APPLIED and for
+ * ENDPOINT_HEALTH. `status` is the `status` object of io.holdfast.Agent.GetStatus. Returns -ENOMEM,
+ * or -EINVAL with *f set: FAILURE_URL if the object does not exist, FAILURE_ANALYZING if the status
+ * is incomplete, or FAILURE_PROCESSING if the health check fails.
  */
-_must_check_ int rest_build_get_reply(const struct route *route, unsigned int version, const json_t *status,
-			    json_t **ret, struct failure *f);
+_must_check_ int rest_build_get_reply(const struct route *route, unsigned int version,
+				      const json_t *status, json_t **ret, struct failure *f);
 /*
- * What a failed GET carries beside its "result": the guide's blank objects, e.g.
- * {"cluster": {"name": "", "status": ""}}. An empty object for endpoints that have none. NULL: no
- * memory.
+ * Returns the blank objects that the API guide puts next to "result" in a failed GET, such as
+ * {"cluster": {"name": "", "status": ""}}. The object is empty for endpoints that have none, and
+ * NULL if out of memory.
  */
 _must_check_ json_t *rest_build_blank_reply(const struct route *route, unsigned int version);
 

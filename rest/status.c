@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The agent's newest status (docs/rest.md, Snapshot). */
+/* Caches the agent's status (docs/rest.md, Snapshot). */
 #include "include/status.h"
 #include "rest/gateway.h"
 #include "util/clock.h"
@@ -9,13 +9,19 @@
 #include <stdio.h>
 #include <string.h>
 
-#define RENEW_US     (100 * USEC_PER_MSEC)
-#define RENEW_FACTOR 20		  /* times as long as the agent took: at most 5 % of a processor */
-#define RENEW_MAX_US USEC_PER_SEC /* an agent that just starts is slow once */
+#define RENEW_US (100 * USEC_PER_MSEC)
+/*
+ * A snapshot lives this multiple of the agent's response time, which limits the load to 5 % of a
+ * CPU.
+ */
+#define RENEW_FACTOR 20
+/* Caps the lifetime, because a starting agent replies slowly once. */
+#define RENEW_MAX_US USEC_PER_SEC
 #define GIVE_UP_US   (5 * USEC_PER_SEC)
-#define SOON_US	     (700 * USEC_PER_MSEC) /* who collects metrics gives up after a few seconds */
+#define SOON_US	     (700 * USEC_PER_MSEC) /* Metrics scrapers time out after a few seconds. */
 
-json_t *status_fetch_from_agent(const struct gateway *g, const struct operate_call *call, struct failure *f)
+json_t *status_fetch_from_agent(const struct gateway *g, const struct operate_call *call,
+				struct failure *f)
 {
 	json_t *reply = rest_call_agent(g, call, f);
 	json_t *status = json_incref(json_object_get(reply, "status"));
@@ -40,7 +46,7 @@ static void fetch_local_status(struct gateway *g, struct agent_reply *ret)
 	fetch_node_status(g, "", ret);
 }
 
-/* The one that was asked before first, if it is still a member. */
+/* Tries the previously used member first. */
 static void fetch_member_status(struct gateway *g, struct agent_reply *ret)
 {
 	char *member = g->status.member;
@@ -63,7 +69,10 @@ static void fetch_member_status(struct gateway *g, struct agent_reply *ret)
 				  "node %s is not in the cluster, and no node that is can be "
 				  "reached",
 				  found.self);
-	else /* if there is no other: this node has come back, or knows that all have stopped */
+	/*
+	 * If `member` is empty, this node has rejoined or knows that the whole cluster has stopped.
+	 */
+	else
 		fetch_node_status(g, member, ret);
 }
 
@@ -101,7 +110,7 @@ static uint64_t get_snapshot_lifetime_us(const struct snapshot *s)
 	return us > RENEW_US ? us : RENEW_US;
 }
 
-/* What was asked for before that is too old now. */
+/* A snapshot requested before the returned time is stale. */
 static ha_time get_staleness_cutoff(const struct gateway *g, const struct snapshot *s)
 {
 	ha_time fresh = {clock_boottime().us - get_snapshot_lifetime_us(s)};
@@ -121,11 +130,11 @@ static void refresh_if_stale(struct gateway *g, struct snapshot *s, status_fetch
 	}
 }
 
-/* Who asks for this node alone does not wait until others are found. */
+/* A request for the local status does not wait for the search for a member. */
 static struct snapshot *choose_snapshot(struct status_cache *s, bool local)
 {
 	return local || !s->local.json || field_get_bool(s->local.json, "quorate") ? &s->local
-									    : &s->remote;
+										   : &s->remote;
 }
 
 static const struct snapshot *get_fresh_snapshot(struct gateway *g, bool local)
@@ -157,7 +166,7 @@ static void *run_refresh_thread(void *userdata)
 	return NULL;
 }
 
-/* Asks in a thread of its own: even a connection to an agent that hangs may take seconds. */
+/* Uses a separate thread, because even connecting to a hung agent can take seconds. */
 static void start_background_refresh(struct gateway *g)
 {
 	pthread_t thread;

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What the agent is asked for by GET: an explanation, events, and events as they happen
- * (server-sent events: WHATWG HTML, 9.2). */
+/*
+ * GET requests that need their own call to the agent: explanations, past events, and live events as
+ * server-sent events (WHATWG HTML, 9.2).
+ */
 #include "include/status.h"
 #include "rest/gateway.h"
 #include "util/clock.h"
@@ -11,28 +13,33 @@
 #include <stdio.h>
 #include <string.h>
 
-#define CALL_TIMEOUT_US  (10 * USEC_PER_SEC)
-#define KEEPALIVE_US (10 * USEC_PER_SEC) /* then a comment shows whether the client is still there */
-#define RECONNECT_MS   1000
-#define BLOCK	   4096
-#define NUMBER_MAX (INT64_MAX / 2)
+#define CALL_TIMEOUT_US (10 * USEC_PER_SEC)
+/* After this idle time, a comment is sent to test the connection. */
+#define KEEPALIVE_US (10 * USEC_PER_SEC)
+#define RECONNECT_MS 1000
+#define BLOCK	     4096
+#define NUMBER_MAX   (INT64_MAX / 2)
 
-/* ---- as they happen ---- */
+/* ---- Live events ---- */
 
 struct stream {
 	const struct gateway *gateway;
 	struct connection *connection;
-	struct varlink_client *client; /* NULL: the agent has gone, and is asked again */
-	json_t *parameters; /* of the next question: what comes behind the events that we have */
+	struct varlink_client *client; /* NULL while reconnecting to the agent. */
+	json_t *parameters; /* Parameters for resubscribing after the last event received. */
 	char *text;	    /* to be sent: text[at..n) */
 	size_t at, n;
-	bool only_new; /* the first event is none of them */
-	short closed;  /* by the client, who may still read, or be gone: events of poll(2) */
+	bool only_new; /* The first event predates the request, so only its ID is sent. */
+	/* The poll(2) events that show a hangup. A half-closed client may still read. */
+	short closed;
 	ha_time sent_at;
 };
 
-/* Without a type, so that all come to the one listener that every client has. An id alone is no
- * event for him, but what he says when he connects anew: so he misses none, even if he had none. */
+/*
+ * Events have no type, so that they all reach a client's default listener. An ID without data is
+ * not an event, but the client sends it when it reconnects and so misses nothing, even if it has
+ * seen no event yet.
+ */
 static void write_sse_event(struct stream *s, const json_t *event, FILE *out)
 {
 	json_t *number = json_object_get(event, "number");
@@ -48,7 +55,7 @@ static void write_sse_event(struct stream *s, const json_t *event, FILE *out)
 	(void)json_object_set(s->parameters, "since", number);
 }
 
-/* The next text to be sent, once the one before is. */
+/* Call only when the previous output has been sent. */
 static void prepare_stream_output(struct stream *s, const char *head, const json_t *events)
 {
 	FILE *out;
@@ -63,22 +70,26 @@ static void prepare_stream_output(struct stream *s, const char *head, const json
 		write_sse_event(s, event, out);
 	if (!out || fclose(out) != 0) {
 		s->n = 0;
-		s->connection->closing = true; /* he comes back, and says which events he has */
+		/* The client will reconnect with the ID of its last event. */
+		s->connection->closing = true;
 	}
 }
 
-/* Without the lock. */
+/* Called without the lock. */
 static int subscribe_to_events(struct stream *s, struct failure *f)
 {
 	int r = rest_connect_agent(s->gateway, "", &s->client, f);
 
-	if (r >= 0 && varlink_client_call_more(s->client, "GetEvents", json_copy(s->parameters)) < 0)
+	if (r >= 0 &&
+	    varlink_client_call_more(s->client, "GetEvents", json_copy(s->parameters)) < 0)
 		s->client = varlink_client_free(s->client);
 	return r;
 }
 
-/* Who has closed his end may still read. He is sent something: if he is gone, the answer to it ends
- * the connection, and what is sent after that shows it to the library. */
+/*
+ * A client that has closed its end may still be reading, so the caller sends it a comment. If the
+ * client is gone, that resets the connection, and the next write lets libmicrohttpd notice.
+ */
 static bool has_hangup_changed(struct stream *s)
 {
 	struct pollfd end = {.fd = s->connection->fd, .events = POLLRDHUP};
@@ -89,8 +100,10 @@ static bool has_hangup_changed(struct stream *s)
 	return s->closed != previous;
 }
 
-/* Waits a little for what the agent says. One that starts again is asked again: browsers would take
- * the end of the stream, and then an error, for the end of all. */
+/*
+ * Waits briefly for events. If the agent restarts, the stream stays open while we reconnect,
+ * because a browser gives up for good if its own reconnection fails.
+ */
 static void poll_agent_events(struct stream *s)
 {
 	struct failure ignored;
@@ -106,20 +119,24 @@ static void poll_agent_events(struct stream *s)
 	if (s->client)
 		r = varlink_client_next_reply(s->client, TICK_US, &reply);
 	gateway_lock();
-	if (r == -EREMOTEIO) /* a comment, for people who look */
-		(void)snprintf(comment, sizeof comment, ": %s\n\n",
-			       field_get_string(varlink_client_error_parameters(s->client), "message"));
+	if (r == -EREMOTEIO) /* Pass the error on as a comment, for debugging. */
+		(void)snprintf(
+			comment, sizeof comment, ": %s\n\n",
+			field_get_string(varlink_client_error_parameters(s->client), "message"));
 	if (reply || *comment)
 		prepare_stream_output(s, comment, json_object_get(reply, "events"));
 	if (!reply && r != -ETIMEDOUT)
 		s->client = varlink_client_free(s->client);
-	else if (ha_time_since(clock_boottime(), s->sent_at) > KEEPALIVE_US || has_hangup_changed(s))
+	else if (ha_time_since(clock_boottime(), s->sent_at) > KEEPALIVE_US ||
+		 has_hangup_changed(s))
 		prepare_stream_output(s, ":\n\n", NULL);
 	json_decref(reply);
 }
 
-/* MHD_ContentReaderCallback. The library has a lock on the response here, which is this thread's
- * alone. */
+/*
+ * MHD_ContentReaderCallback. libmicrohttpd holds a lock on the response here, but only this thread
+ * uses that response.
+ */
 static ssize_t read_event_stream(void *cls, uint64_t, char *buffer, size_t max)
 {
 	struct stream *s = cls;
@@ -149,7 +166,7 @@ static void stream_free(void *cls)
 	free(s);
 }
 
-/* NULL: there is none for this user. */
+/* Returns NULL if no slot is available for this user. */
 static struct stream_slot *claim_stream_slot(struct gateway *g, const char *user)
 {
 	struct stream_slot *free = NULL;
@@ -197,22 +214,25 @@ static struct MHD_Response *start_event_stream(struct request *r, json_t *parame
 	e = subscribe_to_events(s, &r->failure);
 	gateway_lock();
 	response = e < 0 ? NULL
-			 : MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, BLOCK, read_event_stream,
-							     s, stream_free);
+			 : MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, BLOCK,
+							     read_event_stream, s, stream_free);
 	if (!response) {
 		stream_free(s);
 		return NULL;
 	}
 	(void)MHD_add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE, "text/event-stream");
 	(void)MHD_add_response_header(response, MHD_HTTP_HEADER_CACHE_CONTROL, "no-store");
-	/* It ends with this process: who comes back must not come to it. */
+	/*
+	 * The stream ends when this process drains, and the client must not reuse the connection.
+	 */
 	(void)MHD_add_response_header(response, MHD_HTTP_HEADER_CONNECTION, "close");
 	return response;
 }
 
-/* ---- what is wanted ---- */
+/* ---- Query parameters ---- */
 
-static void parse_number_parameter(struct request *r, const char *name, const char *text, json_t *parameters)
+static void parse_number_parameter(struct request *r, const char *name, const char *text,
+				   json_t *parameters)
 {
 	uint64_t value;
 
@@ -222,12 +242,12 @@ static void parse_number_parameter(struct request *r, const char *name, const ch
 		(void)json_object_set_new(parameters, name, json_integer((json_int_t)value));
 }
 
-/* Each only where route_takes() has it. */
+/* route_accepts_parameter() has already rejected parameters that the endpoint does not accept. */
 static void parse_query_parameters(struct request *r, const char *last, json_t *parameters)
 {
 	const char *group = request_query(r, "group");
 
-	/* It may be no UTF-8; without a name all groups would be meant. */
+	/* Invalid UTF-8 must fail, because omitting the name would select all groups. */
 	if (group && json_object_set_new(parameters, "group", json_string(group)) < 0)
 		(void)failure_set(&r->failure, FAILURE_URL, "there is no group \"%s\"", group);
 	parse_number_parameter(r, "since", last ? last : request_query(r, "since"), parameters);
@@ -248,7 +268,8 @@ struct MHD_Response *rest_get_events_or_explain(struct request *r)
 	struct MHD_Response *stream = NULL;
 
 	parse_query_parameters(r, follows ? last : NULL, call.parameters);
-	if (!events && !json_object_get(call.parameters, "number")) /* of this node's own journal */
+	/* Event numbers refer to the local journal. */
+	if (!events && !json_object_get(call.parameters, "number"))
 		status_cache_get_member(r->gateway, call.server);
 	if (follows && r->failure.kind == FAILURE_NONE) {
 		(void)json_object_set_new(call.parameters, "follow", json_true());

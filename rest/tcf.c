@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Which of two sites is active: asked by load balancers, many times a second, and changed by people
- * (docs/rest.md, Federation). */
+/*
+ * The /tcf paths report which of two sites is active. Load balancers poll them many times a second,
+ * and administrators use them to switch (docs/rest.md, Federation).
+ */
 #include "include/status.h"
 #include "rest/gateway.h"
 #include "util/clock.h"
@@ -8,21 +10,22 @@
 #include <string.h>
 #include <unistd.h>
 
-#define PREFIX	  "/tcf/"
-#define JSON	  "application/json"
-#define TEXT	  "text/plain"
-#define RENEW_US  (250 * USEC_PER_MSEC)
-#define CALL_TIMEOUT_US	  USEC_PER_SEC
-#define CHANGE_US (600 * USEC_PER_SEC) /* programs stop and start at two sites */
-#define SETTLE_US (3 * USEC_PER_SEC)   /* until this node has heard of a change */
-#define POLL_US	  (20 * USEC_PER_MSEC) /* meanwhile */
-#define DATA_LOSS_PARAMETER	  "accept_data_loss"
-#define HTTP_STATUS_PASSIVE	  418		       /* HTTP has no word for it, and who asks has none for us */
-#define READ_METHODS	  "GET, HEAD, OPTIONS" /* some load balancers check with the last, unless told */
+#define PREFIX		    "/tcf/"
+#define JSON		    "application/json"
+#define TEXT		    "text/plain"
+#define RENEW_US	    (250 * USEC_PER_MSEC)
+#define CALL_TIMEOUT_US	    USEC_PER_SEC
+#define CHANGE_US	    (600 * USEC_PER_SEC) /* Allows for services to stop and start at two sites. */
+#define SETTLE_US	    (3 * USEC_PER_SEC)	 /* Time for this node to learn of a change. */
+#define POLL_US		    (20 * USEC_PER_MSEC) /* Polling interval during that time. */
+#define DATA_LOSS_PARAMETER "accept_data_loss"
+#define HTTP_STATUS_PASSIVE 418 /* HTTP has no suitable status for a passive site. */
+/* Some load balancers probe with OPTIONS by default. */
+#define READ_METHODS "GET, HEAD, OPTIONS"
 
-/* ---- what the agent has said ---- */
+/* ---- Cache of the site roles ---- */
 
-/* What it said before a change was accepted is too old. */
+/* A reply is invalid once it has expired, or if it predates an accepted change. */
 static bool is_role_cache_valid(const struct gateway *g)
 {
 	const struct site_role_cache *roles = &g->roles;
@@ -31,7 +34,7 @@ static bool is_role_cache_valid(const struct gateway *g)
 	       !ha_time_before(roles->requested_at, g->status.changed_at);
 }
 
-/* A node that is not in the cluster cannot know, but another one can. */
+/* A node outside the cluster does not know the roles, so a member is queried instead. */
 static json_t *fetch_site_roles(struct gateway *g, struct failure *f)
 {
 	struct operate_call call = {.method = "SiteStatus", .timeout_us = CALL_TIMEOUT_US};
@@ -46,7 +49,7 @@ static json_t *fetch_site_roles(struct gateway *g, struct failure *f)
 	return rest_call_agent(g, &call, f);
 }
 
-/* The time that an answer holds for is counted from the question: that is never too long. */
+/* A reply's validity is counted from the time of the request, which errs on the safe side. */
 static void refresh_role_cache(struct gateway *g)
 {
 	struct site_role_cache *roles = &g->roles;
@@ -57,7 +60,8 @@ static void refresh_role_cache(struct gateway *g)
 	result.json = fetch_site_roles(g, &result.failure);
 	roles->in_progress = false;
 	roles->requested_at = began;
-	if (result.json || !is_role_cache_valid(g)) { /* else it is late, but what it said still holds */
+	/* If the call failed, keep the previous reply while it is still valid. */
+	if (result.json || !is_role_cache_valid(g)) {
 		json_int_t ms = field_get_int(result.json, "valid_ms");
 
 		json_decref(roles->json);
@@ -67,7 +71,7 @@ static void refresh_role_cache(struct gateway *g)
 	gateway_cond_broadcast();
 }
 
-/* Borrowed until the caller waits again. NULL: r->failure says why nobody knows. */
+/* Returns the roles, borrowed until the caller next blocks, or NULL with r->failure set. */
 static const json_t *get_site_roles(struct request *r)
 {
 	struct gateway *g = r->gateway;
@@ -75,7 +79,8 @@ static const json_t *get_site_roles(struct request *r)
 	ha_time fresh = {clock_boottime().us - RENEW_US};
 	ha_time since = ha_time_max(g->status.changed_at, fresh);
 
-	while (ha_time_before(roles->requested_at, since) && !(roles->in_progress && is_role_cache_valid(g))) {
+	while (ha_time_before(roles->requested_at, since) &&
+	       !(roles->in_progress && is_role_cache_valid(g))) {
 		if (roles->in_progress)
 			gateway_cond_wait();
 		else
@@ -118,18 +123,19 @@ static struct MHD_Response *handle_list_clusters(struct request *r)
 
 	field_each (site, roles, "sites")
 		(void)json_array_append_new(shown, json_pack("{s:s, s:s, s:s}", "status",
-							     field_get_string(site, "status"), "name",
-							     field_get_string(site, "name"), "id",
-							     field_get_string(site, "id")));
+							     field_get_string(site, "status"),
+							     "name", field_get_string(site, "name"),
+							     "id", field_get_string(site, "id")));
 	return shown ? http_json_response(shown, JSON) : NULL;
 }
 
-/* A node may hear of a switch a moment after whoever was asked. */
+/* This node may learn of a switch slightly later than the node that executed it. */
 static void wait_for_role(struct request *r, const char *role)
 {
 	ha_time until = ha_time_add(clock_boottime(), SETTLE_US);
 
-	while (!field_equals(get_site_roles(r), "status", role) && !ha_time_reached(until, clock_boottime())) {
+	while (!field_equals(get_site_roles(r), "status", role) &&
+	       !ha_time_reached(until, clock_boottime())) {
 		gateway_unlock();
 		(void)usleep(POLL_US);
 		gateway_lock();
@@ -138,8 +144,11 @@ static void wait_for_role(struct request *r, const char *role)
 	r->failure = (struct failure){0};
 }
 
-/* Answers when the roles have changed: with the new one of this site, if that is known yet. */
-static struct MHD_Response *change_site_role(struct request *r, const char *method, const char *role)
+/*
+ * Waits until the roles have changed, and replies with this site's new role if that is known yet.
+ */
+static struct MHD_Response *change_site_role(struct request *r, const char *method,
+					     const char *role)
 {
 	const char *consent = request_query(r, DATA_LOSS_PARAMETER);
 	json_t *parameters = json_pack("{s:b}", "wait", 1), *reply;
@@ -188,9 +197,12 @@ static const struct federation_route {
 	enum rest_role role;
 	struct MHD_Response *(*run)(struct request *r);
 } routes[] = {
-	{"status", false, ROLE_INFO, handle_get_role},     {"is_active", false, ROLE_INFO, handle_is_active},
-	{"clusters", false, ROLE_INFO, handle_list_clusters}, {"toggle", true, ROLE_TOGGLE, handle_toggle},
-	{"promote", true, ROLE_ADMIN, handle_promote},	       {"demote", true, ROLE_ADMIN, handle_demote},
+	{"status", false, ROLE_INFO, handle_get_role},
+	{"is_active", false, ROLE_INFO, handle_is_active},
+	{"clusters", false, ROLE_INFO, handle_list_clusters},
+	{"toggle", true, ROLE_TOGGLE, handle_toggle},
+	{"promote", true, ROLE_ADMIN, handle_promote},
+	{"demote", true, ROLE_ADMIN, handle_demote},
 };
 
 static const struct federation_route *find_federation_route(const char *path)
@@ -210,18 +222,20 @@ static bool route_accepts_method(const struct federation_route *row, const struc
 				   strcmp(r->method, "OPTIONS") == 0;
 }
 
-/* MHD_KeyValueIterator: consent that is misspelt is none. */
-static enum MHD_Result check_query_parameter(void *cls, enum MHD_ValueKind, const char *key, const char *)
+/* MHD_KeyValueIterator. A misspelled accept_data_loss is rejected rather than ignored. */
+static enum MHD_Result check_query_parameter(void *cls, enum MHD_ValueKind, const char *key,
+					     const char *)
 {
 	struct request *r = cls;
 
-	if (find_federation_route(r->path)->run == handle_promote && strcmp(key, DATA_LOSS_PARAMETER) == 0)
+	if (find_federation_route(r->path)->run == handle_promote &&
+	    strcmp(key, DATA_LOSS_PARAMETER) == 0)
 		return MHD_YES;
 	(void)failure_set(&r->failure, FAILURE_URL, "there is no parameter \"%s\" here", key);
 	return MHD_NO;
 }
 
-/* Who needs no login has no password that TLS would protect. */
+/* Anonymous requests may use either scheme, since they carry no password for TLS to protect. */
 static void route_federation_request(struct request *r)
 {
 	const struct rest_config *config = r->gateway->config;
@@ -243,10 +257,11 @@ static void route_federation_request(struct request *r)
 		r->route.right = row->role == ROLE_INFO ? PERMISSION_READ : PERMISSION_OPERATE;
 	}
 	if (r->post && r->failure.kind == FAILURE_NONE)
-		(void)MHD_get_connection_values(r->http, MHD_GET_ARGUMENT_KIND, check_query_parameter, r);
+		(void)MHD_get_connection_values(r->http, MHD_GET_ARGUMENT_KIND,
+						check_query_parameter, r);
 }
 
-/* Every failure of the cluster is 500; the others are those of HTTP. */
+/* Every cluster failure is reported as 500; other errors keep their HTTP status. */
 static struct MHD_Response *reply_federation_request(struct request *r)
 {
 	struct MHD_Response *response = NULL;
@@ -264,5 +279,7 @@ static struct MHD_Response *reply_federation_request(struct request *r)
 	return http_json_response(json_pack("{s:s}", "error", error), JSON);
 }
 
-const struct compat_api rest_federation_api = {
-	.path = PREFIX, .begin = route_federation_request, .reply = reply_federation_request, .any_scheme = true};
+const struct compat_api rest_federation_api = {.path = PREFIX,
+					       .begin = route_federation_request,
+					       .reply = reply_federation_request,
+					       .any_scheme = true};

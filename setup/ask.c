@@ -39,8 +39,8 @@ int prompt_read_line(const char *text, bool hidden, char ret[SETUP_ANSWER_SIZE])
 	return 0;
 }
 
-int prompt_until_valid(const struct setup_options *options, const struct setup_prompt *prompt, struct cluster_plan *plan,
-	char errmsg[SETUP_ERRMSG_SIZE])
+int prompt_until_valid(const struct setup_options *options, const struct setup_prompt *prompt,
+		       struct cluster_plan *plan, char errmsg[SETUP_ERRMSG_SIZE])
 {
 	const char *option = setup_get_option(options, prompt->option);
 	const char *preset = option ? option : prompt->preset;
@@ -53,7 +53,11 @@ int prompt_until_valid(const struct setup_options *options, const struct setup_p
 		r = preset || !options->interactive ? 0 : prompt_read_line(text, false, line);
 		if (r < 0)
 			return r;
-		r = prompt->parse(plan, preset ? preset : *line ? line : prompt->default_answer, errmsg);
+		r = prompt->parse(plan,
+				  preset  ? preset
+				  : *line ? line
+					  : prompt->default_answer,
+				  errmsg);
 		if (r >= 0 || preset || !options->interactive)
 			return r;
 		(void)fprintf(stderr, "%s\n", errmsg);

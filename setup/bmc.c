@@ -15,9 +15,12 @@
 #define REDFISH_AGENT "fence_holdfast_redfish"
 #define TEST_US	      (20 * USEC_PER_SEC)
 
-/* ---- which it is ---- */
+/* ---- Settings ---- */
 
-/* It becomes a line of a file, or a string there. */
+/*
+ * The value will become a line of a file or a quoted string in one, so unsafe characters are
+ * rejected.
+ */
 static int copy_validated_value(const char *text, const char *field, char *ret, size_t size)
 {
 	if (!text || !*text || strlen(text) >= size)
@@ -35,9 +38,9 @@ static int copy_optional_value(const char *text, char *ret, size_t size)
 	return text && *text ? copy_validated_value(text, "", ret, size) : 0;
 }
 
-/* By the option, or a person. */
-static int prompt_bmc_field(const struct setup_options *options, const char *option, const char *text, char *ret,
-		    size_t size)
+/* Uses the option if it was given, and prompts otherwise. */
+static int prompt_bmc_field(const struct setup_options *options, const char *option,
+			    const char *text, char *ret, size_t size)
 {
 	const char *value = setup_get_option(options, option);
 	char line[SETUP_ANSWER_SIZE] = "";
@@ -47,7 +50,8 @@ static int prompt_bmc_field(const struct setup_options *options, const char *opt
 	return copy_validated_value(value, option, ret, size);
 }
 
-static int prompt_bmc_password(const struct setup_options *options, struct bmc *bmc, char errmsg[SETUP_ERRMSG_SIZE])
+static int prompt_bmc_password(const struct setup_options *options, struct bmc *bmc,
+			       char errmsg[SETUP_ERRMSG_SIZE])
 {
 	const char *file = setup_get_option(options, "bmc-password");
 	char line[SECRET_SIZE] = "";
@@ -58,55 +62,64 @@ static int prompt_bmc_password(const struct setup_options *options, struct bmc *
 	else if (options->interactive)
 		r = prompt_read_line("Its password", true, line);
 	else
-		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
-			       "the password of the BMC is missing. Write it to a file that only "
-			       "root can read: --bmc-password FILE");
+		return set_errmsg(
+			errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
+			"the password of the BMC is missing. Write it to a file that only "
+			"root can read: --bmc-password FILE");
 	if (r >= 0)
 		r = copy_validated_value(line, "password", bmc->password, sizeof bmc->password);
 	if (r == -EINVAL && !*errmsg)
-		(void)snprintf(errmsg, SETUP_ERRMSG_SIZE, "the password of the BMC is empty or too long");
+		(void)snprintf(errmsg, SETUP_ERRMSG_SIZE,
+			       "the password of the BMC is empty or too long");
 	explicit_bzero(line, sizeof line);
 	return r;
 }
 
-static int parse_protocol_options(const struct setup_options *options, struct bmc *bmc, char errmsg[SETUP_ERRMSG_SIZE])
+static int parse_protocol_options(const struct setup_options *options, struct bmc *bmc,
+				  char errmsg[SETUP_ERRMSG_SIZE])
 {
 	const char *protocol = setup_get_option(options, "bmc-protocol");
 
-	if (copy_optional_value(setup_get_option(options, "bmc-pin"), bmc->pin, sizeof bmc->pin) < 0)
-		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EINVAL, "--bmc-pin takes one pin: sha256//BASE64");
-	if (copy_optional_value(setup_get_option(options, "bmc-system"), bmc->system, sizeof bmc->system) <
+	if (copy_optional_value(setup_get_option(options, "bmc-pin"), bmc->pin, sizeof bmc->pin) <
 	    0)
 		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
-			       "--bmc-system takes a path such as /redfish/v1/Systems/1");
+				  "--bmc-pin takes one pin: sha256//BASE64");
+	if (copy_optional_value(setup_get_option(options, "bmc-system"), bmc->system,
+				sizeof bmc->system) < 0)
+		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
+				  "--bmc-system takes a path such as /redfish/v1/Systems/1");
 	if (protocol && strcmp(protocol, "redfish") != 0 && strcmp(protocol, "ipmi") != 0)
-		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EINVAL, "--bmc-protocol is redfish or ipmi");
+		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
+				  "--bmc-protocol is redfish or ipmi");
 	if (*bmc->pin || *bmc->system) {
 		if (protocol && strcmp(protocol, "ipmi") == 0)
 			return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
-				       "--bmc-pin and --bmc-system apply to Redfish only");
+					  "--bmc-pin and --bmc-system apply to Redfish only");
 		protocol = "redfish";
 	}
 	return copy_optional_value(protocol, bmc->protocol, sizeof bmc->protocol);
 }
 
-int bmc_prompt_settings(const struct setup_options *options, struct bmc *ret, char errmsg[SETUP_ERRMSG_SIZE])
+int bmc_prompt_settings(const struct setup_options *options, struct bmc *ret,
+			char errmsg[SETUP_ERRMSG_SIZE])
 {
 	*ret = (struct bmc){0};
 	*errmsg = '\0';
 	if (parse_protocol_options(options, ret, errmsg) < 0)
 		return -EINVAL;
 	if (prompt_bmc_field(options, "bmc", "Address of the BMC of this machine", ret->ip,
-		     sizeof ret->ip) < 0)
+			     sizeof ret->ip) < 0)
+		return set_errmsg(
+			errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
+			"the address of the BMC of this machine is missing: --bmc ADDRESS");
+	if (prompt_bmc_field(options, "bmc-user", "Its user", ret->username, sizeof ret->username) <
+	    0)
 		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
-			       "the address of the BMC of this machine is missing: --bmc ADDRESS");
-	if (prompt_bmc_field(options, "bmc-user", "Its user", ret->username, sizeof ret->username) < 0)
-		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
-			       "the user of the BMC is missing: --bmc-user NAME");
+				  "the user of the BMC is missing: --bmc-user NAME");
 	return prompt_bmc_password(options, ret, errmsg);
 }
 
-/* ---- whether it works ---- */
+/* ---- Testing the BMC ---- */
 
 bool bmc_is_redfish(const struct bmc *bmc)
 {
@@ -118,7 +131,10 @@ const char *bmc_fence_agent_name(const struct bmc *bmc)
 	return bmc_is_redfish(bmc) ? REDFISH_AGENT : IPMI_AGENT;
 }
 
-/* Returns the exit status of a fence agent, or -errno. `said` gets its output, or the reason. */
+/*
+ * Returns the exit status of a fence agent, or -errno. `captured` receives its output or an error
+ * message.
+ */
 static int run_fence_agent(const char *agent, const char *input, char captured[SETUP_ERRMSG_SIZE])
 {
 	char *argv[] = {(char *)agent, NULL};
@@ -153,13 +169,14 @@ int bmc_detect_protocol(struct bmc *bmc, char errmsg[SETUP_ERRMSG_SIZE])
 	}
 	if (bmc_is_redfish(bmc))
 		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EIO,
-			       "the BMC at %s cannot be used with Redfish: %.400s", bmc->ip, captured);
+				  "the BMC at %s cannot be used with Redfish: %.400s", bmc->ip,
+				  captured);
 	(void)snprintf(bmc->protocol, sizeof bmc->protocol, "ipmi");
 	return 0;
 }
 
-int bmc_confirm_certificate(const struct setup_options *options, const struct bmc *bmc, const char *node,
-	      char errmsg[SETUP_ERRMSG_SIZE])
+int bmc_confirm_certificate(const struct setup_options *options, const struct bmc *bmc,
+			    const char *node, char errmsg[SETUP_ERRMSG_SIZE])
 {
 	char answer[SETUP_ANSWER_SIZE] = "";
 
@@ -172,13 +189,13 @@ int bmc_confirm_certificate(const struct setup_options *options, const struct bm
 	(void)fflush(stdout);
 	if (!options->interactive ||
 	    (prompt_read_line("Compare it with the one that the BMC shows. Trust it? [y/N]", false,
-		      answer) >= 0 &&
+			      answer) >= 0 &&
 	     (strcasecmp(answer, "y") == 0 || strcasecmp(answer, "yes") == 0)))
 		return 0;
 	return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -ECANCELED,
-		       "the certificate of the BMC of %s was not accepted. Its password was not "
-		       "sent to %s, and nothing was changed",
-		       node, bmc->ip);
+			  "the certificate of the BMC of %s was not accepted. Its password was not "
+			  "sent to %s, and nothing was changed",
+			  node, bmc->ip);
 }
 
 static int query_power_state(const struct bmc *bmc, char captured[SETUP_ERRMSG_SIZE])
@@ -206,18 +223,21 @@ int bmc_test_access(struct bmc *bmc, char errmsg[SETUP_ERRMSG_SIZE])
 	int r = query_power_state(bmc, captured);
 
 	if (r != IS_ON && r != IS_OFF && !bmc_is_redfish(bmc)) {
-		(void)snprintf(bmc->flags, sizeof bmc->flags, "opensesspriv"); /* many need it */
+		/* Many BMCs need this workaround. */
+		(void)snprintf(bmc->flags, sizeof bmc->flags, "opensesspriv");
 		r = query_power_state(bmc, captured);
 	}
 	if (r == IS_ON)
 		return 0;
 	if (r == IS_OFF)
-		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EIO,
-			       "the BMC at %s reports power off, but its node is running. It must "
-			       "belong to another machine; check --bmc%s",
-			       bmc->ip, bmc_is_redfish(bmc) ? " and --bmc-system" : "");
+		return set_errmsg(
+			errmsg, SETUP_ERRMSG_SIZE, -EIO,
+			"the BMC at %s reports power off, but its node is running. It must "
+			"belong to another machine; check --bmc%s",
+			bmc->ip, bmc_is_redfish(bmc) ? " and --bmc-system" : "");
 	return set_errmsg(
-		errmsg, SETUP_ERRMSG_SIZE, -EIO, "the BMC at %s cannot be used: %.300s. %s", bmc->ip, captured,
+		errmsg, SETUP_ERRMSG_SIZE, -EIO, "the BMC at %s cannot be used: %.300s. %s",
+		bmc->ip, captured,
 		bmc_is_redfish(bmc)
 			? "The option --bmc-system sets systems_uri, --bmc-pin sets ssl_pin, "
 			  "and --bmc-protocol ipmi selects IPMI instead"
@@ -225,7 +245,7 @@ int bmc_test_access(struct bmc *bmc, char errmsg[SETUP_ERRMSG_SIZE])
 			  "over LAN is on and reaches the other node");
 }
 
-/* ---- told to the other one ---- */
+/* ---- JSON for the other machine ---- */
 
 json_t *bmc_to_json(const struct bmc *bmc)
 {

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Whoever sees the first packet of a connection can test guesses of its key by himself. So a code
- * has 60 bits, and each guess costs 2^17 rounds of a hash: 2^76 in the ten minutes that it is
- * valid. Later it opens nothing, not even a recording, for the keys of the connection are of both
- * sides.
+ * An attacker that sees the first packet of a connection can test guesses of its key offline. A
+ * code therefore has 60 bits and each guess costs 2^17 hash rounds, so an attack needs 2^76 rounds
+ * within the ten minutes that the code is valid. Afterwards the code is useless, even for
+ * decrypting a recording, because the session keys come from an ephemeral key exchange.
  */
 #include "setup/internal.h"
 
@@ -15,7 +15,7 @@
 #define ROUNDS (1U << 17)
 #define SALT   "holdfast join 1"
 
-/* No letters that look like others. */
+/* Omits letters that are easily confused. */
 static const char alphabet[] = "0123456789abcdefghjkmnpqrstvwxyz";
 
 void join_code_format(uint64_t random, char ret[CODE_SIZE])
@@ -30,7 +30,7 @@ void join_code_format(uint64_t random, char ret[CODE_SIZE])
 	*to = '\0';
 }
 
-/* The place of a character in the alphabet; -1: it has none. */
+/* Returns the character's index in the alphabet, or -1. */
 static int parse_code_digit(char c)
 {
 	static const char typed[] = "ABCDEFGHJKMNPQRSTVWXYZoOiIlL",

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* How a machine that is to be a node is invited, spoken to and sent away. */
+/* Invites, calls and rejects machines that want to join the cluster. */
 #include "setup/internal.h"
 
 #include "ctl/internal.h"
@@ -18,11 +18,13 @@
 #include <sys/socket.h>
 #include <sys/wait.h>
 
-/* Anybody may knock, also such who only want to keep others out: each is spoken to by a process of
- * its own, and the oldest of too many gives way. */
+/*
+ * Any host can connect, including an attacker that only wants to block others. Each connection
+ * therefore gets its own process, and the oldest is closed when there are too many.
+ */
 
 #define PENDING_MAX 16
-#define REPLY_US  (USEC_PER_SEC)
+#define REPLY_US    (USEC_PER_SEC)
 
 struct pending_conn {
 	int fd; /* -1: none */
@@ -33,7 +35,7 @@ struct pending_conn {
 struct join_listener {
 	const uint8_t *key;
 	int listen_fd;
-	unsigned int n; /* ever */
+	unsigned int n; /* Total number of connections accepted. */
 	struct pending_conn pending[PENDING_MAX];
 	struct log_ratelimit reject_log_limit;
 };
@@ -57,7 +59,8 @@ static int open_listen_socket(int family, uint16_t port, int *ret)
 	return 0;
 }
 
-static int open_join_listener(struct join_listener *listener, uint16_t port, char errmsg[SETUP_ERRMSG_SIZE])
+static int open_join_listener(struct join_listener *listener, uint16_t port,
+			      char errmsg[SETUP_ERRMSG_SIZE])
 {
 	struct sockaddr_storage any = {.ss_family = AF_INET};
 	char holder_text[PORT_TEXT_SIZE] = "another program";
@@ -72,12 +75,13 @@ static int open_join_listener(struct join_listener *listener, uint16_t port, cha
 	if (r == -EADDRINUSE && port_find_holder(true, &any, &holder) >= 0)
 		port_describe_holder(&holder, holder_text);
 	return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, r,
-		       r == -EADDRINUSE ? "TCP port %d is in use by %s. End it, and run this again"
-					: "cannot listen on TCP port %d, which %s may hold",
-		       port, holder_text);
+			  r == -EADDRINUSE
+				  ? "TCP port %d is in use by %s. End it, and run this again"
+				  : "cannot listen on TCP port %d, which %s may hold",
+			  port, holder_text);
 }
 
-/* ---- who knocks ---- */
+/* ---- Pending connections ---- */
 
 static void close_pending_conn(struct pending_conn *conn)
 {
@@ -94,8 +98,8 @@ static void accept_pending_conn(struct join_listener *listener)
 	struct pending_conn *conn = &listener->pending[listener->n % PENDING_MAX];
 	struct sockaddr_storage remote = {0}, local = {0};
 	socklen_t n = sizeof remote, m = sizeof local;
-	_cleanup_close_ int tcp =
-		accept4(listener->listen_fd, (struct sockaddr *)&remote, &n, SOCK_CLOEXEC | SOCK_NONBLOCK);
+	_cleanup_close_ int tcp = accept4(listener->listen_fd, (struct sockaddr *)&remote, &n,
+					  SOCK_CLOEXEC | SOCK_NONBLOCK);
 
 	if (tcp < 0 || getsockname(tcp, (struct sockaddr *)&local, &m) < 0)
 		return;
@@ -106,8 +110,9 @@ static void accept_pending_conn(struct join_listener *listener)
 	listener->n++;
 }
 
-/* 1: this one has the key. */
-static int check_tunnel_result(struct join_listener *listener, struct pending_conn *conn, struct join_connection *ret)
+/* Returns 1 if the peer has authenticated with the key. */
+static int check_tunnel_result(struct join_listener *listener, struct pending_conn *conn,
+			       struct join_connection *ret)
 {
 	char error[VARLINK_HOST_ERROR_SIZE] = "";
 	unsigned int suppressed;
@@ -124,8 +129,9 @@ static int check_tunnel_result(struct join_listener *listener, struct pending_co
 	return 0;
 }
 
-/* 1: `ret` has come. */
-static int poll_join_listener(struct join_listener *listener, ha_time until, struct join_connection *ret)
+/* Returns 1 when a machine has authenticated and is stored in `ret`. */
+static int poll_join_listener(struct join_listener *listener, ha_time until,
+			      struct join_connection *ret)
 {
 	struct pollfd p[PENDING_MAX + 1];
 
@@ -142,9 +148,12 @@ static int poll_join_listener(struct join_listener *listener, ha_time until, str
 	return 0;
 }
 
-/* The first who has the key. -ETIMEDOUT: nobody came; -errno: and why. */
-static int wait_for_joiner(uint16_t port, const uint8_t key[PROXY_SECRET_BYTES], struct join_connection *ret,
-		      char errmsg[SETUP_ERRMSG_SIZE])
+/*
+ * Waits for the first machine that has the key. Returns 0, or -ETIMEDOUT or another -errno with a
+ * message.
+ */
+static int wait_for_joiner(uint16_t port, const uint8_t key[PROXY_SECRET_BYTES],
+			   struct join_connection *ret, char errmsg[SETUP_ERRMSG_SIZE])
 {
 	ha_time until = ha_time_add(clock_boottime(), SETUP_CODE_US);
 	struct join_listener listener = {.key = key, .listen_fd = -1};
@@ -166,13 +175,13 @@ static int wait_for_joiner(uint16_t port, const uint8_t key[PROXY_SECRET_BYTES],
 	return r < 0 ? r : 0;
 }
 
-/* ---- who is let in ---- */
+/* ---- Authenticated machines ---- */
 
 #define CALL_US	 (30 * USEC_PER_SEC)
 #define START_US (120 * USEC_PER_SEC)
 
-int join_invite_machine(const char *target, const char *address, uint16_t port, struct join_connection *ret,
-		char errmsg[SETUP_ERRMSG_SIZE])
+int join_invite_machine(const char *target, const char *address, uint16_t port,
+			struct join_connection *ret, char errmsg[SETUP_ERRMSG_SIZE])
 {
 	uint8_t key[PROXY_SECRET_BYTES];
 	char code[CODE_SIZE], suffix[8] = "";
@@ -180,7 +189,8 @@ int join_invite_machine(const char *target, const char *address, uint16_t port, 
 	int r;
 
 	if (getrandom(&random, sizeof random, 0) != sizeof random)
-		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EIO, "the system has no random numbers");
+		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EIO,
+				  "the system has no random numbers");
 	join_code_format(random, code);
 	join_code_derive_key(code, key);
 	if (port != SETUP_PORT)
@@ -195,7 +205,8 @@ int join_invite_machine(const char *target, const char *address, uint16_t port, 
 	return r;
 }
 
-int join_format_call_error(const struct varlink_client *client, const char *name, int r, char errmsg[SETUP_ERRMSG_SIZE])
+int join_format_call_error(const struct varlink_client *client, const char *name, int r,
+			   char errmsg[SETUP_ERRMSG_SIZE])
 {
 	const char *text = NULL;
 
@@ -203,14 +214,18 @@ int join_format_call_error(const struct varlink_client *client, const char *name
 		text = json_string_value(
 			json_object_get(varlink_client_error_parameters(client), "why"));
 	return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, r, "%s: %.500s", name,
-		       text		 ? text
-		       : r == -ETIMEDOUT ? "no answer in time"
-					 : "the connection has ended");
+			  text		    ? text
+			  : r == -ETIMEDOUT ? "no answer in time"
+					    : "the connection has ended");
 }
 
-int join_call_machine(struct varlink_client *client, const char *method, json_t *parameters, json_t **ret)
+int join_call_machine(struct varlink_client *client, const char *method, json_t *parameters,
+		      json_t **ret)
 {
-	/* Before it describes itself a person there may have questions to answer. */
+	/*
+	 * The administrator of the other machine may have to answer prompts before Describe
+	 * returns.
+	 */
 	uint64_t limit_us = strcmp(method, SETUP_INTERFACE "Describe") == 0 ? SETUP_CODE_US
 			    : strcmp(method, SETUP_INTERFACE "Start") == 0  ? START_US
 									    : CALL_US;
@@ -222,33 +237,38 @@ void join_reject_machine(struct varlink_client *client, const char *errmsg)
 {
 	json_t *reply = NULL;
 
-	(void)!varlink_client_call(client, SETUP_INTERFACE "Refuse", json_pack("{s:s}", "why", errmsg),
-			       USEC_PER_SEC, &reply); /* best effort: it sees the end, too */
+	(void)!varlink_client_call(client, SETUP_INTERFACE "Refuse",
+				   json_pack("{s:s}", "why", errmsg),
+				   /* Best effort; the peer also notices the closed connection. */
+				   USEC_PER_SEC, &reply);
 	json_decref(reply);
 }
 
 static int validate_joiner(const struct machine *machine, const struct machine *self,
-			 const char *version, char errmsg[SETUP_ERRMSG_SIZE])
+			   const char *version, char errmsg[SETUP_ERRMSG_SIZE])
 {
 	if (machine_has_address(self, machine->remote_address))
-		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
-			       "this is the machine that waits for others. Run 'holdfast join' on "
-			       "another one");
+		return set_errmsg(
+			errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
+			"this is the machine that waits for others. Run 'holdfast join' on "
+			"another one");
 	if (!version || strcmp(version, HOLDFAST_VERSION) != 0)
 		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
-			       "%s has version %.32s of Holdfast, %s has " HOLDFAST_VERSION
-			       ". Install the same version on both",
-			       machine->name, version ? version : "?", self->name);
+				  "%s has version %.32s of Holdfast, %s has " HOLDFAST_VERSION
+				  ". Install the same version on both",
+				  machine->name, version ? version : "?", self->name);
 	if (!machine_has_address(machine, machine->remote_address))
-		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
-			       "%s comes from %s, which is none of its addresses. The nodes must "
-			       "reach each other without address translation (NAT)",
-			       machine->name, machine->remote_address);
+		return set_errmsg(
+			errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
+			"%s comes from %s, which is none of its addresses. The nodes must "
+			"reach each other without address translation (NAT)",
+			machine->name, machine->remote_address);
 	return 0;
 }
 
-int join_fetch_machine_info(const struct join_connection *joiner, json_t *parameters, const struct machine *self,
-		  struct machine *ret, char errmsg[SETUP_ERRMSG_SIZE])
+int join_fetch_machine_info(const struct join_connection *joiner, json_t *parameters,
+			    const struct machine *self, struct machine *ret,
+			    char errmsg[SETUP_ERRMSG_SIZE])
 {
 	json_auto_t *reply = NULL;
 	int r = join_call_machine(joiner->client, SETUP_INTERFACE "Describe", parameters, &reply);
@@ -256,11 +276,12 @@ int join_fetch_machine_info(const struct join_connection *joiner, json_t *parame
 	if (r < 0)
 		return join_format_call_error(joiner->client, joiner->remote_address, r, errmsg);
 	if (machine_from_json(json_object_get(reply, "machine"), ret) < 0)
-		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EBADMSG, "%s: it has another version of Holdfast",
-			       joiner->remote_address);
+		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EBADMSG,
+				  "%s: it has another version of Holdfast", joiner->remote_address);
 	memcpy(ret->remote_address, joiner->remote_address, sizeof ret->remote_address);
 	memcpy(ret->local_address, joiner->local_address, sizeof ret->local_address);
-	ret->ahead_us = time_diff_saturated_us((int64_t)clock_wall_us(),
-				   json_integer_value(json_object_get(reply, "now_us")));
-	return validate_joiner(ret, self, json_string_value(json_object_get(reply, "version")), errmsg);
+	ret->ahead_us = time_diff_saturated_us(
+		(int64_t)clock_wall_us(), json_integer_value(json_object_get(reply, "now_us")));
+	return validate_joiner(ret, self, json_string_value(json_object_get(reply, "version")),
+			       errmsg);
 }

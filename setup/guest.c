@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* `holdfast join`: answers what the first machine asks, and does what it says, until it has
- * started. */
+/* `holdfast join` executes the first machine's requests until it is told to start. */
 #include "ctl/channel/internal.h"
 #include "setup/internal.h"
 
@@ -18,20 +17,20 @@
 #include <sys/wait.h>
 #include <sysexits.h>
 
-#define IDLE_TIMEOUT_US (3600 * USEC_PER_SEC) /* while others join */
-#define HELLO_US    (30 * USEC_PER_SEC)
+#define IDLE_TIMEOUT_US (3600 * USEC_PER_SEC) /* Allows time for other machines to join. */
+#define HELLO_US	(30 * USEC_PER_SEC)
 
 struct joiner {
 	const struct setup_options *options;
-	struct relay relay; /* its far end: the process that speaks TLS, */
-	pid_t tunnel;	    /* this one; 0: none */
+	struct relay relay; /* Its remote end is the tunnel process, which speaks TLS. */
+	pid_t tunnel;	    /* PID of the tunnel process, or 0. */
 	struct machine self;
-	json_t *files; /* written, and not in use yet */
+	json_t *files; /* Files that are written but not yet in use. */
 	bool started, refused;
 	char errmsg[SETUP_ERRMSG_SIZE];
 };
 
-/* ---- what the first machine may ask for; NULL: it cannot be, and why is in guest->why ---- */
+/* ---- Request handlers. On failure they return NULL and set joiner->errmsg ---- */
 
 typedef json_t *joiner_method_fn(struct joiner *joiner, const json_t *parameters);
 
@@ -114,7 +113,7 @@ static json_t *handle_write_files(struct joiner *joiner, const json_t *parameter
 	return json_object();
 }
 
-/* What was written stays, whether or not the service starts at once. */
+/* From now on the files are kept, even if the service fails to start. */
 static json_t *handle_start_service(struct joiner *joiner, const json_t *)
 {
 	joiner->started = true;
@@ -134,13 +133,16 @@ static const struct {
 	const char *name;
 	joiner_method_fn *method;
 } methods[] = {
-	{SETUP_INTERFACE "Describe", handle_describe},	   {SETUP_INTERFACE "Probe", handle_probe_links},
-	{SETUP_INTERFACE "TestBmc", handle_test_bmc},	   {SETUP_INTERFACE "Write", handle_write_files},
-	{SETUP_INTERFACE "Start", handle_start_service},	   {SETUP_INTERFACE "Refuse", handle_rejection},
+	{SETUP_INTERFACE "Describe", handle_describe},
+	{SETUP_INTERFACE "Probe", handle_probe_links},
+	{SETUP_INTERFACE "TestBmc", handle_test_bmc},
+	{SETUP_INTERFACE "Write", handle_write_files},
+	{SETUP_INTERFACE "Start", handle_start_service},
+	{SETUP_INTERFACE "Refuse", handle_rejection},
 	{SETUP_INTERFACE "DetectBmc", handle_detect_bmc},
 };
 
-/* ---- the conversation ---- */
+/* ---- Request loop ---- */
 
 static json_t *dispatch_setup_request(struct joiner *joiner, const json_t *request)
 {
@@ -155,7 +157,8 @@ static json_t *dispatch_setup_request(struct joiner *joiner, const json_t *reque
 	if (parameters)
 		return json_pack("{s:o}", "parameters", parameters);
 	if (!joiner->errmsg[0])
-		(void)snprintf(joiner->errmsg, sizeof joiner->errmsg, "it has another version of Holdfast");
+		(void)snprintf(joiner->errmsg, sizeof joiner->errmsg,
+			       "it has another version of Holdfast");
 	log_err("%s", joiner->errmsg);
 	return json_pack("{s:s, s:{s:s}}", "error", SETUP_INTERFACE "Failed", "parameters", "why",
 			 joiner->errmsg);
@@ -181,9 +184,9 @@ static int serve_setup_requests(struct joiner *joiner)
 	return r;
 }
 
-/* ---- the way there ---- */
+/* ---- Connecting ---- */
 
-/* "10.0.0.1", or "10.0.0.1/7413" where a cluster runs that has the usual port. */
+/* Parses "10.0.0.1", or "10.0.0.1/7413" if a running cluster occupies the default port. */
 static int parse_setup_address(const char *text, struct sockaddr_storage *ret)
 {
 	char address[INET6_ADDRSTRLEN] = "";
@@ -199,21 +202,23 @@ static int parse_setup_address(const char *text, struct sockaddr_storage *ret)
 	return 0;
 }
 
-/* Typed, or in a file: each user of this machine can read the arguments of programs. */
+/* The code is typed or read from a file, because every local user can see command lines. */
 static int read_join_code(struct joiner *joiner, char ret[CODE_SIZE])
 {
 	const char *path = setup_get_option(joiner->options, "code");
 	char line[SECRET_SIZE] = "";
-	int r = path ? secret_read_file(path, line, joiner->errmsg) : prompt_read_line("Code", false, line);
+	int r = path ? secret_read_file(path, line, joiner->errmsg)
+		     : prompt_read_line("Code", false, line);
 
 	if (path && r < 0)
 		return r;
 	r = join_code_parse(line, ret);
 	if (r < 0)
-		(void)set_errmsg(joiner->errmsg, SETUP_ERRMSG_SIZE, r,
-			      "\"%.40s\" is not a code, which has 12 letters and digits, such as "
-			      "k7qm-x2vd-9ahr. 'holdfast setup' shows it on the first machine",
-			      line);
+		(void)set_errmsg(
+			joiner->errmsg, SETUP_ERRMSG_SIZE, r,
+			"\"%.40s\" is not a code, which has 12 letters and digits, such as "
+			"k7qm-x2vd-9ahr. 'holdfast setup' shows it on the first machine",
+			line);
 	explicit_bzero(line, sizeof line);
 	return r;
 }
@@ -228,8 +233,8 @@ static int connect_to_first_machine(struct joiner *joiner, const char *address)
 	ssize_t n;
 
 	if (parse_setup_address(address, &to) < 0)
-		return set_errmsg(joiner->errmsg, SETUP_ERRMSG_SIZE, -EINVAL, "\"%.100s\" is not an address",
-			       address);
+		return set_errmsg(joiner->errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
+				  "\"%.100s\" is not an address", address);
 	r = read_join_code(joiner, code);
 	if (r < 0)
 		return r;
@@ -238,20 +243,20 @@ static int connect_to_first_machine(struct joiner *joiner, const char *address)
 	relay->remote.fd = tunnel_spawn(-1, &to, key, &joiner->tunnel);
 	explicit_bzero(key, sizeof key);
 	if (relay->remote.fd < 0)
-		return set_errmsg(joiner->errmsg, SETUP_ERRMSG_SIZE, relay->remote.fd, "cannot connect: %s",
-			       strerror(-relay->remote.fd));
+		return set_errmsg(joiner->errmsg, SETUP_ERRMSG_SIZE, relay->remote.fd,
+				  "cannot connect: %s", strerror(-relay->remote.fd));
 	relay_set_timeout(relay, HELLO_US);
 	n = relay_read_line(relay, &relay->remote, '\n', &line);
 	if (n == 2) /* "ok" */
 		return 0;
 	if (n < 0)
 		return set_errmsg(joiner->errmsg, SETUP_ERRMSG_SIZE, (int)n, "cannot connect: %s",
-			       strerror((int)-n));
+				  strerror((int)-n));
 	(void)sscanf(line, "error %31s %n", error_id, &skip);
 	return set_errmsg(joiner->errmsg, SETUP_ERRMSG_SIZE, -EACCES, "%s", line + skip);
 }
 
-/* The channel ends with us, so it first has to hand over what was said last. */
+/* The tunnel dies with this process, so wait until it has forwarded our last reply. */
 static void close_tunnel(struct joiner *joiner)
 {
 	cleanup_closep(&joiner->relay.remote.fd);

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* `holdfast setup`: asks, waits for the other machines, tests what will carry the cluster, and has
- * all of them write the same files. Until then nothing is changed anywhere. */
+/*
+ * `holdfast setup` prompts for the settings, waits for the other machines, tests the links and
+ * BMCs, and has all machines write the same files. Nothing is changed before that last step.
+ */
 #include "setup/internal.h"
 
 #include "include/config.h"
@@ -20,21 +22,23 @@
 
 #define CALL_US	       (30 * USEC_PER_SEC)
 #define CLOCK_LIMIT_US (5 * (int64_t)USEC_PER_SEC)
-#define FAST_PING_MS  24 /* nearly the rate of both nodes together, with PLAN_QUICK */
-#define FAST_REPLY_PERCENT  95
+/* Close to the combined ping rate of both nodes with PLAN_FAST_DETECTION. */
+#define FAST_PING_MS	   24
+#define FAST_REPLY_PERCENT 95
 
 struct setup_state {
 	const struct setup_options *options;
 	struct cluster_plan plan;
-	struct varlink_client *client[NODES_MAX]; /* by node; this one has none */
-	uint64_t node_count;		      /* nodes */
+	struct varlink_client *client[NODES_MAX]; /* Indexed by node; NULL for the local one. */
+	uint64_t node_count;			  /* Number of nodes that the cluster will have. */
 	char gateway[INET6_ADDRSTRLEN], interface[IF_NAMESIZE];
 	char errmsg[SETUP_ERRMSG_SIZE];
 };
 
-/* ---- questions ---- */
+/* ---- Prompts ---- */
 
-static int parse_cluster_name(struct cluster_plan *plan, const char *answer, char errmsg[SETUP_ERRMSG_SIZE])
+static int parse_cluster_name(struct cluster_plan *plan, const char *answer,
+			      char errmsg[SETUP_ERRMSG_SIZE])
 {
 	if (parse_object_name(answer) < 0)
 		return set_errmsg(
@@ -45,14 +49,15 @@ static int parse_cluster_name(struct cluster_plan *plan, const char *answer, cha
 	return 0;
 }
 
-static int parse_floating_ip(struct cluster_plan *plan, const char *answer, char errmsg[SETUP_ERRMSG_SIZE])
+static int parse_floating_ip(struct cluster_plan *plan, const char *answer,
+			     char errmsg[SETUP_ERRMSG_SIZE])
 {
 	int r = 0;
 
 	if (!*answer)
 		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
-			       "no free address was found for clients. Name one, or none: --ip "
-			       "ADDRESS, --ip none");
+				  "no free address was found for clients. Name one, or none: --ip "
+				  "ADDRESS, --ip none");
 	if (strcmp(answer, "none") == 0)
 		answer = "";
 	else
@@ -62,7 +67,8 @@ static int parse_floating_ip(struct cluster_plan *plan, const char *answer, char
 	return r;
 }
 
-static int parse_and_test_arbiter(struct cluster_plan *plan, const char *answer, char errmsg[SETUP_ERRMSG_SIZE])
+static int parse_and_test_arbiter(struct cluster_plan *plan, const char *answer,
+				  char errmsg[SETUP_ERRMSG_SIZE])
 {
 	struct sockaddr_storage to;
 	unsigned int percent;
@@ -78,24 +84,25 @@ static int parse_and_test_arbiter(struct cluster_plan *plan, const char *answer,
 	if (plan->fence)
 		return 0;
 	if (address_parse(answer, &to) < 0)
-		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EINVAL, "\"%.100s\" is neither an address nor bmc",
-			       answer);
+		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
+				  "\"%.100s\" is neither an address nor bmc", answer);
 	for (uint8_t i = 0; i < plan->node[0].n_addresses; i++)
 		if (strcmp(plan->node[0].address[i].text, answer) == 0)
 			return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
-				       "%s is an address of this machine. The arbiter must be "
-				       "outside both nodes",
-				       answer);
+					  "%s is an address of this machine. The arbiter must be "
+					  "outside both nodes",
+					  answer);
 	percent = echo_measure_reply_rate(&to, FAST_PING_MS);
 	if (percent == 0)
 		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
-			       "%s does not answer ping. The arbiter must do that always", answer);
+				  "%s does not answer ping. The arbiter must do that always",
+				  answer);
 	plan->arbiter_is_fast = percent >= FAST_REPLY_PERCENT;
 	(void)snprintf(plan->arbiter, sizeof plan->arbiter, "%s", answer);
 	return 0;
 }
 
-/* The address that others are told: where the gateway is, or else the first. */
+/* Returns the address on the gateway's interface, or else the first address. */
 static const struct machine_address *get_advertised_address(const struct setup_state *setup)
 {
 	const struct machine *self = &setup->plan.node[0];
@@ -110,30 +117,34 @@ static int prompt_cluster_name(struct setup_state *setup)
 {
 	struct setup_prompt q = {"cluster", "Name of the cluster", NULL, "", parse_cluster_name};
 
-	(void)snprintf(q.default_answer, sizeof q.default_answer, "%.23s-cluster", setup->plan.node[0].name);
+	(void)snprintf(q.default_answer, sizeof q.default_answer, "%.23s-cluster",
+		       setup->plan.node[0].name);
 	return prompt_until_valid(setup->options, &q, &setup->plan, setup->errmsg);
 }
 
 static int prompt_floating_ip(struct setup_state *setup)
 {
-	struct setup_prompt q = {"ip", "Floating IP for clients, or none", NULL, "", parse_floating_ip};
+	struct setup_prompt q = {"ip", "Floating IP for clients, or none", NULL, "",
+				 parse_floating_ip};
 
-	if (!setup_get_option(setup->options, "ip") && network_find_free_address(get_advertised_address(setup), q.default_answer) < 0)
+	if (!setup_get_option(setup->options, "ip") &&
+	    network_find_free_address(get_advertised_address(setup), q.default_answer) < 0)
 		q.default_answer[0] = '\0';
 	return prompt_until_valid(setup->options, &q, &setup->plan, setup->errmsg);
 }
 
-/* What shows a node that cannot reach the other one that it may go on. */
+/* Asks for the tiebreaker, which lets one of two nodes continue when they lose contact. */
 static int prompt_arbiter(struct setup_state *setup)
 {
 	const char *bmc = setup_get_option(setup->options, "bmc") ? "bmc" : NULL;
-	struct setup_prompt q = {"arbiter",
-			     "Arbiter: an address outside both nodes that always answers ping, or "
-			     "bmc to switch nodes off by their BMC",
-			     bmc, "", parse_and_test_arbiter};
+	struct setup_prompt q = {
+		"arbiter",
+		"Arbiter: an address outside both nodes that always answers ping, or "
+		"bmc to switch nodes off by their BMC",
+		bmc, "", parse_and_test_arbiter};
 	struct sockaddr_storage gateway;
 
-	if (setup->node_count > 2) { /* the majority goes on */
+	if (setup->node_count > 2) { /* With more than two nodes, the majority continues. */
 		setup->plan.fence = bmc;
 		return 0;
 	}
@@ -151,7 +162,7 @@ static int prompt_cluster_settings(struct setup_state *setup)
 	setup->node_count = 2;
 	if (nodes && parse_u64(nodes, 2, NODES_MAX, &setup->node_count) < 0)
 		return set_errmsg(setup->errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
-			       "--nodes: a cluster has 2 to %d nodes", NODES_MAX);
+				  "--nodes: a cluster has 2 to %d nodes", NODES_MAX);
 	r = prompt_cluster_name(setup);
 	if (r >= 0)
 		r = prompt_floating_ip(setup);
@@ -164,26 +175,27 @@ static int prompt_cluster_settings(struct setup_state *setup)
 
 /* ---- the other machines ---- */
 
-static int call_joined_node(struct setup_state *setup, uint8_t node, const char *method, json_t *parameters,
-		json_t **ret)
+static int call_joined_node(struct setup_state *setup, uint8_t node, const char *method,
+			    json_t *parameters, json_t **ret)
 {
 	int r = join_call_machine(setup->client[node], method, parameters, ret);
 
-	return r < 0 ? join_format_call_error(setup->client[node], setup->plan.node[node].name, r, setup->errmsg)
+	return r < 0 ? join_format_call_error(setup->client[node], setup->plan.node[node].name, r,
+					      setup->errmsg)
 		     : 0;
 }
 
-/* Why a machine cannot be the next node. */
 static int check_node_name_unique(struct setup_state *setup, const struct machine *machine)
 {
 	const struct cluster_plan *plan = &setup->plan;
 
 	for (uint8_t n = 0; n < plan->n_nodes; n++)
 		if (strcmp(plan->node[n].name, machine->name) == 0)
-			return set_errmsg(setup->errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
-				       "there is a node %s already. Give the machine at %s another "
-				       "name: hostnamectl set-hostname NAME",
-				       machine->name, machine->remote_address);
+			return set_errmsg(
+				setup->errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
+				"there is a node %s already. Give the machine at %s another "
+				"name: hostnamectl set-hostname NAME",
+				machine->name, machine->remote_address);
 	return 0;
 }
 
@@ -201,12 +213,13 @@ static void warn_about_clock_skew(const struct machine *machine)
 		machine->name, text, ahead_us < 0 ? "behind" : "ahead of");
 }
 
-/* Takes the visitor over. Why it was turned away is in host->why. */
+/* Takes ownership of the joiner's connection. If it is rejected, the reason is in setup->errmsg. */
 static int admit_joiner(struct setup_state *setup, struct join_connection *joiner)
 {
 	const struct cluster_plan *plan = &setup->plan;
 	struct machine *machine = &setup->plan.node[plan->n_nodes];
-	json_t *parameters = json_pack("{s:s, s:b}", "cluster", plan->cluster, "fence", plan->fence);
+	json_t *parameters =
+		json_pack("{s:s, s:b}", "cluster", plan->cluster, "fence", plan->fence);
 	int r = join_fetch_machine_info(joiner, parameters, &plan->node[0], machine, setup->errmsg);
 
 	if (r >= 0)
@@ -222,12 +235,13 @@ static int admit_joiner(struct setup_state *setup, struct join_connection *joine
 	return r;
 }
 
-/* One that cannot be taken costs its code, and nothing else. */
+/* A rejected machine only uses up its code; setup continues. */
 static int invite_next_node(struct setup_state *setup)
 {
 	struct join_connection joiner = {0};
-	int r = join_invite_machine(setup->node_count == 2 ? "the other node" : "one of the other nodes",
-			    get_advertised_address(setup)->text, SETUP_PORT, &joiner, setup->errmsg);
+	int r = join_invite_machine(
+		setup->node_count == 2 ? "the other node" : "one of the other nodes",
+		get_advertised_address(setup)->text, SETUP_PORT, &joiner, setup->errmsg);
 
 	if (r >= 0 && admit_joiner(setup, &joiner) < 0)
 		log_err("%s", setup->errmsg);
@@ -237,14 +251,15 @@ static int invite_next_node(struct setup_state *setup)
 /* ---- tests ---- */
 
 /* Both sides send at the same time. */
-static int probe_node_links(struct setup_state *setup, uint8_t node, struct link_probe probe[LINKS_MAX])
+static int probe_node_links(struct setup_state *setup, uint8_t node,
+			    struct link_probe probe[LINKS_MAX])
 {
 	json_t *links = json_array(), *reply = NULL;
 	uint64_t cookie = 0;
 	int r;
 
 	(void)!getrandom(&cookie, sizeof cookie, 0);
-	cookie >>= 1; /* JSON has no greater numbers */
+	cookie >>= 1; /* JSON integers are signed. */
 	for (uint8_t k = 0; k < setup->plan.n_links; k++) {
 		probe[k] = (struct link_probe){0};
 		(void)snprintf(probe[k].local, sizeof probe[k].local, "%s",
@@ -262,14 +277,16 @@ static int probe_node_links(struct setup_state *setup, uint8_t node, struct link
 		r = varlink_client_next_reply(setup->client[node], CALL_US, &reply);
 	}
 	for (uint8_t k = 0; r >= 0 && k < setup->plan.n_links; k++)
-		probe[k].reachable = probe[k].reachable &&
-				 json_is_true(json_array_get(json_object_get(reply, "heard"), k));
+		probe[k].reachable =
+			probe[k].reachable &&
+			json_is_true(json_array_get(json_object_get(reply, "heard"), k));
 	json_decref(reply);
-	return r < 0 ? join_format_call_error(setup->client[node], setup->plan.node[node].name, r, setup->errmsg)
+	return r < 0 ? join_format_call_error(setup->client[node], setup->plan.node[node].name, r,
+					      setup->errmsg)
 		     : 0;
 }
 
-/* Links that carry no heartbeats are left out, as long as one does. */
+/* Drops the links on which heartbeats do not pass. Fails if none would remain. */
 static int test_heartbeat_links(struct setup_state *setup, uint8_t node)
 {
 	struct cluster_plan *plan = &setup->plan;
@@ -292,8 +309,9 @@ static int test_heartbeat_links(struct setup_state *setup, uint8_t node)
 	return r;
 }
 
-/* A machine is switched off by another one. */
-static int run_bmc_step_from_peer(struct setup_state *setup, uint8_t node, bmc_step_fn *step, const char *method)
+/* A BMC is tested from another machine, since that machine will have to fence it. */
+static int run_bmc_step_from_peer(struct setup_state *setup, uint8_t node, bmc_step_fn *step,
+				  const char *method)
 {
 	struct bmc *bmc = &setup->plan.node[node].bmc;
 	json_t *reply = NULL;
@@ -303,8 +321,8 @@ static int run_bmc_step_from_peer(struct setup_state *setup, uint8_t node, bmc_s
 		return step(bmc, setup->errmsg);
 	r = call_joined_node(setup, 1, method, json_pack("{s:o}", "bmc", bmc_to_json(bmc)), &reply);
 	if (r >= 0 && bmc_from_json(json_object_get(reply, "bmc"), bmc) < 0)
-		r = set_errmsg(setup->errmsg, SETUP_ERRMSG_SIZE, -EBADMSG, "the answer of %s cannot be read",
-			    setup->plan.node[1].name);
+		r = set_errmsg(setup->errmsg, SETUP_ERRMSG_SIZE, -EBADMSG,
+			       "the answer of %s cannot be read", setup->plan.node[1].name);
 	json_decref(reply);
 	return r;
 }
@@ -312,10 +330,12 @@ static int run_bmc_step_from_peer(struct setup_state *setup, uint8_t node, bmc_s
 static int test_node_bmc(struct setup_state *setup, uint8_t node)
 {
 	const struct machine *machine = &setup->plan.node[node];
-	int r = run_bmc_step_from_peer(setup, node, bmc_detect_protocol, SETUP_INTERFACE "DetectBmc");
+	int r = run_bmc_step_from_peer(setup, node, bmc_detect_protocol,
+				       SETUP_INTERFACE "DetectBmc");
 
 	if (r >= 0)
-		r = bmc_confirm_certificate(setup->options, &machine->bmc, machine->name, setup->errmsg);
+		r = bmc_confirm_certificate(setup->options, &machine->bmc, machine->name,
+					    setup->errmsg);
 	if (r >= 0)
 		r = run_bmc_step_from_peer(setup, node, bmc_test_access, SETUP_INTERFACE "TestBmc");
 	if (r >= 0)
@@ -330,8 +350,9 @@ static int test_links_and_bmcs(struct setup_state *setup)
 	int r = plan_choose_links(plan);
 
 	if (r < 0)
-		return set_errmsg(setup->errmsg, SETUP_ERRMSG_SIZE, r,
-			       "these machines have no network in common that all of them are in");
+		return set_errmsg(
+			setup->errmsg, SETUP_ERRMSG_SIZE, r,
+			"these machines have no network in common that all of them are in");
 	if (plan->skipped[0])
 		(void)printf("%s\n", plan->skipped);
 	for (uint8_t n = 1; n < plan->n_nodes && r >= 0; n++)
@@ -351,18 +372,19 @@ static int generate_cluster_key(json_t *files, char errmsg[SETUP_ERRMSG_SIZE])
 	size_t n = 0;
 	int r;
 
-	(void)unlink(path); /* of a run that was cut short */
+	(void)unlink(path); /* Left over from an interrupted run. */
 	r = hb_keys_generate(path, false, error);
 	if (r >= 0)
 		r = file_load(path, 4096, &text, &n, &(mode_t){0});
 	(void)unlink(path);
 	if (r < 0)
 		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, r, "cannot make a key: %s",
-			       *error ? error : strerror(-r));
+				  *error ? error : strerror(-r));
 	return json_object_set_new(files, SETUP_KEY, json_string(text));
 }
 
-static int generate_config_file(const struct cluster_plan *plan, json_t *files, char errmsg[SETUP_ERRMSG_SIZE])
+static int generate_config_file(const struct cluster_plan *plan, json_t *files,
+				char errmsg[SETUP_ERRMSG_SIZE])
 {
 	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
 	_cleanup_free_ char *text = plan_format_config(plan);
@@ -374,11 +396,11 @@ static int generate_config_file(const struct cluster_plan *plan, json_t *files, 
 		config_report_write(report, SETUP_CONFIG, stderr);
 	if (r < 0)
 		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, r,
-			       "the configuration of the new cluster has errors: see above");
+				  "the configuration of the new cluster has errors: see above");
 	return json_object_set_new(files, SETUP_CONFIG, json_string(text));
 }
 
-/* Each node may have to switch off any other one. */
+/* Every node gets all passwords, because it may have to fence any other node. */
 static void add_bmc_password_files(const struct cluster_plan *plan, json_t *files)
 {
 	char name[32], line[SETUP_ANSWER_SIZE + 1];
@@ -390,7 +412,10 @@ static void add_bmc_password_files(const struct cluster_plan *plan, json_t *file
 	}
 }
 
-/* The others first: who sees the connection end before it is told to start takes its files back. */
+/*
+ * The other machines write first, because they undo their files if the connection closes before
+ * they are told to start.
+ */
 static int write_files_on_all_nodes(struct setup_state *setup)
 {
 	json_t *files = json_object(), *reply = NULL;
@@ -400,8 +425,8 @@ static int write_files_on_all_nodes(struct setup_state *setup)
 		r = generate_config_file(&setup->plan, files, setup->errmsg);
 	add_bmc_password_files(&setup->plan, files);
 	for (uint8_t n = 1; n < setup->plan.n_nodes && r >= 0; n++) {
-		r = call_joined_node(setup, n, SETUP_INTERFACE "Write", json_pack("{s:O}", "files", files),
-			 &reply);
+		r = call_joined_node(setup, n, SETUP_INTERFACE "Write",
+				     json_pack("{s:O}", "files", files), &reply);
 		json_decref(reply);
 		reply = NULL;
 	}
@@ -411,7 +436,10 @@ static int write_files_on_all_nodes(struct setup_state *setup)
 	return r;
 }
 
-/* From here on the cluster is there: what fails is mended where it failed. */
+/*
+ * The cluster now exists, so a failure is not rolled back but must be repaired on the affected
+ * node.
+ */
 static int start_all_nodes(struct setup_state *setup)
 {
 	int r = 0;
@@ -435,7 +463,7 @@ static int start_all_nodes(struct setup_state *setup)
 	return install_start_service(setup->errmsg) < 0 ? -EIO : r;
 }
 
-/* ---- all of it ---- */
+/* ---- The command ---- */
 
 static int create_cluster(struct setup_state *setup)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What is written, and started, when all machines have agreed. */
+/* Writes the files and starts the service once all machines have agreed. */
 #include "setup/internal.h"
 
 #include "include/proc.h"
@@ -33,13 +33,16 @@ static int install_one_file(const char *name, const char *text, char errmsg[SETU
 	int r;
 
 	if (!install_is_allowed_file(name) || !text)
-		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EINVAL, "the other machine sent an invalid file");
+		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
+				  "the other machine sent an invalid file");
 	(void)snprintf(path, sizeof path, SETUP_DIRECTORY "/%s", name);
 	r = file_replace_with_backup(path, text, strlen(text));
-	/* Passwords stand elsewhere, and everybody may check what he wants to change. */
+	/* The configuration holds no passwords, so any user may read it to prepare a change. */
 	if (r >= 0 && chmod(path, strcmp(name, SETUP_CONFIG) == 0 ? 0644 : 0600) < 0)
 		r = -errno;
-	return r < 0 ? set_errmsg(errmsg, SETUP_ERRMSG_SIZE, r, "cannot write %s: %s", path, strerror(-r)) : 0;
+	return r < 0 ? set_errmsg(errmsg, SETUP_ERRMSG_SIZE, r, "cannot write %s: %s", path,
+				  strerror(-r))
+		     : 0;
 }
 
 static void restore_previous_file(const char *name)
@@ -54,7 +57,7 @@ static void restore_previous_file(const char *name)
 
 void install_undo_files(const json_t *files)
 {
-	json_t *all = (json_t *)files; /* it only reads */
+	json_t *all = (json_t *)files; /* The iterator does not modify the object. */
 
 	for (void *i = json_object_iter(all); i; i = json_object_iter_next(all, i))
 		restore_previous_file(json_object_iter_key(i));
@@ -66,8 +69,8 @@ int install_files(const json_t *files, char errmsg[SETUP_ERRMSG_SIZE])
 	int r = 0;
 
 	if (mkdir(SETUP_DIRECTORY, 0755) < 0 && errno != EEXIST)
-		r = set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -errno, "cannot make " SETUP_DIRECTORY ": %s",
-			    strerror(errno));
+		r = set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -errno,
+			       "cannot make " SETUP_DIRECTORY ": %s", strerror(errno));
 	for (void *i = json_object_iter(all); i && r >= 0; i = json_object_iter_next(all, i)) {
 		const char *name = json_object_iter_key(i);
 		json_t *text = json_object_iter_value(i);
@@ -82,9 +85,9 @@ int install_files(const json_t *files, char errmsg[SETUP_ERRMSG_SIZE])
 	return r;
 }
 
-/* ---- programs of the system ---- */
+/* ---- System commands ---- */
 
-/* The last it said is in `said`. */
+/* Stores one line of the command's output in `captured`. */
 static int run_system_command(char *const argv[], char captured[SETUP_ERRMSG_SIZE])
 {
 	struct proc_program program = {.name = argv[0], .argv = argv, .timeout_us = PROGRAM_US};
@@ -106,11 +109,13 @@ void install_firewall_service(const struct setup_options *options)
 	    RUN(captured, "firewall-cmd", "--quiet", "--query-service=holdfast") == 0)
 		return;
 	if (options->interactive &&
-	    prompt_read_line("Let the nodes reach each other through firewalld (service holdfast)? [Y/n]",
-		     false, line) >= 0 &&
+	    prompt_read_line(
+		    "Let the nodes reach each other through firewalld (service holdfast)? [Y/n]",
+		    false, line) >= 0 &&
 	    (line[0] == 'n' || line[0] == 'N'))
 		return;
-	if (RUN(captured, "firewall-cmd", "--quiet", "--permanent", "--add-service=holdfast") == 0 &&
+	if (RUN(captured, "firewall-cmd", "--quiet", "--permanent", "--add-service=holdfast") ==
+		    0 &&
 	    RUN(captured, "firewall-cmd", "--quiet", "--reload") == 0)
 		(void)printf("firewalld lets Holdfast pass: service holdfast\n");
 	else
@@ -132,6 +137,6 @@ int install_start_service(char errmsg[SETUP_ERRMSG_SIZE])
 	if (r == 0)
 		return 0;
 	return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EIO,
-		       "holdfastd did not start: %.300s. For the reason: journalctl -u holdfast",
-		       *captured ? captured : "systemctl failed");
+			  "holdfastd did not start: %.300s. For the reason: journalctl -u holdfast",
+			  *captured ? captured : "systemctl failed");
 }

@@ -39,8 +39,10 @@ static void collect_ipv4_address(struct machine *machine, const struct ifaddrs *
 	add_machine_address(machine, &a);
 }
 
-/* "fd00...01 02 40 00 80 eth0": address, index, prefix, scope, flags. Those that come and go by
- * themselves (RFC 8981), or cannot be used, are left out. */
+/*
+ * Each line, such as "fd00...01 02 40 00 80 eth0", has address, index, prefix, scope and flags.
+ * Temporary (RFC 8981) and unusable addresses are skipped.
+ */
 static void collect_ipv6_addresses(struct machine *machine)
 {
 	enum { GLOBAL = 0x00, NOT_MEANT = 0x01 | 0x08 | 0x20 | 0x40 };
@@ -55,7 +57,8 @@ static void collect_ipv6_addresses(struct machine *machine)
 		/* NOLINTNEXTLINE(cert-err34-c): the kernel wrote it */
 		if (sscanf(line, "%32s %x %x %x %x %15s", hex, &index, &prefix, &scope, &flags,
 			   interface) != 6 ||
-		    scope != GLOBAL || flags & NOT_MEANT || hex_decode(hex, sizeof local, &local) < 0 ||
+		    scope != GLOBAL || flags & NOT_MEANT ||
+		    hex_decode(hex, sizeof local, &local) < 0 ||
 		    !inet_ntop(AF_INET6, &local, a.text, sizeof a.text))
 			continue;
 		a.prefix = (uint8_t)prefix;
@@ -117,7 +120,8 @@ static int read_host_name(struct machine *machine, char errmsg[SETUP_ERRMSG_SIZE
 	char host[256] = "";
 
 	if (gethostname(host, sizeof host - 1) < 0)
-		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -errno, "this machine has no host name");
+		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -errno,
+				  "this machine has no host name");
 	if (parse_object_name(host) < 0 || strcmp(host, "localhost") == 0)
 		return set_errmsg(
 			errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
@@ -129,7 +133,10 @@ static int read_host_name(struct machine *machine, char errmsg[SETUP_ERRMSG_SIZE
 	return 0;
 }
 
-/* From the cluster that its file is of: it may join that or another one. */
+/*
+ * A machine that was removed from the cluster in its configuration file may join that or any other
+ * cluster.
+ */
 static bool was_removed_from_cluster(void)
 {
 	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
@@ -145,33 +152,37 @@ static bool was_removed_from_cluster(void)
 	return removed;
 }
 
-int machine_inspect_local(bool require_unconfigured, struct machine *ret, char errmsg[SETUP_ERRMSG_SIZE])
+int machine_inspect_local(bool require_unconfigured, struct machine *ret,
+			  char errmsg[SETUP_ERRMSG_SIZE])
 {
 	struct ifaddrs *all = NULL;
 	int r;
 
 	*ret = (struct machine){0};
 	if (geteuid() != 0)
-		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EPERM, "permission denied: run this as root");
-	if (require_unconfigured && access(SETUP_DIRECTORY "/" SETUP_CONFIG, F_OK) == 0 && !was_removed_from_cluster())
-		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EEXIST,
-			       "this machine is in a cluster already: " SETUP_DIRECTORY
-			       "/" SETUP_CONFIG
-			       " exists. To change that cluster: holdfast config apply. To begin "
-			       "anew, stop holdfast and rename the file");
+		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EPERM,
+				  "permission denied: run this as root");
+	if (require_unconfigured && access(SETUP_DIRECTORY "/" SETUP_CONFIG, F_OK) == 0 &&
+	    !was_removed_from_cluster())
+		return set_errmsg(
+			errmsg, SETUP_ERRMSG_SIZE, -EEXIST,
+			"this machine is in a cluster already: " SETUP_DIRECTORY "/" SETUP_CONFIG
+			" exists. To change that cluster: holdfast config apply. To begin "
+			"anew, stop holdfast and rename the file");
 	if (getifaddrs(&all) < 0)
-		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -errno, "cannot read the addresses: %s",
-			       strerror(errno));
+		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -errno,
+				  "cannot read the addresses: %s", strerror(errno));
 	for (const struct ifaddrs *i = all; i; i = i->ifa_next)
 		collect_ipv4_address(ret, i);
 	freeifaddrs(all);
 	collect_ipv6_addresses(ret);
 	if (ret->n_addresses == 0)
 		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -ENETDOWN,
-			       "no interface has an address. Connect this machine to a network");
+				  "no interface has an address. Connect this machine to a network");
 	r = find_shared_devices(ret);
 	if (r < 0)
-		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, r, "cannot read the interfaces: %s", strerror(-r));
+		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, r, "cannot read the interfaces: %s",
+				  strerror(-r));
 	return read_host_name(ret, errmsg);
 }
 
@@ -183,7 +194,7 @@ bool machine_has_address(const struct machine *machine, const char *address)
 	return false;
 }
 
-/* ---- told to the other one ---- */
+/* ---- JSON for the other machine ---- */
 
 json_t *machine_to_json(const struct machine *machine)
 {

@@ -11,7 +11,7 @@
 #include <sys/stat.h>
 #include <sysexits.h>
 
-/* A root shell that was opened by su(1) does not find the programs of the system. */
+/* The PATH of a root shell opened by su(1) lacks the system directories. */
 static void append_system_dirs_to_path(void)
 {
 	const char *path = getenv("PATH");
@@ -34,7 +34,8 @@ int main(int argc, char **argv)
 	secret_harden_process();
 	if (strcmp(command, "tunnel") == 0)
 		return tunnel_main();
-	(void)umask(022); /* all may read the configuration, also if root has a stricter one */
+	/* The configuration must be world-readable even if root has a stricter umask. */
+	(void)umask(022);
 	(void)signal(SIGPIPE, SIG_IGN);
 	append_system_dirs_to_path();
 	options.interactive = isatty(STDIN_FILENO) && !setup_get_option(&options, "yes");

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * What the network says before a cluster depends on it: whether heartbeats pass, and which
- * addresses are free.
+ * Network tests that run before a cluster is created: whether heartbeats pass, and which addresses
+ * are free.
  */
 #include "setup/internal.h"
 
@@ -20,14 +20,14 @@
 /* ---- heartbeats ---- */
 
 /*
- * Packets as heartbeats are, by the same addresses and ports: what a firewall or a network does not
- * let pass is found before a cluster depends on it. Each says what only who knows the code can
- * know, and whether its sender has heard the other side.
+ * Probes have the size, addresses and ports of heartbeats, so they reveal a firewall or network
+ * that would drop those. Each probe holds a cookie that only a machine with the join code can know,
+ * and a flag that the sender has received from its peer.
  */
 
-#define PACKET_BYTES 1232 /* the largest heartbeat */
-#define PROBE_INTERVAL_US	     (100 * USEC_PER_MSEC)
-#define EXTRA_PROBES	     3 /* packets more, so that the other side hears that we have heard it */
+#define PACKET_BYTES	  1232 /* the largest heartbeat */
+#define PROBE_INTERVAL_US (100 * USEC_PER_MSEC)
+#define EXTRA_PROBES	  3 /* Sent after success so that the peer also learns of it. */
 
 struct probe_packet {
 	uint64_t cookie;
@@ -53,7 +53,7 @@ static int open_probe_socket(const struct link_probe *probe)
 	return TAKE_FD(fd);
 }
 
-/* A refusal is that of a packet that the other side was not ready for: the next ones may come. */
+/* ECONNREFUSED only means that the peer was not ready for an earlier probe, so keep reading. */
 static void receive_probes(int fd, struct link_probe *probe, uint64_t cookie, bool *peer_sees_us)
 {
 	struct probe_packet packet;
@@ -84,7 +84,8 @@ void network_probe_links(struct link_probe *probe, uint8_t n, uint64_t cookie)
 		bool all = true;
 
 		for (uint8_t i = 0; i < n; i++) {
-			struct probe_packet packet = {.cookie = cookie, .peer_seen = probe[i].reachable};
+			struct probe_packet packet = {.cookie = cookie,
+						      .peer_seen = probe[i].reachable};
 
 			if (p[i].fd >= 0 && send(p[i].fd, &packet, sizeof packet, 0) < 0)
 				all = false;
@@ -95,21 +96,23 @@ void network_probe_links(struct link_probe *probe, uint8_t n, uint64_t cookie)
 			(void)poll(p, n, ha_time_poll_timeout_ms(next, clock_boottime()));
 			for (uint8_t i = 0; i < n; i++)
 				if (p[i].revents)
-					receive_probes(p[i].fd, &probe[i], cookie, &peer_sees_us[i]);
+					receive_probes(p[i].fd, &probe[i], cookie,
+						       &peer_sees_us[i]);
 		}
 	}
 	for (uint8_t i = 0; i < n; i++)
 		cleanup_closep(&p[i].fd);
 }
 
-/* ---- addresses that nobody answers for ---- */
+/* ---- Unused addresses ---- */
 
 #define CANDIDATES 16
-#define REPLY_US  (500 * USEC_PER_MSEC)
+#define REPLY_US   (500 * USEC_PER_MSEC)
 #define LIMIT_US   (5 * USEC_PER_SEC)
 
-/* Events that answer what was asked, until all have come or it is time. */
-static void collect_probe_results(struct net *net, struct net_event *results, uint16_t n, unsigned int left)
+/* Waits until all probes have a result or the time is up. */
+static void collect_probe_results(struct net *net, struct net_event *results, uint16_t n,
+				  unsigned int left)
 {
 	ha_time end = ha_time_add(clock_boottime(), LIMIT_US);
 	struct pollfd p = {.fd = net_fd(net), .events = POLLIN};
@@ -117,7 +120,8 @@ static void collect_probe_results(struct net *net, struct net_event *results, ui
 
 	while (left > 0 && !ha_time_reached(end, clock_boottime())) {
 		(void)poll(&p, 1,
-			   ha_time_poll_timeout_ms(ha_time_min(end, net_deadline(net)), clock_boottime()));
+			   ha_time_poll_timeout_ms(ha_time_min(end, net_deadline(net)),
+						   clock_boottime()));
 		net_dispatch(net, clock_boottime());
 		while (net_next_event(net, &event) > 0) {
 			if (event.type != NET_EVENT_QUERY_DONE || event.fip >= n)
@@ -128,9 +132,9 @@ static void collect_probe_results(struct net *net, struct net_event *results, ui
 	}
 }
 
-/* Asks the network for all of them at once. */
+/* Probes all addresses in parallel. */
 static int probe_addresses(const struct net_fip_config *addresses, uint16_t n,
-		       struct net_event *results)
+			   struct net_event *results)
 {
 	const struct net_query request = {.wait_us = REPLY_US};
 	unsigned int pending = 0;
@@ -150,7 +154,10 @@ static int probe_addresses(const struct net_fip_config *addresses, uint16_t n,
 	return 0;
 }
 
-/* The upper end of a network is where neither machines nor their DHCP servers begin. */
+/*
+ * Searches from the top of the network, because static and DHCP addresses usually start at the
+ * bottom.
+ */
 int network_find_free_address(const struct machine_address *local, char ret[SETUP_ANSWER_SIZE])
 {
 	struct net_fip_config address[CANDIDATES];
@@ -202,7 +209,7 @@ int network_check_address_free(const char *address, char errmsg[SETUP_ERRMSG_SIZ
 
 	if (r < 0)
 		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, r,
-			       "\"%.100s\" is not an address such as 10.0.0.100/24", address);
+				  "\"%.100s\" is not an address such as 10.0.0.100/24", address);
 	r = probe_addresses(&fip, 1, &result);
 	if (r < 0 || result.error < 0)
 		return set_errmsg(
@@ -211,9 +218,10 @@ int network_check_address_free(const char *address, char errmsg[SETUP_ERRMSG_SIZ
 			"its network",
 			address);
 	if (result.query_result == NET_QUERY_IN_USE || result.query_result == NET_QUERY_CLAIMED)
-		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
-			       "%s is in use (%s). Choose an address that no machine has, and that "
-			       "no DHCP server gives away",
-			       address, result.text);
+		return set_errmsg(
+			errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
+			"%s is in use (%s). Choose an address that no machine has, and that "
+			"no DHCP server gives away",
+			address, result.text);
 	return 0;
 }

@@ -20,24 +20,29 @@ bool plan_is_same_network(const struct machine_address *a, const struct machine_
 	return rest == 0 || (x[full_bytes] ^ y[full_bytes]) >> (8 - rest) == 0;
 }
 
-/* A network of containers, or of virtual machines, has the same address on each machine: it leads
- * nowhere. */
-static int find_address_on_network(const struct machine *machine, const struct machine_address *first)
+/*
+ * An identical address on both machines is skipped, because it belongs to a host-local network for
+ * containers or virtual machines.
+ */
+static int find_address_on_network(const struct machine *machine,
+				   const struct machine_address *first)
 {
 	bool joined_here = strcmp(first->text, machine->local_address) == 0;
 
 	for (uint8_t i = 0; i < machine->n_addresses; i++) {
 		const struct machine_address *a = &machine->address[i];
 
-		if (joined_here ? strcmp(a->text, machine->remote_address) == 0
-				: strcmp(a->text, first->text) != 0 && plan_is_same_network(first, a))
+		if (joined_here
+			    ? strcmp(a->text, machine->remote_address) == 0
+			    : strcmp(a->text, first->text) != 0 && plan_is_same_network(first, a))
 			return i;
 	}
 	return -ENOENT;
 }
 
 /* Two addresses of one interface fail together. */
-static bool has_link_on_interface(const struct cluster_plan *plan, const struct machine *machine, int address)
+static bool has_link_on_interface(const struct cluster_plan *plan, const struct machine *machine,
+				  int address)
 {
 	for (uint8_t k = 0; k < plan->n_links; k++)
 		if (strcmp(machine->address[machine->link[k]].interface,
@@ -46,8 +51,12 @@ static bool has_link_on_interface(const struct cluster_plan *plan, const struct 
 	return false;
 }
 
-/* So do two interfaces on one device. That is not obvious, so it is noted for the administrator. */
-static bool shares_device_with_link(struct cluster_plan *plan, const struct machine *machine, int address)
+/*
+ * Two interfaces on one device also fail together. This is not obvious, so it is reported to the
+ * administrator.
+ */
+static bool shares_device_with_link(struct cluster_plan *plan, const struct machine *machine,
+				    int address)
 {
 	const struct machine_address *candidate = &machine->address[address];
 
@@ -70,7 +79,8 @@ static void try_add_link(struct cluster_plan *plan, uint8_t address)
 
 	for (uint8_t n = 0; n < plan->n_nodes; n++) {
 		if (n > 0)
-			found[n] = find_address_on_network(&plan->node[n], &plan->node[0].address[address]);
+			found[n] = find_address_on_network(&plan->node[n],
+							   &plan->node[0].address[address]);
 		if (found[n] < 0 || has_link_on_interface(plan, &plan->node[n], found[n]))
 			return;
 	}
@@ -88,10 +98,11 @@ int plan_choose_links(struct cluster_plan *plan)
 
 	plan->n_links = 0;
 	plan->skipped[0] = '\0';
-	/* Where others have come in it works for certain. */
+	/* Start with the address through which the others joined, since it is known to work. */
 	for (int pass = 0; pass < 2; pass++)
 		for (uint8_t i = 0; i < first->n_addresses && plan->n_links < LINKS_MAX; i++)
-			if (pass || strcmp(first->address[i].text, plan->node[1].local_address) == 0)
+			if (pass ||
+			    strcmp(first->address[i].text, plan->node[1].local_address) == 0)
 				try_add_link(plan, i);
 	return plan->n_links ? 0 : -ENOENT;
 }
@@ -144,7 +155,8 @@ static void print_node_entries(const struct cluster_plan *plan, FILE *out)
 	for (uint8_t n = 0; n < plan->n_nodes; n++) {
 		(void)fprintf(out, "\t{ name = \"%s\"; links = [", plan->node[n].name);
 		for (uint8_t k = 0; k < plan->n_links; k++)
-			(void)fprintf(out, "%s \"%s\"", k ? "," : "", plan_get_link_address(plan, n, k));
+			(void)fprintf(out, "%s \"%s\"", k ? "," : "",
+				      plan_get_link_address(plan, n, k));
 		(void)fputs(" ];", out);
 		if (plan->fence)
 			(void)fprintf(out, " fence = ( { devices = \"bmc%u\"; } );", n + 1U);
@@ -169,8 +181,9 @@ char *plan_format_config(const struct cluster_plan *plan)
 		plan->cluster);
 	if (*plan->arbiter)
 		(void)fprintf(out, " arbiter = \"%s\";%s", plan->arbiter,
-			      plan->arbiter_is_fast ? " detection_time = \"" PLAN_FAST_DETECTION "\";"
-						     : "");
+			      plan->arbiter_is_fast ? " detection_time = \"" PLAN_FAST_DETECTION
+						      "\";"
+						    : "");
 	(void)fputs(plan->fence ? " takeover = \"fence\"; };\n" : " };\n", out);
 	if (plan->fence)
 		print_fence_devices(plan, out);

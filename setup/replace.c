@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * `holdfast node replace`: a new machine takes the name, the addresses and the place of a node that
- * is lost, while the cluster runs. It gets the files of this node. What else it needs to know the
- * others tell it when it is heard (docs/protocol.md, P6 and P7).
- * `holdfast node add`: it is one more node, and waits until the cluster goes by the configuration
- * that has it (rule J3).
+ * With `holdfast node replace`, a new machine takes the name, addresses and slot of a lost node
+ * while the cluster runs. It receives this node's files, and learns the remaining state from the
+ * other nodes' heartbeats (docs/protocol.md, P6 and P7).
+ *
+ * With `holdfast node add`, the machine becomes an additional node, and waits until the cluster
+ * applies the configuration that includes it (J3).
  */
 #include "setup/internal.h"
 
@@ -25,7 +26,8 @@
 #define FILE_MAX_ (4096 * 1024)
 
 struct new_node {
-	const char *name; /* of the node; NULL until a machine has come that is to be another one */
+	/* The node's name. When adding a node, it is NULL until the machine has connected. */
+	const char *name;
 	bool is_addition;
 	struct config *config;
 	json_t *files;
@@ -34,7 +36,7 @@ struct new_node {
 	char errmsg[SETUP_ERRMSG_SIZE];
 };
 
-/* ---- what there is ---- */
+/* ---- The existing cluster ---- */
 
 static int load_file_for_transfer(struct new_node *s, const char *path)
 {
@@ -43,14 +45,17 @@ static int load_file_for_transfer(struct new_node *s, const char *path)
 	int r = file_load(path, FILE_MAX_, &text, &n, &(mode_t){0});
 
 	if (r < 0)
-		return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, r, "cannot read %s: %s", path, strerror(-r));
+		return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, r, "cannot read %s: %s", path,
+				  strerror(-r));
 	r = json_object_set_new(s->files, strrchr(path, '/') + 1, json_string(text));
 	explicit_bzero(text, n);
 	return r < 0 ? set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, -EINVAL, "%s is no text", path) : 0;
 }
 
-/* What is secret, when the new machine has shown its code. People may have made passwords under
- * names of their own. */
+/*
+ * Called only after the new machine has authenticated. Administrators may have added password files
+ * under their own names.
+ */
 static int load_secret_files(struct new_node *s)
 {
 	glob_t found;
@@ -74,22 +79,23 @@ static int load_cluster_config(struct new_node *s)
 	int r = report ? config_load_text(SETUP_CONFIG, text, &s->config, report) : -ENOMEM;
 
 	if (r < 0)
-		return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, r,
-			       "the configuration of this node has errors. To list them: holdfast "
-			       "config check");
+		return set_errmsg(
+			s->errmsg, SETUP_ERRMSG_SIZE, r,
+			"the configuration of this node has errors. To list them: holdfast "
+			"config check");
 	if (s->is_addition)
 		return 0;
 	if (config_find_node(s->config, s->name) < 0)
 		return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, -ENOENT,
-			       "there is no node %.31s. To list them: holdfast server list",
-			       s->name);
+				  "there is no node %.31s. To list them: holdfast server list",
+				  s->name);
 	if (strcmp(s->name, s->self.name) == 0)
 		return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
-			       "%s is this machine. Run this on a node that stays", s->name);
+				  "%s is this machine. Run this on a node that stays", s->name);
 	return 0;
 }
 
-/* Two machines with one name would fight for its addresses. */
+/* Two machines with the same name would compete for its addresses. */
 static int check_old_node_is_gone(struct new_node *s)
 {
 	struct varlink_client *client = NULL;
@@ -111,8 +117,8 @@ static int check_old_node_is_gone(struct new_node *s)
 	else if (strcmp(state, "silent") != 0 && strcmp(state, "unknown") != 0 &&
 		 strcmp(state, "left") != 0)
 		r = set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, -EBUSY,
-			    "%s is still there. Power it off first: holdfast server shutdown %s",
-			    s->name, s->name);
+			       "%s is still there. Power it off first: holdfast server shutdown %s",
+			       s->name, s->name);
 	json_decref(reply);
 	(void)varlink_client_free(client);
 	return r;
@@ -126,16 +132,18 @@ static int check_replacement_addresses(struct new_node *s)
 	char address[INET6_ADDRSTRLEN];
 
 	for (uint8_t k = 0; k < node->n_links; k++) {
-		if (*address_format(&node->link[k], address) && !machine_has_address(&s->machine, address))
-			return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
-				       "%s has the address %s in the configuration. Give it to the "
-				       "new machine, then run 'holdfast join' again",
-				       s->name, address);
+		if (*address_format(&node->link[k], address) &&
+		    !machine_has_address(&s->machine, address))
+			return set_errmsg(
+				s->errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
+				"%s has the address %s in the configuration. Give it to the "
+				"new machine, then run 'holdfast join' again",
+				s->name, address);
 	}
 	return 0;
 }
 
-/* " \"10.0.0.4\"", ...: its address in each network that heartbeats have. */
+/* Formats the new machine's address on each heartbeat network as a list of quoted strings. */
 static int format_new_node_links(struct new_node *s, char *ret, size_t size)
 {
 	int self = config_find_node(s->config, s->self.name);
@@ -155,16 +163,20 @@ static int format_new_node_links(struct new_node *s, char *ret, size_t size)
 			if (plan_is_same_network(local, &s->machine.address[i]))
 				found = &s->machine.address[i];
 		if (!found)
-			return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, -ENOENT,
-				       "%s has no address in the network of %s, which heartbeats "
-				       "use. Connect it, then run 'holdfast join' again",
-				       s->machine.name, text);
+			return set_errmsg(
+				s->errmsg, SETUP_ERRMSG_SIZE, -ENOENT,
+				"%s has no address in the network of %s, which heartbeats "
+				"use. Connect it, then run 'holdfast join' again",
+				s->machine.name, text);
 		n += (size_t)snprintf(ret + n, size - n, "%s \"%s\"", k ? "," : "", found->text);
 	}
 	return 0;
 }
 
-/* The configuration with it, for the new machine and then for all others. */
+/*
+ * Builds the configuration with the new node, which goes first to the new machine and then to all
+ * others.
+ */
 static int add_node_to_config(struct new_node *s)
 {
 	const char *text = json_string_value(json_object_get(s->files, SETUP_CONFIG));
@@ -178,43 +190,48 @@ static int add_node_to_config(struct new_node *s)
 		return r;
 	if (config_find_node(s->config, s->machine.name) >= 0)
 		return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, -EEXIST,
-			       "there is a node %s already. Give the new machine another name: "
-			       "hostnamectl set-hostname NAME",
-			       s->machine.name);
+				  "there is a node %s already. Give the new machine another name: "
+				  "hostnamectl set-hostname NAME",
+				  s->machine.name);
 	(void)snprintf(entry, sizeof entry, "{ name = \"%s\"; links = [%s ]; }", s->machine.name,
 		       links);
 	next = config_text_add_node(text, s->machine.name, entry);
 	if (!next || !report)
-		return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, -ENOENT,
-			       "%s has no list of nodes that could be added to. Write this into a "
-			       "copy of it, and apply that: %s",
-			       SETUP_CONFIG, entry);
+		return set_errmsg(
+			s->errmsg, SETUP_ERRMSG_SIZE, -ENOENT,
+			"%s has no list of nodes that could be added to. Write this into a "
+			"copy of it, and apply that: %s",
+			SETUP_CONFIG, entry);
 	r = config_load_text(SETUP_CONFIG, next, &config, report);
 	(void)config_free(config);
 	if (r < 0)
-		return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, r, "with %s the configuration has an error: %s",
-			       s->machine.name, report->n ? report->problem[0].text : "");
+		return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, r,
+				  "with %s the configuration has an error: %s", s->machine.name,
+				  report->n ? report->problem[0].text : "");
 	r = json_object_set_new(s->files, SETUP_CONFIG, json_string(next));
 	s->name = s->machine.name;
-	return r < 0 ? -ENOMEM : file_replace_with_backup(SETUP_DIRECTORY "/" SETUP_NEXT, next, strlen(next));
+	return r < 0 ? -ENOMEM
+		     : file_replace_with_backup(SETUP_DIRECTORY "/" SETUP_NEXT, next, strlen(next));
 }
 
 static int validate_new_machine(struct new_node *s, const struct join_connection *joiner)
 {
-	json_t *parameters = json_pack("{s:s, s:b}", "cluster", s->config->cluster_name, "fence", 0);
+	json_t *parameters =
+		json_pack("{s:s, s:b}", "cluster", s->config->cluster_name, "fence", 0);
 	int r = join_fetch_machine_info(joiner, parameters, &s->self, &s->machine, s->errmsg);
 
 	if (r < 0)
 		return r;
 	if (!s->is_addition && strcmp(s->machine.name, s->name) != 0)
-		return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
-			       "the new machine is called %s. Name it as the old one: hostnamectl "
-			       "set-hostname %s",
-			       s->machine.name, s->name);
+		return set_errmsg(
+			s->errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
+			"the new machine is called %s. Name it as the old one: hostnamectl "
+			"set-hostname %s",
+			s->machine.name, s->name);
 	return s->is_addition ? add_node_to_config(s) : check_replacement_addresses(s);
 }
 
-/* One that cannot be taken costs its code, and nothing else. */
+/* A rejected machine only uses up its code; a new one is issued. */
 static int wait_for_new_machine(struct new_node *s)
 {
 	struct join_connection joiner = {0};
@@ -223,7 +240,8 @@ static int wait_for_new_machine(struct new_node *s)
 
 	(void)snprintf(target, sizeof target, "the new %s", s->is_addition ? "machine" : s->name);
 	while (!s->client) {
-		r = join_invite_machine(target, s->self.address[0].text, SETUP_PORT_RUNNING, &joiner, s->errmsg);
+		r = join_invite_machine(target, s->self.address[0].text, SETUP_PORT_RUNNING,
+					&joiner, s->errmsg);
 		if (r < 0)
 			return r;
 		s->client = joiner.client;
@@ -257,11 +275,13 @@ static int provision_new_machine(struct new_node *s)
 	if (r >= 0)
 		r = wait_for_new_machine(s);
 	if (r >= 0)
-		r = check_old_node_is_gone(s); /* it may have come back meanwhile */
+		/* The old node may have come back in the meantime. */
+		r = check_old_node_is_gone(s);
 	if (r >= 0)
 		r = load_secret_files(s);
 	if (r >= 0)
-		r = call_new_machine(s, SETUP_INTERFACE "Write", json_pack("{s:O}", "files", s->files));
+		r = call_new_machine(s, SETUP_INTERFACE "Write",
+				     json_pack("{s:O}", "files", s->files));
 	if (r < 0 && s->client)
 		join_reject_machine(s->client, s->errmsg);
 	return r < 0 ? r : call_new_machine(s, SETUP_INTERFACE "Start", NULL);

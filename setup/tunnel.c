@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * What strangers send is read by a process that is nobody and may do nothing. It speaks TLS as the
- * channel between agents does, with a key that both sides make of the code. It is executed anew, so
- * that its memory never had anything else that this program knows, such as the key of a cluster.
+ * Data from unauthenticated hosts is parsed by an unprivileged process. It speaks the same TLS as
+ * the node proxy, with a key that both sides derive from the join code. The process is re-executed
+ * so that its memory never holds other secrets, such as the cluster key.
  */
 #include "ctl/channel/internal.h"
 #include "setup/internal.h"
@@ -19,13 +19,13 @@
 #include <sys/prctl.h>
 #include <sys/socket.h>
 
-#define NOBODY 65534
-#define PARAMS_FD   3 /* its descriptor */
-#define CODE_USED_WARNING                                                                                \
+#define NOBODY	  65534
+#define PARAMS_FD 3 /* Descriptor from which the process reads its parameters. */
+#define CODE_USED_WARNING                                                                   \
 	"If it was used, and not by you, a stranger may have the key of the cluster: 'man " \
 	"holdfast-security' says what to do"
 
-/* What the process gets to know. */
+/* Parameters of the tunnel process. */
 struct tunnel_params {
 	uint8_t key[PROXY_SECRET_BYTES];
 	bool is_client;
@@ -33,11 +33,11 @@ struct tunnel_params {
 };
 
 struct tunnel {
-	struct relay relay; /* the first, for find_key() */
+	struct relay relay; /* Must be first, because find_tunnel_psk() casts back to the tunnel. */
 	struct tls_key key;
 };
 
-/* The name of a key tells nothing of it, but that one is another. */
+/* The identity reveals nothing about the key, but lets a wrong key be recognized. */
 static void make_tunnel_psk(const uint8_t key[PROXY_SECRET_BYTES], struct tls_key *ret)
 {
 	static const char *const labels[] = {"identity", NULL};
@@ -52,7 +52,7 @@ static void make_tunnel_psk(const uint8_t key[PROXY_SECRET_BYTES], struct tls_ke
 }
 
 static int find_tunnel_psk(struct relay *relay, const char *identity, size_t n,
-		    uint8_t ret[PROXY_SECRET_BYTES])
+			   uint8_t ret[PROXY_SECRET_BYTES])
 {
 	const struct tls_key *key = &((struct tunnel *)relay)->key;
 
@@ -76,10 +76,11 @@ static int connect_to_first_machine(struct tunnel *tunnel, const struct sockaddr
 	port = strrchr(address, ':');
 	*port++ = '\0';
 	if (r == -ECONNREFUSED)
-		relay_send_error(relay, "unreachable",
-			     "nobody waits for other nodes at %s: a code is valid once, and for 10 "
-			     "minutes. " CODE_USED_WARNING,
-			     address);
+		relay_send_error(
+			relay, "unreachable",
+			"nobody waits for other nodes at %s: a code is valid once, and for 10 "
+			"minutes. " CODE_USED_WARNING,
+			address);
 	else if (r < 0)
 		relay_send_error(
 			relay, "unreachable",
@@ -90,15 +91,17 @@ static int connect_to_first_machine(struct tunnel *tunnel, const struct sockaddr
 		return r;
 	r = tls_connect(relay, &tunnel->key);
 	if (r == -EKEYREJECTED)
-		relay_send_error(relay, "denied",
-			     "%s does not know this code: it was mistyped, used, or is older than "
-			     "10 minutes. Use the one that is shown there now. " CODE_USED_WARNING,
-			     address);
+		relay_send_error(
+			relay, "denied",
+			"%s does not know this code: it was mistyped, used, or is older than "
+			"10 minutes. Use the one that is shown there now. " CODE_USED_WARNING,
+			address);
 	else if (r < 0)
-		relay_send_error(relay, "denied",
-			     "%s does not let this machine in: %s. If it is in a cluster already, "
-			     "no 'holdfast setup' waits there",
-			     address, relay->errmsg);
+		relay_send_error(
+			relay, "denied",
+			"%s does not let this machine in: %s. If it is in a cluster already, "
+			"no 'holdfast setup' waits there",
+			address, relay->errmsg);
 	return r;
 }
 
@@ -139,7 +142,7 @@ int tunnel_main(void)
 	return EXIT_SUCCESS;
 }
 
-/* Of what the other one has open it keeps two ends, and its task. */
+/* Keeps only the two sockets and the parameter file open. */
 static _Noreturn void exec_tunnel_process(int local, int tcp, int task)
 {
 	char *argv[] = {(char *)"holdfast-setup", (char *)"tunnel", NULL};
@@ -152,7 +155,7 @@ static _Noreturn void exec_tunnel_process(int local, int tcp, int task)
 }
 
 int tunnel_spawn(int tcp, const struct sockaddr_storage *to, const uint8_t key[PROXY_SECRET_BYTES],
-		pid_t *ret_pid)
+		 pid_t *ret_pid)
 {
 	_cleanup_close_ int ours = -1, theirs = -1, params_fd = -1;
 	struct tunnel_params task = {.is_client = to};

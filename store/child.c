@@ -11,13 +11,12 @@
 #include <unistd.h>
 
 /*
- * The store process: does the writes that the agent must not wait for. It knows nothing but the
- * message at hand, so a new one can take over at any time. It ends when the agent's end of the
- * socket is closed, by the agent or with it, after what was handed to it is done. No signal but
- * SIGKILL ends it earlier.
+ * The store process, which performs the writes that the agent must not wait for. It keeps no state
+ * between messages, so it can be replaced at any time. It exits when the agent's end of the socket
+ * is closed, after finishing the pending writes. Only SIGKILL ends it earlier.
  */
 
-/* Undoes what a real-time agent may have set up before the fork. */
+/* Blocks all signals, and drops the scheduling priority inherited from a real-time agent. */
 static void drop_realtime_and_signals(void)
 {
 	const struct sched_param normal = {0};
@@ -36,18 +35,18 @@ static bool send_write_result(const struct store_child *child, uint32_t kind, in
 	return send(child->socket, &reply, sizeof reply, MSG_NOSIGNAL) == sizeof reply;
 }
 
-/* One message of each kind may wait: both are taken, the state is written first. */
+/* One message of each kind can be pending. Both are received, and the state is written first. */
 struct write_requests {
 	bool has_state, has_events;
 	struct store_message state, events;
 };
 
-/* False: the agent closed its end. */
+/* Returns false if the agent has closed its end. */
 static bool receive_write_requests(const struct store_child *child, struct write_requests *work)
 {
 	work->has_state = work->has_events = false;
 	while (!work->has_state || !work->has_events) {
-		static struct store_message message; /* too large for comfort on the stack */
+		static struct store_message message; /* Too large for the stack. */
 		ssize_t n = recv(child->socket, &message, sizeof message, MSG_DONTWAIT);
 
 		if (n < 0 && errno == EINTR)
@@ -84,7 +83,7 @@ static void perform_writes(const struct store_child *child, const struct write_r
 
 bool store_child_process_requests(const struct store_child *child)
 {
-	static struct write_requests work; /* too large for comfort on the stack */
+	static struct write_requests work; /* Too large for the stack. */
 	bool more = receive_write_requests(child, &work);
 
 	perform_writes(child, &work);

@@ -4,7 +4,7 @@
 #include <errno.h>
 #include <string.h>
 
-/* Records and header of the event ring. Pure. */
+/* Encoding of the records and the header of the event ring file. Pure. */
 
 #define RING_VERSION 2U
 
@@ -44,8 +44,9 @@ static bool is_event_record_valid(const struct event_record *record)
 	const struct event *event = &record->event;
 
 	return record->number > 0 && are_event_times_valid(record) && event->epoch <= EPOCH_MAX &&
-	       is_valid_node_index(event->origin) && is_valid_node_index(event->node) && is_valid_group_index(event->group) &&
-	       is_valid_resource_index(event->resource) && is_text_zero_padded(event->text);
+	       is_valid_node_index(event->origin) && is_valid_node_index(event->node) &&
+	       is_valid_group_index(event->group) && is_valid_resource_index(event->resource) &&
+	       is_text_zero_padded(event->text);
 }
 
 static uint64_t clamp_event_time(uint64_t us)
@@ -135,9 +136,9 @@ static void codec_ring_header(struct codec *c, uint32_t *version, uint32_t *reco
 	codec_zeros(c, codec_bytes_left(c) - 4);
 	codec_checksum(c, start);
 	codec_validate(c, *version != RING_VERSION ||
-			       (header_bytes == RING_HEADER_BYTES &&
-				record_bytes == EVENT_RECORD_BYTES && *records >= STORE_RING_MIN &&
-				*records <= STORE_RING_MAX));
+				  (header_bytes == RING_HEADER_BYTES &&
+				   record_bytes == EVENT_RECORD_BYTES &&
+				   *records >= STORE_RING_MIN && *records <= STORE_RING_MAX));
 }
 
 void ring_header_encode(uint32_t records, uint8_t out[RING_HEADER_BYTES])

@@ -3,9 +3,9 @@
 #define HF_STORE_INTERNAL_H
 
 /*
- * Parts of the store that only it and its tests know. From below: codecs (pure), files over a
- * table of system calls, the child process, the parent. docs/disk-formats.md says what is on
- * disk and why the order of writes is safe.
+ * Internal interfaces of the store, also used by its tests. The layers, from the bottom: pure
+ * codecs, files accessed through a table of system calls, the child process, and the parent.
+ * docs/disk-formats.md describes the files and why the order of writes is safe.
  */
 
 #include "include/store.h"
@@ -15,7 +15,7 @@
 #include <string.h>
 #include <sys/types.h>
 
-/* ---- system calls on the state directory: the seam for tests of failing disks ---- */
+/* ---- system calls on the state directory; tests replace them to simulate disk failures ---- */
 
 /* All return -errno on failure. */
 struct store_io {
@@ -31,71 +31,84 @@ struct store_io {
 	void *userdata;
 };
 
-/* The real one; `directory_fd` must stay valid and in place. */
+/*
+ * Initializes `io` with the real system calls. *directory_fd must remain valid at the same address.
+ */
 void store_io_init(struct store_io *io, const int *directory_fd);
 
-/* A file that is open through such a table. With _cleanup_(): closed at the end of its scope. */
+/* A file opened through a struct store_io. Use store_file_close() with _cleanup_(). */
 struct store_file {
 	const struct store_io *io;
 	int fd; /* -1: none */
 };
 void store_file_close(const struct store_file *file);
 
-/* All `n` bytes. -EIO: the end of the file, or a write of nothing. */
+/*
+ * Transfer exactly `n` bytes. Return -EIO at the end of the file, or if a write makes no progress.
+ */
 _must_check_ int store_io_read(const struct store_io *io, int fd, void *buf, size_t n,
 			       uint64_t offset);
 _must_check_ int store_io_write(const struct store_io *io, int fd, const void *buf, size_t n,
 				uint64_t offset);
-/* A new file that is written takes the place of the one named `to`, and stays there. */
+/* Syncs a new file, renames it to `to`, and syncs the directory. */
 _must_check_ int store_io_commit_rename(const struct store_io *io, int fd, const char *from,
-				       const char *to);
+					const char *to);
 
-/* A sentence for who started us. Both return `r`; the second one says why by it. */
+/*
+ * Both macros format an error message and evaluate to `r`. store_fail() appends the description of
+ * `r`.
+ */
 #define store_error(error, r, ...) set_errmsg(error, STORE_ERROR_SIZE, r, __VA_ARGS__)
 #define store_fail(error, r, what) store_error(error, r, "%s: %s", what, strerror(-(r)))
 
 /* ---- state file ---- */
 
-#define STATE_SLOTS	   2
-#define STATE_FILE_BYTES   (STATE_SLOTS * STATE_SLOT_BYTES)
-#define STATE_FILE_NEW	   STATE_FILE ".new"
-#define STATE_VERSION	   6U
-#define STATE_VERSION_NO_SITES 5U /* the oldest that is read, and written while it can say all */
+#define STATE_SLOTS	 2
+#define STATE_FILE_BYTES (STATE_SLOTS * STATE_SLOT_BYTES)
+#define STATE_FILE_NEW	 STATE_FILE ".new"
+#define STATE_VERSION	 6U
+/* The oldest readable version. It is also written as long as it can represent the state. */
+#define STATE_VERSION_NO_SITES 5U
 
 enum slot_condition {
-	SLOT_DAMAGED, /* a sector is not sound */
-	SLOT_UNSUPPORTED, /* sound, but of a version or with values that this program does not know */
-	SLOT_TORN,    /* sound sectors of more than one write */
+	SLOT_DAMAGED, /* A sector is corrupt. */
+	/* Intact, but with a version or values that this program does not support. */
+	SLOT_UNSUPPORTED,
+	SLOT_TORN, /* Valid sectors from more than one write. */
 	SLOT_VALID,
 };
 
 struct slot_info {
 	enum slot_condition condition;
 	unsigned int sector; /* SLOT_DAMAGED: the first bad one */
-	uint32_t version;    /* SLOT_FOREIGN */
-	uint64_t generation; /* the newest of its sound sectors; 0: none */
-	uint64_t base;	     /* of that sector */
+	uint32_t version;    /* SLOT_UNSUPPORTED */
+	/* The newest generation among the valid sectors; 0 if there is none. */
+	uint64_t generation;
+	uint64_t base; /* The base recorded in that sector. */
 };
 void state_slot_inspect(const uint8_t in[STATE_SLOT_BYTES], struct slot_info *ret);
 
-/* What a single sector tells, of a file in any condition; zeros for what is in others. */
+/*
+ * The values that can be recovered from a single sector of a damaged file. Values stored in other
+ * sectors are 0.
+ */
 struct salvaged_values {
 	uint64_t generation, incarnation, epoch_reserve, lease_max_us;
 };
-/* False: it is not sound. */
+/* Returns false if the sector is corrupt. */
 bool state_salvage_sector(const uint8_t in[STATE_SECTOR_BYTES], struct salvaged_values *ret);
 
-/* Would state_decode() take it back? */
+/* Returns true if state_decode_slot() would accept the encoded state. */
 bool state_is_valid(const struct durable_state *state);
 
 /*
- * Where the confirmed state is, and so where the next one goes. Starts with zeros when there is
- * no file.
+ * The slot that holds the confirmed state, which determines where the next write goes. All zero if
+ * there is no file.
  */
 struct state_position {
 	uint64_t confirmed; /* generation; 0: none */
-	unsigned int slot;  /* that holds it */
-	bool dir_synced;	    /* the file's entry in the directory is surely on disk */
+	unsigned int slot;  /* The slot that holds it. */
+	bool dir_synced;    /* The file's directory entry is known to be on disk. */
 };
 
 struct state_target {
@@ -105,25 +118,26 @@ struct state_target {
 };
 void state_choose_write_target(const struct state_position *position, struct state_target *ret);
 void state_record_write_result(struct state_position *position, const struct state_target *target,
-			 uint64_t generation, int result);
+			       uint64_t generation, int result);
 
 /*
- * Reads the newer valid slot: 1. 0: there is no file (first start), *ret is zeroed. -EBADMSG with
- * a sentence in `error` on how to recover safely: any damaged sector, since a promise could be
- * forgotten. One torn slot is normal after a power cut, that write was not confirmed; it is
- * accepted if the other slot holds what was confirmed before it. `ret_position` may be NULL.
+ * Reads the newer valid slot and returns 1. Returns 0 and zeroes *ret if there is no file (first
+ * start). Any corrupt sector could mean a forgotten promise, and yields -EBADMSG with recovery
+ * instructions in `error`. One torn slot is normal after a power cut, as that write was never
+ * confirmed. It is accepted if the other slot holds the state confirmed before it. `ret_position`
+ * may be NULL.
  */
 _must_check_ int state_file_load(const struct store_io *io, struct durable_state *ret,
 				 struct state_position *ret_position, char error[STORE_ERROR_SIZE]);
 /*
- * Writes the loaded slot again and syncs: what was read may have been in the page cache only.
- * Must be done before the other slot is written.
+ * Rewrites and syncs the loaded slot, which may have been only in the page cache. This must be done
+ * before the other slot is written.
  */
 _must_check_ int state_file_resync_slot(const struct store_io *io, struct state_position *position);
 /* Writes and syncs; creates the file if there is none. */
 _must_check_ int state_file_write(const struct store_io *io, const struct state_target *target,
 				  const struct durable_state *state);
-/* Makes a file with `state` in both slots, in place of the old one if there is one. */
+/* Creates a file with `state` in both slots, replacing any existing one. */
 _must_check_ int state_file_create(const struct store_io *io, const struct durable_state *state,
 				   uint64_t base);
 
@@ -132,53 +146,57 @@ _must_check_ int state_file_create(const struct store_io *io, const struct durab
 #define RING_HEADER_BYTES 4096
 #define EVENTS_FILE_NEW	  EVENTS_FILE ".new"
 
-/* A record in its place. */
+/* A record with its position in the ring file. */
 struct ring_record {
 	struct event_record record;
-	uint64_t sequence;  /* place in the ring: without gaps, from 1 in each file */
-	uint64_t confirmed; /* all up to here were on disk before this one was written */
+	uint64_t sequence; /* Consecutive from 1 in each file; determines the slot. */
+	/* All sequences up to this one were on disk before this record was written. */
+	uint64_t confirmed;
 };
 void codec_ring_record(struct codec *c, struct ring_record *record);
 void event_record_sanitize(struct event_record *record);
 
 void ring_header_encode(uint32_t records, uint8_t out[RING_HEADER_BYTES]);
-/* -EBADMSG: damaged, -EPROTONOSUPPORT: of another version */
+/* Returns -EBADMSG if the header is damaged, or -EPROTONOSUPPORT for another version. */
 _must_check_ int ring_header_decode(const uint8_t in[RING_HEADER_BYTES], uint32_t *ret_records);
 
 /* A ring file as it was read: `n` records, oldest first. */
 struct ring_image {
-	uint32_t records; /* places in the file */
+	uint32_t records; /* Number of slots in the file. */
 	uint32_t n;
-	uint64_t confirmed; /* sequence: later ones may be in the page cache only */
+	uint64_t confirmed; /* Records after this sequence may be only in the page cache. */
 	uint64_t last;	    /* sequence of the newest record; 0: none */
 	uint32_t dropped;   /* torn records of the last batch */
 	struct event_record *items;
 };
 void ring_image_free_items(struct ring_image *image);
 
-/* 1, or 0: there is no file. -EBADMSG: damaged, see `error`. */
+/*
+ * Returns 1, 0 if there is no file, or -errno (-EBADMSG if it is damaged) with a message in
+ * `error`.
+ */
 _must_check_ int ring_file_load(const struct store_io *io, struct ring_image *ret,
 				char error[STORE_ERROR_SIZE]);
-/* A new file in place of the old one; the items get sequences 1 to n (n <= records). */
+/* Replaces the file with a new one. The items get the sequences 1 to n, where n <= records. */
 _must_check_ int ring_file_create(const struct store_io *io, uint32_t records,
 				  const struct event_record *items, uint32_t n);
 
 struct ring_batch {
-	uint32_t records; /* places in the file */
+	uint32_t records; /* Number of slots in the file. */
 	uint32_t n;	  /* 1..STORE_BATCH */
-	uint64_t first;	  /* sequence of the first; all before it are confirmed */
+	uint64_t first;	  /* Sequence of the first record; all earlier ones are confirmed. */
 	struct event_record items[STORE_BATCH];
 };
 _must_check_ int ring_file_write_batch(const struct store_io *io, const struct ring_batch *batch);
 
 /* ---- records in memory ---- */
 
-/* The beginning of the file in memory that has the records. */
+/* The layout of the memfd that holds the records. */
 struct event_ring {
-	uint64_t record_size; /* another one: of another build */
+	uint64_t record_size; /* A different size indicates an incompatible build. */
 	uint64_t capacity;
-	uint64_t next;	/* index of the next record; that of the oldest one is being written over */
-	uint32_t wakeups; /* of those who wait for records: a futex */
+	uint64_t next;	  /* Index of the next record, which overwrites the oldest one. */
+	uint32_t wakeups; /* A futex on which readers wait for records. */
 	struct event_record items[];
 };
 
@@ -189,42 +207,52 @@ static inline size_t event_ring_size_bytes(uint64_t capacity)
 
 struct event_memory {
 	uint32_t capacity, n_blocks;
-	uint64_t first, next;	 /* indexes of its records: from first to next - 1, oldest first */
-	uint64_t search_steps;	 /* records and blocks that event_memory_origin_next() looked at */
-	struct event_ring *ring; /* what other processes see, with these: */
+	/* The stored records have the indexes first to next - 1, oldest first. */
+	uint64_t first, next;
+	/* Records and blocks that event_memory_origin_next() has examined. */
+	uint64_t search_steps;
+	struct event_ring *ring; /* Shared with other processes; `items` points into it. */
 	struct event_record *items;
 	struct event_block *blocks;
-	int fd; /* where the ring lies */
+	int fd; /* The memfd of the ring. */
 };
 _must_check_ int event_memory_new(uint32_t capacity, struct event_memory **ret);
 struct event_memory *event_memory_free(struct event_memory *memory);
-/* NULL: it is not there. */
-const struct event_record *event_memory_get_record(const struct event_memory *memory, uint64_t index);
+/* Returns NULL if the index is not in memory. */
+const struct event_record *event_memory_get_record(const struct event_memory *memory,
+						   uint64_t index);
 void event_memory_append(struct event_memory *memory, const struct event_record *record);
-/* See store_call_readers(). */
+/* See store_wake_event_readers(). */
 void event_memory_wake_readers(struct event_memory *memory);
 /* Index of the first record with a number above `number`; `next` if there is none. */
 uint64_t event_memory_find_above(const struct event_memory *memory, uint64_t number);
-/* See store_origin_newest() and store_origin_next(). */
+/* See store_newest_from_origin() and store_next_from_origin(). */
 uint64_t event_memory_origin_newest(const struct event_memory *memory, uint8_t origin);
 const struct event_record *event_memory_origin_next(struct event_memory *memory, uint8_t origin,
 						    uint64_t after);
 
 /* ---- lock ---- */
 
-/* Opens and locks; waits a little if only the store process of a dead agent holds it. */
+/*
+ * Opens and locks the lock file. Waits briefly if only the store process of a dead agent holds the
+ * lock.
+ */
 _must_check_ int store_lock_directory(int directory_fd, const char *name, int *ret_fd,
-			    char error[STORE_ERROR_SIZE]);
-/* Writes down who holds it, for the message that another agent shows. `child` 0: none. May wait
- * for the disk: after the start only the store process does it. */
+				      char error[STORE_ERROR_SIZE]);
+/*
+ * Writes the PIDs of the holders into the lock file, for the error message of a second agent.
+ * `child` may be 0. This can block on the disk, so after start-up only the store process calls it.
+ */
 void store_write_lock_holder(int lock_fd, pid_t agent, pid_t child);
 
 /* ---- child process ---- */
 
 enum store_message_kind { STORE_MESSAGE_STATE = 1, STORE_MESSAGE_EVENTS };
 
-/* Both processes are the same program: messages are plain structs. At most one of each kind is
- * on its way, so a socket buffer for two never blocks. */
+/*
+ * Both processes run the same program, so messages are plain structs. At most one of each kind is
+ * in flight, so a socket buffer for two messages never blocks.
+ */
 struct store_message {
 	uint32_t kind; /* enum store_message_kind */
 	union {
@@ -236,7 +264,7 @@ struct store_message {
 	};
 };
 
-/* Of events only those that there are go to the child: a state is a hundred times as large. */
+/* An event message is truncated after its last record, because the union is as large as a state. */
 static inline size_t store_message_size(const struct store_message *m)
 {
 	size_t n = m->events.n < STORE_BATCH ? m->events.n : STORE_BATCH;
@@ -257,17 +285,20 @@ struct store_child {
 	int lock_fd, directory_fd;
 	const struct store_io *io;
 };
-/* Starts a process that runs store_child_run(), as proc_fork(); `child->socket` is its own then. */
+/*
+ * Forks a process that runs store_child_main_loop() with its own `child->socket`. Returns like
+ * proc_fork_helper().
+ */
 _must_check_ pid_t store_spawn_child(const struct store_child *child, int *ret_fd);
 /* Serves until the parent is gone or has shut the socket down. */
 void store_child_main_loop(const struct store_child *child) __attribute__((noreturn));
-/* Does what waits in the socket. False: the parent closed its end. */
+/* Processes the pending messages. Returns false if the parent has closed its end. */
 bool store_child_process_requests(const struct store_child *child);
 
-/* Opens the state directory; the sentence is in `error`. */
+/* Opens the state directory. On failure returns -errno with a message in `error`. */
 _must_check_ int store_open_directory(const char *directory, int *ret_fd,
 				      char error[STORE_ERROR_SIZE]);
-/* Puts the directory before the sentence that a lower layer left in `error`; returns `r`. */
+/* Prefixes the message in `error` with the directory name, and returns `r`. */
 int store_prefix_error_with_dir(const char *directory, int r, char error[STORE_ERROR_SIZE]);
 
 #endif

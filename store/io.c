@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The state directory: the system calls on it, and its lock. */
+/* System calls on the state directory, and the lock on it. */
 #include "store/internal.h"
 
 #include <errno.h>
@@ -79,7 +79,7 @@ static int io_sync_directory(void *userdata)
 
 static void io_close(void *, int fd)
 {
-	(void)close(fd); /* what matters was synced before */
+	(void)close(fd); /* Errors are irrelevant, because all important data has been synced. */
 }
 
 void store_io_init(struct store_io *io, const int *directory_fd)
@@ -111,7 +111,7 @@ struct io_range {
 	uint64_t offset;
 };
 
-/* Reads or writes all of the piece. */
+/* Reads or writes the whole range. */
 static int transfer_full_range(const struct store_io *io, const struct io_range *range, bool writes)
 {
 	uint8_t *p = range->data;
@@ -153,15 +153,18 @@ int store_io_commit_rename(const struct store_io *io, int fd, const char *from, 
 /* ---- the lock ---- */
 
 /*
- * The lock against two agents on one state directory. Agent and store process share it, so it
- * outlives a killed agent until its last write is over. The text in the file is for people and
- * messages only; what counts is the flock.
+ * The lock prevents two agents from using one state directory. The agent and the store process
+ * share it, so it outlasts a killed agent until the last write has finished. Only the flock
+ * matters; the text in the file is informational.
  */
 
 #define WAIT_STEP_NS (20 * 1000 * 1000)
 #define WAIT_STEPS   250 /* 5 s */
 
-/* The note is "agent %10d store %10d\n": of a fixed length, so that nothing has to be cut off. */
+/*
+ * The lock file has one line, "agent %10d store %10d". Its length is fixed, so the file never needs
+ * truncating.
+ */
 #define AGENT_PID_OFFSET 6
 #define STORE_PID_OFFSET 23
 
@@ -177,7 +180,8 @@ static struct holder read_lock_holder(int fd)
 
 	if (n > STORE_PID_OFFSET) {
 		text[n] = '\0';
-		holder.agent = strtol(text + AGENT_PID_OFFSET, NULL, 10); /* 0 if it is none */
+		/* 0 if it is not a number. */
+		holder.agent = strtol(text + AGENT_PID_OFFSET, NULL, 10);
 		holder.store = strtol(text + STORE_PID_OFFSET, NULL, 10);
 	}
 	return holder;
@@ -188,7 +192,8 @@ static bool is_process_alive(int64_t pid)
 	return pid > 0 && pid <= INT32_MAX && (kill((pid_t)pid, 0) == 0 || errno == EPERM);
 }
 
-static int format_lock_busy_error(const struct holder *holder, const char *name, char error[STORE_ERROR_SIZE])
+static int format_lock_busy_error(const struct holder *holder, const char *name,
+				  char error[STORE_ERROR_SIZE])
 {
 	if (is_process_alive(holder->agent) || holder->store == 0)
 		return store_error(error, -EBUSY,
@@ -201,7 +206,8 @@ static int format_lock_busy_error(const struct holder *holder, const char *name,
 			   holder->agent, holder->store, name);
 }
 
-int store_lock_directory(int directory_fd, const char *name, int *ret_fd, char error[STORE_ERROR_SIZE])
+int store_lock_directory(int directory_fd, const char *name, int *ret_fd,
+			 char error[STORE_ERROR_SIZE])
 {
 	_cleanup_close_ int fd =
 		openat(directory_fd, name, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
@@ -232,7 +238,10 @@ void store_write_lock_holder(int lock_fd, pid_t agent, pid_t child)
 	char text[64];
 	int n = snprintf(text, sizeof text, "agent %10d store %10d\n", (int)agent, (int)child);
 
-	/* A full disk makes the message of the other agent poorer, nothing else. */
+	/*
+	 * A failure, such as a full disk, only makes the error message of a second agent less
+	 * precise.
+	 */
 	if (n > 0 && pwrite(lock_fd, text, (size_t)n, 0) < 0)
 		return;
 }

@@ -9,20 +9,21 @@
 #include <sys/syscall.h>
 
 /*
- * The newest records in memory: a ring in the order of arrival. The numbers of each origin grow
- * with the index, though others stand between them: for each block of records the newest number of
- * every origin up to its end is kept, so that halving finds the block that a record is in.
- * Everything is allocated once. The records lie in a file in memory, which other processes may
- * read at any time: see event_ring_open().
+ * The in-memory ring of the newest event records, in order of arrival. The numbers of each origin
+ * increase with the index, but are interleaved with those of other origins. To allow a binary
+ * search, each block of records stores the newest number of every origin so far. All memory is
+ * allocated once. The records are in a memfd, which other processes can read at any time; see
+ * event_ring_open().
  */
 
 #define BLOCK_RECORDS 32 /* records */
 
 struct event_block {
-	uint64_t newest[NODES_MAX]; /* of each origin, up to the end of this block */
+	/* The newest number of each origin up to the end of this block. */
+	uint64_t newest[NODES_MAX];
 };
 
-/* Allocates the whole ring now: a page that cannot be had later would kill the agent. */
+/* Allocates all pages now, because a failed page fault would later kill the agent. */
 static int create_shared_ring(struct event_memory *memory)
 {
 	size_t size = event_ring_size_bytes(memory->capacity);
@@ -53,7 +54,8 @@ int event_memory_new(uint32_t capacity, struct event_memory **ret)
 	if (!memory)
 		return -ENOMEM;
 	memory->capacity = capacity;
-	memory->n_blocks = capacity / BLOCK_RECORDS + 2; /* the first and the last may be there in part */
+	/* The first and the last block may be partial. */
+	memory->n_blocks = capacity / BLOCK_RECORDS + 2;
 	memory->blocks = calloc(memory->n_blocks, sizeof *memory->blocks);
 	r = memory->blocks ? create_shared_ring(memory) : -ENOMEM;
 	if (r < 0) {
@@ -77,7 +79,8 @@ struct event_memory *event_memory_free(struct event_memory *memory)
 	return NULL;
 }
 
-const struct event_record *event_memory_get_record(const struct event_memory *memory, uint64_t index)
+const struct event_record *event_memory_get_record(const struct event_memory *memory,
+						   uint64_t index)
 {
 	if (index < memory->first || index >= memory->next)
 		return NULL;
@@ -105,7 +108,7 @@ void event_memory_append(struct event_memory *memory, const struct event_record 
 	__atomic_store_n(&memory->ring->next, memory->next, __ATOMIC_RELEASE);
 }
 
-/* Numbers grow with the index, so halving finds one. */
+/* Binary search; numbers increase with the index. */
 uint64_t event_memory_find_above(const struct event_memory *memory, uint64_t number)
 {
 	uint64_t low = memory->first, high = memory->next;
@@ -128,7 +131,10 @@ uint64_t event_memory_origin_newest(const struct event_memory *memory, uint8_t o
 	return get_index_block(memory, (memory->next - 1) / BLOCK_RECORDS)->newest[origin];
 }
 
-/* The first block that ends with a higher number of `origin` than `after`. There is one. */
+/*
+ * Returns the first block that contains a number of `origin` above `after`. Such a block must
+ * exist.
+ */
 static uint64_t find_block_for_origin(struct event_memory *memory, uint8_t origin, uint64_t after)
 {
 	uint64_t low = memory->first / BLOCK_RECORDS, high = (memory->next - 1) / BLOCK_RECORDS;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The records of memory.c, as another process reads them. */
+/* Read-only access from other processes to the event ring of store/memory.c. */
 #include "store/internal.h"
 
 #include <errno.h>

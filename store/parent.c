@@ -15,14 +15,14 @@
 #include <unistd.h>
 
 /*
- * The agent's side of the store process. Nothing here waits for it: one state and one batch of
- * events may be on their way, everything else stays in memory until the answer.
+ * The agent's side of the store process. It never blocks on the child: one state and one batch of
+ * events can be in flight, and everything else stays in memory until the reply arrives.
  */
 
-#define SOCKET_MESSAGES	 4 /* twice what can be on its way */
-#define STARTS_MAX	 5 /* of the child in STARTS_WINDOW_US: it may die again and again */
+#define SOCKET_MESSAGES	 4 /* Twice the number that can be in flight. */
+#define STARTS_MAX	 5 /* Child starts per STARTS_WINDOW_US, in case it keeps dying. */
 #define STARTS_WINDOW_US (10 * USEC_PER_SEC)
-#define REAP_WAIT_US	 (200 * USEC_PER_MSEC) /* for a child that was killed */
+#define REAP_WAIT_US	 (200 * USEC_PER_MSEC) /* Time to wait for a killed child. */
 #define REAP_STEP_NS	 (1000 * 1000)
 
 /* ---- the child ---- */
@@ -30,14 +30,14 @@
 static void reap_if_exited(pid_t *pid)
 {
 	if (*pid > 0 && waitpid(*pid, NULL, WNOHANG) != 0)
-		*pid = 0; /* ended, or (ECHILD) somebody else reaped it */
+		*pid = 0; /* It has exited, or was reaped elsewhere (ECHILD). */
 }
 
-/* What an unprivileged process may have by the kernel's default (net.core.wmem_max, doubled). */
+/* The limit is the kernel's default for unprivileged processes (net.core.wmem_max, doubled). */
 _Static_assert(SOCKET_MESSAGES * sizeof(struct store_message) <= 2 * 212992,
 	       "a message is too large for the socket buffers of an untuned system");
 
-/* A kernel limit below our need would make a state wait behind events. */
+/* With too small a buffer, a state could be delayed behind events. */
 static int ensure_socket_buffer(int fd)
 {
 	const int want = SOCKET_MESSAGES * (int)sizeof(struct store_message);
@@ -109,7 +109,10 @@ int store_start_child(struct store *store)
 
 /* ---- events ---- */
 
-/* Counts what fell out of memory before it was written. Not while records are on their way. */
+/*
+ * Counts the records that were overwritten in memory before they reached the disk. Does nothing
+ * while a batch is in flight.
+ */
 static void count_overwritten_events(struct store *store)
 {
 	uint64_t first = store->memory->first;
@@ -130,7 +133,7 @@ static void complete_event_batch(struct store *store, int result)
 	count_overwritten_events(store);
 }
 
-/* The child is gone: nothing on its way will be answered. */
+/* The child is gone, so no write in flight will be acknowledged. */
 static void handle_child_death(struct store *store)
 {
 	(void)epoll_ctl(store->epoll_fd, EPOLL_CTL_DEL, store->socket, NULL);
@@ -146,7 +149,9 @@ static void handle_child_death(struct store *store)
 	complete_event_batch(store, -EPIPE);
 }
 
-/* Starts a child if there is none. A message that found a dead one is sent to a new one. */
+/*
+ * Starts a child if there is none. If the child turns out to be dead, retries once with a new one.
+ */
 static int send_to_child(struct store *store, const struct store_message *message)
 {
 	for (int attempt = 0; attempt < 2; attempt++) {
@@ -175,22 +180,23 @@ static void send_event_batch(struct store *store)
 	n = waiting < STORE_BATCH ? (uint32_t)waiting : STORE_BATCH;
 	if (n == 0 || store->in_flight || store->defer_events)
 		return;
-	struct store_message message; /* not cleared: it is large */
+	struct store_message message; /* Not initialized, because it is large. */
 	message.kind = STORE_MESSAGE_EVENTS;
 	message.events.records = store->ring_records;
 	message.events.n = n;
 	message.events.first = store->next_sequence;
 	for (uint32_t i = 0; i < n; i++)
-		message.events.items[i] = *event_memory_get_record(store->memory, store->unconfirmed + i);
+		message.events.items[i] =
+			*event_memory_get_record(store->memory, store->unconfirmed + i);
 	if (send_to_child(store, &message) < 0)
-		return; /* they wait for the next append */
+		return; /* The next append tries again. */
 	store->flight_first = store->unconfirmed;
 	store->in_flight = n;
 }
 
 void store_send_events(struct store *store)
 {
-	/* A dead child is first told to the caller, who may have a state to write. */
+	/* Report a dead child first, because the caller may have a state to write. */
 	if (!store->death_unreported)
 		send_event_batch(store);
 }
@@ -249,10 +255,10 @@ static void complete_state_write(struct store *store, int result, struct store_r
 		store->defer_events = false;
 }
 
-/* ---- answers ---- */
+/* ---- replies ---- */
 
 static int handle_child_reply(struct store *store, const struct store_reply *reply,
-		      struct store_result *ret)
+			      struct store_result *ret)
 {
 	if (reply->kind == STORE_MESSAGE_STATE && store->sent_generation) {
 		complete_state_write(store, reply->result, ret);
@@ -266,10 +272,13 @@ static int handle_child_reply(struct store *store, const struct store_reply *rep
 			store_send_events(store);
 		return 1;
 	}
-	return 0; /* not an answer to anything */
+	return 0; /* The reply matches no pending write. */
 }
 
-/* What has to be told about a child that died: -EPIPE, or 1 with the answer that it owes. */
+/*
+ * After the child has died, first fails its pending state write (returning 1), and then returns
+ * -EPIPE.
+ */
 static int report_child_death(struct store *store, struct store_result *ret)
 {
 	eventfd_t count;
@@ -302,7 +311,7 @@ int store_dispatch(struct store *store, struct store_result *ret)
 	return report_child_death(store, ret);
 }
 
-/* ---- the end ---- */
+/* ---- shutdown ---- */
 
 static bool has_writes_in_flight(const struct store *store)
 {
@@ -310,7 +319,9 @@ static bool has_writes_in_flight(const struct store *store)
 	       (store->sent_generation || store->in_flight);
 }
 
-/* Until all answers are in, a write fails, the child is dead, or `until`. */
+/*
+ * Returns when all writes are acknowledged, a write fails, the child dies, or `until` is reached.
+ */
 static void wait_for_pending_writes(struct store *store, ha_time until)
 {
 	store_send_events(store);
@@ -329,7 +340,8 @@ static void wait_for_child_exit(pid_t *pid, ha_time until)
 {
 	const struct timespec step = {.tv_nsec = REAP_STEP_NS};
 
-	for (reap_if_exited(pid); *pid > 0 && ha_time_before(clock_boottime(), until); reap_if_exited(pid))
+	for (reap_if_exited(pid); *pid > 0 && ha_time_before(clock_boottime(), until);
+	     reap_if_exited(pid))
 		(void)nanosleep(&step, NULL);
 }
 
@@ -345,9 +357,10 @@ struct store *store_free(struct store *store, uint64_t wait_us)
 		(void)close(store->socket);
 		wait_for_child_exit(&store->child, until);
 		if (store->child > 0) {
-			/* A disk that hangs may keep even this from ending it. */
+			/* Even SIGKILL may not end a process that waits for a hung disk. */
 			(void)kill(store->child, SIGKILL);
-			wait_for_child_exit(&store->child, ha_time_add(clock_boottime(), REAP_WAIT_US));
+			wait_for_child_exit(&store->child,
+					    ha_time_add(clock_boottime(), REAP_WAIT_US));
 		}
 	}
 	reap_if_exited(&store->zombie);
@@ -360,7 +373,7 @@ struct store *store_free(struct store *store, uint64_t wait_us)
 	return NULL;
 }
 
-/* ---- finding records in memory, whose numbers have gaps ---- */
+/* ---- looking up records in memory ---- */
 
 uint64_t store_next_event_number(const struct store *store)
 {
@@ -379,7 +392,8 @@ void store_wake_event_readers(const struct store *store)
 
 const struct event_record *store_event_after(const struct store *store, uint64_t number)
 {
-	return event_memory_get_record(store->memory, event_memory_find_above(store->memory, number));
+	return event_memory_get_record(store->memory,
+				       event_memory_find_above(store->memory, number));
 }
 
 uint64_t store_newest_from_origin(const struct store *store, uint8_t origin)
@@ -388,7 +402,7 @@ uint64_t store_newest_from_origin(const struct store *store, uint8_t origin)
 }
 
 const struct event_record *store_next_from_origin(const struct store *store, uint8_t origin,
-					     uint64_t after)
+						  uint64_t after)
 {
 	return event_memory_origin_next(store->memory, origin, after);
 }

@@ -8,13 +8,14 @@
 #include <string.h>
 
 /*
- * The operator's way out of a damaged or lost state file. It cannot know what this node promised;
- * it makes a state that promises more than anybody can have seen (docs/disk-formats.md, Recovery).
+ * Manual recovery from a damaged or lost state file. The node's actual promises are unknown, so the
+ * new state promises more than any other node can have seen (docs/disk-formats.md, Recovery).
  */
 
 #define KEPT_FILES_MAX 100
 
-static int check_reset_options(const struct state_reset_options *options, char error[STORE_ERROR_SIZE])
+static int check_reset_options(const struct state_reset_options *options,
+			       char error[STORE_ERROR_SIZE])
 {
 	const char *bad = NULL;
 
@@ -38,7 +39,10 @@ static uint64_t max_u64(uint64_t a, uint64_t b)
 	return a > b ? a : b;
 }
 
-/* Everything of the old file that is still sound, as far as the file goes. */
+/*
+ * Collects the highest values from all valid sectors of the old file. Returns 1, 0 if there is no
+ * file, or -errno.
+ */
 static int salvage_damaged_file(const struct store_io *io, struct salvaged_values *ret)
 {
 	_cleanup_(store_file_close) struct store_file file = {.io = io, .fd = -1};
@@ -54,7 +58,7 @@ static int salvage_damaged_file(const struct store_io *io, struct salvaged_value
 	for (uint64_t at = 0; at < STATE_FILE_BYTES; at += sizeof sector) {
 		if (store_io_read(io, file.fd, sector, sizeof sector, at) < 0 ||
 		    !state_salvage_sector(sector, &salvaged))
-			continue; /* what cannot be read is no worse than what is not sound */
+			continue; /* Treat an unreadable sector like a corrupt one. */
 		ret->generation = max_u64(ret->generation, salvaged.generation);
 		ret->incarnation = max_u64(ret->incarnation, salvaged.incarnation);
 		ret->epoch_reserve = max_u64(ret->epoch_reserve, salvaged.epoch_reserve);
@@ -64,17 +68,18 @@ static int salvage_damaged_file(const struct store_io *io, struct salvaged_value
 }
 
 static void build_reset_state(const struct state_reset_options *options,
-		       const struct salvaged_values *salvaged, struct durable_state *state)
+			      const struct salvaged_values *salvaged, struct durable_state *state)
 {
 	memset(state, 0, sizeof *state);
 	state->generation = salvaged->generation + 1;
 	state->incarnation =
 		max_u64(options->incarnation, salvaged->incarnation) + STATE_RESET_INCARNATIONS;
-	state->epoch_reserve = max_u64(options->epoch, salvaged->epoch_reserve) + STATE_RESET_EPOCHS;
+	state->epoch_reserve =
+		max_u64(options->epoch, salvaged->epoch_reserve) + STATE_RESET_EPOCHS;
 	state->lease_max_us = max_u64(options->lease_max_us, salvaged->lease_max_us);
 }
 
-/* A second name for the old file, which the new one is then renamed over. */
+/* Creates a hard link to the old file, so that it survives when the new file is renamed over it. */
 static int keep_damaged_file(const struct store_io *io)
 {
 	for (int i = 1; i <= KEPT_FILES_MAX; i++) {
@@ -90,7 +95,7 @@ static int keep_damaged_file(const struct store_io *io)
 }
 
 static int reset_state_file(const struct store_io *io, const struct state_reset_options *options,
-		 struct durable_state *ret, char error[STORE_ERROR_SIZE])
+			    struct durable_state *ret, char error[STORE_ERROR_SIZE])
 {
 	char damage[STORE_ERROR_SIZE];
 	struct durable_state state;
@@ -133,7 +138,8 @@ int state_reset(const char *directory, const char *lock_name,
 		return r;
 	r = store_open_directory(directory, &fd, error);
 	if (r >= 0)
-		r = store_lock_directory(fd, lock_name ? lock_name : STORE_LOCK_FILE, &lock_fd, error);
+		r = store_lock_directory(fd, lock_name ? lock_name : STORE_LOCK_FILE, &lock_fd,
+					 error);
 	if (r >= 0) {
 		store_write_lock_holder(lock_fd, getpid(), 0);
 		store_io_init(&io, &fd);

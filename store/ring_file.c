@@ -8,13 +8,13 @@
 #include <string.h>
 
 /*
- * The event ring. The record with sequence s is in place (s - 1) % records. A batch is written
- * only when all before it are confirmed, so a power cut can only hurt the places of the last
- * batch: those after the highest `confirmed` C that any record tells, STORE_BATCH of them. All
- * others must be sound and be the expected ones.
+ * The event ring file. The record with sequence s is in slot (s - 1) % records. A batch is written
+ * only after all earlier ones are confirmed, so a power cut can damage only the last batch: the
+ * STORE_BATCH slots after the highest `confirmed` value in any record. All other slots must be
+ * valid and contain the expected sequence.
  */
 
-#define CREATE_RECORDS 64		/* written at a time */
+#define CREATE_RECORDS 64		/* Records per write when the file is created. */
 #define SEQUENCE_MAX   (UINT64_MAX / 2) /* so that no sum overflows */
 
 #define HISTORY_ONLY                                                                       \
@@ -40,13 +40,12 @@ static uint64_t ring_file_size(uint32_t records)
 /* ---- writing ---- */
 
 static int write_initial_records(const struct store_io *io, int fd, uint32_t records,
-			  const struct event_record *items, uint32_t n)
+				 const struct event_record *items, uint32_t n)
 {
 	uint8_t chunk[CREATE_RECORDS * EVENT_RECORD_BYTES];
 
 	for (uint32_t slot = 0; slot < records; slot += CREATE_RECORDS) {
-		uint32_t count =
-			records - slot < CREATE_RECORDS ? records - slot : CREATE_RECORDS;
+		uint32_t count = records - slot < CREATE_RECORDS ? records - slot : CREATE_RECORDS;
 		struct codec w = codec_writer(chunk, sizeof chunk);
 		int r;
 
@@ -116,7 +115,8 @@ int ring_file_write_batch(const struct store_io *io, const struct ring_batch *ba
 	if (r < 0)
 		return r;
 	r = store_io_write(io, file.fd, data + (size_t)before_wrap * EVENT_RECORD_BYTES,
-			   (size_t)(batch->n - before_wrap) * EVENT_RECORD_BYTES, slot_file_offset(0));
+			   (size_t)(batch->n - before_wrap) * EVENT_RECORD_BYTES,
+			   slot_file_offset(0));
 	if (r < 0)
 		return r;
 	return io->sync(io->userdata, file.fd);
@@ -128,12 +128,12 @@ enum ring_slot_state { RING_SLOT_EMPTY, RING_SLOT_CORRUPT, RING_SLOT_VALID };
 
 struct scan {
 	uint32_t records;
-	uint64_t confirmed;  /* the highest that any sound record tells, or that has been passed */
-	const uint8_t *data; /* of place 0 */
+	uint64_t confirmed;  /* The highest `confirmed` value in any valid record. */
+	const uint8_t *data; /* Points to slot 0. */
 };
 
 static enum ring_slot_state decode_ring_slot(const struct scan *scan, uint32_t slot,
-				       struct ring_record *record)
+					     struct ring_record *record)
 {
 	const uint8_t *p = scan->data + (size_t)slot * EVENT_RECORD_BYTES;
 	struct codec r = codec_reader(p, EVENT_RECORD_BYTES);
@@ -160,14 +160,16 @@ static bool ring_has_sequence(const struct scan *scan, uint64_t sequence)
 {
 	struct ring_record record;
 
-	return decode_ring_slot(scan, slot_for_sequence(sequence, scan->records), &record) == RING_SLOT_VALID &&
+	return decode_ring_slot(scan, slot_for_sequence(sequence, scan->records), &record) ==
+		       RING_SLOT_VALID &&
 	       record.sequence == sequence;
 }
 
-/* The oldest record: the last batch may have overwritten some, as far as it came. */
+/* The last batch may have overwritten some of the oldest records, depending on how far it got. */
 static uint64_t find_oldest_sequence(const struct scan *scan)
 {
-	uint64_t batch_end = scan->confirmed + STORE_BATCH; /* it may have touched up to here */
+	/* The last sequence that it can have written. */
+	uint64_t batch_end = scan->confirmed + STORE_BATCH;
 	uint64_t sequence = batch_end > scan->records ? batch_end - scan->records + 1 : 1;
 
 	while (sequence > 1 && ring_has_sequence(scan, sequence - 1))
@@ -175,9 +177,9 @@ static uint64_t find_oldest_sequence(const struct scan *scan)
 	return sequence;
 }
 
-/* The records up to `confirmed` that the ring still must have, oldest first. */
+/* Loads the records up to `confirmed`, oldest first. All of them must be intact. */
 static int load_confirmed_records(const struct scan *scan, struct ring_image *image,
-			  char error[STORE_ERROR_SIZE])
+				  char error[STORE_ERROR_SIZE])
 {
 	uint64_t sequence = find_oldest_sequence(scan);
 	struct ring_record record;
@@ -188,7 +190,8 @@ static int load_confirmed_records(const struct scan *scan, struct ring_image *im
 		if (decode_ring_slot(scan, slot, &record) != RING_SLOT_VALID)
 			return format_damage_error(error, slot, "wrong checksum");
 		if (record.sequence != sequence)
-			return format_damage_error(error, slot, "it is not the one that belongs there");
+			return format_damage_error(error, slot,
+						   "it is not the one that belongs there");
 		if (image->n && record.record.number <= image->items[image->n - 1].number)
 			return format_damage_error(error, slot, "its number does not follow");
 		image->items[image->n++] = record.record;
@@ -197,7 +200,7 @@ static int load_confirmed_records(const struct scan *scan, struct ring_image *im
 	return 0;
 }
 
-/* What the last batch left after the confirmed records: taken as far as it is whole. */
+/* Loads the records of the last batch up to the first gap. */
 static void load_last_batch(const struct scan *scan, struct ring_image *image)
 {
 	uint32_t present = 0, taken = 0;
@@ -225,7 +228,7 @@ static void load_last_batch(const struct scan *scan, struct ring_image *image)
 	image->dropped = present - taken;
 }
 
-/* Places that no batch has reached must be empty, and no record may be from the future. */
+/* Slots that no batch has reached must be empty, and no record may be newer than the last batch. */
 static int check_unwritten_slots(const struct scan *scan, char error[STORE_ERROR_SIZE])
 {
 	uint64_t batch_end = scan->confirmed + STORE_BATCH;
@@ -242,7 +245,8 @@ static int check_unwritten_slots(const struct scan *scan, char error[STORE_ERROR
 	return 0;
 }
 
-static int load_ring_records(struct scan *scan, struct ring_image *image, char error[STORE_ERROR_SIZE])
+static int load_ring_records(struct scan *scan, struct ring_image *image,
+			     char error[STORE_ERROR_SIZE])
 {
 	struct ring_record record;
 	int r;
@@ -267,7 +271,7 @@ static int load_ring_records(struct scan *scan, struct ring_image *image, char e
 }
 
 static int read_ring_header(const struct store_io *io, int fd, uint32_t *ret_records,
-		       char error[STORE_ERROR_SIZE])
+			    char error[STORE_ERROR_SIZE])
 {
 	uint8_t header[RING_HEADER_BYTES];
 	uint64_t size;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The state as it is written. Pure. */
+/* Encoding of the persistent state and of the slots of the state file. Pure. */
 #include "store/internal.h"
 
 #include "include/rows.h"
@@ -7,9 +7,9 @@
 #include <errno.h>
 #include <string.h>
 
-/* What the sectors of a slot hold in a row: the state (docs/disk-formats.md). Pure. */
+/* Sizes of the parts of the payload (docs/disk-formats.md). */
 
-#define HEADER_BYTES     96
+#define HEADER_BYTES   96
 #define GROUP_BYTES    (NAME_SIZE + 12 + 13 + 7)
 #define NODE_BYTES     (NAME_SIZE + 12 + 13 + 10)
 #define RESOURCE_BYTES (NAME_SIZE + 2)
@@ -23,12 +23,15 @@ _Static_assert(HEADER_BYTES + GROUPS_MAX * (GROUP_BYTES + RESOURCES_MAX / 8) +
 		       STATE_PAYLOAD_BYTES,
 	       "a full state does not fit into a slot");
 
-/* How the state begins, see state_code(). Returns the version of the format. */
+/*
+ * Encodes or decodes the start of the payload; see codec_durable_state(). Returns the format
+ * version.
+ */
 static uint32_t codec_state_promises(struct codec *c, struct durable_state *state)
 {
 	bool sites = !c->is_reader && cluster_needs_site_format(&state->cluster);
 	uint32_t version = sites ? STATE_VERSION : STATE_VERSION_NO_SITES;
-	uint32_t checksum = 0; /* which is the slot's business */
+	uint32_t checksum = 0; /* A placeholder; the slot functions fill it in and verify it. */
 
 	codec_u32(c, &version);
 	codec_validate(c, version == STATE_VERSION || version == STATE_VERSION_NO_SITES);
@@ -39,7 +42,7 @@ static uint32_t codec_state_promises(struct codec *c, struct durable_state *stat
 	return version;
 }
 
-/* Returns how many rows there are. */
+/* Returns the number of records, or 0 if it exceeds `max`. */
 static unsigned int codec_record_count(struct codec *c, uint16_t *n, unsigned int max)
 {
 	codec_u16(c, n);
@@ -103,12 +106,16 @@ static bool is_valid_node_index(uint8_t node)
 	return node < NODES_MAX || node == NODE_NONE;
 }
 
-static bool is_record_header_valid(const struct record_version *version, const struct request_id *request)
+static bool is_record_header_valid(const struct record_version *version,
+				   const struct request_id *request)
 {
 	return version->epoch <= EPOCH_MAX && is_valid_node_index(request->node);
 }
 
-/* Ended and filled up with zeros; which characters a name may have is the configuration's rule. */
+/*
+ * A name must be non-empty, terminated and padded with zeros. Its characters are checked by the
+ * configuration code.
+ */
 static bool is_stored_name_valid(const char name[NAME_SIZE])
 {
 	size_t n = strnlen(name, NAME_SIZE);
@@ -128,46 +135,51 @@ static bool is_state_header_valid(const struct durable_state *state)
 	       state->n_nodes <= NODES_MAX && state->n_monitors <= MONITORS_MAX &&
 	       state->n_resources <= RESOURCES_MAX && state->n_volumes <= VOLUMES_MAX &&
 	       state->ratio_left_us <= RATIO_TIME_MAX_US &&
-	       is_record_header_valid(&record->version, &record->request) && record->mode < CLUSTER_MODE_COUNT_ &&
-	       record->ratio <= RATIO_MAX && record->config_generation <= EPOCH_MAX &&
-	       record->site < SITE_ROLE_COUNT_;
+	       is_record_header_valid(&record->version, &record->request) &&
+	       record->mode < CLUSTER_MODE_COUNT_ && record->ratio <= RATIO_MAX &&
+	       record->config_generation <= EPOCH_MAX && record->site < SITE_ROLE_COUNT_;
 }
 
 static bool is_group_record_valid(const struct durable_state *state, unsigned int i)
 {
 	const struct group_desired *record = &state->desired_groups[i];
 
-	return is_stored_name_valid(state->group_names[i]) && is_record_header_valid(&record->version, &record->request) &&
-	       record->target_state < TARGET_STATE_COUNT_ && record->cause < CAUSE_COUNT_ && is_valid_node_index(record->owner) &&
-	       is_valid_node_index(record->target);
+	return is_stored_name_valid(state->group_names[i]) &&
+	       is_record_header_valid(&record->version, &record->request) &&
+	       record->target_state < TARGET_STATE_COUNT_ && record->cause < CAUSE_COUNT_ &&
+	       is_valid_node_index(record->owner) && is_valid_node_index(record->target);
 }
 
 static bool is_node_record_valid(const struct durable_state *state, unsigned int i)
 {
 	const struct node_desired *record = &state->desired_nodes[i];
 
-	return is_stored_name_valid(state->node_names[i]) && is_record_header_valid(&record->version, &record->request) &&
+	return is_stored_name_valid(state->node_names[i]) &&
+	       is_record_header_valid(&record->version, &record->request) &&
 	       state->last_seen[i] <= EPOCH_MAX && state->last_seen_stamp[i].us <= EPOCH_MAX &&
 	       record->target_state < TARGET_STATE_COUNT_ && record->power < POWER_ACTION_COUNT_;
 }
 
 static bool is_resource_entry_valid(const struct durable_state *state, unsigned int i)
 {
-	return is_stored_name_valid(state->resource_names[i]) && state->resource_groups[i] < state->n_groups;
+	return is_stored_name_valid(state->resource_names[i]) &&
+	       state->resource_groups[i] < state->n_groups;
 }
 
 static bool is_monitor_record_valid(const struct durable_state *state, unsigned int i)
 {
 	const struct monitor_desired *record = &state->desired_monitors[i];
 
-	return is_stored_name_valid(state->monitor_names[i]) && is_record_header_valid(&record->version, &record->request);
+	return is_stored_name_valid(state->monitor_names[i]) &&
+	       is_record_header_valid(&record->version, &record->request);
 }
 
 static bool is_volume_record_valid(const struct stored_volume_record *volume)
 {
 	const struct volume_desired *record = &volume->desired;
 
-	return is_stored_name_valid(volume->name) && is_record_header_valid(&record->version, &record->request) &&
+	return is_stored_name_valid(volume->name) &&
+	       is_record_header_valid(&record->version, &record->request) &&
 	       is_valid_node_index(record->last_owner) && record->report_seq <= EPOCH_MAX;
 }
 
@@ -191,16 +203,16 @@ bool state_is_valid(const struct durable_state *state)
 /* ---- slots ---- */
 
 /*
- * A slot of the state file. Each 512-byte sector is sound or not by itself, and says which write
- * it belongs to; the payloads of all sectors in a row are the state. Pure.
+ * Each 512-byte sector of a slot has its own checksum and identifies the write that it belongs to.
+ * The concatenated payloads of all sectors form the state.
  */
 
-#define PAYLOAD_CRC_OFFSET 4 /* where its own checksum is, after the version */
+#define PAYLOAD_CRC_OFFSET 4 /* Offset of the payload's checksum, which follows the version. */
 
 struct sector {
 	uint16_t index;
 	uint64_t generation, base;
-	uint8_t *payload; /* STATE_SECTOR_LOAD bytes */
+	uint8_t *payload; /* STATE_SECTOR_PAYLOAD bytes */
 };
 
 static void codec_state_sector(struct codec *c, struct sector *sector)
@@ -221,10 +233,12 @@ static uint32_t compute_payload_crc(const uint8_t payload[STATE_PAYLOAD_BYTES])
 {
 	uint32_t crc = crc32c(0, payload, PAYLOAD_CRC_OFFSET);
 
-	return crc32c(crc, payload + PAYLOAD_CRC_OFFSET + 4, STATE_PAYLOAD_BYTES - PAYLOAD_CRC_OFFSET - 4);
+	return crc32c(crc, payload + PAYLOAD_CRC_OFFSET + 4,
+		      STATE_PAYLOAD_BYTES - PAYLOAD_CRC_OFFSET - 4);
 }
 
-void state_encode_slot(const struct durable_state *state, uint64_t base, uint8_t out[STATE_SLOT_BYTES])
+void state_encode_slot(const struct durable_state *state, uint64_t base,
+		       uint8_t out[STATE_SLOT_BYTES])
 {
 	uint8_t payload[STATE_PAYLOAD_BYTES];
 	struct codec w = codec_writer(payload, sizeof payload);
@@ -234,13 +248,14 @@ void state_encode_slot(const struct durable_state *state, uint64_t base, uint8_t
 	codec_put_u32(&crc, compute_payload_crc(payload));
 	w = codec_writer(out, STATE_SLOT_BYTES);
 	for (uint16_t i = 0; i < STATE_SECTORS; i++)
-		codec_state_sector(&w, &(struct sector){i, state->generation, base,
-						 payload + (size_t)i * STATE_SECTOR_PAYLOAD});
+		codec_state_sector(&w,
+				   &(struct sector){i, state->generation, base,
+						    payload + (size_t)i * STATE_SECTOR_PAYLOAD});
 }
 
-/* Inspects, and gives the state if the slot is whole. */
+/* Classifies the slot, and decodes the state if the slot is valid. */
 static void inspect_and_decode_slot(const uint8_t in[STATE_SLOT_BYTES], struct slot_info *info,
-		      struct durable_state *state)
+				    struct durable_state *state)
 {
 	uint8_t payload[STATE_PAYLOAD_BYTES];
 	struct codec r = codec_reader(payload, sizeof payload);
@@ -271,7 +286,7 @@ static void inspect_and_decode_slot(const uint8_t in[STATE_SLOT_BYTES], struct s
 		return;
 	info->version = codec_get_u32(&r);
 	if (codec_get_u32(&r) != compute_payload_crc(payload))
-		return; /* two writes of one generation */
+		return; /* The sectors come from two different writes of the same generation. */
 	r = codec_reader(payload, sizeof payload);
 	state->generation = info->generation;
 	codec_durable_state(&r, state);

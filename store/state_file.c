@@ -8,10 +8,11 @@
 #include <string.h>
 
 /*
- * The state file. Invariants, for the file as a power cut would leave it:
- *   - the slot that holds the confirmed state is not written before a newer one is confirmed;
- *   - so at any time at most one slot is torn, and the other one is no older than what was
- *     confirmed when the torn write began (its `base`).
+ * The state file. These invariants hold even after a power cut:
+ *
+ * - The slot with the confirmed state is not overwritten until a newer state is confirmed.
+ * - Hence at most one slot is torn, and the other is no older than the state that was
+ *   confirmed when the torn write began (its `base`).
  */
 
 #define HOW_TO_RECOVER                                                                      \
@@ -19,7 +20,7 @@
 	"To replace it, follow RECOVERY in holdfastd(8) ('holdfastd --reset-state')"
 
 static int open_state_file(const struct store_io *io, const char *name, int flags,
-		      struct store_file *file)
+			   struct store_file *file)
 {
 	*file = (struct store_file){.io = io, .fd = io->open(io->userdata, name, flags)};
 	return file->fd < 0 ? file->fd : 0;
@@ -40,7 +41,7 @@ void state_choose_write_target(const struct state_position *position, struct sta
 }
 
 void state_record_write_result(struct state_position *position, const struct state_target *target,
-			 uint64_t generation, int result)
+			       uint64_t generation, int result)
 {
 	position->dir_synced = result >= 0;
 	if (result < 0)
@@ -81,7 +82,8 @@ int state_file_write(const struct store_io *io, const struct state_target *targe
 	if (r < 0)
 		return r;
 	if (size != STATE_FILE_BYTES)
-		return -EBADMSG; /* somebody else's doing: not a place for a promise */
+		/* Another program has changed the file, so it cannot be trusted with a promise. */
+		return -EBADMSG;
 	state_encode_slot(state, target->base, slot);
 	r = store_io_write(io, file.fd, slot, sizeof slot, slot_offset(target->slot));
 	if (r < 0)
@@ -121,7 +123,7 @@ static const uint8_t *slot_in_image(const uint8_t *file, unsigned int slot)
 }
 
 static int check_slot_usable(unsigned int slot, const struct slot_info *info,
-		       char error[STORE_ERROR_SIZE])
+			     char error[STORE_ERROR_SIZE])
 {
 	bool old = info->version < STATE_VERSION_NO_SITES;
 
@@ -177,7 +179,8 @@ static int choose_newest_slot(const uint8_t *image, unsigned int *ret, char erro
 		return store_error(error, -EBADMSG,
 				   "the state file '" STATE_FILE "' is damaged: generation "
 				   "%" PRIu64 " is lost, slot %u holds %" PRIu64 "." HOW_TO_RECOVER,
-				   info[valid_slot ^ 1U].base, valid_slot, info[valid_slot].generation);
+				   info[valid_slot ^ 1U].base, valid_slot,
+				   info[valid_slot].generation);
 	*ret = valid_slot;
 	return 0;
 }
@@ -232,7 +235,7 @@ int state_file_load(const struct store_io *io, struct durable_state *ret,
 	if (r < 0)
 		return r;
 	r = state_decode_slot(slot_in_image(image, slot), ret);
-	if (r < 0) /* it was whole a moment ago */
+	if (r < 0) /* Unexpected: the slot has just been found valid. */
 		return store_error(error, r, "the state file '" STATE_FILE "' is damaged");
 	if (ret_position)
 		*ret_position = (struct state_position){.confirmed = ret->generation, .slot = slot};

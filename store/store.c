@@ -9,7 +9,10 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Start-up of the store: lock, child, both files. Writing is in parent.c. */
+/*
+ * Start-up of the store: takes the lock, starts the child and loads both files. Writing is in
+ * store/parent.c.
+ */
 
 int store_prefix_error_with_dir(const char *directory, int r, char error[STORE_ERROR_SIZE])
 {
@@ -34,7 +37,8 @@ int store_open_directory(const char *directory, int *ret_fd, char error[STORE_ER
 	return 0;
 }
 
-static int load_and_resync_state(struct store *store, struct durable_state *ret, char error[STORE_ERROR_SIZE])
+static int load_and_resync_state(struct store *store, struct durable_state *ret,
+				 char error[STORE_ERROR_SIZE])
 {
 	int r, found;
 
@@ -48,7 +52,7 @@ static int load_and_resync_state(struct store *store, struct durable_state *ret,
 	return 1;
 }
 
-/* See STORE_NUMBER_GAP. The limit only keeps a senseless incarnation from an overflow. */
+/* See STORE_NUMBER_GAP. The limit only prevents an overflow with an absurd incarnation. */
 static uint64_t first_event_number(const struct ring_image *image, uint64_t last_incarnation)
 {
 	const uint64_t limit = UINT64_MAX / 2 / STORE_NUMBERS_PER_RUN;
@@ -59,7 +63,10 @@ static uint64_t first_event_number(const struct ring_image *image, uint64_t last
 	return last + STORE_NUMBER_GAP >= by_run ? last + STORE_NUMBER_GAP + 1 : by_run;
 }
 
-/* Records after image->confirmed may be in the page cache only: they are written again. */
+/*
+ * Records after image->confirmed may be only in the page cache, so they are queued for writing
+ * again.
+ */
 static void load_image_into_memory(struct store *store, const struct ring_image *image)
 {
 	for (uint32_t i = 0; i < image->n; i++)
@@ -72,8 +79,12 @@ static void load_image_into_memory(struct store *store, const struct ring_image 
 			    image->dropped);
 }
 
-/* Makes a ring of the configured size of what there is, so that nothing waits any more. */
-static int recreate_ring_file(struct store *store, struct ring_image *image, char error[STORE_ERROR_SIZE])
+/*
+ * Creates a ring file of the configured size from the existing records, all of which are then
+ * confirmed.
+ */
+static int recreate_ring_file(struct store *store, struct ring_image *image,
+			      char error[STORE_ERROR_SIZE])
 {
 	uint32_t n = image->n < store->ring_records ? image->n : store->ring_records;
 	int r = ring_file_create(&store->io, store->ring_records,
@@ -86,7 +97,7 @@ static int recreate_ring_file(struct store *store, struct ring_image *image, cha
 }
 
 static int load_event_ring(struct store *store, const struct durable_state *state,
-		       char error[STORE_ERROR_SIZE])
+			   char error[STORE_ERROR_SIZE])
 {
 	_cleanup_(ring_image_free_items) struct ring_image image = {0};
 	int r, found;
@@ -122,7 +133,7 @@ static int check_ring_size(const struct store_config *config, char error[STORE_E
 }
 
 static int lock_and_start_child(struct store *store, const struct store_config *config,
-		  char error[STORE_ERROR_SIZE])
+				char error[STORE_ERROR_SIZE])
 {
 	const char *lock_name = config->lock_name ? config->lock_name : STORE_LOCK_FILE;
 	int r;

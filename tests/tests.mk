@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# Test targets. `check` is their sum; each can be run alone.
+# Test targets. `check` runs every kind of test, and each part can also be run alone.
 
 TEST_LIBS := $(LIBS) $(B)/lib/libtest.a
 $(B)/lib/libtest.a: $(B)/obj/tests/unit/core_world.o
 	$(call say,AR,$@)mkdir -p $(@D); rm -f $@; ar rcs $@ $^
-# The only test code that runs hot loops of its own.
+# Optimize the only test code that has hot loops of its own.
 $(patsubst %,$(B)/obj/tests/unit/%.o,core_world test_store_anomaly test_kernel_lease test_site_terms): OPT := -O2 -g
 # Debug information more than doubles the time of a link. DEBUG=1 keeps it, as sanitizers do.
 $(B)/test/%: private LDFLAGS += $(if $(SAN)$(DEBUG),,-Wl$(comma)--strip-debug)
@@ -21,7 +21,7 @@ $(patsubst %.c,$(B)/obj/%.o,$(wildcard tests/unit/*.c tests/bench/*.c)): | cmock
 cmocka: libraries
 	$(Q)pkg-config --exists cmocka || packaging/install-deps check
 UNIT_TESTS := $(patsubst tests/unit/%.c,$(B)/test/%,$(wildcard tests/unit/test_*.c))
-# So is tests/stories/X.story, as test_story_X.
+# Each tests/stories/X.story also becomes a cmocka program, test_story_X.
 STORIES := $(patsubst tests/stories/%.story,test_story_%,$(wildcard tests/stories/*.story))
 UNIT_TESTS += $(STORIES:%=$(B)/test/%)
 $(STORIES:%=$(B)/obj/tests/unit/%.c): $(B)/obj/tests/unit/test_story_%.c: tests/stories/%.story tests/stories/translate $(wildcard tests/stories/*.words) | cmocka

@@ -13,23 +13,23 @@
 
 struct trace_reader {
 	struct codec r;
-	void *map; /* NULL: somebody else's memory */
+	void *map; /* NULL if the caller owns the data */
 	size_t map_bytes;
 	struct trace_scratch scratch;
-	struct core_config config; /* of the newest entry that has one */
+	struct core_config config; /* from the newest configuration entry */
 	bool orphans[RESOURCES_MAX];
 };
 
-/* Pointers in it are valid until the next call. */
+/* One entry of a trace. Its pointers are valid until the next call of trace_read_entry(). */
 struct trace_entry {
 	ha_time now;
-	const struct core_config *config; /* for core_reconfigure() */
-	bool sent;			  /* for core_vector() */
-	/* else: */
+	const struct core_config *config; /* if set, call core_reconfigure() */
+	bool sent;			  /* if set, call core_build_heartbeat() */
+	/* Otherwise, pass this event to core_step(). */
 	struct core_event event;
 };
 
-/* 1: an entry; 0: the end, or only a part of an entry is left; -EBADMSG. */
+/* Returns 1 for an entry, 0 at the end or for a truncated entry, or -EBADMSG. */
 static inline int read_entry_frame(struct codec *r, uint8_t *ret_kind, struct codec *ret_body)
 {
 	uint32_t n;
@@ -51,10 +51,10 @@ static inline bool is_fully_decoded(const struct codec *body)
 	return !body->failed && codec_bytes_left(body) == 0;
 }
 
-/* ---- what was read must make sense, as far as core_new() does not look itself ---- */
+/* ---- validation of values that core_new() does not check itself ---- */
 
 static inline bool is_recovery_target_valid(const struct core_config *config,
-				const struct core_monitor_config *m)
+					    const struct core_monitor_config *m)
 {
 	switch ((enum recovery_target)m->recovery) {
 	case RECOVER_NOTHING:
@@ -83,7 +83,7 @@ static inline bool are_monitors_valid(const struct core_config *config)
 	return true;
 }
 
-/* Whether the indexes that a request of this kind names exist; the others may be anything. */
+/* Checks the indices that this kind of request uses. The others may have any value. */
 static inline bool is_request_valid(const struct hb_limits *limits, const struct core_event *event)
 {
 	switch ((enum request_kind)event->request.kind) {
@@ -128,7 +128,7 @@ static inline bool is_request_valid(const struct hb_limits *limits, const struct
 	}
 }
 
-/* As who reads the disk lets them through. */
+/* Applies the same limits as the code that reads the quorum disk. */
 static inline bool are_qdisk_slots_valid(const struct hb_limits *limits, const struct core_event *e)
 {
 	for (uint8_t n = 0; n < limits->n_nodes && e->disk.result >= 0; n++) {
@@ -142,7 +142,7 @@ static inline bool are_qdisk_slots_valid(const struct hb_limits *limits, const s
 	return true;
 }
 
-/* Whether what an event names exists. */
+/* Checks that all objects to which the event refers exist. */
 static inline bool is_event_valid(const struct hb_limits *limits, const struct core_event *e)
 {
 	switch ((unsigned int)e->type) {
@@ -164,22 +164,23 @@ static inline bool is_event_valid(const struct hb_limits *limits, const struct c
 		return e->fence_check.target < limits->n_nodes &&
 		       e->fence_check.check < FENCE_CHECK_COUNT_;
 	case CORE_EVENT_PREREQ:
-		return e->prereq.group < limits->n_groups &&
-		       e->prereq.prereq < PREREQ_COUNT_;
+		return e->prereq.group < limits->n_groups && e->prereq.prereq < PREREQ_COUNT_;
 	case CORE_EVENT_STORAGE:
 		return e->storage.group < limits->n_groups &&
 		       e->storage.access < STORAGE_ACCESS_COUNT_;
 	case CORE_EVENT_UNMANAGED:
-		return e->unmanaged.resource < limits->n_resources && e->unmanaged.unmanaged <= UNMANAGED_STANDBY;
+		return e->unmanaged.resource < limits->n_resources &&
+		       e->unmanaged.unmanaged <= UNMANAGED_STANDBY;
 	case CORE_EVENT_DISK:
 		return are_qdisk_slots_valid(limits, e);
 	case CORE_EVENT_ADDRESS_PROBED:
 		return e->asked.result < ADDRESS_PROBE_RESULT_COUNT_;
 	case CORE_EVENT_VOLUME:
-		return e->volume.volume < limits->n_volumes && e->volume.state < REPLICA_STATE_COUNT_ &&
-		       e->volume.percent <= 100;
+		return e->volume.volume < limits->n_volumes &&
+		       e->volume.state < REPLICA_STATE_COUNT_ && e->volume.percent <= 100;
 	case CORE_EVENT_SITE_REPORT:
-		return e->site_report.role < SITE_ROLE_COUNT_ && e->site_report.peer_lease_us <= EPOCH_MAX;
+		return e->site_report.role < SITE_ROLE_COUNT_ &&
+		       e->site_report.peer_lease_us <= EPOCH_MAX;
 	case CORE_EVENT_SITE_RECORD:
 		return e->site_record.record.wait_us <= EPOCH_MAX;
 	default:
@@ -187,8 +188,9 @@ static inline bool is_event_valid(const struct hb_limits *limits, const struct c
 	}
 }
 
-/* A configuration, into the reader. */
-static inline bool read_config_entry(struct trace_reader *reader, struct codec *body, ha_time *ret_now)
+/* Decodes a configuration entry into the reader. */
+static inline bool read_config_entry(struct trace_reader *reader, struct codec *body,
+				     ha_time *ret_now)
 {
 	memset(&reader->config, 0, sizeof reader->config);
 	memset(reader->orphans, 0, sizeof reader->orphans);
@@ -219,7 +221,10 @@ static inline int read_start_entries(struct trace_reader *reader, struct trace_s
 	return 0;
 }
 
-/* Memory, which must stay. -EBADMSG: not a trace, or damaged. `start` is filled. */
+/*
+ * Opens a trace in memory, which must outlive the reader, and fills *ret_start. Returns 0, -ENOMEM,
+ * or -EBADMSG if the data is not a valid trace. Free the reader with trace_close().
+ */
 static inline int trace_open_bytes(const uint8_t *data, size_t n, struct trace_start *ret_start,
 				   struct trace_reader **ret)
 {
@@ -238,7 +243,7 @@ static inline int trace_open_bytes(const uint8_t *data, size_t n, struct trace_s
 	return 0;
 }
 
-/* A whole file; also -errno. */
+/* Like trace_open_bytes(), for a file. May also return any other -errno. */
 static inline int trace_open(const char *path, struct trace_start *ret_start,
 			     struct trace_reader **ret)
 {
@@ -272,7 +277,10 @@ static inline struct trace_reader *trace_close(struct trace_reader *reader)
 	return NULL;
 }
 
-/* 1 and the next entry; 0 at the end; -EBADMSG. A last entry that was cut off is the end. */
+/*
+ * Returns 1 and the next entry, 0 at the end, or -EBADMSG. A truncated last entry counts as the
+ * end.
+ */
 static inline int trace_read_entry(struct trace_reader *reader, struct trace_entry *ret)
 {
 	struct trace_entry entry = {0};
@@ -289,7 +297,8 @@ static inline int trace_read_entry(struct trace_reader *reader, struct trace_ent
 	} else if (kind == TRACE_KIND_EVENT) {
 		codec_u64(&body, &entry.now.us);
 		trace_serialize_event(&body, &reader->scratch, &entry.event);
-		if (!is_fully_decoded(&body) || !is_event_valid(&reader->scratch.limits, &entry.event))
+		if (!is_fully_decoded(&body) ||
+		    !is_event_valid(&reader->scratch.limits, &entry.event))
 			return -EBADMSG;
 	} else if (kind == TRACE_KIND_SENT) {
 		codec_u64(&body, &entry.now.us);

@@ -17,7 +17,7 @@
 #include <string.h>
 #include <sysexits.h>
 
-/* ---- check: everything there is to say about a file ---- */
+/* ---- check: report all problems of a file ---- */
 
 static json_t *span_to_json(const struct config_span *span)
 {
@@ -25,7 +25,8 @@ static json_t *span_to_json(const struct config_span *span)
 			 (json_int_t)span->typical_us, "worst_us", (json_int_t)span->worst_us);
 }
 
-static json_t *groups_to_json(const struct config *config, const struct config_failover_times *times)
+static json_t *groups_to_json(const struct config *config,
+			      const struct config_failover_times *times)
 {
 	json_t *groups = json_array();
 
@@ -59,7 +60,7 @@ static json_t *budget_to_json(const struct config *config)
 
 /* `config` is NULL if the file has errors. */
 static int print_check_json(const char *path, const struct config *config,
-		      const struct config_report *report)
+			    const struct config_report *report)
 {
 	_cleanup_free_ char *resolved = config ? config_print(config) : NULL;
 	char hash[20] = "";
@@ -84,7 +85,8 @@ static int print_check_json(const char *path, const struct config *config,
 
 static int print_check_text(const struct config *config, bool print)
 {
-	_cleanup_free_ char *text = print ? config_print(config) : config_format_failover_times(config);
+	_cleanup_free_ char *text =
+		print ? config_print(config) : config_format_failover_times(config);
 
 	if (!text)
 		return -ENOMEM;
@@ -92,9 +94,9 @@ static int print_check_text(const struct config *config, bool print)
 	return 0;
 }
 
-/* What fence agents and resource agents of this machine say of their parameters; runs them. */
+/* Runs this machine's fence agents and resource agents to validate their parameters. */
 static void check_with_external_agents(const struct config *config, bool needs_disks,
-			 struct config_report *report)
+				       struct config_report *report)
 {
 	fence_check_device_parameters(config, report);
 	resource_check_quorum_disk(config, false, report);
@@ -103,8 +105,9 @@ static void check_with_external_agents(const struct config *config, bool needs_d
 	config_report_sort(report);
 }
 
-/* With the configuration that this machine runs with: what must not change. */
-static void check_against_active_config(const char *path, const struct config *config, struct config_report *report)
+/* Reports changes that are not allowed relative to this machine's active configuration. */
+static void check_against_active_config(const char *path, const struct config *config,
+					struct config_report *report)
 {
 	_cleanup_free_ struct config_report *ignored = calloc(1, sizeof *ignored);
 	struct config *present = NULL;
@@ -115,8 +118,9 @@ static void check_against_active_config(const char *path, const struct config *c
 	(void)config_free(present);
 }
 
-/* By what it says alone, on whatever machine. */
-static int load_without_host_checks(const char *path, struct config **ret, struct config_report *report)
+/* Validates only the text, so the result is the same on any machine. */
+static int load_without_host_checks(const char *path, struct config **ret,
+				    struct config_report *report)
 {
 	_cleanup_free_ char *text = NULL;
 	mode_t mode;
@@ -140,14 +144,15 @@ int config_check_main(int argc, char **argv)
 	if (!path || argc > 4 || (*how && !print && !json))
 		return EX_USAGE;
 	loaded = file_only ? load_without_host_checks(path, &config, &report)
-		       : config_load_with_text(path, &config, &report, &text);
+			   : config_load_with_text(path, &config, &report, &text);
 	if (config && !file_only) {
 		config_ping_arbiters(config, false, &report);
 		config_check_fips_probeable(config, &report);
 		config_check_quorum_device(config, &report);
 		if (argc > 3)
 			check_against_active_config(argv[3], config, &report);
-		check_with_external_agents(config, strcmp(argv[0], "check-without-disks") != 0, &report);
+		check_with_external_agents(config, strcmp(argv[0], "check-without-disks") != 0,
+					   &report);
 	}
 	if (config && report.errors > 0) {
 		config = config_free(config);
@@ -170,7 +175,7 @@ int config_check_main(int argc, char **argv)
 	return loaded < 0 ? CHECK_EXIT_ERRORS : EX_OK;
 }
 
-/* ---- apply --offline: checked, and put in its place ---- */
+/* ---- apply --offline: validate and install ---- */
 
 static bool is_agent_running(const struct config *config)
 {
@@ -181,14 +186,14 @@ static bool is_agent_running(const struct config *config)
 	return r >= 0;
 }
 
-/* With what agents have written into the former file. NULL: no memory. */
+/* Carries over the agent-managed section of the old file. Returns NULL if out of memory. */
 static char *merge_managed_section(const char *path, const char *text)
 {
 	_cleanup_free_ char *old = NULL;
 	size_t n = 0;
 
 	if (file_load(path, CONFIG_FILE_MAX, &old, &n, &(mode_t){0}) < 0)
-		return strdup(text); /* there is none */
+		return strdup(text); /* There is no old file. */
 	return config_replace_managed_part(text, old);
 }
 
@@ -275,7 +280,8 @@ int config_diff_main(int argc, char **)
 
 	if (!input)
 		return EX_USAGE;
-	if (load_config_field(input, "from", &from) >= 0 && load_config_field(input, "to", &to) >= 0)
+	if (load_config_field(input, "from", &from) >= 0 &&
+	    load_config_field(input, "to", &to) >= 0)
 		code = print_differences(from, to);
 	(void)config_free(from);
 	(void)config_free(to);

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* holdfast-tool: what holdfast(8) does with files. The first argument says what. */
+/*
+ * holdfast-tool performs the file operations of holdfast(8). The first argument selects the
+ * subcommand.
+ */
 #include "tools/tools.h"
 #include "util/file.h"
 #include "util/log.h"
@@ -12,17 +15,17 @@ static const struct {
 	const char *word;
 	int (*run)(int argc, char **argv);
 } tools[] = {
-	{"check", config_check_main},	     {"check-without-disks", config_check_main},
-	{"diff", config_diff_main},	     {"install", config_install_main},
-	{"simulate", simulate_main}, {"remove", edit_remove_node_main},
-	{"storage", edit_set_storage_main},   {"group", edit_add_group_main},
+	{"check", config_check_main},	    {"check-without-disks", config_check_main},
+	{"diff", config_diff_main},	    {"install", config_install_main},
+	{"simulate", simulate_main},	    {"remove", edit_remove_node_main},
+	{"storage", edit_set_storage_main}, {"group", edit_add_group_main},
 };
 
 int main(int argc, char **argv)
 {
 	log_set_name("holdfast");
 	log_set_output(stderr);
-	program_invocation_short_name = (char *)"holdfast"; /* before the words of errx() */
+	program_invocation_short_name = (char *)"holdfast"; /* Prefix of errx() messages. */
 	if (file_ensure_stdio_open() < 0)
 		return EX_OSERR;
 	for (size_t i = 0; argc > 1 && i < sizeof tools / sizeof *tools; i++)

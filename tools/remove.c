@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* For commands that change the text of a configuration: `node remove`, `volume create`,
- * `postgres create`. */
+/* Edits the configuration text for `node remove`, `volume create` and `postgres create`. */
 #include "include/copies.h"
 #include "tools/tools.h"
 
@@ -10,8 +9,9 @@
 
 #define ERRMSG_SIZE 600
 
-/* Whatever the text looks like: all others are what they were. */
-static bool are_other_nodes_unchanged(const struct config *from, const struct config *to, const char *name)
+/* Verifies that the textual edit has changed no other node. */
+static bool are_other_nodes_unchanged(const struct config *from, const struct config *to,
+				      const char *name)
 {
 	for (uint8_t n = 0; n < from->n_nodes; n++)
 		if (n >= to->n_nodes || strcmp(from->nodes[n].name, to->nodes[n].name) != 0 ||
@@ -37,8 +37,9 @@ static bool has_replica_on_node(const struct volume_config *volume, int node)
 	return node >= 0 && memchr(volume->nodes, node, volume->n_nodes);
 }
 
-/* The first volume that it has a copy of, and whose data are still wanted; NULL: none. */
-static const struct volume_config *find_volume_on_node(const struct config *config, const char *name)
+/* Returns the first unpurged volume that has a replica on the node, or NULL. */
+static const struct volume_config *find_volume_on_node(const struct config *config,
+						       const char *name)
 {
 	int n = config_find_node(config, name);
 
@@ -48,9 +49,11 @@ static const struct volume_config *find_volume_on_node(const struct config *conf
 	return NULL;
 }
 
-/* The command that takes its copy of the volume away, or who could have that. */
+/*
+ * Tells the user how to move the node's replica elsewhere, or how to get a node that can hold it.
+ */
 static void format_replica_advice(const struct config *config, const struct volume_config *volume,
-			 const char *name, char errmsg[ERRMSG_SIZE])
+				  const char *name, char errmsg[ERRMSG_SIZE])
 {
 	const char *to = NULL;
 
@@ -73,16 +76,19 @@ static void format_replica_advice(const struct config *config, const struct volu
 			name, volume->name, name, name, name, volume->name);
 }
 
-/* The text as it is once the agents have forgotten the purged volumes of that node. Their numbers
- * are added to `ids`. */
+/*
+ * Returns the text as it will be once the agents have dropped the node's purged volumes, and
+ * appends their IDs to `ids`.
+ */
 static char *drop_purged_volumes(const char *text, const struct config *config, const char *name,
-			   json_t *ids)
+				 json_t *ids)
 {
 	_cleanup_free_ struct config *copy = check_alloc(malloc(sizeof *copy));
 	_cleanup_free_ char *managed = NULL;
 	int n = config_find_node(config, name);
 
-	memcpy(copy, config, sizeof *copy); /* only its own part is freed */
+	/* This is a shallow copy, so only the struct itself is freed. */
+	memcpy(copy, config, sizeof *copy);
 	copy->n_volumes = 0;
 	for (uint8_t i = 0; i < config->n_volumes; i++)
 		if (has_replica_on_node(&config->volumes[i], n) && config->volumes[i].purged_s)
@@ -95,8 +101,9 @@ static char *drop_purged_volumes(const char *text, const struct config *config, 
 	return check_alloc(config_replace_managed_part(text, managed));
 }
 
-/* The new text, or NULL and why not. */
-static char *remove_node_from_config(const char *text, const char *name, json_t *reply, char errmsg[ERRMSG_SIZE])
+/* Returns the new text, or NULL with a message in `errmsg`. */
+static char *remove_node_from_config(const char *text, const char *name, json_t *reply,
+				     char errmsg[ERRMSG_SIZE])
 {
 	_cleanup_free_ char *rest = NULL, *next = NULL;
 	json_t *purged = check_alloc(json_array());
@@ -114,8 +121,8 @@ static char *remove_node_from_config(const char *text, const char *name, json_t 
 	if (volume)
 		format_replica_advice(from, volume, name, errmsg);
 	else if (!from || (next && parse_config_text(next, &to, problem) < 0))
-		(void)snprintf(errmsg, ERRMSG_SIZE, "without %s the configuration has an error: %.500s",
-			       name, problem);
+		(void)snprintf(errmsg, ERRMSG_SIZE,
+			       "without %s the configuration has an error: %.500s", name, problem);
 	else if (!next || !are_other_nodes_unchanged(from, to, name))
 		(void)snprintf(
 			errmsg, ERRMSG_SIZE,
@@ -130,11 +137,14 @@ static char *remove_node_from_config(const char *text, const char *name, json_t 
 	return ok ? TAKE_PTR(next) : NULL;
 }
 
-/* ---- where volumes are kept ---- */
+/* ---- Volume storage ---- */
 
-/* "vg0" or "vg0/pool", before what agents write. "": nothing is to be changed, or volumes cannot be
- * had, which the agent tells. */
-static char *set_volume_storage(const char *text, const char *location, json_t *, char errmsg[ERRMSG_SIZE])
+/*
+ * Inserts "vg0" or "vg0/pool" as the storage before the agent-managed section. Returns "" if no
+ * change is needed, or if this cluster cannot have volumes, which the agent will report.
+ */
+static char *set_volume_storage(const char *text, const char *location, json_t *,
+				char errmsg[ERRMSG_SIZE])
 {
 	_cleanup_free_ char *managed = config_replace_managed_part("", text), *next = NULL;
 	int n = managed ? (int)(strlen(text) - strlen(managed)) : 0;
@@ -169,9 +179,10 @@ static char *set_volume_storage(const char *text, const char *location, json_t *
 	return TAKE_PTR(next);
 }
 
-/* ---- one more group ---- */
+/* ---- Adding a group ---- */
 
-static char *add_group_to_config(const char *text, const char *group, json_t *, char errmsg[ERRMSG_SIZE])
+static char *add_group_to_config(const char *text, const char *group, json_t *,
+				 char errmsg[ERRMSG_SIZE])
 {
 	_cleanup_free_ char *next = check_alloc(config_text_add_group(text, group));
 	struct config *to = NULL;
@@ -184,10 +195,10 @@ static char *add_group_to_config(const char *text, const char *group, json_t *, 
 
 /* ---- the command line ---- */
 
-/* `make` may add to the answer. */
+/* `make` may add fields to the reply. */
 static int run_config_edit(int argc, const char *key, const char *error,
-		  char *(*make)(const char *text, const char *value, json_t *reply,
-				char errmsg[ERRMSG_SIZE]))
+			   char *(*make)(const char *text, const char *value, json_t *reply,
+					 char errmsg[ERRMSG_SIZE]))
 {
 	json_t *input = argc == 1 ? json_loadf(stdin, 0, NULL) : NULL, *reply;
 	const char *text = json_string_value(json_object_get(input, "text"));

@@ -5,8 +5,10 @@
 #include <err.h>
 #include <sysexits.h>
 
-/* The end of memory is the end of the program, which holds nothing that must be put in order. Other
- * errors that cannot be mended end it by errx(). */
+/*
+ * Exits if an allocation has failed; this program has nothing to clean up. Other fatal errors use
+ * errx().
+ */
 static inline void *check_alloc(void *memory)
 {
 	if (!memory)
@@ -14,8 +16,10 @@ static inline void *check_alloc(void *memory)
 	return memory;
 }
 
-/* What holdfast-tool can do. Each gets its own word as argv[0] and returns an exit code, one of
- * sysexits.h where nothing else is said. */
+/*
+ * The subcommands of holdfast-tool. Each gets its own name as argv[0], and returns an exit code
+ * from sysexits.h unless noted otherwise.
+ */
 
 /*
  * check FILE [--print|--json|--file|"" [PRESENT]]: every problem on standard error as "file:line:
@@ -26,20 +30,33 @@ static inline void *check_alloc(void *memory)
  */
 #define CHECK_EXIT_ERRORS 2
 int config_check_main(int argc, char **argv);
-/* diff: {"from": TEXT, "to": TEXT} from standard input, {"differences": [LINE, ...]} as answer. */
+/*
+ * diff reads {"from": TEXT, "to": TEXT} from standard input and prints {"differences": [LINE,
+ * ...]}.
+ */
 int config_diff_main(int argc, char **argv);
-/* remove: {"text": TEXT, "node": NAME} from standard input, {"text": TEXT} without it as answer. */
+/*
+ * remove reads {"text": TEXT, "node": NAME} from standard input and prints {"text": TEXT} without
+ * that node.
+ */
 int edit_remove_node_main(int argc, char **argv);
-/* storage: {"text": TEXT, "storage": "GROUP" or "GROUP/POOL"}: with these for volumes; "": TEXT has
- * them, or cannot have volumes. */
+/*
+ * storage reads {"text": TEXT, "storage": "GROUP" or "GROUP/POOL"} and prints the text with that
+ * volume storage. The result is "" if TEXT already has it or cannot have volumes.
+ */
 int edit_set_storage_main(int argc, char **argv);
-/* group: {"text": TEXT, "group": ENTRY}: with one more group. */
+/* group reads {"text": TEXT, "group": ENTRY} and prints the text with that group added. */
 int edit_add_group_main(int argc, char **argv);
-/* install FILE [CONFIG]: a checked file takes the place of CONFIG where no agent runs. */
+/*
+ * install FILE [CONFIG] validates FILE and replaces CONFIG with it, provided that no agent is
+ * running.
+ */
 int config_install_main(int argc, char **argv);
 
-/* simulate [json] [OPTION=VALUE]...: the options of `holdfast simulate`. Reads {"config": TEXT,
- * "status": STATUS} from standard input. */
+/*
+ * simulate [json] [OPTION=VALUE]... takes the options of `holdfast simulate`, and reads {"config":
+ * TEXT, "status": STATUS} from standard input.
+ */
 int simulate_main(int argc, char **argv);
 
 #endif

@@ -45,7 +45,7 @@ socklen_t address_size(const struct sockaddr_storage *address)
 
 void address_set_port(struct sockaddr_storage *address, uint16_t port)
 {
-	/* both families have the port at the same place */
+	/* The port has the same offset in both address families. */
 	((struct sockaddr_in *)address)->sin_port = htons(port);
 }
 

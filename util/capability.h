@@ -2,19 +2,24 @@
 #ifndef HF_UTIL_CAPABILITY_H
 #define HF_UTIL_CAPABILITY_H
 
-/* For processes that strangers can reach: to give up what makes root strong (capabilities(7)). */
+/*
+ * Dropping of root's capabilities, for processes that untrusted peers can reach (capabilities(7)).
+ */
 
 #include "util/cleanup.h"
 
 #include <stdint.h>
 
-/* In a set of them. */
+/* The bit of capability `n` in a capability set. */
 #define CAPABILITY(n) (1ULL << (n))
 
-/* No program that is executed from now on gives back any but those of `kept`. Where the system does
- * not let us say so, PR_SET_NO_NEW_PRIVS has to see to it. -errno. */
+/*
+ * Reduces the bounding set to `kept`, so that no later execve() can regain other capabilities. If
+ * the system does not permit this, the caller must rely on PR_SET_NO_NEW_PRIVS. Returns 0 or
+ * -errno.
+ */
 _must_check_ int capability_limit_bounding_set(uint64_t kept);
-/* This process has none but those of `kept` that it had. -errno. */
+/* Drops all capabilities of this process except those in `kept`. Returns 0 or -errno. */
 _must_check_ int capability_drop_except(uint64_t kept);
 
 #endif

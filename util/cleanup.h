@@ -2,7 +2,7 @@
 #ifndef HF_UTIL_CLEANUP_H
 #define HF_UTIL_CLEANUP_H
 
-/* Scope-bound release of memory and descriptors. These six macros are all there is. */
+/* Macros that release memory and file descriptors when a variable goes out of scope. */
 
 #include <stdlib.h>
 #include <unistd.h>
@@ -12,7 +12,10 @@
 #define _cleanup_free_	_cleanup_(cleanup_freep)
 #define _cleanup_close_ _cleanup_(cleanup_closep)
 
-/* Moves a pointer (descriptor) out of a variable, so that its cleanup leaves it alone. */
+/*
+ * Moves a pointer or file descriptor out of a variable, so that the variable's cleanup handler does
+ * not release it.
+ */
 #define TAKE_PTR(p)                        \
 	({                                 \
 		__typeof__(p) *_pp = &(p); \
@@ -36,7 +39,7 @@ static inline void cleanup_freep(void *p)
 static inline void cleanup_closep(const int *fd)
 {
 	if (*fd >= 0)
-		(void)close(*fd); /* nothing to do about a failure: the descriptor is gone */
+		(void)close(*fd); /* The descriptor is released even if close() fails. */
 }
 
 #endif

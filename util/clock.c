@@ -7,7 +7,7 @@ static uint64_t read_clock_us(clockid_t id)
 {
 	struct timespec ts = {0};
 
-	(void)clock_gettime(id, &ts); /* cannot fail for these two clocks */
+	(void)clock_gettime(id, &ts); /* This cannot fail for the two clocks that we use. */
 	return (uint64_t)ts.tv_sec * USEC_PER_SEC + (uint64_t)ts.tv_nsec / 1000;
 }
 

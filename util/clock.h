@@ -2,14 +2,17 @@
 #ifndef HF_UTIL_CLOCK_H
 #define HF_UTIL_CLOCK_H
 
-/* The only place that reads a clock. Pure folders (core/, the codecs) must not include it. */
+/*
+ * Access to the system clocks. No other module reads a clock. Pure code (the core and the codecs)
+ * must not include this header.
+ */
 
 #include "util/time.h"
 
-/* CLOCK_BOOTTIME: goes on while the machine is suspended, never steps. */
+/* Returns CLOCK_BOOTTIME, which never jumps and keeps counting while the machine is suspended. */
 ha_time clock_boottime(void);
 
-/* CLOCK_REALTIME in microseconds since 1970, for people only. */
+/* Returns CLOCK_REALTIME in microseconds since 1970. Use it for display only. */
 uint64_t clock_wall_us(void);
 
 #endif

@@ -3,22 +3,21 @@
 #define HF_UTIL_CODEC_H
 
 /*
- * Formats on wire and disk, described once: a function that names the fields of a record in their
- * order writes the record, or reads it, as the codec that it is given does.
+ * Bidirectional serialization for wire and disk formats. One function lists the fields of a record
+ * in order, and either encodes or decodes them, depending on the codec that it is passed:
  *
- *	static void code_version(struct codec *c, struct version *v)
- *	{
- *		codec_u64(c, &v->epoch);
- *		codec_u32(c, &v->counter);
- *	}
+ *     static void code_version(struct codec *c, struct version *v)
+ *     {
+ *             codec_u64(c, &v->epoch);
+ *             codec_u32(c, &v->counter);
+ *     }
  *
- * Numbers are big-endian. The first overrun is remembered: after any number of calls one look at
- * `bad` tells whether all of them fitted, and nothing beyond the end was touched. What is read
- * there is 0. A writer only reads the fields.
+ * Numbers are big-endian. An overrun sets `failed`, which stays set, so a single test after
+ * any number of calls is enough. Memory beyond the end is never accessed, and fields beyond
+ * the end are read as 0. A writer never modifies the fields.
  *
- * Everything is inline: where the direction is known to the compiler, nothing is left of the
- * question. A function in which speed counts is marked _codec_fast_: all that it calls is then part
- * of it, whichever way it goes.
+ * All functions are inline, so the compiler removes the test for the direction wherever it
+ * is known. Mark a performance-critical function _codec_fast_ to inline all of its callees.
  */
 
 #include "util/hash.h"
@@ -33,9 +32,12 @@
 
 struct codec {
 	uint8_t *at, *end;
-	bool is_reader; /* else it writes */
+	bool is_reader; /* True when decoding, false when encoding. */
 	bool failed;
-	size_t reserved; /* bytes that codec_need() found to be there: codec_take() skips its check */
+	/*
+	 * Bytes that codec_reserve() has verified; codec_advance() skips its bounds check for them.
+	 */
+	size_t reserved;
 };
 
 static inline struct codec codec_writer(void *data, size_t n)
@@ -45,12 +47,12 @@ static inline struct codec codec_writer(void *data, size_t n)
 
 static inline struct codec codec_reader(const void *data, size_t n)
 {
-	uint8_t *at = (uint8_t *)(uintptr_t)data; /* a reader writes nothing there */
+	uint8_t *at = (uint8_t *)(uintptr_t)data; /* A reader never writes through this pointer. */
 
 	return (struct codec){.at = at, .end = at + n, .is_reader = true};
 }
 
-/* A record to be written, for a function that could also read it. */
+/* Casts away const, so that a record can be passed to a bidirectional function for encoding. */
 static inline void *codec_unconst(const void *record)
 {
 	return (void *)(uintptr_t)record;
@@ -61,7 +63,10 @@ static inline size_t codec_bytes_left(const struct codec *c)
 	return (size_t)(c->end - c->at);
 }
 
-/* The next `n` bytes, which the codec skips; NULL: there are not so many. */
+/*
+ * Returns a pointer to the next `n` bytes and advances past them. Returns NULL and sets `failed` if
+ * fewer remain.
+ */
 static inline uint8_t *codec_advance(struct codec *c, size_t n)
 {
 	uint8_t *p = c->at;
@@ -72,7 +77,7 @@ static inline uint8_t *codec_advance(struct codec *c, size_t n)
 		c->reserved = 0;
 	} else {
 		c->failed = true;
-		c->end = p; /* nothing more */
+		c->end = p; /* Make all further accesses fail. */
 		c->reserved = 0;
 		return NULL;
 	}
@@ -81,8 +86,8 @@ static inline uint8_t *codec_advance(struct codec *c, size_t n)
 }
 
 /*
- * Looks once whether the next `n` bytes are there, instead of at each field in them: the compiler
- * knows the rest. False: they are not, and the codec is bad.
+ * Checks once that `n` bytes remain, which lets the compiler drop the bounds check of each field
+ * within them. Returns false and sets `failed` if fewer remain.
  */
 static inline bool codec_reserve(struct codec *c, size_t n)
 {
@@ -93,15 +98,16 @@ static inline bool codec_reserve(struct codec *c, size_t n)
 	return fits;
 }
 
-/* A codec over the next `n` bytes. Bad if there are not that many. */
+/* Returns a codec over the next `n` bytes. It is marked as failed if fewer remain. */
 static inline struct codec codec_slice(struct codec *c, size_t n)
 {
 	uint8_t *p = codec_advance(c, n);
 
-	return (struct codec){.at = p, .end = p ? p + n : p, .is_reader = c->is_reader, .failed = !p};
+	return (struct codec){
+		.at = p, .end = p ? p + n : p, .is_reader = c->is_reader, .failed = !p};
 }
 
-/* What must be true of something that was read. */
+/* Marks a reader as failed unless `ok` is true. Has no effect on a writer. */
 static inline void codec_validate(struct codec *c, bool ok)
 {
 	if (c->is_reader && !ok)
@@ -110,7 +116,7 @@ static inline void codec_validate(struct codec *c, bool ok)
 
 /* ---- fields ---- */
 
-/* GCC 12 takes it for possible that a field is written after it was found not to fit. */
+/* GCC 12 wrongly warns that a field may be written after its bounds check has failed. */
 #pragma GCC diagnostic push
 #ifndef __clang__ /* clang does not know this warning */
 #pragma GCC diagnostic ignored "-Wstringop-overflow"
@@ -129,10 +135,10 @@ static inline void codec_u8(struct codec *c, uint8_t *v)
 #define CODEC_NUMBER(bits)                                                   \
 	static inline void codec_u##bits(struct codec *c, uint##bits##_t *v) \
 	{                                                                    \
-		uint8_t *p = codec_advance(c, sizeof *v);                       \
+		uint8_t *p = codec_advance(c, sizeof *v);                    \
 		uint##bits##_t wire = 0;                                     \
                                                                              \
-		if (c->is_reader) {                                              \
+		if (c->is_reader) {                                          \
 			if (p)                                               \
 				memcpy(&wire, p, sizeof wire);               \
 			*v = be##bits##toh(wire);                            \
@@ -146,7 +152,7 @@ CODEC_NUMBER(32)
 CODEC_NUMBER(64)
 #undef CODEC_NUMBER
 
-/* One byte: 0 or 1. */
+/* A boolean, encoded as one byte that must be 0 or 1. */
 static inline void codec_bool(struct codec *c, bool *v)
 {
 	uint8_t byte = !c->is_reader && *v;
@@ -167,7 +173,7 @@ static inline void codec_bytes(struct codec *c, void *v, size_t n)
 		memcpy(c->is_reader ? v : p, c->is_reader ? p : v, n);
 }
 
-/* Bytes that are always the same, as what begins a file. */
+/* A constant byte string, such as the magic number of a file. */
 static inline void codec_magic(struct codec *c, const char *bytes)
 {
 	size_t n = strlen(bytes);
@@ -178,7 +184,7 @@ static inline void codec_magic(struct codec *c, const char *bytes)
 	codec_validate(c, p && memcmp(p, bytes, n) == 0);
 }
 
-/* Zeros; a reader is bad if anything else is there. */
+/* Zero padding. A reader fails if any of the bytes is not zero. */
 static inline void codec_zeros(struct codec *c, size_t n)
 {
 	uint8_t *p = codec_advance(c, n), any = 0;
@@ -193,10 +199,10 @@ static inline void codec_zeros(struct codec *c, size_t n)
 
 #pragma GCC diagnostic pop
 
-/* ---- one byte of several fields, from its lowest bit up ---- */
+/* ---- bit fields packed into one byte, least significant bit first ---- */
 
 struct codec_bits {
-	uint8_t *dest; /* NULL: a reader's, or there is no room */
+	uint8_t *dest; /* The output byte; NULL for a reader or if the buffer is full. */
 	unsigned int value, width;
 };
 
@@ -204,7 +210,8 @@ static inline struct codec_bits codec_bits_begin(struct codec *c)
 {
 	uint8_t *p = codec_advance(c, 1);
 
-	return (struct codec_bits){.dest = c->is_reader ? NULL : p, .value = c->is_reader && p ? *p : 0};
+	return (struct codec_bits){.dest = c->is_reader ? NULL : p,
+				   .value = c->is_reader && p ? *p : 0};
 }
 
 static inline void codec_bits_u8(const struct codec *c, struct codec_bits *b, unsigned int width,
@@ -228,7 +235,7 @@ static inline void codec_bit(const struct codec *c, struct codec_bits *b, bool *
 	b->width++;
 }
 
-/* A reader is bad if bits are set that nobody asked for. */
+/* Finishes the byte. A reader fails if any unused bit is set. */
 static inline void codec_bits_end(struct codec *c, const struct codec_bits *b)
 {
 	if (b->dest)
@@ -236,7 +243,7 @@ static inline void codec_bits_end(struct codec *c, const struct codec_bits *b)
 	codec_validate(c, b->value >> b->width == 0);
 }
 
-/* ---- by value, for what goes one way only ---- */
+/* ---- by-value variants, for code that only encodes or only decodes ---- */
 
 #define CODEC_VALUE(bits)                                                       \
 	static inline void codec_put_u##bits(struct codec *c, uint##bits##_t v) \
@@ -262,7 +269,7 @@ static inline void codec_put_bytes(struct codec *c, const void *v, size_t n)
 	codec_bytes(c, codec_unconst(v), n);
 }
 
-/* Ends what began at `start`: the CRC-32C of all bytes since. */
+/* Appends or verifies the CRC-32C of all bytes from `start` to the current position. */
 static inline void codec_checksum(struct codec *c, const uint8_t *start)
 {
 	uint32_t expected = crc32c(0, start, (size_t)(c->at - start)), sum = expected;

@@ -6,8 +6,8 @@
 #include <string.h>
 
 #define DEPTH_MAX  16
-#define KEYS_MAX   64 /* of one group: twice what any section knows */
-#define DIGITS_MAX 9  /* fits in 31 bits whatever they are */
+#define KEYS_MAX   64 /* Per group; twice as many as any section defines. */
+#define DIGITS_MAX 9  /* Any number of this length fits in 31 bits. */
 
 #define DIGITS	   "0123456789"
 #define NAME_START "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ*"
@@ -30,16 +30,16 @@ const char *conftext_token_end(const char *at)
 	return strchr(DIGITS, *at) ? at + strspn(at, NAME_START DIGITS "_.") : at + 1;
 }
 
-/* ---- what is refused ---- */
+/* ---- checks ---- */
 
 struct scan {
 	const char *text;
 	unsigned int depth;
-	unsigned int keys[DEPTH_MAX + 1]; /* at each open depth */
+	unsigned int keys[DEPTH_MAX + 1]; /* Number of keys seen at each open nesting level. */
 	struct conftext_problem *problem;
 };
 
-/* 0 for NULL. */
+/* Returns 0 if `at` is NULL. */
 static unsigned int line_number_at(const char *text, const char *at)
 {
 	unsigned int line = at != NULL;
@@ -49,24 +49,25 @@ static unsigned int line_number_at(const char *text, const char *at)
 	return line;
 }
 
-#define reject_text(scan, at, ...)                               \
+#define reject_text(scan, at, ...)                                 \
 	((scan)->problem->line = line_number_at((scan)->text, at), \
 	 set_errmsg((scan)->problem->errmsg, sizeof(scan)->problem->errmsg, -EINVAL, __VA_ARGS__))
 
-/* The library knows @include at the beginning of a line only, whatever surrounds it. */
+/* libconfig recognizes @include only at the start of a line, regardless of the context. */
 static int reject_includes(struct scan *scan)
 {
 	for (const char *at = scan->text; *at; at += strcspn(at, "\n")) {
 		at += strspn(at, " \t\n");
 		if (strncmp(at, "@include", strlen("@include")) == 0)
-			return reject_text(scan, at,
-				      "@include is not supported. The whole configuration must be "
-				      "in one file");
+			return reject_text(
+				scan, at,
+				"@include is not supported. The whole configuration must be "
+				"in one file");
 	}
 	return 0;
 }
 
-/* `end`: NULL if the string is not closed. */
+/* `end` is NULL if the string is not closed. */
 static int check_string_token(struct scan *scan, const char *at, const char *end)
 {
 	for (const char *c = at; *c && c != end; c++)
@@ -78,13 +79,14 @@ static int check_string_token(struct scan *scan, const char *at, const char *end
 static int check_number_token(struct scan *scan, const char *at, size_t n)
 {
 	if (n > DIGITS_MAX)
-		return reject_text(scan, at,
-			      "number %.*s%s is too long: no number here has more than %d digits",
-			      n > 20 ? 20 : (int)n, at, n > 20 ? "..." : "", DIGITS_MAX);
+		return reject_text(
+			scan, at,
+			"number %.*s%s is too long: no number here has more than %d digits",
+			n > 20 ? 20 : (int)n, at, n > 20 ? "..." : "", DIGITS_MAX);
 	if (n > 1 && at[0] == '0' && strchr(DIGITS, at[1]))
 		return reject_text(scan, at,
-			      "number %.*s must not begin with 0: it could be read as octal",
-			      (int)n, at);
+				   "number %.*s must not begin with 0: it could be read as octal",
+				   (int)n, at);
 	return 0;
 }
 
@@ -98,18 +100,21 @@ static int check_token(struct scan *scan, const char *at, const char *end)
 		return check_number_token(scan, at, (size_t)(end - at));
 	if (strchr("{([", *at)) {
 		if (scan->depth == DEPTH_MAX)
-			return reject_text(scan, at, "brackets are nested more than %d deep", DEPTH_MAX);
+			return reject_text(scan, at, "brackets are nested more than %d deep",
+					   DEPTH_MAX);
 		scan->keys[++scan->depth] = 0;
 	}
 	if (strchr("})]", *at) && scan->depth)
 		scan->depth--;
 	if (strchr("=:", *at) && ++scan->keys[scan->depth] > KEYS_MAX)
-		return reject_text(scan, at, "more than %d keys in one group: is a '}' missing above?",
-			      KEYS_MAX);
+		return reject_text(scan, at,
+				   "more than %d keys in one group: is a '}' missing above?",
+				   KEYS_MAX);
 	return 0;
 }
 
-int conftext_precheck(const char *name, const char *text, size_t max, struct conftext_problem *problem)
+int conftext_precheck(const char *name, const char *text, size_t max,
+		      struct conftext_problem *problem)
 {
 	struct scan scan = {.text = text, .problem = problem};
 

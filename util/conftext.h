@@ -3,11 +3,11 @@
 #define HF_UTIL_CONFTEXT_H
 
 /*
- * A look at the text of a configuration before libconfig reads it, for what the library would do
- * silently or slowly: include other files (which no hash would cover), cut numbers to 32 bits, drop
- * the rest of a string behind a NUL, take an unclosed comment for the end, compare every name of a
- * huge group with all others, recurse without bound. This is not a parser: syntax stays the
- * library's affair. Pure.
+ * Pre-check of configuration text before libconfig parses it. It rejects input that the library
+ * would handle silently or slowly: included files (which no hash would cover), numbers that would
+ * be truncated to 32 bits, strings that would be cut at a NUL, unclosed comments, huge groups
+ * (whose names are compared pairwise) and unbounded nesting. Syntax checking is left to the
+ * library. Pure.
  */
 
 #include "util/cleanup.h"
@@ -15,15 +15,21 @@
 #include <stddef.h>
 
 struct conftext_problem {
-	unsigned int line; /* 0: of no line */
+	unsigned int line; /* 0 if the problem concerns no particular line. */
 	char errmsg[160];
 };
 
-/* `name` stands in messages; `max`: bytes it may have. -EINVAL: *problem is the first one. */
+/*
+ * Checks `text`, which may be at most `max` bytes long. `name` is used in messages. Returns 0, or
+ * -EINVAL with the first problem in *problem.
+ */
 _must_check_ int conftext_precheck(const char *name, const char *text, size_t max,
-				struct conftext_problem *problem);
-/* Where the token ends that begins at `at`, which is not the end of the text: a comment, string,
- * name, number, or any one character. NULL: a comment or string is not closed. */
+				   struct conftext_problem *problem);
+/*
+ * Returns the end of the token that starts at `at`, which must not be the end of the text. A token
+ * is a comment, string, name, number or any other single character. Returns NULL for an unclosed
+ * comment or string.
+ */
 const char *conftext_token_end(const char *at);
 
 #endif

@@ -27,7 +27,7 @@ void digest_hmac(const void *key, size_t key_n, const void *data, size_t n,
 }
 
 void digest_derive_key(const uint8_t key[DIGEST_BYTES], const char *const *labels,
-		   uint8_t ret[DIGEST_BYTES])
+		       uint8_t ret[DIGEST_BYTES])
 {
 	struct hmac_sha256_ctx hmac;
 	const uint8_t block = 1;

@@ -2,7 +2,7 @@
 #ifndef HF_UTIL_DIGEST_H
 #define HF_UTIL_DIGEST_H
 
-/* What an attacker cannot forge: SHA-256, HMAC-SHA256 (RFC 2104), keys from keys. Pure. */
+/* Cryptographic digests: SHA-256, HMAC-SHA256 (RFC 2104) and key derivation. Pure. */
 
 #include <stddef.h>
 #include <stdint.h>
@@ -13,12 +13,13 @@ void digest_sha256(const void *data, size_t n, uint8_t ret[DIGEST_BYTES]);
 void digest_hmac(const void *key, size_t key_n, const void *data, size_t n,
 		 uint8_t ret[DIGEST_BYTES]);
 /*
- * HKDF-Expand (RFC 5869) of one block: a key of its own for what `words` name. Each counts with its
- * NUL, so that no two lists are the same; a NULL ends them.
+ * Derives a subkey for the purpose named by `labels`, using one block of HKDF-Expand (RFC 5869).
+ * The list ends with NULL. Each label is hashed with its NUL, so different lists never produce the
+ * same input.
  */
 void digest_derive_key(const uint8_t key[DIGEST_BYTES], const char *const *labels,
-		   uint8_t ret[DIGEST_BYTES]);
-/* In a time that does not tell where two secrets differ. */
+		       uint8_t ret[DIGEST_BYTES]);
+/* Compares two secrets in constant time. */
 _Bool digest_equal(const void *a, const void *b, size_t n);
 
 #endif

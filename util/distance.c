@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#define EDIT_LENGTH_MAX 48 /* letters that count */
+#define EDIT_LENGTH_MAX 48 /* Further characters are ignored. */
 
 static size_t min3(size_t a, size_t b, size_t c)
 {

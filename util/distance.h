@@ -4,8 +4,7 @@
 
 #include <stddef.h>
 
-/* Number of letters to add, drop or change to get from one short name to the other: for guessing
- * what was meant. */
+/* Levenshtein distance between two short names, used to suggest corrections for typos. */
 size_t edit_distance(const char *a, const char *b);
 
 #endif

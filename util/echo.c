@@ -19,7 +19,10 @@
 #define ECHO_MAGIC	0x686f6c6466617374ULL
 #define PROTOCOL_ICMP	1
 
-/* RFC 1071, over big-endian words; 0 over data with a right checksum in it. */
+/*
+ * The checksum of RFC 1071, over big-endian words. It is 0 for data that includes a correct
+ * checksum.
+ */
 static uint16_t internet_checksum(const uint8_t *data, size_t n)
 {
 	uint32_t sum = 0;
@@ -33,7 +36,8 @@ static uint16_t internet_checksum(const uint8_t *data, size_t n)
 	return (uint16_t)~sum;
 }
 
-static void encode_echo_packet(const struct echo *echo, uint8_t type, uint16_t sum, uint8_t ret[ECHO_SIZE])
+static void encode_echo_packet(const struct echo *echo, uint8_t type, uint16_t sum,
+			       uint8_t ret[ECHO_SIZE])
 {
 	struct codec w = codec_writer(ret, ECHO_SIZE);
 
@@ -53,7 +57,7 @@ void echo_build_request(const struct echo *echo, bool v6, uint8_t ret[ECHO_SIZE]
 		encode_echo_packet(echo, ECHO_REQUEST, internet_checksum(ret, ECHO_SIZE), ret);
 }
 
-/* Bytes of the IP header, 0: it is none of an ICMP packet. */
+/* Returns the size of the IPv4 header in bytes, or 0 if this is not a valid ICMP packet. */
 static size_t ip_header_size(const uint8_t *data, size_t n)
 {
 	size_t size;
@@ -131,7 +135,7 @@ int echo_open_socket(bool v6, struct echo_socket *ret)
 }
 
 int echo_send_request(const struct echo_socket *s, const struct sockaddr_storage *to,
-	     const struct echo *echo)
+		      const struct echo *echo)
 {
 	int flags = MSG_DONTWAIT | (echo->confirm ? MSG_CONFIRM : 0);
 	socklen_t size = address_size(to);
@@ -143,7 +147,8 @@ int echo_send_request(const struct echo_socket *s, const struct sockaddr_storage
 	return 0;
 }
 
-int echo_receive_reply(const struct echo_socket *s, struct sockaddr_storage *ret_from, struct echo *ret)
+int echo_receive_reply(const struct echo_socket *s, struct sockaddr_storage *ret_from,
+		       struct echo *ret)
 {
 	socklen_t size = sizeof *ret_from;
 	uint8_t data[256];
@@ -152,6 +157,6 @@ int echo_receive_reply(const struct echo_socket *s, struct sockaddr_storage *ret
 
 	if (n < 0 && errno == EAGAIN)
 		return -EAGAIN;
-	/* an error that an earlier packet met: that one is not answered */
+	/* Any other error refers to an earlier request, which simply remains unanswered. */
 	return n >= 0 && echo_parse_reply(data, (size_t)n, s->v6, s->raw && !s->v6, ret) >= 0;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Pings of who may wait for the answers. */
+/* Blocking ping helpers, for processes that may wait for the replies. */
 #include "util/clock.h"
 #include "util/echo.h"
 
@@ -7,10 +7,10 @@
 #include <poll.h>
 #include <sys/random.h>
 
-#define TRIES	    3
-#define TRY_MS	    400
-#define SAMPLE_REQUESTS    20 /* questions, */
-#define SAMPLE_EXTRA_INTERVALS 4  /* and so many times as long as between two of them for late answers */
+#define TRIES		       3
+#define TRY_MS		       400
+#define SAMPLE_REQUESTS	       20 /* Requests sent to measure the reply rate. */
+#define SAMPLE_EXTRA_INTERVALS 4  /* Further intervals to wait for late replies. */
 
 static bool wait_for_reply(const struct echo_socket *s, uint64_t cookie)
 {
@@ -64,7 +64,8 @@ unsigned int echo_measure_reply_rate(const struct sockaddr_storage *to, unsigned
 	for (int i = 0; i < SAMPLE_REQUESTS + SAMPLE_EXTRA_INTERVALS; i++) {
 		echo.sequence++;
 		if (i < SAMPLE_REQUESTS)
-			(void)!echo_send_request(&s, to, &echo); /* no route: that is silence */
+			/* A send error, such as a missing route, counts as a lost reply. */
+			(void)!echo_send_request(&s, to, &echo);
 		(void)poll(NULL, 0, (int)every_ms);
 		while ((r = echo_receive_reply(&s, &from, &answer)) != -EAGAIN)
 			answered += r > 0 && answer.cookie == echo.cookie;

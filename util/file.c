@@ -42,7 +42,7 @@ int file_read_all(int fd, size_t max, char **ret_text, size_t *ret_n)
 	return 0;
 }
 
-/* Takes over `file`, the result of open(). */
+/* Takes ownership of `file`, which is the result of open(). */
 static int read_and_close(int file, size_t max, char **ret_text, size_t *ret_n, mode_t *ret_mode)
 {
 	_cleanup_close_ int fd = file;
@@ -57,12 +57,14 @@ static int read_and_close(int file, size_t max, char **ret_text, size_t *ret_n, 
 
 int file_load(const char *path, size_t max, char **ret_text, size_t *ret_n, mode_t *ret_mode)
 {
-	return read_and_close(open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK), max, ret_text, ret_n, ret_mode);
+	return read_and_close(open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK), max, ret_text, ret_n,
+			      ret_mode);
 }
 
 int file_load_input(const char *path, size_t max, char **ret_text, size_t *ret_n, mode_t *ret_mode)
 {
-	return read_and_close(open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY), max, ret_text, ret_n, ret_mode);
+	return read_and_close(open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY), max, ret_text, ret_n,
+			      ret_mode);
 }
 
 bool file_read_line(const char *path, char *ret, size_t size)
@@ -124,21 +126,22 @@ int file_sync_parent_dir(const char *path)
 	return 0;
 }
 
-/* ---- replacing ---- */
+/* ---- atomic replacement ---- */
 
-/* What the new file gets from the old one, if there is one. */
+/* Attributes that the new file inherits from the old one, if that exists. */
 struct file_attrs {
 	mode_t mode;
 	uid_t uid;
 	gid_t gid;
 };
 
-static int write_temp_file(const char *path, const char *text, size_t n, const struct file_attrs *attrs)
+static int write_temp_file(const char *path, const char *text, size_t n,
+			   const struct file_attrs *attrs)
 {
 	_cleanup_close_ int fd = -1;
 	int r;
 
-	(void)unlink(path); /* of a run that was cut short */
+	(void)unlink(path); /* An interrupted run may have left it behind. */
 	fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
 	if (fd < 0)
 		return -errno;
@@ -182,7 +185,7 @@ int file_write_atomic(const char *path, const char *text, size_t n, const char *
 	return file_sync_parent_dir(path);
 }
 
-/* Behind a symbolic link the file itself is replaced. */
+/* Resolves symbolic links, so that the target is replaced and not the link. */
 static int resolve_replace_paths(const char *name, char path[PATH_MAX], char previous[PATH_MAX])
 {
 	if (!realpath(name, path)) {
@@ -202,7 +205,7 @@ int file_replace_with_backup(const char *path, const char *text, size_t n)
 	return r < 0 ? r : file_write_atomic(real, text, n, previous);
 }
 
-/* ---- descriptors ---- */
+/* ---- descriptor passing ---- */
 
 union control {
 	struct cmsghdr header;
@@ -225,7 +228,8 @@ int file_send_with_fds(int socket, const void *data, size_t n, struct passed_fds
 	return sendmsg(socket, &message, MSG_NOSIGNAL | MSG_DONTWAIT) < 0 ? -errno : 0;
 }
 
-ssize_t file_receive_with_fds(int socket, void *data, size_t size, int flags, struct passed_fds *ret)
+ssize_t file_receive_with_fds(int socket, void *data, size_t size, int flags,
+			      struct passed_fds *ret)
 {
 	union control control;
 	struct iovec part = {data, size};
@@ -240,7 +244,8 @@ ssize_t file_receive_with_fds(int socket, void *data, size_t size, int flags, st
 	if (cmsg && cmsg->cmsg_level == SOL_SOCKET && cmsg->cmsg_type == SCM_RIGHTS) {
 		size_t bytes = cmsg->cmsg_len - CMSG_LEN(0);
 
-		ret->n = (unsigned int)(bytes / sizeof *ret->fd); /* no more fit */
+		/* The control buffer cannot hold more than ret->fd does. */
+		ret->n = (unsigned int)(bytes / sizeof *ret->fd);
 		memcpy(ret->fd, CMSG_DATA(cmsg), bytes);
 	}
 	return n;

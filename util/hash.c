@@ -24,11 +24,12 @@ uint64_t hash64_u64(uint64_t hash, uint64_t v)
 
 /* ---- CRC-32C ---- */
 
-#define POLYNOMIAL 0x82f63b78 /* Castagnoli's, its bits reversed */
+#define POLYNOMIAL 0x82f63b78 /* The Castagnoli polynomial, bit-reversed. */
 
 /*
- * Eight bytes at a time: a state slot has 80 KiB, and each promise writes one. Row 0 is the usual
- * table of bytes; entry i of row k is entry i of row k - 1 with one more byte of zeros behind it.
+ * Slicing-by-8 tables. Speed matters because every persisted promise writes a state slot of 80 KiB.
+ * Table 0 is the usual byte table; entry i of table k is entry i of table k - 1 followed by one
+ * more zero byte.
  */
 static uint32_t crc_table[8][256];
 
@@ -43,7 +44,8 @@ static __attribute__((constructor)) void init_crc32c_table(void)
 	}
 	for (size_t k = 1; k < 8; k++)
 		for (size_t i = 0; i < 256; i++)
-			crc_table[k][i] = crc_table[k - 1][i] >> 8 ^ crc_table[0][crc_table[k - 1][i] & 0xff];
+			crc_table[k][i] =
+				crc_table[k - 1][i] >> 8 ^ crc_table[0][crc_table[k - 1][i] & 0xff];
 }
 
 uint32_t crc32c(uint32_t crc, const void *data, size_t n)
@@ -56,10 +58,11 @@ uint32_t crc32c(uint32_t crc, const void *data, size_t n)
 
 		memcpy(&v, p, sizeof v);
 		v = le64toh(v) ^ crc;
-		/* no loop: gcc -O2 leaves it as it is, and that is half as fast */
-		crc = crc_table[7][v & 0xff] ^ crc_table[6][v >> 8 & 0xff] ^ crc_table[5][v >> 16 & 0xff] ^
-		      crc_table[4][v >> 24 & 0xff] ^ crc_table[3][v >> 32 & 0xff] ^
-		      crc_table[2][v >> 40 & 0xff] ^ crc_table[1][v >> 48 & 0xff] ^ crc_table[0][v >> 56];
+		/* Unrolled by hand: gcc -O2 does not unroll the loop, which is half as fast. */
+		crc = crc_table[7][v & 0xff] ^ crc_table[6][v >> 8 & 0xff] ^
+		      crc_table[5][v >> 16 & 0xff] ^ crc_table[4][v >> 24 & 0xff] ^
+		      crc_table[3][v >> 32 & 0xff] ^ crc_table[2][v >> 40 & 0xff] ^
+		      crc_table[1][v >> 48 & 0xff] ^ crc_table[0][v >> 56];
 	}
 	for (; n > 0; n--, p++)
 		crc = crc >> 8 ^ crc_table[0][(crc ^ *p) & 0xff];

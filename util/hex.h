@@ -2,15 +2,15 @@
 #ifndef HF_UTIL_HEX_H
 #define HF_UTIL_HEX_H
 
-/* Bytes as hexadecimal digits, in lower case. Pure. */
+/* Conversion between bytes and lower-case hexadecimal digits. Pure. */
 
 #include "util/cleanup.h"
 
 #include <stddef.h>
 
-/* `ret` has room for 2 * n + 1. */
+/* `ret` must have space for 2 * n + 1 characters. */
 void hex_encode(const void *data, size_t n, char *ret);
-/* `n` bytes out of just so many digits. -EINVAL. */
+/* Decodes exactly 2 * n digits into `n` bytes. Returns 0 or -EINVAL. */
 _must_check_ int hex_decode(const char *text, size_t n, void *ret);
 
 #endif

@@ -10,8 +10,9 @@
 static enum log_level max_level = LOG_LEVEL_INFO;
 static const char *program_name = "holdfast";
 static FILE *output;
-static unsigned long dropped; /* lines lost since the last report, */
-static pid_t dropped_by;      /* by this process: a forked child does not report them again */
+static unsigned long dropped; /* Lines dropped since the last report. */
+/* The process that dropped them; a forked child must not report them again. */
+static pid_t dropped_by;
 
 void log_set_level(enum log_level level)
 {
@@ -28,7 +29,7 @@ void log_set_output(FILE *out)
 	output = out;
 }
 
-/* A reader of our standard error that hangs must not hang us: what has no room is dropped. */
+/* A stuck reader of standard error must not block us, so we drop lines while it is not writable. */
 static _Bool is_stderr_writable(void)
 {
 	struct pollfd p = {.fd = STDERR_FILENO, .events = POLLOUT};
@@ -77,7 +78,7 @@ void log_at_level(enum log_level level, const char *format, ...)
 	va_start(ap, format);
 	n = vsnprintf(text, sizeof text, format, ap);
 	va_end(ap);
-	/* Text that somebody has sent cannot end the line and begin one of its own. */
+	/* Replace control characters, so that untrusted text cannot forge a log line. */
 	if (n > 0)
 		(void)utf8_sanitize(line, sizeof line, text, strlen(text));
 	else

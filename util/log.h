@@ -19,22 +19,30 @@ enum log_level {
 	LOG_LEVEL_DEBUG
 };
 
-/* Lines above `level` are dropped, and lines that standard error has no room for: logging never
- * blocks. The default is LOG_LEVEL_INFO. */
+/*
+ * Sets the most verbose level that is logged; the default is LOG_LEVEL_INFO. Logging never blocks,
+ * so lines are also dropped while standard error is not writable.
+ */
 void log_set_level(enum log_level level);
 
 /* Name of the program, printed before each line on a terminal. `name` must stay valid. */
 void log_set_name(const char *name);
 
-/* For programs whose log is their result: lines go to `out`, which stays the caller's, each line
- * after the name and without a level. NULL: to standard error again. */
+/*
+ * Redirects the log to `out`, for programs whose log is their output. Lines then have the program
+ * name as a prefix, and no level. The caller keeps ownership of `out`. NULL restores standard
+ * error.
+ */
 void log_set_output(FILE *out);
 
-/* Logs how many lines were dropped for lack of room, if any were and there is room now. log_at()
- * does this before each line; a daemon also calls it periodically. */
+/*
+ * Logs how many lines were dropped, if any were and standard error is writable again.
+ * log_at_level() does this before each line; a daemon also calls it periodically.
+ */
 void log_report_dropped(void);
 
-void log_at_level(enum log_level level, const char *format, ...) __attribute__((format(printf, 2, 3)));
+void log_at_level(enum log_level level, const char *format, ...)
+	__attribute__((format(printf, 2, 3)));
 
 #define log_err(...)	 log_at_level(LOG_LEVEL_ERR, __VA_ARGS__)
 #define log_warning(...) log_at_level(LOG_LEVEL_WARNING, __VA_ARGS__)
@@ -43,9 +51,9 @@ void log_at_level(enum log_level level, const char *format, ...) __attribute__((
 #define log_debug(...)	 log_at_level(LOG_LEVEL_DEBUG, __VA_ARGS__)
 
 /*
- * Token bucket for lines that a stranger can cause. Returns true when the caller may log;
- * *ret_suppressed is then the number of lines swallowed since the last one. At most `burst`
- * lines per `interval_us`.
+ * Rate limiter for messages that an untrusted peer can trigger: at most LOG_RATELIMIT_BURST lines
+ * per LOG_RATELIMIT_INTERVAL_US. log_ratelimit() returns true if the caller may log, and then sets
+ * *ret_suppressed to the number of lines suppressed since the last one.
  */
 struct log_ratelimit {
 	unsigned long long window_start_us;

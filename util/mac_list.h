@@ -24,7 +24,7 @@ static inline bool mac_list_has(const struct mac_list *list, const uint8_t mac[M
 	return false;
 }
 
-/* Adds `mac` unless the list has it. Returns false if there is no room. */
+/* Adds `mac` unless it is already in the list. Returns false if the list is full. */
 static inline bool mac_list_add(struct mac_list *list, const uint8_t mac[MAC_LIST_BYTES])
 {
 	if (mac_list_has(list, mac))

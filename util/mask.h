@@ -24,13 +24,15 @@ static inline unsigned int node_mask_count(node_mask mask)
 	return (unsigned int)__builtin_popcount(mask);
 }
 
-/* The lowest id in a set that is not empty. */
+/* Returns the lowest node ID in the set, which must not be empty. */
 static inline unsigned int node_mask_first(node_mask mask)
 {
 	return (unsigned int)__builtin_ctz(mask);
 }
 
-/* for each node in `mask`, ascending: `node` must be a declared unsigned int. */
+/*
+ * Iterates over the nodes in `mask` in ascending order. The caller declares `node` as unsigned int.
+ */
 #define node_mask_for_each(node, mask)                                                   \
 	for (node_mask _left = (mask); _left && ((node) = node_mask_first(_left), true); \
 	     _left &= _left - 1)

@@ -21,7 +21,7 @@ struct notify {
 	int manager, journal;
 };
 
-/* A datagram socket connected to a path; a leading '@' means the abstract namespace. */
+/* Returns a datagram socket connected to `path`. A leading '@' selects the abstract namespace. */
 static int connect_unix_dgram(const char *path)
 {
 	_cleanup_close_ int fd = -1;
@@ -84,7 +84,10 @@ void notify_service_manager(struct notify *notify, const char *format, ...)
 	va_end(ap);
 	if (n < 0 || (size_t)n >= sizeof text)
 		return;
-	/* A lost message is repeated in effect by the next one: watchdog pings come in time. */
+	/*
+	 * A lost message is harmless: the next one supersedes it, and watchdog pings are sent often
+	 * enough.
+	 */
 	if (send(notify->manager, text, (size_t)n, MSG_NOSIGNAL | MSG_DONTWAIT) < 0)
 		return;
 }
@@ -92,7 +95,8 @@ void notify_service_manager(struct notify *notify, const char *format, ...)
 void notify_service_manager_fd(struct notify *notify, const char *text, int fd)
 {
 	const struct passed_fds fds = {1, {fd}};
-	int r = notify->manager < 0 ? 0 : file_send_with_fds(notify->manager, text, strlen(text), fds);
+	int r = notify->manager < 0 ? 0
+				    : file_send_with_fds(notify->manager, text, strlen(text), fds);
 
 	if (r < 0)
 		log_warning("cannot pass a descriptor to systemd: %s", strerror(-r));
@@ -120,7 +124,7 @@ int notify_journal(struct notify *notify, const struct notify_field *fields, siz
 	uint8_t entry[ENTRY_SIZE];
 	struct codec w = codec_writer(entry, sizeof entry);
 
-	/* It may have been restarted, or have come after us. */
+	/* The journal may have been restarted, or started after us. */
 	if (notify->journal < 0)
 		notify->journal = connect_unix_dgram(JOURNAL_SOCKET);
 	if (notify->journal < 0)
@@ -134,6 +138,6 @@ int notify_journal(struct notify *notify, const struct notify_field *fields, siz
 		return 0;
 	if (errno == EAGAIN)
 		return -EAGAIN;
-	(void)close(TAKE_FD(notify->journal)); /* connected again for the next entry */
+	(void)close(TAKE_FD(notify->journal)); /* The next entry reconnects. */
 	return -ENOTCONN;
 }

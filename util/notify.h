@@ -3,9 +3,9 @@
 #define HF_UTIL_NOTIFY_H
 
 /*
- * Messages to the service manager and to the journal, by sockets that never block: a service
- * manager or a journal that hangs must not stop the heartbeats, and libsystemd's own functions
- * wait for them. What cannot be sent at once is dropped and counted.
+ * Non-blocking messages to the service manager and the journal. The functions of libsystemd can
+ * block, and a hung service manager or journal must not stop the heartbeats. Messages that cannot
+ * be sent immediately are dropped.
  */
 
 #include "util/cleanup.h"
@@ -15,25 +15,33 @@
 
 struct notify;
 
-/* Without $NOTIFY_SOCKET or a journal the respective messages go nowhere. -ENOMEM. */
+/*
+ * Connects to $NOTIFY_SOCKET and the journal; messages for a missing one are discarded. Returns 0
+ * or -ENOMEM. Free the result with notify_free().
+ */
 _must_check_ int notify_new(struct notify **ret);
 struct notify *notify_free(struct notify *notify);
 
-/* To the service manager: "READY=1", "STATUS=..." lines. */
+/* Sends lines such as "READY=1" or "STATUS=..." to the service manager. */
 void notify_service_manager(struct notify *notify, const char *format, ...)
 	__attribute__((format(printf, 2, 3)));
 
-/* There is a service manager that hears it. */
+/* Returns true if we are connected to a service manager. */
 bool notify_has_service_manager(const struct notify *notify);
 
-/* As notify_manager(), with a descriptor, which stays ours. */
+/*
+ * Like notify_service_manager(), but also passes a descriptor. The caller keeps ownership of `fd`.
+ */
 void notify_service_manager_fd(struct notify *notify, const char *text, int fd);
 
 struct notify_field {
 	const char *name;
-	const char *value; /* NULL: left out */
+	const char *value; /* The field is omitted if this is NULL. */
 };
-/* One journal entry. -ENOTCONN: there is no journal; -EAGAIN: it does not keep up. */
+/*
+ * Sends one journal entry. Returns -ENOTCONN if there is no journal, -EAGAIN if its queue is full,
+ * and -EMSGSIZE if the entry is too large.
+ */
 _must_check_ int notify_journal(struct notify *notify, const struct notify_field *fields, size_t n);
 
 #endif

@@ -60,7 +60,7 @@ int parse_u64(const char *s, uint64_t min, uint64_t max, uint64_t *ret_value)
 	return 0;
 }
 
-/* Reads ".ddd" at *s as thousandths. No point is no error. */
+/* Reads an optional fraction ".ddd" at *s as thousandths. */
 static int read_thousandths(const char **s, uint64_t *ret_value)
 {
 	uint64_t v = 0, scale = 100;
@@ -133,7 +133,10 @@ char *format_duration(char buf[DURATION_STRLEN], uint64_t us)
 char *format_time_span(char buf[DURATION_STRLEN], uint64_t us)
 {
 	static const struct {
-		uint64_t us, tenths; /* of the unit; fewer than so many are told in it */
+		/*
+		 * The unit in microseconds, and the limit, in tenths of it, below which it is used.
+		 */
+		uint64_t us, tenths;
 		const char *name;
 	} spans[] = {
 		{1000, 10000, "ms"},
@@ -149,7 +152,7 @@ char *format_time_span(char buf[DURATION_STRLEN], uint64_t us)
 		(void)snprintf(buf, DURATION_STRLEN, "less than 1 ms");
 		return buf;
 	}
-	tenths = (us / 1000 + (us % 1000 >= 500)) * 10; /* whole milliseconds */
+	tenths = (us / 1000 + (us % 1000 >= 500)) * 10; /* Round to whole milliseconds. */
 	while (tenths >= spans[i].tenths) {
 		uint64_t unit = spans[++i].us;
 

@@ -9,7 +9,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Decimal number, nothing before or after it. -EINVAL: not a number; -ERANGE: not in min..max. */
+/*
+ * Parses a string that consists of a decimal number only. Returns -EINVAL if it does not, and
+ * -ERANGE if the number is outside min..max.
+ */
 _must_check_ int parse_u64(const char *s, uint64_t min, uint64_t max, uint64_t *ret_value);
 
 /*
@@ -21,12 +24,15 @@ _must_check_ int parse_duration_us(const char *s, uint64_t *ret_us);
 #define DURATION_STRLEN 32
 /* Shortest exact text that parse_duration_us() reads back as the same value. Returns `buf`. */
 char *format_duration(char buf[DURATION_STRLEN], uint64_t us);
-/* As people say it, rounded: "300 ms", "1.5 s", "5 min", "2 h", "3 days". Returns `buf`. */
+/*
+ * Formats a rounded duration for display: "300 ms", "1.5 s", "5 min", "2 h", "3 days". Returns
+ * `buf`.
+ */
 char *format_time_span(char buf[DURATION_STRLEN], uint64_t us);
 
 /*
- * Size in bytes with a unit: M, G and T, or MiB, GiB and TiB, of 1024 each; MB, GB and TB of 1000
- * each ("100GiB", "1.5T"). -EINVAL, -ERANGE (over 2^62).
+ * Parses a size with a unit into bytes ("100GiB", "1.5T"). M, G, T, MiB, GiB and TiB are powers of
+ * 1024; MB, GB and TB are powers of 1000. Returns 0, -EINVAL, or -ERANGE (over 2^62).
  */
 _must_check_ int parse_size(const char *s, uint64_t *ret_bytes);
 

@@ -13,15 +13,17 @@
 
 /* ---- sockets ---- */
 
-/* A line of /proc/net/udp and its like. The words of the address are printed as the processor has
- * them in memory. */
+/*
+ * One line of /proc/net/udp or a similar file. The address is printed as 32-bit words in host byte
+ * order.
+ */
 struct socket_entry {
 	uint32_t address[4];
-	size_t n; /* words */
+	size_t n; /* Number of words in `address`. */
 	unsigned long port, state, uid, inode;
 };
 
-/* "0100007F:1CF2": eight digits a word, then the port. */
+/* Parses text such as "0100007F:1CF2": eight digits per word, then the port. */
 static void parse_proc_address(const char *text, struct socket_entry *entry)
 {
 	const char *colon = strchr(text, ':');
@@ -34,7 +36,7 @@ static void parse_proc_address(const char *text, struct socket_entry *entry)
 	entry->port = colon ? strtoul(colon + 1, NULL, 16) : 0;
 }
 
-/* The line is cut into its words. Of the headline nothing is a number, so its port is 0. */
+/* Modifies `line`. The header line contains no numbers, so it yields port 0. */
 static struct socket_entry parse_socket_entry(char *line)
 {
 	enum { LOCAL = 1, STATE = 3, UID = 7, INODE = 9 };
@@ -54,8 +56,9 @@ static struct socket_entry parse_socket_entry(char *line)
 	return entry;
 }
 
-/* The row is of the same address, or of all. */
-static bool entry_covers_address(const struct socket_entry *entry, const struct sockaddr_storage *address)
+/* Returns true if the socket is bound to this address or to the wildcard address. */
+static bool entry_covers_address(const struct socket_entry *entry,
+				 const struct sockaddr_storage *address)
 {
 	const struct sockaddr_in *v4 = (const struct sockaddr_in *)address;
 	const struct sockaddr_in6 *v6 = (const struct sockaddr_in6 *)address;
@@ -69,9 +72,9 @@ static bool entry_covers_address(const struct socket_entry *entry, const struct 
 }
 
 static int find_bound_socket(const char *path, const struct sockaddr_storage *address, bool tcp,
-		       struct socket_entry *ret)
+			     struct socket_entry *ret)
 {
-	/* both families have the port at the same place */
+	/* The port has the same offset in both address families. */
 	in_port_t port = ntohs(((const struct sockaddr_in *)address)->sin_port);
 	FILE *file = fopen(path, "re");
 	char line[512];
@@ -107,7 +110,10 @@ int port_find_holder(bool tcp, const struct sockaddr_storage *address, struct po
 	struct socket_entry entry = {0};
 	int r = -ENOENT;
 
-	/* A socket for both families holds the port of the other family, too. */
+	/*
+	 * Search both files, because a dual-stack socket also occupies the port of the other
+	 * family.
+	 */
 	for (size_t i = 0; i < 2 && r < 0; i++)
 		r = find_bound_socket(files[i], address, tcp, &entry);
 	if (r < 0)

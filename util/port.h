@@ -2,7 +2,7 @@
 #ifndef HF_UTIL_PORT_H
 #define HF_UTIL_PORT_H
 
-/* Who holds a port that cannot be had. Looks through /proc, which takes its time. */
+/* Identifies the process that occupies a port. This scans /proc and can be slow. */
 
 #include "util/cleanup.h"
 
@@ -13,19 +13,24 @@
 
 struct port_holder {
 	uid_t uid;
-	pid_t pid;     /* 0: not known; only root with all rights sees it */
-	char name[16]; /* of that process; "" */
+	pid_t pid;     /* 0 if unknown; finding it requires full root privileges. */
+	char name[16]; /* Process name, or "" if unknown. */
 };
 
-/* `address` with its port, of this network namespace. -ENOENT: nobody holds it, or no longer. */
+/*
+ * Finds the owner of the socket that is bound to `address` (including its port) in this network
+ * namespace. Returns -ENOENT if there is none.
+ */
 _must_check_ int port_find_holder(bool tcp, const struct sockaddr_storage *address,
 				  struct port_holder *ret);
-/* "process 4711 (nc) of user bob" */
+/* port_describe_holder() produces text such as "process 4711 (nc) of user bob". */
 #define PORT_TEXT_SIZE 96
 void port_describe_holder(const struct port_holder *holder, char ret[PORT_TEXT_SIZE]);
 
-/* Whether only root can listen there (net.ipv4.ip_unprivileged_port_start), so that nobody else
- * can come between. false where nobody can tell. */
+/*
+ * Returns true if only root can listen on the port (net.ipv4.ip_unprivileged_port_start), so that
+ * no other user can take it over. Returns false if the setting cannot be read.
+ */
 bool port_needs_root(uint16_t port);
 
 #endif

@@ -26,8 +26,7 @@ int program_find_executable(const char *name, char ret[PATH_MAX])
 		return -ENOENT;
 	slash[1] = '\0';
 	for (size_t i = 0; i < sizeof dirs / sizeof *dirs; i++) {
-		if (snprintf(path, sizeof path, "%s%s%s", self, dirs[i], name) >=
-		    (int)sizeof path)
+		if (snprintf(path, sizeof path, "%s%s%s", self, dirs[i], name) >= (int)sizeof path)
 			continue;
 		if (faccessat(AT_FDCWD, path, X_OK, AT_EACCESS) == 0) {
 			memcpy(ret, path, PATH_MAX);
@@ -39,7 +38,7 @@ int program_find_executable(const char *name, char ret[PATH_MAX])
 	return r;
 }
 
-/* ---- programs of others ---- */
+/* ---- other processes ---- */
 
 static bool process_has_file_open(pid_t pid, program_match_fn *match, const void *userdata)
 {
@@ -62,7 +61,8 @@ static bool process_has_file_open(pid_t pid, program_match_fn *match, const void
 	return found;
 }
 
-pid_t program_find_file_holder(program_match_fn *match, const void *userdata, char ret[PROGRAM_NAME_SIZE])
+pid_t program_find_file_holder(program_match_fn *match, const void *userdata,
+			       char ret[PROGRAM_NAME_SIZE])
 {
 	DIR *proc = opendir("/proc");
 	const struct dirent *entry;
@@ -80,7 +80,8 @@ pid_t program_find_file_holder(program_match_fn *match, const void *userdata, ch
 		return 0;
 	(void)snprintf(path, sizeof path, "/proc/%d/comm", (int)pid);
 	(void)file_read_line(path, ret, PROGRAM_NAME_SIZE);
-	for (char *s = ret; *s; s++) /* the user of the process chooses this name */
+	/* The name is untrusted: the owner of the process can set it. */
+	for (char *s = ret; *s; s++)
 		if (*s < ' ' || *s > '~')
 			*s = '?';
 	return (pid_t)pid;

@@ -2,31 +2,47 @@
 #ifndef HF_UTIL_PROGRAM_H
 #define HF_UTIL_PROGRAM_H
 
-/* Our own programs, and which program of others has something open. */
+/* Locating and running Holdfast's own executables, and finding the process that has a file open. */
 
 #include "util/cleanup.h"
 
 #include <limits.h>
 #include <stdbool.h>
 
-/* Where a program is: beside the running program in a build tree, else where `make install` puts
- * it. -ENOENT; -EACCES: this user may not go there or not run it; -errno. */
+/*
+ * Finds one of our executables: next to the running one in a build tree, otherwise where `make
+ * install` puts it. Returns 0, -ENOENT, -EACCES if this user may not reach or execute it, or
+ * another -errno.
+ */
 _must_check_ int program_find_executable(const char *name, char ret[PATH_MAX]);
 
-/* Runs argv[0] with these as its standard input, output and error (-1: ours), and no other
- * descriptor. Waits for its end: its exit status, EXIT_FAILURE if a signal ended it; -errno.
- * -ECHILD: the program ran, but its status is lost because the caller ignores SIGCHLD. */
+/*
+ * Runs argv[0] with the given standard input, output and error (-1 inherits ours) and no other
+ * descriptor, and waits for it. Returns its exit status, EXIT_FAILURE if a signal killed it, or
+ * -errno. -ECHILD means that the program ran, but its status was lost because the caller ignores
+ * SIGCHLD.
+ */
 _must_check_ int program_run_and_wait(char *const argv[], int in, int out, int error);
 
 enum { PROGRAM_REASON_SIZE = PATH_MAX + 100 };
-/* What such an error means, with the folder that this user may not enter. */
+/*
+ * Describes an error of these functions. For EACCES the text names the directory that this user may
+ * not enter. Returns `ret`.
+ */
 const char *program_strerror(int error, char ret[PROGRAM_REASON_SIZE]);
 
-/* Whether the link `name` in `folder`, which is /proc/PID/fd, is what is looked for. */
-typedef bool program_match_fn(const char *target, int dir_fd, const char *name, const void *userdata);
+/*
+ * Returns true if the link `name` in the directory /proc/PID/fd, which points to `target`, is the
+ * file being searched for.
+ */
+typedef bool program_match_fn(const char *target, int dir_fd, const char *name,
+			      const void *userdata);
 #define PROGRAM_NAME_SIZE 16
-/* Looks at every process. The first one that has it open, and its name if that can be read; 0: none
- * that can be seen. */
-pid_t program_find_file_holder(program_match_fn *match, const void *userdata, char ret[PROGRAM_NAME_SIZE]);
+/*
+ * Scans all processes and returns the first that has a matching file open, or 0 if none is visible.
+ * Stores the process name in `ret` if it can be read.
+ */
+pid_t program_find_file_holder(program_match_fn *match, const void *userdata,
+			       char ret[PROGRAM_NAME_SIZE]);
 
 #endif

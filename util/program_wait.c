@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Our own programs, run by who may wait for their end. */
+/* Runs Holdfast's own executables synchronously, for callers that may block. */
 #include "util/program.h"
 
 #include <errno.h>
@@ -30,7 +30,7 @@ const char *program_strerror(int error, char ret[PROGRAM_REASON_SIZE])
 	return ret;
 }
 
-/* 0 or an error number, like what it calls. */
+/* Returns 0 or a positive error number, like the posix_spawn functions. */
 static int set_spawn_stdio(posix_spawn_file_actions_t *files, int in, int out, int error)
 {
 	int r = posix_spawn_file_actions_adddup2(files, in, STDIN_FILENO);

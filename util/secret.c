@@ -16,13 +16,15 @@
 
 void secret_harden_process(void)
 {
-	/* 1 and not 0: then no dump goes to a program (core_pattern "|"), either. Children keep
-	 * this limit, but lose PR_SET_DUMPABLE when they execute. */
+	/*
+	 * A limit of 1, unlike 0, also suppresses dumps to a pipe (core_pattern "|"). Children
+	 * inherit the limit, whereas PR_SET_DUMPABLE is reset by execve().
+	 */
 	struct rlimit none = {1, 1};
 
 	(void)prctl(PR_SET_DUMPABLE, 0);
 	(void)setrlimit(RLIMIT_CORE, &none);
-	/* Libraries copy passwords and free the copies: free() overwrites what it is given. */
+	/* Libraries copy passwords and free the copies, so make free() overwrite the memory. */
 	(void)mallopt(M_PERTURB, 0xa5);
 }
 
@@ -32,7 +34,7 @@ int secret_arena_open(struct secret_arena *arena, size_t size)
 
 	if (data == MAP_FAILED)
 		return -errno;
-	/* Without the privilege to lock memory it may be swapped, which is no reason to fail. */
+	/* Without the privilege to lock memory the arena may be swapped out, which we tolerate. */
 	(void)mlock(data, size);
 	(void)madvise(data, size, MADV_DONTDUMP);
 	*arena = (struct secret_arena){.data = data, .size = size};
@@ -52,36 +54,41 @@ void secret_arena_close(struct secret_arena *arena)
 
 enum path_kind { KIND_FILE, KIND_SECRET, KIND_DIRECTORY };
 
-/* What `st` says of the thing itself, or of a folder above it. */
-static int check_component_perms(const char *path, const struct stat *st, bool last, enum path_kind kind,
-		      char errmsg[SECRET_ERRMSG_SIZE])
+/* Checks the owner and mode of the file itself (`last`) or of one of its parent directories. */
+static int check_component_perms(const char *path, const struct stat *st, bool last,
+				 enum path_kind kind, char errmsg[SECRET_ERRMSG_SIZE])
 {
 	if (st->st_uid != 0)
 		return reject_path(errmsg, EINVAL,
-			      "%.250s does not belong to root. To fix: chown root %.250s", path,
-			      path);
-	/* In a sticky folder nobody can replace what is root's. */
+				   "%.250s does not belong to root. To fix: chown root %.250s",
+				   path, path);
+	/* In a sticky directory, other users cannot replace root's files. */
 	if ((st->st_mode & (S_IWGRP | S_IWOTH)) && (last || !(st->st_mode & S_ISVTX)))
-		return reject_path(errmsg, EINVAL,
-			      "%.250s can be written by users other than root. To fix: chmod go-w "
-			      "%.250s",
-			      path, path);
+		return reject_path(
+			errmsg, EINVAL,
+			"%.250s can be written by users other than root. To fix: chmod go-w "
+			"%.250s",
+			path, path);
 	if (!last)
 		return 0;
 	if (kind == KIND_DIRECTORY ? !S_ISDIR(st->st_mode) : !S_ISREG(st->st_mode))
 		return reject_path(errmsg, EINVAL, "%.250s is no %s", path,
-			      kind == KIND_DIRECTORY ? "folder" : "file");
+				   kind == KIND_DIRECTORY ? "folder" : "file");
 	if (kind == KIND_SECRET && (st->st_mode & (S_IRGRP | S_IROTH)))
-		return reject_path(errmsg, EINVAL,
-			      "%.250s can be read by users other than root. To fix: chmod go-rwx "
-			      "%.250s",
-			      path, path);
+		return reject_path(
+			errmsg, EINVAL,
+			"%.250s can be read by users other than root. To fix: chmod go-rwx "
+			"%.250s",
+			path, path);
 	return 0;
 }
 
-/* The path and all folders above it, as they are named: a link on the way is followed, and lies in
- * one of them. */
-static int check_ancestor_perms(const char *path, enum path_kind kind, char errmsg[SECRET_ERRMSG_SIZE])
+/*
+ * Checks the path and each parent directory as spelled. Symbolic links are followed; each link is
+ * itself in one of the checked directories.
+ */
+static int check_ancestor_perms(const char *path, enum path_kind kind,
+				char errmsg[SECRET_ERRMSG_SIZE])
 {
 	char step[PATH_MAX];
 	bool last = true;
@@ -101,7 +108,8 @@ static int check_ancestor_perms(const char *path, enum path_kind kind, char errm
 	return r;
 }
 
-static int check_root_only_path(const char *path, enum path_kind kind, char real[PATH_MAX], char errmsg[SECRET_ERRMSG_SIZE])
+static int check_root_only_path(const char *path, enum path_kind kind, char real[PATH_MAX],
+				char errmsg[SECRET_ERRMSG_SIZE])
 {
 	int r;
 
@@ -113,7 +121,8 @@ static int check_root_only_path(const char *path, enum path_kind kind, char real
 	return r < 0 || strcmp(path, real) == 0 ? r : check_ancestor_perms(path, kind, errmsg);
 }
 
-int secret_check_path_perms(const char *path, bool secret, char ret_path[PATH_MAX], char errmsg[SECRET_ERRMSG_SIZE])
+int secret_check_path_perms(const char *path, bool secret, char ret_path[PATH_MAX],
+			    char errmsg[SECRET_ERRMSG_SIZE])
 {
 	char real[PATH_MAX];
 	int r = check_root_only_path(path, secret ? KIND_SECRET : KIND_FILE, real, errmsg);
@@ -149,8 +158,8 @@ int secret_read_file(const char *path, char value[SECRET_SIZE], char errmsg[SECR
 	value[n] = '\0';
 	line = strcspn(value, "\n");
 	if (line == SECRET_SIZE - 1)
-		r = reject_path(errmsg, EINVAL, "the first line of %.200s is longer than %d bytes", path,
-			   SECRET_SIZE - 2);
+		r = reject_path(errmsg, EINVAL, "the first line of %.200s is longer than %d bytes",
+				path, SECRET_SIZE - 2);
 	else if (line < (size_t)n && value[line] != '\n')
 		r = reject_path(errmsg, EINVAL, "the first line of %.200s has a NUL byte", path);
 	else if (line == 0)

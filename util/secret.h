@@ -2,7 +2,7 @@
 #ifndef HF_UTIL_SECRET_H
 #define HF_UTIL_SECRET_H
 
-/* For programs that hold passwords: no dumps, memory that is wiped, files that only root has. */
+/* Support for processes that hold passwords: no core dumps, wiped memory and root-only files. */
 
 #include "util/cleanup.h"
 
@@ -10,11 +10,16 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* This process leaves no core dump, nobody but root looks into it, and memory that it frees is
- * overwritten. What it starts leaves no core dump either. */
+/*
+ * Disables core dumps for this process and its children, prevents users other than root from
+ * inspecting it, and makes free() overwrite memory.
+ */
 void secret_harden_process(void);
 
-/* Locked, left out of dumps, not shared with children, wiped in the end. */
+/*
+ * Memory that is locked, excluded from core dumps, not shared with children, and wiped when it is
+ * released.
+ */
 struct secret_arena {
 	char *data;
 	size_t size;
@@ -24,22 +29,24 @@ _must_check_ int secret_arena_open(struct secret_arena *arena, size_t size);
 void secret_arena_close(struct secret_arena *arena);
 
 /*
- * Nobody but root can change what `path` names: it and all folders above are root's and not
- * writable by others. `secret`: nor can anybody else read it. 0 and the resolved path; -EINVAL, or
- * -errno of looking at it, with a sentence that has the command which mends it.
+ * Verifies that only root can modify `path`: the file and all parent directories must belong to
+ * root and not be writable by others. With `secret`, the file must not be readable by others
+ * either. Returns 0 and the resolved path. Otherwise returns -EINVAL, or the -errno of a failed
+ * lookup, and a message that includes the command to fix the problem.
  */
 #define SECRET_ERRMSG_SIZE 640
 _must_check_ int secret_check_path_perms(const char *path, bool secret, char ret_path[PATH_MAX],
-				   char errmsg[SECRET_ERRMSG_SIZE]);
+					 char errmsg[SECRET_ERRMSG_SIZE]);
 
-/* As secret_path_check(), for a folder. */
+/* Like secret_check_path_perms(), but for a directory. */
 _must_check_ int secret_check_dir_perms(const char *path, char errmsg[SECRET_ERRMSG_SIZE]);
 
 /*
- * The first line of such a file, which nobody but root can read. `value` keeps nothing else of the
- * file, and is wiped on failure. Errors as above.
+ * Reads the first line of a file that only root can read and modify. `value` retains no other part
+ * of the file and is wiped on failure. Fails like secret_check_path_perms().
  */
-#define SECRET_SIZE 514 /* 512 bytes, and two for its end */
-_must_check_ int secret_read_file(const char *path, char value[SECRET_SIZE], char errmsg[SECRET_ERRMSG_SIZE]);
+#define SECRET_SIZE 514 /* 512 bytes, a newline and a NUL. */
+_must_check_ int secret_read_file(const char *path, char value[SECRET_SIZE],
+				  char errmsg[SECRET_ERRMSG_SIZE]);
 
 #endif

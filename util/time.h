@@ -3,9 +3,9 @@
 #define HF_UTIL_TIME_H
 
 /*
- * An instant is a type of its own, so that the compiler refuses to mix it with durations, which
- * are plain `uint64_t ..._us`. Instants are on the boot-time clock (CLOCK_BOOTTIME) of one node:
- * they mean nothing on another one and are only ever compared with instants of the same clock.
+ * Points in time. They have their own type so that the compiler rejects mixing them with durations,
+ * which are plain `uint64_t ..._us`. A value refers to the CLOCK_BOOTTIME of one node: it is
+ * meaningless on other nodes and may only be compared with values of the same clock.
  */
 
 #include <stdbool.h>
@@ -25,7 +25,7 @@ static inline bool ha_time_before(ha_time a, ha_time b)
 	return a.us < b.us;
 }
 
-/* `t` is now or past. */
+/* Returns true if `t` is not in the future. */
 static inline bool ha_time_reached(ha_time t, ha_time now)
 {
 	return t.us <= now.us;
@@ -43,7 +43,7 @@ static inline uint64_t ha_time_since(ha_time later, ha_time earlier)
 	return later.us > earlier.us ? later.us - earlier.us : 0;
 }
 
-/* `later - earlier` of two numbers that came from outside, and may be anything. Saturates. */
+/* Returns `later - earlier` for two untrusted values, saturating on overflow. */
 static inline int64_t time_diff_saturated_us(int64_t earlier, int64_t later)
 {
 	int64_t us;
@@ -53,7 +53,7 @@ static inline int64_t time_diff_saturated_us(int64_t earlier, int64_t later)
 	return later > earlier ? INT64_MAX : INT64_MIN;
 }
 
-/* The time until then for poll(2), which may return a little later, and at most a minute. */
+/* Returns the poll(2) timeout for the deadline `until`, rounded up and capped at one minute. */
 static inline int ha_time_poll_timeout_ms(ha_time until, ha_time now)
 {
 	uint64_t us = ha_time_since(until, now);

@@ -5,7 +5,8 @@
 
 size_t utf8_decode_char(const char *s, size_t n, uint32_t *ret_code)
 {
-	static const uint32_t least[] = {0, 0, 0x80, 0x800, 0x10000}; /* that needs such a length */
+	/* Smallest code point for each encoded length. */
+	static const uint32_t least[] = {0, 0, 0x80, 0x800, 0x10000};
 	uint8_t first = n ? (uint8_t)*s : 0xff;
 	size_t length = first < 0x80 ? 1 : first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
 	uint32_t code = length == 1 ? first : first & (0x7fU >> length);

@@ -2,31 +2,37 @@
 #ifndef HF_UTIL_UTF8_H
 #define HF_UTIL_UTF8_H
 
-/* Text from programs and files that is to be shown or put into JSON. Pure. */
+/* Validation and sanitizing of untrusted UTF-8 text for display or JSON. Pure. */
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-/* Length of the character at `s`, of which `n` bytes may be read: 1 to 4, and what it is. 0: there
- * is none, or it is broken or cut. */
+/*
+ * Decodes the character at `s`, reading at most `n` bytes. Returns its length (1 to 4) and stores
+ * its code point. Returns 0 if the input is empty, invalid or truncated.
+ */
 size_t utf8_decode_char(const char *s, size_t n, uint32_t *ret_code);
 
 /*
- * Length of the character at `s`, of which `n` bytes may be read: 1 to 4. 0 if there is none that
- * may be shown: a control character, broken or cut UTF-8, or n is 0.
+ * Returns the length (1 to 4) of the printable character at `s`, reading at most `n` bytes. Returns
+ * 0 for a control character and for empty, invalid or truncated input.
  */
 size_t utf8_printable_length(const char *s, size_t n);
 
-/* Copies as much of `n` bytes as fits, with '?' for what may not be shown; no character is cut.
- * Returns the length, without the NUL. */
+/*
+ * Copies as many whole characters of the `n` input bytes as fit, replacing unprintable bytes with
+ * '?'. Returns the length of the result without its NUL.
+ */
 size_t utf8_sanitize(char *to, size_t size, const char *from, size_t n);
 
-/* How many of `n` bytes are the first part of at most `max`, which does not end within a character;
- * all if there is none. */
+/*
+ * Returns the length of the longest prefix of at most `max` bytes that ends on a character
+ * boundary, or `n` if there is no such prefix.
+ */
 size_t utf8_prefix_length(const char *s, size_t n, size_t max);
 
-/* All characters of `s` may be shown. */
+/* Returns true if all characters of `s` are printable. */
 bool utf8_is_printable(const char *s);
 
 #endif

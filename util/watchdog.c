@@ -14,10 +14,10 @@
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
-/* The first device has two names: this one, by which it was known when there was but one. */
-#define LEGACY_MAJOR 10
-#define LEGACY_MINOR 130
-#define WATCHDOG0_SYSFS	  "/sys/class/watchdog/watchdog0"
+/* The first watchdog also has this legacy device number, from when Linux supported only one. */
+#define LEGACY_MAJOR	10
+#define LEGACY_MINOR	130
+#define WATCHDOG0_SYSFS "/sys/class/watchdog/watchdog0"
 
 static int open_device(const char *path, int flags)
 {
@@ -73,7 +73,7 @@ static bool read_sysfs_flag(const struct watchdog *w, const char *name)
 	return fd >= 0 && read(fd, &c, 1) == 1 && c == '1';
 }
 
-/* A file that is no watchdog does not know WDIOC_GETSUPPORT. */
+/* WDIOC_GETSUPPORT fails on any file that is not a watchdog. */
 static int read_device_info(struct watchdog *w)
 {
 	struct watchdog_info info = {0};
@@ -97,7 +97,7 @@ static unsigned int read_current_timeout(const struct watchdog *w)
 }
 
 static int configure_device(struct watchdog *w, const char *path, struct watchdog_times times,
-		   char error[WATCHDOG_ERRMSG_SIZE])
+			    char error[WATCHDOG_ERRMSG_SIZE])
 {
 	int r = read_device_info(w);
 
@@ -109,13 +109,15 @@ static int configure_device(struct watchdog *w, const char *path, struct watchdo
 	if (w->timeout_s != times.timeout_s)
 		r = set_device_timeout(w, times.timeout_s);
 	if (r < 0) {
-		(void)snprintf(error, WATCHDOG_ERRMSG_SIZE, "%.40s does not take a time of %u s: %s", path,
-			       times.timeout_s, strerror(-r));
+		(void)snprintf(error, WATCHDOG_ERRMSG_SIZE,
+			       "%.40s does not take a time of %u s: %s", path, times.timeout_s,
+			       strerror(-r));
 		return r;
 	}
 	if (w->timeout_s < times.min_s)
-		(void)snprintf(error, WATCHDOG_ERRMSG_SIZE, "%.30s takes %u s at most, %u s are needed",
-			       path, w->timeout_s, times.min_s);
+		(void)snprintf(error, WATCHDOG_ERRMSG_SIZE,
+			       "%.30s takes %u s at most, %u s are needed", path, w->timeout_s,
+			       times.min_s);
 	else if (times.max_s && w->timeout_s > times.max_s)
 		(void)snprintf(error, WATCHDOG_ERRMSG_SIZE,
 			       "%.30s takes %u s at least, no more than %u s are safe", path,
@@ -142,7 +144,8 @@ int watchdog_open(const struct watchdog_io *io, const char *path, struct watchdo
 	}
 	r = configure_device(&w, path, times, error);
 	if (r == -ENOTTY) {
-		(void)io->close(w.fd); /* whatever it is, nothing is written to it */
+		/* It is not a watchdog, so do not write the magic close character to it. */
+		(void)io->close(w.fd);
 		return r;
 	}
 	if (r < 0) {
@@ -188,7 +191,10 @@ int watchdog_time_left(const struct watchdog *watchdog)
 	return watchdog->io->ioctl(watchdog->fd, WDIOC_GETTIMELEFT, &left_s) < 0 ? -errno : left_s;
 }
 
-/* Somebody else may keep it open: it is told to stop besides what its closing does. */
+/*
+ * Another process may keep the device open, so disable it explicitly in addition to the magic
+ * close.
+ */
 void watchdog_close(struct watchdog *watchdog)
 {
 	int disable = WDIOS_DISABLECARD;
@@ -200,15 +206,15 @@ void watchdog_close(struct watchdog *watchdog)
 	watchdog->fd = -1;
 }
 
-/* ---- who else feeds it: for the one sentence in which it is refused ---- */
+/* ---- finding the process that holds the device, for the error message ---- */
 
 struct holder_query {
 	const char *path;
-	bool device;	 /* else it is looked for by its path alone */
-	dev_t number[2]; /* the first watchdog has two */
+	bool device;	 /* If false, only the path is compared. */
+	dev_t number[2]; /* The first watchdog has two device numbers. */
 };
 
-/* "MAJOR:MINOR", as sysfs tells it. */
+/* sysfs shows the number as "MAJOR:MINOR". */
 static dev_t read_watchdog0_devno(void)
 {
 	char line[32] = "", *end;
@@ -233,8 +239,9 @@ static struct holder_query make_holder_query(const char *path)
 	return (struct holder_query){path, true, {st.st_rdev, st.st_rdev}};
 }
 
-/* Only what lies where devices do is looked at closer: a file of a dead server would hang. */
-static bool is_link_to_watchdog(const char *target, int dir_fd, const char *name, const void *userdata)
+/* Only files in /dev are examined, because stat() on a file of a dead server would hang. */
+static bool is_link_to_watchdog(const char *target, int dir_fd, const char *name,
+				const void *userdata)
 {
 	const struct holder_query *w = userdata;
 	struct stat st;

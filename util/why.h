@@ -2,12 +2,12 @@
 #ifndef HF_UTIL_WHY_H
 #define HF_UTIL_WHY_H
 
-/* Why something failed: a sentence for people, beside the -errno for the program. */
+/* Human-readable error messages that accompany an -errno return value. */
 
 #include <stdio.h>
 
-/* Writes the sentence (a format and what belongs to it) to `to`; its value is `r`. */
-#define set_errmsg(to, size, r, ...)                          \
+/* Formats a message into the buffer `to` and evaluates to `r`. */
+#define set_errmsg(to, size, r, ...)                       \
 	({                                                 \
 		int _r = (r);                              \
 		(void)snprintf((to), (size), __VA_ARGS__); \

@@ -10,7 +10,7 @@
 
 #define DEPTH_MAX 32
 
-#if XML_MAJOR_VERSION == 2 && XML_MINOR_VERSION < 9 /* whose name for it is deprecated since */
+#if XML_MAJOR_VERSION == 2 && XML_MINOR_VERSION < 9 /* Expat 2.9 deprecates the old name. */
 #define XML_GetCurrentLineNumber64 XML_GetCurrentLineNumber
 #endif
 
@@ -82,9 +82,9 @@ static void on_character_data(void *user, const XML_Char *text, int n)
 static void on_doctype(void *user, const XML_Char *, const XML_Char *, const XML_Char *,
 		       int internal)
 {
-	if (internal) /* entities that grow without bound */
+	if (internal) /* An internal subset could define entities that expand without bound. */
 		xml_abort_parse(user,
-			   "declarations in a document type (<!DOCTYPE ...>) are not allowed");
+				"declarations in a document type (<!DOCTYPE ...>) are not allowed");
 }
 
 int xml_parse(struct xml *xml, const char *root, const char *text, size_t n)
@@ -106,7 +106,7 @@ int xml_parse(struct xml *xml, const char *root, const char *text, size_t n)
 		xml_abort_parse(xml, "it is too long");
 	else if (XML_Parse(xml->parser, begin ? begin : text, (int)n, XML_TRUE) != XML_STATUS_OK)
 		xml_abort_parse(xml, "this is not XML: %s",
-			   XML_ErrorString(XML_GetErrorCode(xml->parser)));
+				XML_ErrorString(XML_GetErrorCode(xml->parser)));
 	XML_ParserFree(xml->parser);
 	return xml->failed ? -EBADMSG : 0;
 }

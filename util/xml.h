@@ -2,7 +2,7 @@
 #ifndef HF_UTIL_XML_H
 #define HF_UTIL_XML_H
 
-/* Elements and their attributes, by libexpat. Pure. */
+/* A small event-based XML reader on top of libexpat. Pure. */
 
 #include "util/cleanup.h"
 
@@ -10,16 +10,18 @@
 #include <stddef.h>
 
 struct xml {
-	/* An element begins, with names and values of its attributes in turn, or ends; and a part
-	 * of the text between. The latter two may be NULL. */
+	/*
+	 * Callbacks for the start of an element (`attributes` alternates names and values), its
+	 * end, and a piece of character data. The last two may be NULL.
+	 */
 	void (*begin)(struct xml *xml, const char *tag, const char **attributes);
 	void (*end)(struct xml *xml, const char *tag);
 	void (*text)(struct xml *xml, const char *text, size_t n);
 	void *userdata;
-	const char *encoding; /* whatever the text says; NULL: as it says */
-	char *errmsg;	      /* of a refusal; `why_size` bytes */
+	const char *encoding; /* Overrides the encoding that the document declares, unless NULL. */
+	char *errmsg;	      /* Buffer of `errmsg_size` bytes for the error message. */
 	size_t errmsg_size;
-	unsigned int line; /* where that was */
+	unsigned int line; /* The line at which the error occurred. */
 	/* private */
 	const char *root;
 	void *parser;
@@ -27,17 +29,21 @@ struct xml {
 	bool failed;
 };
 
-/* What stands before "<?xml" is left out. -EBADMSG with a sentence, -ENOMEM. */
+/*
+ * Parses a document whose outermost element is `root`. Text before "<?xml" is skipped. Returns 0,
+ * -EBADMSG with a message, or -ENOMEM.
+ */
 _must_check_ int xml_parse(struct xml *xml, const char *root, const char *text, size_t n);
-/* To be called from `begin`, `end` or `text`: nothing more is read. */
-void xml_abort_parse(struct xml *xml, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* Stops parsing with an error message. Call it from one of the callbacks. */
+void xml_abort_parse(struct xml *xml, const char *format, ...)
+	__attribute__((format(printf, 2, 3)));
 
-/* Where the reader is. */
+/* Returns the line that is being parsed. */
 unsigned int xml_current_line(const struct xml *xml);
 
-/* NULL: it has none. */
+/* Returns the value of an attribute, or NULL if it is absent. */
 const char *xml_get_attribute(const char **attributes, const char *name);
-/* An attribute is there, as "1" or "true". */
+/* Returns true if the attribute has the value "1" or "true". */
 bool xml_attribute_is_true(const char **attributes, const char *name);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* A snapshot can be read, and a volume can get its data back (rule U14a). */
+/* Mounts a snapshot for reading, and rolls a volume back to a snapshot (U14a). */
 #include "volume/volume.h"
 
 #include <dirent.h>
@@ -9,13 +9,13 @@
 #include <string.h>
 #include <unistd.h>
 
-#define CHUNK_SIZE  (4 << 20)
-#define UNIT  (64 << 10) /* is written if it differs: what does not takes no room in the pool */
-#define ALIGN 4096
+#define CHUNK_SIZE (4 << 20)
+#define UNIT	   (64 << 10) /* unit of comparison; unchanged units use no space in the pool */
+#define ALIGN	   4096
 
-/* ---- read ---- */
+/* ---- mounting ---- */
 
-/* A mount would hide what is in the folder. */
+/* A mount would hide the contents of the directory. */
 static bool is_empty_directory(const char *path)
 {
 	DIR *directory = opendir(path);
@@ -30,7 +30,7 @@ static bool is_empty_directory(const char *path)
 	return n == 0;
 }
 
-/* XFS refuses a file system that has the identity of another one, which is mounted. */
+/* XFS refuses to mount a file system whose UUID is already mounted, so it needs "nouuid". */
 static bool is_xfs(const char *device)
 {
 	_cleanup_close_ int fd = open(device, O_RDONLY | O_CLOEXEC);
@@ -49,13 +49,16 @@ bool snapshot_mount_readonly(struct volume_op *w, const char *name)
 		return volume_op_fail(w, "%.80s is no empty folder of this node", w->path ?: "?");
 	return lvm_get_snapshot_size(w, name, &bytes) && lvm_activate_snapshot(w, name, device) &&
 	       RUN_TOOL(w, "cannot mount the snapshot", "mount", "-o",
-		  is_xfs(device) ? "ro,nosuid,nodev,nouuid" : "ro,nosuid,nodev", device, w->path);
+			is_xfs(device) ? "ro,nosuid,nodev,nouuid" : "ro,nosuid,nodev", device,
+			w->path);
 }
 
-/* ---- written back ---- */
+/* ---- rolling back ---- */
 
-/* Past the page cache, so as not to push the service's data out of it. A file system in memory has
- * no O_DIRECT. */
+/*
+ * Bypasses the page cache, so as not to evict the service's data. In-memory file systems do not
+ * support O_DIRECT.
+ */
 static int open_direct(const char *path, int flags)
 {
 	int fd = open(path, flags | O_CLOEXEC | O_DIRECT);
@@ -63,7 +66,7 @@ static int open_direct(const char *path, int flags)
 	return fd < 0 && errno == EINVAL ? open(path, flags | O_CLOEXEC) : fd;
 }
 
-/* Reads all `n` bytes: 0, or -errno. */
+/* Reads all `n` bytes. Returns 0 or -errno. */
 static int read_chunk(int fd, char *data, size_t n, uint64_t at)
 {
 	for (size_t done = 0; done < n;) {
@@ -95,7 +98,8 @@ static int write_changed_blocks(int fd, const char *old, const char *current, si
 
 static int copy_changed_blocks(int from, int to, uint64_t bytes)
 {
-	_cleanup_free_ char *old = aligned_alloc(ALIGN, CHUNK_SIZE), *current = aligned_alloc(ALIGN, CHUNK_SIZE);
+	_cleanup_free_ char *old = aligned_alloc(ALIGN, CHUNK_SIZE),
+			    *current = aligned_alloc(ALIGN, CHUNK_SIZE);
 	int r = old && current ? 0 : -ENOMEM;
 
 	for (uint64_t at = 0; r >= 0 && at < bytes; at += CHUNK_SIZE) {
@@ -119,12 +123,16 @@ static bool write_snapshot_to_volume(struct volume_op *w, const char *from, uint
 	dm_device_path(w->v, to);
 	out = open_direct(to, O_RDWR);
 	r = in < 0 || out < 0 ? -errno : copy_changed_blocks(in, out, bytes);
-	return r >= 0 || volume_op_fail(w, "cannot write the data of the snapshot: %s", strerror(-r));
+	return r >= 0 ||
+	       volume_op_fail(w, "cannot write the data of the snapshot: %s", strerror(-r));
 }
 
-/* Writes through DRBD, so the other copy gets the data as it gets any write. A second attempt skips
- * what is written already. The device gets its public name here, at the end: the cluster starts its
- * users as soon as the configuration says that the data are back. */
+/*
+ * Writes through DRBD, so that the other replica receives the data like any other write. A second
+ * attempt skips the blocks that are already written. The public device link is created here at the
+ * end, because the cluster starts the users as soon as the configuration shows the rollback as
+ * done.
+ */
 bool snapshot_roll_back_volume(struct volume_op *w, const char *name)
 {
 	_cleanup_close_ int lock = site_lock_for_restore(w);
@@ -140,7 +148,7 @@ bool snapshot_roll_back_volume(struct volume_op *w, const char *name)
 		return false;
 	if (!d.promoted || !bytes || bytes > w->v->size)
 		return volume_op_fail(w, d.promoted ? "it is not known how large it was"
-					       : "it is not in use here");
+						    : "it is not in use here");
 	return lvm_activate_snapshot(w, name, from) && dm_device_map(w, d.size_kib) &&
 	       write_snapshot_to_volume(w, from, bytes) && dm_device_map_and_publish(w, d.size_kib);
 }

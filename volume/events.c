@@ -17,35 +17,36 @@ struct keyword {
 	int value;
 };
 
-static const struct keyword objects[] = {{"resource", RESOURCE},	  {"device", DEVICE},
-				      {"connection", CONNECTION}, {"peer-device", PEER_DEVICE},
-				      {"helper", HELPER},	  {0}};
+static const struct keyword objects[] = {{"resource", RESOURCE},     {"device", DEVICE},
+					 {"connection", CONNECTION}, {"peer-device", PEER_DEVICE},
+					 {"helper", HELPER},	     {0}};
 
 static const struct keyword disks[] = {{"Diskless", DRBD_DISKLESS},
-				    {"Attaching", DRBD_DISK_TRANSIENT},
-				    {"Detaching", DRBD_DISK_TRANSIENT},
-				    {"Failed", DRBD_DISK_FAILED},
-				    {"Negotiating", DRBD_DISK_TRANSIENT},
-				    {"Inconsistent", DRBD_INCONSISTENT},
-				    {"Outdated", DRBD_OUTDATED},
-				    {"DUnknown", DRBD_DISK_UNKNOWN},
-				    {"Consistent", DRBD_CONSISTENT},
-				    {"UpToDate", DRBD_UP_TO_DATE},
-				    {0}};
+				       {"Attaching", DRBD_DISK_TRANSIENT},
+				       {"Detaching", DRBD_DISK_TRANSIENT},
+				       {"Failed", DRBD_DISK_FAILED},
+				       {"Negotiating", DRBD_DISK_TRANSIENT},
+				       {"Inconsistent", DRBD_INCONSISTENT},
+				       {"Outdated", DRBD_OUTDATED},
+				       {"DUnknown", DRBD_DISK_UNKNOWN},
+				       {"Consistent", DRBD_CONSISTENT},
+				       {"UpToDate", DRBD_UP_TO_DATE},
+				       {0}};
 
-/* All others are on the way from one of these to another. */
-static const struct keyword links[] = {{"StandAlone", DRBD_STANDALONE}, {"Connected", DRBD_CONNECTED}, {0}};
+/* All other connection states are transitions between these two. */
+static const struct keyword links[] = {
+	{"StandAlone", DRBD_STANDALONE}, {"Connected", DRBD_CONNECTED}, {0}};
 
 static const struct keyword resyncs[] = {{"Off", RESYNC_OFF},
-				      {"Established", RESYNC_ESTABLISHED},
-				      {"SyncTarget", RESYNC_TARGET},
-				      {"PausedSyncT", RESYNC_TARGET},
-				      {"SyncSource", RESYNC_SOURCE},
-				      {"PausedSyncS", RESYNC_SOURCE},
-				      {"StartingSyncS", RESYNC_OTHER},
-				      {"VerifyS", RESYNC_ESTABLISHED},
-				      {"VerifyT", RESYNC_ESTABLISHED},
-				      {0}};
+					 {"Established", RESYNC_ESTABLISHED},
+					 {"SyncTarget", RESYNC_TARGET},
+					 {"PausedSyncT", RESYNC_TARGET},
+					 {"SyncSource", RESYNC_SOURCE},
+					 {"PausedSyncS", RESYNC_SOURCE},
+					 {"StartingSyncS", RESYNC_OTHER},
+					 {"VerifyS", RESYNC_ESTABLISHED},
+					 {"VerifyT", RESYNC_ESTABLISHED},
+					 {0}};
 
 static int lookup_keyword(const struct keyword *all, const char *token, int otherwise)
 {
@@ -71,7 +72,7 @@ uint32_t drbd_parse_resource_name(const char *name, bool *ret_site)
 	return parse_u64(number, 1, UINT32_MAX, &id) < 0 ? 0 : (uint32_t)id;
 }
 
-/* A link of 8.4 shows its resync here, too: then it is connected. */
+/* DRBD 8.4 also shows replication states here, which imply a connection. */
 static enum drbd_link_state parse_link_state(const char *token)
 {
 	if (lookup_keyword(resyncs, token, -1) >= 0)
@@ -79,29 +80,33 @@ static enum drbd_link_state parse_link_state(const char *token)
 	return (enum drbd_link_state)lookup_keyword(links, token, DRBD_CONNECTING);
 }
 
-/* Two copies that get on with each other are split no more. */
+/* Working replication ends a split brain. */
 static void set_resync_state(struct drbd_state *d, enum drbd_resync_state resync)
 {
 	d->resync = resync;
 	d->split &= resync == RESYNC_OFF || resync == RESYNC_OTHER;
 }
 
-static void apply_event_field(struct drbd_state *d, enum object object, const char *key, const char *value)
+static void apply_event_field(struct drbd_state *d, enum object object, const char *key,
+			      const char *value)
 {
 	uint64_t number;
 
 	if (strcmp(key, "role") == 0)
-		*(object == CONNECTION ? &d->peer_promoted : &d->promoted) = strcmp(value, "Primary") == 0;
+		*(object == CONNECTION ? &d->peer_promoted : &d->promoted) =
+			strcmp(value, "Primary") == 0;
 	else if (strcmp(key, "suspended") == 0)
 		d->frozen = strcmp(value, "no") != 0 && strcmp(value, "user") != 0;
 	else if (strcmp(key, "disk") == 0)
 		d->disk = (enum drbd_disk_state)lookup_keyword(disks, value, DRBD_DISK_TRANSIENT);
 	else if (strcmp(key, "peer-disk") == 0)
-		d->peer_disk = (enum drbd_disk_state)lookup_keyword(disks, value, DRBD_DISK_UNKNOWN);
+		d->peer_disk =
+			(enum drbd_disk_state)lookup_keyword(disks, value, DRBD_DISK_UNKNOWN);
 	else if (strcmp(key, "connection") == 0)
 		d->link = parse_link_state(value);
 	else if (strcmp(key, "replication") == 0)
-		set_resync_state(d, (enum drbd_resync_state)lookup_keyword(resyncs, value, RESYNC_OTHER));
+		set_resync_state(
+			d, (enum drbd_resync_state)lookup_keyword(resyncs, value, RESYNC_OTHER));
 	else if (strcmp(key, "out-of-sync") == 0 && parse_u64(value, 0, UINT64_MAX, &number) >= 0)
 		d->behind_kib = number;
 	else if (strcmp(key, "size") == 0 && parse_u64(value, 0, UINT64_MAX, &number) >= 0)
@@ -112,7 +117,7 @@ static void apply_event_field(struct drbd_state *d, enum object object, const ch
 		d->split |= strcmp(value, "split-brain") == 0;
 }
 
-/* 8.4 forgets a connection when it is cut, 9 when it is removed. */
+/* DRBD 8.4 destroys a connection on disconnect, and DRBD 9 when it is deleted. */
 static void apply_destroy_event(struct drbd_state *d, enum object object)
 {
 	if (object == RESOURCE)
@@ -130,8 +135,9 @@ static void apply_destroy_event(struct drbd_state *d, enum object object)
 }
 
 enum drbd_event_result drbd_apply_event_line(char *line,
-			     struct drbd_state *(*find)(uint32_t id, bool site, void *userdata),
-			     void *userdata)
+					     struct drbd_state *(*find)(uint32_t id, bool site,
+									void *userdata),
+					     void *userdata)
 {
 	const char *action = strsep(&line, " "), *object_name = line ? strsep(&line, " ") : "";
 	int object = lookup_keyword(objects, object_name, OBJECTS);
@@ -165,7 +171,10 @@ enum drbd_event_result drbd_apply_event_line(char *line,
 	return d ? DRBD_EVENT_CHANGE : DRBD_EVENT_IGNORED;
 }
 
-/* "_this_host { address ipv4 10.0.0.1:7507; }" of 8.4; 9 has neither braces nor "address". */
+/*
+ * DRBD 8.4 prints "_this_host { address ipv4 10.0.0.1:7507; }". DRBD 9 omits the braces and
+ * "address".
+ */
 void drbd_parse_show_addresses(char *text, struct drbd_path *ret)
 {
 	char *to = NULL, *token;
@@ -190,11 +199,15 @@ void drbd_parse_show_addresses(char *text, struct drbd_path *ret)
 	}
 }
 
-/* "7201: cs:Connected ro:Secondary/Primary ds:UpToDate/UpToDate C r-----": of both sides, then the
- * protocol, if there is a connection, and whether writes wait ('s') or not ('r'). */
+/*
+ * A line looks like "7201: cs:Connected ro:Secondary/Primary ds:UpToDate/UpToDate C r-----". The
+ * states of both sides are followed by the protocol, if there is a connection, and by 's' if I/O is
+ * suspended or 'r' if not.
+ */
 bool drbd_parse_proc_entry(const char *text, const char *minor, struct drbd_state *ret)
 {
-	char begin[24], link[24], role[24], peer_role[24], disk[24], other_disk[24], flags[2][8] = {""};
+	char begin[24], link[24], role[24], peer_role[24], disk[24], other_disk[24],
+		flags[2][8] = {""};
 	const char *line;
 	int n;
 
@@ -211,10 +224,12 @@ bool drbd_parse_proc_entry(const char *text, const char *minor, struct drbd_stat
 		.peer_promoted = strcmp(peer_role, "Primary") == 0,
 		.frozen = *flags[flags[0][1] == '\0'] == 's',
 		.disk = (enum drbd_disk_state)lookup_keyword(disks, disk, DRBD_DISK_TRANSIENT),
-		.peer_disk = (enum drbd_disk_state)lookup_keyword(disks, other_disk, DRBD_DISK_UNKNOWN),
+		.peer_disk =
+			(enum drbd_disk_state)lookup_keyword(disks, other_disk, DRBD_DISK_UNKNOWN),
 		.link = parse_link_state(link),
 	};
 	if (ret->link == DRBD_CONNECTED)
-		ret->resync = (enum drbd_resync_state)lookup_keyword(resyncs, link, RESYNC_ESTABLISHED);
+		ret->resync =
+			(enum drbd_resync_state)lookup_keyword(resyncs, link, RESYNC_ESTABLISHED);
 	return true;
 }

@@ -3,75 +3,92 @@
 #define HF_VOLUME_EVENTS_H
 
 /*
- * What `drbdsetup events2` prints, of DRBD 8.4 and 9: the whole state first, then each change of
- * it. Only resources of ours count. Pure.
+ * Parses the output of `drbdsetup events2` for DRBD 8.4 and 9, which is the full state followed by
+ * each change. Resources that are not Holdfast's are ignored. Pure.
  */
 
 #include <stdbool.h>
 #include <stdint.h>
 
-/* As DRBD has them: the higher the better. */
+/* DRBD's disk states, from worst to best. */
 enum drbd_disk_state {
-	DRBD_DISKLESS, /* Diskless */
-	DRBD_DISK_TRANSIENT, /* Attaching, Detaching, Negotiating: soon it is another one */
+	DRBD_DISKLESS,
+	DRBD_DISK_TRANSIENT, /* Attaching, Detaching or Negotiating */
 	DRBD_DISK_FAILED,
-	DRBD_INCONSISTENT, /* Inconsistent */
-	DRBD_OUTDATED,     /* Outdated */
-	DRBD_DISK_UNKNOWN, /* of the other copy: not connected */
-	DRBD_CONSISTENT,  /* Consistent: whole, and it has not met the other one since it was attached */
-	DRBD_UP_TO_DATE, /* UpToDate */
+	DRBD_INCONSISTENT,
+	DRBD_OUTDATED,
+	DRBD_DISK_UNKNOWN, /* of the peer, while not connected */
+	DRBD_CONSISTENT,   /* has not met the peer since it was attached */
+	DRBD_UP_TO_DATE,
 };
 
 enum drbd_link_state {
-	DRBD_STANDALONE,  /* StandAlone: it does not try either */
-	DRBD_CONNECTING, /* to connect */
+	DRBD_STANDALONE, /* not even trying to connect */
+	DRBD_CONNECTING,
 	DRBD_CONNECTED,
 };
 
-enum drbd_resync_state { RESYNC_OFF, RESYNC_ESTABLISHED, RESYNC_TARGET, RESYNC_SOURCE, RESYNC_OTHER };
+enum drbd_resync_state {
+	RESYNC_OFF,
+	RESYNC_ESTABLISHED,
+	RESYNC_TARGET,
+	RESYNC_SOURCE,
+	RESYNC_OTHER
+};
 
-/* One resource on this node. All zeros: there is none. */
+/* The state of one resource on this node. All zeros: it does not exist. */
 struct drbd_state {
 	bool up;
-	bool promoted, peer_promoted; /* here; and at the other node, as far as it is heard */
-	bool frozen;	      /* writes wait for a word about the other copy */
-	bool split;	      /* both were written without each other: they will not connect */
-	bool idle;	      /* its disk owes no answer; with --statistics */
+	bool promoted, peer_promoted; /* Primary here; Primary on the peer, as far as is known */
+	bool frozen;		      /* I/O is suspended until the peer's fate is known */
+	bool split; /* split brain: both sides were written, and will not connect */
+	bool idle;  /* no requests are pending on the disk; needs --statistics */
 	enum drbd_disk_state disk, peer_disk;
 	enum drbd_link_state link;
 	enum drbd_resync_state resync;
-	uint64_t behind_kib; /* to be copied; with --statistics */
-	uint64_t size_kib;   /* of the device; likewise */
+	uint64_t behind_kib; /* out of sync; needs --statistics */
+	uint64_t size_kib;   /* of the device; needs --statistics */
 };
 
 enum drbd_event_result {
 	DRBD_EVENT_IGNORED,
-	DRBD_EVENT_CHANGE, /* of the resource that `find` was asked for last */
-	DRBD_EVENT_INITIAL_DONE,  /* the first state is complete */
-	DRBD_EVENT_LOST,   /* some changes were not told: all has to be read again */
+	DRBD_EVENT_CHANGE,	 /* of the resource that `find` returned last */
+	DRBD_EVENT_INITIAL_DONE, /* the initial state is complete */
+	DRBD_EVENT_LOST,	 /* events were lost; the state must be read again */
 };
 
-/* The resource of a volume is "hf-ID", and "hf-ID-site" the one between sites. 0: it is neither. */
+/*
+ * Returns the volume ID of the resource "hf-ID" or the inter-site resource "hf-ID-site", or 0 for
+ * any other name.
+ */
 uint32_t drbd_parse_resource_name(const char *name, bool *ret_site);
 
-/* Takes one line, which it cuts into words. `find`: where the state of a resource is kept; NULL: of
- * this one nowhere. */
+/*
+ * Applies one line, which is modified in place. `find` returns the state to update for a resource,
+ * or NULL to ignore it.
+ */
 enum drbd_event_result drbd_apply_event_line(char *line,
-			     struct drbd_state *(*find)(uint32_t id, bool site, void *userdata),
-			     void *userdata);
+					     struct drbd_state *(*find)(uint32_t id, bool site,
+									void *userdata),
+					     void *userdata);
 
-/* How a resource was told to reach the other copy. The configuration may say something else by now,
- * and 8.4 cuts a connection only for who names its addresses. */
+/*
+ * The addresses that DRBD currently uses for a connection. The configuration may have changed
+ * since, and DRBD 8.4 needs the current addresses to disconnect.
+ */
 #define DRBD_TOKEN_SIZE 72
 struct drbd_path {
-	char local[DRBD_TOKEN_SIZE], remote[DRBD_TOKEN_SIZE]; /* "ipv4:10.0.0.1:7507"; "": it was not */
+	/* "ipv4:10.0.0.1:7507"; "": not set */
+	char local[DRBD_TOKEN_SIZE], remote[DRBD_TOKEN_SIZE];
 	char secret[DRBD_TOKEN_SIZE];
 };
-/* Of what `drbdsetup show` prints of one resource, which it cuts into words. */
+/* Parses the output of `drbdsetup show` for one resource. The text is modified in place. */
 void drbd_parse_show_addresses(char *text, struct drbd_path *ret);
 
-/* What /proc/drbd, which 8.4 alone has, says of a device, but for its size and resync. False:
- * nothing. */
+/*
+ * Parses the entry of a device in /proc/drbd, which only DRBD 8.4 has. It lacks the size and the
+ * resync progress. Returns false if there is no entry.
+ */
 bool drbd_parse_proc_entry(const char *text, const char *minor, struct drbd_state *ret);
 
 #endif

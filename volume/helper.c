@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The program that the kernel runs for DRBD (rule U9). */
+/* The usermode helper that the kernel runs for DRBD (U9). */
 #include "volume/helper.h"
 
 #include "util/cleanup.h"
@@ -16,13 +16,13 @@
 #include <sys/file.h>
 
 #define PARAMETER      "/sys/module/drbd/parameters/usermode_helper"
-#define PARAMETER_SIZE 80 /* in the kernel */
+#define PARAMETER_SIZE 80 /* the kernel's limit */
 #define PROGRAM	       "holdfast-drbd"
 #define MINOR	       "minor-"
 
-/* exit statuses of fence-peer */
-#define PEER_IS_OUTDATED  4
-#define PEER_UNKNOWN 1 /* "helper broken": writes go on waiting, and nobody is promoted */
+/* Exit statuses of fence-peer. */
+#define PEER_IS_OUTDATED 4
+#define PEER_UNKNOWN	 1 /* "helper broken": I/O stays suspended, and promotion fails */
 
 /* ---- for holdfast-volume ---- */
 
@@ -64,7 +64,7 @@ int drbd_helper_lock_standalone(const char *directory, const char *id)
 
 /* ---- for the kernel ---- */
 
-/* The id of the volume whose device has this number; 0: it is none of ours. */
+/* Returns the ID of the volume with this minor number, or 0 if it is not ours. */
 static uint32_t find_volume_by_minor(const char *directory, const char *object, bool *ret_site)
 {
 	char pattern[PATH_MAX];
@@ -72,8 +72,8 @@ static uint32_t find_volume_by_minor(const char *directory, const char *object, 
 	glob_t found;
 
 	if (strncmp(object, MINOR, strlen(MINOR)) != 0 ||
-	    parse_u64(object + strlen(MINOR), VOLUME_MINOR_BASE, VOLUME_MINOR_BASE + 2 * VOLUME_PORTS - 1,
-		      &minor) < 0)
+	    parse_u64(object + strlen(MINOR), VOLUME_MINOR_BASE,
+		      VOLUME_MINOR_BASE + 2 * VOLUME_PORTS - 1, &minor) < 0)
 		return 0;
 	*ret_site = minor >= VOLUME_MINOR_BASE + VOLUME_PORTS;
 	(void)snprintf(pattern, sizeof pattern, "%s/*.volume", directory);
@@ -92,7 +92,7 @@ static uint32_t find_volume_by_minor(const char *directory, const char *object, 
 	return (uint32_t)id;
 }
 
-/* Only who promotes a copy alone has locked the file, and only while he does. */
+/* The file is locked only during a standalone promotion. */
 static bool is_standalone_lock_held(const char *directory, uint32_t id)
 {
 	char path[PATH_MAX];
@@ -103,8 +103,8 @@ static bool is_standalone_lock_held(const char *directory, uint32_t id)
 	return fd >= 0 && flock(fd, LOCK_SH | LOCK_NB) < 0 && errno == EWOULDBLOCK;
 }
 
-int drbd_helper_handle_request(const char *directory, const char *request, const char *object, uint32_t *ret_id,
-		  bool *ret_site)
+int drbd_helper_handle_request(const char *directory, const char *request, const char *object,
+			       uint32_t *ret_id, bool *ret_site)
 {
 	*ret_site = false;
 	*ret_id = drbd_parse_resource_name(object, ret_site);
@@ -114,5 +114,6 @@ int drbd_helper_handle_request(const char *directory, const char *request, const
 		return -ENOENT;
 	if (strcmp(request, "fence-peer") != 0)
 		return 0;
-	return !*ret_site && is_standalone_lock_held(directory, *ret_id) ? PEER_IS_OUTDATED : PEER_UNKNOWN;
+	return !*ret_site && is_standalone_lock_held(directory, *ret_id) ? PEER_IS_OUTDATED
+									 : PEER_UNKNOWN;
 }

@@ -2,24 +2,33 @@
 #ifndef HF_VOLUME_HELPER_H
 #define HF_VOLUME_HELPER_H
 
-/* The program that the kernel runs for DRBD: what it answers, and how it is told (rule U9). */
+/* The usermode helper that the kernel runs for DRBD: its installation and its replies (U9). */
 
 #include "include/volume.h"
 #include "util/cleanup.h"
 
-/* The minor number of a volume's device is this + id % VOLUME_PORTS; that of its device between
- * sites is VOLUME_PORTS higher. */
+/*
+ * The minor number of a volume's device is this + id % VOLUME_PORTS. That of its inter-site device
+ * is VOLUME_PORTS higher.
+ */
 #define VOLUME_MINOR_BASE 7200
 
-/* Makes the kernel run holdfast-drbd, by a link in this folder. 1: it was not so before; -errno. */
+/*
+ * Makes the kernel run holdfast-drbd, through a link in this directory. Returns 1 if that is a
+ * change, 0 if not, or -errno.
+ */
 _must_check_ int drbd_helper_install(const char *directory);
-/* While this descriptor is open, by this process alone, the kernel is told that the other copy of a
- * volume is old: then it promotes ours. -errno. */
+/*
+ * Returns a lock descriptor or -errno. While this process keeps it open, the helper tells the
+ * kernel that the peer is outdated, which allows promoting the local replica.
+ */
 _must_check_ int drbd_helper_lock_standalone(const char *directory, const char *id);
 
-/* What the kernel asks of "hf-ID" or "minor-N": the exit status; -ENOENT: it is none of ours.
- * *ret_site: it is about the other site. */
-_must_check_ int drbd_helper_handle_request(const char *directory, const char *request, const char *object,
-			       uint32_t *ret_id, bool *ret_site);
+/*
+ * Returns the exit status for the kernel's request about "hf-ID" or "minor-N", or -ENOENT if the
+ * resource is not ours. *ret_site is set if it is the inter-site resource.
+ */
+_must_check_ int drbd_helper_handle_request(const char *directory, const char *request,
+					    const char *object, uint32_t *ret_id, bool *ret_site);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Logical volumes: the copy "hf-7", and its snapshots "hf-7.NAME" if it is thin. */
+/* The logical volumes of a replica: "hf-7", and its snapshots "hf-7.NAME" if it is thin. */
 #include "volume/volume.h"
 
 #include "util/parse.h"
@@ -8,26 +8,29 @@
 #include <stdio.h>
 #include <string.h>
 
-/* On a copy that is not finished: whatever is on it may be overwritten. */
+/* The replica is not fully created yet, so its contents may be overwritten. */
 #define TAG_UNFINISHED "holdfast_making"
-/* The copy began with new metadata for this move. */
+/* Followed by the number of the move for which the replica got new metadata. */
 #define TAG_MOVED "holdfast_moved_"
-/* One for each size that the volume has had, in bytes: there metadata of a pair may be. */
+/*
+ * One tag for each size in bytes that the volume has had. The inter-site metadata may be at any of
+ * them.
+ */
 #define TAG_SIZE	"holdfast_size_"
-#define LVM_EXIT_FAILED 5 /* exit status of LVM: it is not there, or any other failure */
-#define SECTOR	512
+#define LVM_EXIT_FAILED 5 /* for a missing volume, and for any other failure */
+#define SECTOR		512
 
 uint64_t volume_size_with_metadata(uint64_t bytes)
 {
 	uint64_t sectors = bytes / SECTOR, total = sectors;
 
-	/* the size of the metadata depends on the whole size, which includes them */
+	/* The size of the metadata depends on the total size, which includes them. */
 	for (int i = 0; i < 3; i++)
 		total = sectors + (total + (1 << 18) - 1) / (1 << 18) * 8 + 72;
 	return total * SECTOR;
 }
 
-/* GROUP/hf-7, or a snapshot of it. */
+/* Formats GROUP/hf-7, or the path of one of its snapshots. */
 static void format_lv_path(const struct volume *v, const char *snapshot, char ret[static 192])
 {
 	(void)snprintf(ret, 192, "%s/%s%s%s", v->group, v->resource, *snapshot ? "." : "",
@@ -36,21 +39,21 @@ static void format_lv_path(const struct volume *v, const char *snapshot, char re
 
 struct lv_info {
 	bool exists, unfinished;
-	bool predates_move; /* it was there before the move that brings one here */
+	bool predates_move; /* left from before the move that brings a replica here */
 	uint64_t bytes;
 	size_t n_sizes;
 	uint64_t sizes[LVM_SIZES];
 };
 
-/* Takes the sizes out of a list of tags with commas. */
+/* `tags` is a comma-separated list. */
 static void parse_size_tags(char *tags, struct lv_info *lv)
 {
 	char *tag;
 
 	while ((tag = strsep(&tags, ",")) && lv->n_sizes < LVM_SIZES)
 		lv->n_sizes += strncmp(tag, TAG_SIZE, strlen(TAG_SIZE)) == 0 &&
-				 parse_u64(tag + strlen(TAG_SIZE), 1, UINT64_MAX / 2,
-					   &lv->sizes[lv->n_sizes]) >= 0;
+			       parse_u64(tag + strlen(TAG_SIZE), 1, UINT64_MAX / 2,
+					 &lv->sizes[lv->n_sizes]) >= 0;
 }
 
 static bool has_tag(const char *tags, const char *begin, const char *end)
@@ -69,8 +72,11 @@ static bool is_output_empty(const struct volume_op *w)
 	return w->output[strspn(w->output, " \n")] == '\0';
 }
 
-/* `name`: of a snapshot; "": the copy itself. It is selected, not named: else lvs would fail in the
- * same way if it is missing and if the volume group cannot be read. */
+/*
+ * `name` is that of a snapshot, or "" for the replica itself. With --select, lvs distinguishes a
+ * missing volume from an unreadable volume group; with a name it would fail in the same way for
+ * both.
+ */
 static bool query_logical_volume(struct volume_op *w, const char *name, struct lv_info *ret)
 {
 	char select[96], tags[2048] = "";
@@ -80,8 +86,9 @@ static bool query_logical_volume(struct volume_op *w, const char *name, struct l
 	(void)snprintf(select, sizeof select, "lv_name=\"%s%s%s\"", w->v->resource,
 		       *name ? "." : "", name);
 	r = volume_op_run_tool(w, TOOL_LONG_TIMEOUT_US,
-		     ARGV("lvs", "--noheadings", "--nosuffix", "--units", "b", "--separator", " ",
-			   "--options", "lv_size,lv_tags", "--select", select, w->v->group));
+			       ARGV("lvs", "--noheadings", "--nosuffix", "--units", "b",
+				    "--separator", " ", "--options", "lv_size,lv_tags", "--select",
+				    select, w->v->group));
 	if (r == 0 && is_output_empty(w))
 		return true;
 	/* NOLINTNEXTLINE(cert-err34-c) */
@@ -91,7 +98,8 @@ static bool query_logical_volume(struct volume_op *w, const char *name, struct l
 			w->v->group);
 	ret->exists = true;
 	ret->unfinished = strstr(tags, TAG_UNFINISHED) != NULL;
-	ret->predates_move = strcmp(w->v->moved, "0") != 0 && !has_tag(tags, TAG_MOVED, w->v->moved);
+	ret->predates_move =
+		strcmp(w->v->moved, "0") != 0 && !has_tag(tags, TAG_MOVED, w->v->moved);
 	parse_size_tags(tags, ret);
 	return true;
 }
@@ -120,7 +128,7 @@ static bool has_size_tag(const struct lv_info *lv, uint64_t size)
 	return false;
 }
 
-/* ---- the copy ---- */
+/* ---- the replica ---- */
 
 static bool create_replica_lv(struct volume_op *w, const char *size)
 {
@@ -128,15 +136,17 @@ static bool create_replica_lv(struct volume_op *w, const char *size)
 	const struct volume *v = w->v;
 
 	if (*v->pool)
-		return RUN_TOOL(w, error_prefix, "lvcreate", "--yes", "--wipesignatures", "y", "--addtag", TAG_UNFINISHED,
-			  "--virtualsize", size, "--thinpool", v->pool, "--name", v->resource,
-			  v->group);
-	return RUN_TOOL(w, error_prefix, "lvcreate", "--yes", "--wipesignatures", "y", "--addtag", TAG_UNFINISHED,
-		  "--size", size, "--name", v->resource, v->group);
+		return RUN_TOOL(w, error_prefix, "lvcreate", "--yes", "--wipesignatures", "y",
+				"--addtag", TAG_UNFINISHED, "--virtualsize", size, "--thinpool",
+				v->pool, "--name", v->resource, v->group);
+	return RUN_TOOL(w, error_prefix, "lvcreate", "--yes", "--wipesignatures", "y", "--addtag",
+			TAG_UNFINISHED, "--size", size, "--name", v->resource, v->group);
 }
 
-/* A former copy must not keep its metadata: DRBD would misjudge what it lacks, since whoever has
- * the volume has counted meanwhile what another copy lacked (rule U17). */
+/*
+ * An old replica must not keep its metadata. DRBD would misjudge what it lacks, because the owner's
+ * bitmap has meanwhile tracked another replica (U17).
+ */
 bool lvm_invalidate_old_replica(struct volume_op *w, bool *ret)
 {
 	char path[192];
@@ -150,7 +160,7 @@ bool lvm_invalidate_old_replica(struct volume_op *w, bool *ret)
 	       RUN_TOOL(w, "cannot prepare the copy", "lvchange", "--addtag", TAG_UNFINISHED, path);
 }
 
-/* Marks the copy as finished, and tags it with its first size and the move that it is for. */
+/* Also tags the replica with its first size, and with the move that it belongs to. */
 static bool tag_replica_finished(struct volume_op *w, const char *path, const char *size)
 {
 	static const char error_prefix[] = "cannot make the copy";
@@ -158,15 +168,17 @@ static bool tag_replica_finished(struct volume_op *w, const char *path, const ch
 
 	(void)snprintf(moved, sizeof moved, TAG_MOVED "%s", w->v->moved);
 	if (strcmp(w->v->moved, "0") == 0)
-		return RUN_TOOL(w, error_prefix, "lvchange", "--deltag", TAG_UNFINISHED, "--addtag", size, path);
-	return RUN_TOOL(w, error_prefix, "lvchange", "--deltag", TAG_UNFINISHED, "--addtag", size, "--addtag", moved,
-		  path);
+		return RUN_TOOL(w, error_prefix, "lvchange", "--deltag", TAG_UNFINISHED, "--addtag",
+				size, path);
+	return RUN_TOOL(w, error_prefix, "lvchange", "--deltag", TAG_UNFINISHED, "--addtag", size,
+			"--addtag", moved, path);
 }
 
 bool lvm_ensure_replica(struct volume_op *w)
 {
 	static const char error_prefix[] = "cannot make the copy";
-	uint64_t bytes = volume_size_with_metadata(volume_size_with_metadata(w->v->size)); /* between copies, between sites */
+	/* two layers of DRBD: within the cluster, and between sites */
+	uint64_t bytes = volume_size_with_metadata(volume_size_with_metadata(w->v->size));
 	char size[32], path[192], tag[48];
 	struct lv_info lv;
 
@@ -174,10 +186,12 @@ bool lvm_ensure_replica(struct volume_op *w)
 	format_lv_path(w->v, "", path);
 	if (!query_replica_lv(w, &lv) || (!lv.exists && !create_replica_lv(w, size)))
 		return false;
-	if (lv.exists && !RUN_TOOL(w, "cannot activate the copy", "lvchange", "--activate", "y", path))
+	if (lv.exists &&
+	    !RUN_TOOL(w, "cannot activate the copy", "lvchange", "--activate", "y", path))
 		return false;
 	(void)snprintf(tag, sizeof tag, TAG_SIZE "%" PRIu64, w->v->size);
-	if ((!lv.exists || lv.unfinished) && (!drbd_create_metadata(w) || !tag_replica_finished(w, path, tag)))
+	if ((!lv.exists || lv.unfinished) &&
+	    (!drbd_create_metadata(w) || !tag_replica_finished(w, path, tag)))
 		return false;
 	if (lv.exists && !has_size_tag(&lv, w->v->size) &&
 	    !RUN_TOOL(w, error_prefix, "lvchange", "--addtag", tag, path))
@@ -197,8 +211,8 @@ bool lvm_create_snapshot(struct volume_op *w, const char *name)
 	format_lv_path(w->v, "", path);
 	(void)snprintf(snapshot, sizeof snapshot, "%s.%s", w->v->resource, name);
 	(void)snprintf(tag, sizeof tag, TAG_SIZE "%" PRIu64, w->v->size);
-	return RUN_TOOL(w, "cannot make the snapshot", "lvcreate", "--yes", "--snapshot", "--addtag", tag,
-		  "--name", snapshot, path);
+	return RUN_TOOL(w, "cannot make the snapshot", "lvcreate", "--yes", "--snapshot",
+			"--addtag", tag, "--name", snapshot, path);
 }
 
 bool lvm_get_snapshot_size(struct volume_op *w, const char *name, uint64_t *ret)
@@ -218,20 +232,24 @@ bool lvm_activate_snapshot(struct volume_op *w, const char *name, char ret[stati
 	format_lv_path(w->v, name, path);
 	(void)snprintf(ret, LVM_PATH, "/dev/%s", path);
 	return RUN_TOOL(w, "cannot read the snapshot", "lvchange", "--activate", "y",
-		  "--ignoreactivationskip", path);
+			"--ignoreactivationskip", path);
 }
 
-/* LVM works, and knows no such volume group: so no copy could be made in it. */
+/* Whether LVM works but does not know the volume group, so that no replica can exist in it. */
 static bool is_volume_group_missing(struct volume_op *w)
 {
 	char select[VOLUME_LVM_SIZE + 16];
 
 	(void)snprintf(select, sizeof select, "vg_name=\"%s\"", w->v->group);
-	return volume_op_run_tool(w, TOOL_LONG_TIMEOUT_US, ARGV("vgs", "--noheadings", "--select", select)) == 0 &&
+	return volume_op_run_tool(w, TOOL_LONG_TIMEOUT_US,
+				  ARGV("vgs", "--noheadings", "--select", select)) == 0 &&
 	       is_output_empty(w);
 }
 
-/* LVM ends with the same status whether it is gone already, or in use. "": the copy itself. */
+/*
+ * LVM exits with the same status whether the volume is missing or in use. A `name` of "" means the
+ * replica itself.
+ */
 bool lvm_remove_snapshot(struct volume_op *w, const char *name)
 {
 	char path[192];
@@ -240,7 +258,9 @@ bool lvm_remove_snapshot(struct volume_op *w, const char *name)
 
 	format_lv_path(w->v, name, path);
 	r = volume_op_run_tool(w, TOOL_LONG_TIMEOUT_US, ARGV("lvremove", "--yes", path));
-	if (r == 0 || (r == LVM_EXIT_FAILED && (query_logical_volume(w, name, &left) ? !left.exists : is_volume_group_missing(w))))
+	if (r == 0 ||
+	    (r == LVM_EXIT_FAILED &&
+	     (query_logical_volume(w, name, &left) ? !left.exists : is_volume_group_missing(w))))
 		return true;
 	return volume_op_fail(w, "cannot remove %.60s: is it in use?", path);
 }
@@ -250,15 +270,16 @@ struct snapshot {
 	uint64_t time_s;
 };
 
-/* Calls `act` for each snapshot, until it fails. */
-static bool for_each_snapshot(struct volume_op *w, bool (*act)(struct volume_op *w, const struct snapshot *s))
+/* Calls `act` for each snapshot, and stops at the first failure. */
+static bool for_each_snapshot(struct volume_op *w,
+			      bool (*act)(struct volume_op *w, const struct snapshot *s))
 {
 	char select[64], listing[sizeof w->output], *rest = listing, *line;
 	size_t skip = strlen(w->v->resource) + 1;
 
 	(void)snprintf(select, sizeof select, "origin=%s", w->v->resource);
-	if (!RUN_TOOL(w, "cannot list snapshots", "lvs", "--noheadings", "--separator", " ", "--options",
-		"lv_name,lv_time,lv_tags", "--select", select, w->v->group))
+	if (!RUN_TOOL(w, "cannot list snapshots", "lvs", "--noheadings", "--separator", " ",
+		      "--options", "lv_name,lv_time,lv_tags", "--select", select, w->v->group))
 		return false;
 	memcpy(listing, w->output, sizeof listing);
 	while ((line = strsep(&rest, "\n"))) {
@@ -282,8 +303,7 @@ static bool print_snapshot_line(struct volume_op *, const struct snapshot *s)
 
 	memcpy(tags, s->tags, sizeof tags);
 	parse_size_tags(tags, &lv);
-	return printf("snapshot %s %" PRIu64 " %" PRIu64 "\n", s->name, s->time_s, lv.sizes[0]) >
-	       0;
+	return printf("snapshot %s %" PRIu64 " %" PRIu64 "\n", s->name, s->time_s, lv.sizes[0]) > 0;
 }
 
 bool lvm_print_snapshots(struct volume_op *w)
@@ -298,7 +318,8 @@ static bool remove_listed_snapshot(struct volume_op *w, const struct snapshot *s
 
 bool lvm_remove_replica(struct volume_op *w)
 {
-	return (!*w->v->pool || for_each_snapshot(w, remove_listed_snapshot)) && lvm_remove_snapshot(w, "");
+	return (!*w->v->pool || for_each_snapshot(w, remove_listed_snapshot)) &&
+	       lvm_remove_snapshot(w, "");
 }
 
 bool lvm_get_free_space(struct volume_op *w, uint64_t *ret_bytes, uint64_t *ret_free)
@@ -310,14 +331,15 @@ bool lvm_get_free_space(struct volume_op *w, uint64_t *ret_bytes, uint64_t *ret_
 	(void)snprintf(path, sizeof path, "%s/%s", v->group, v->pool);
 	if (!*v->pool)
 		return volume_op_run_tool(w, TOOL_LONG_TIMEOUT_US,
-				ARGV("vgs", "--noheadings", "--nosuffix", "--units", "b",
-				      "--separator", " ", "--options", "vg_size,vg_free",
-				      v->group)) == 0 &&
+					  ARGV("vgs", "--noheadings", "--nosuffix", "--units", "b",
+					       "--separator", " ", "--options", "vg_size,vg_free",
+					       v->group)) == 0 &&
 		       /* NOLINTNEXTLINE(cert-err34-c) */
 		       sscanf(w->output, " %" SCNu64 " %" SCNu64, ret_bytes, ret_free) == 2;
 	if (volume_op_run_tool(w, TOOL_LONG_TIMEOUT_US,
-		     ARGV("lvs", "--noheadings", "--nosuffix", "--units", "b", "--separator", " ",
-			   "--options", "lv_size,data_percent", path)) != 0 ||
+			       ARGV("lvs", "--noheadings", "--nosuffix", "--units", "b",
+				    "--separator", " ", "--options", "lv_size,data_percent",
+				    path)) != 0 ||
 	    /* NOLINTNEXTLINE(cert-err34-c) */
 	    sscanf(w->output, " %" SCNu64 " %lf", ret_bytes, &percent) != 2)
 		return false;
@@ -325,7 +347,7 @@ bool lvm_get_free_space(struct volume_op *w, uint64_t *ret_bytes, uint64_t *ret_
 	return true;
 }
 
-/* A thin volume takes its room when it is written. */
+/* A thin volume always fits, because it allocates space only when it is written. */
 bool lvm_has_space_to_grow(struct volume_op *w, uint64_t bytes)
 {
 	uint64_t needed = volume_size_with_metadata(volume_size_with_metadata(bytes)), all, left;
@@ -341,6 +363,7 @@ bool lvm_has_space_to_grow(struct volume_op *w, uint64_t bytes)
 	if (!lvm_get_free_space(w, &all, &left))
 		return volume_op_fail(w, "cannot look at the volume group %.40s", w->v->group);
 	return needed - lv.bytes <= left ||
-	       volume_op_fail(w, "volume group %.40s has %s left, and %s more are needed", w->v->group,
-			 format_size(rest, left), format_size(more, needed - lv.bytes));
+	       volume_op_fail(w, "volume group %.40s has %s left, and %s more are needed",
+			      w->v->group, format_size(rest, left),
+			      format_size(more, needed - lv.bytes));
 }

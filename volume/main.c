@@ -1,15 +1,17 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * holdfast-volume does all that may wait for a replicated volume, one action in each process:
+ * holdfast-volume does everything for a replicated volume that may block, with one action for each
+ * process:
  *
- *   watch                    lasts, and chooses steps (watch.c)
- *   make, connect, ...       one such step: this file
- *   hold                     holds writes for a snapshot (top.c)
- *   start, stop, find, look  for resources of type volume (start.c)
- *   keep, keep-site          for holdfast-drbd, before a copy is overwritten
+ *   watch                    runs continuously and chooses the steps (watch.c)
+ *   make, connect, ...       executes one such step (this file)
+ *   hold                     suspends writes for a snapshot (top.c)
+ *   start, stop, find, look  operations of a resource of type volume (start.c)
+ *   keep, keep-site          for holdfast-drbd, before a replica is overwritten
  *
- * What steps print is for `watch`: lines "state AHEAD LEFT" and "site AHEAD LEFT", one for each
- * snapshot, one "room BYTES FREE", one "sizes KIB SITE_KIB".
+ * Steps print their results for `watch`: the lines "state AHEAD LEFT" and
+ * "site AHEAD LEFT", one line for each snapshot, "room BYTES FREE", and
+ * "sizes KIB SITE_KIB".
  */
 #include "volume/plan.h"
 #include "volume/volume.h"
@@ -25,8 +27,8 @@
 #include <time.h>
 
 #define EXIT_USAGE 64
-/* until holdfastd has said what another site has to do with a volume */
-#define PAIR_WAIT_NS	   20000000L
+/* A start waits this long for holdfastd to send the volume's site replication settings. */
+#define PAIR_WAIT_NS	20000000L
 #define PAIR_WAIT_TRIES 1000
 
 static const char usage[] =
@@ -39,7 +41,7 @@ static const char usage[] =
 	"       holdfast-volume watch folder=FOLDER\n"
 	"Works on all volumes for holdfastd, which is at its standard input.\n";
 
-/* ---- steps for the copy, from its beginning to its end ---- */
+/* ---- steps in the life cycle of a replica ---- */
 
 static bool print_replication_state(struct volume_op *w)
 {
@@ -64,7 +66,7 @@ static bool print_space_and_snapshots(struct volume_op *w)
 	return lvm_print_snapshots(w);
 }
 
-/* DRBD lets go of what is left of a former copy before that begins anew. */
+/* DRBD must release an old replica before it gets new metadata. */
 static bool discard_replica_before_move(struct volume_op *w)
 {
 	struct drbd_state d;
@@ -99,7 +101,7 @@ static bool disconnect_gracefully(struct volume_op *w)
 	return drbd_disconnect(w, false);
 }
 
-/* DRBD has marked blocks as written here alone, or would write the next one alone. */
+/* Whether DRBD has marked blocks as written only here, or would not replicate the next write. */
 static bool has_unreplicated_writes(const struct drbd_state *d)
 {
 	return d->disk == DRBD_UP_TO_DATE && !d->peer_promoted &&
@@ -107,9 +109,9 @@ static bool has_unreplicated_writes(const struct drbd_state *d)
 }
 
 /*
- * Rule U11c. Connected, the other copy gets everything. Else this one gets a new generation: then
- * DRBD copies the marked blocks at the next meeting. The step looks for itself, since events tell
- * of the two disks one after the other.
+ * If connected, copies everything to the peer. Otherwise starts a new data generation, so that DRBD
+ * copies the marked blocks at the next connection (U11c). The step queries the state itself,
+ * because events report the two disks separately.
  */
 static bool force_missed_resync(struct volume_op *w)
 {
@@ -124,7 +126,8 @@ static bool force_missed_resync(struct volume_op *w)
 		return true;
 	if (d.link == DRBD_CONNECTED && d.resync != RESYNC_OFF)
 		return d.resync != RESYNC_ESTABLISHED || drbd_invalidate_peer(w);
-	return drbd_is_ahead(w, &d, &ahead) && (ahead || (drbd_disconnect(w, true) && drbd_new_current_uuid(w)));
+	return drbd_is_ahead(w, &d, &ahead) &&
+	       (ahead || (drbd_disconnect(w, true) && drbd_new_current_uuid(w)));
 }
 
 static bool enlarge_all_layers(struct volume_op *w)
@@ -135,13 +138,14 @@ static bool enlarge_all_layers(struct volume_op *w)
 	if (!lvm_ensure_replica(w) || !drbd_query_state(w, &d))
 		return false;
 	if (!d.promoted)
-		return true; /* whoever has it makes DRBD larger */
+		return true; /* the promoted node resizes DRBD */
 	if (d.size_kib * 1024 < needed && d.link != DRBD_CONNECTED)
 		return volume_op_fail(w, "it is enlarged when the other copy is connected");
 	if (d.size_kib * 1024 < needed && (!drbd_resize(w) || !drbd_query_state(w, &d)))
 		return false;
-	return d.size_kib * 1024 >= needed ? site_grow_resource(w)
-					 : volume_op_fail(w, "the other copy is not enlarged yet");
+	return d.size_kib * 1024 >= needed
+		       ? site_grow_resource(w)
+		       : volume_op_fail(w, "the other copy is not enlarged yet");
 }
 
 /* DRBD 8.4 has no event for a new size. */
@@ -150,7 +154,8 @@ static bool enlarge_and_print_sizes(struct volume_op *w)
 	struct drbd_state d, site;
 	bool ahead;
 
-	return enlarge_all_layers(w) && drbd_query_state(w, &d) && site_query_drbd(w, &site, &ahead) &&
+	return enlarge_all_layers(w) && drbd_query_state(w, &d) &&
+	       site_query_drbd(w, &site, &ahead) &&
 	       printf("sizes %" PRIu64 " %" PRIu64 "\n", d.size_kib, site.size_kib) > 0;
 }
 
@@ -162,7 +167,7 @@ static bool purge_replica(struct volume_op *w)
 	return true;
 }
 
-/* ---- steps for its pair at another site ---- */
+/* ---- steps for site replication ---- */
 
 static bool configure_site_if_promoted(struct volume_op *w)
 {
@@ -176,7 +181,7 @@ static bool remove_site_snapshot(struct volume_op *w)
 	return lvm_remove_snapshot(w, SITE_SNAPSHOT);
 }
 
-/* ---- steps by order ---- */
+/* ---- steps requested by commands ---- */
 
 static bool check_space_for_size(struct volume_op *w, const char *name)
 {
@@ -195,7 +200,7 @@ static bool check_snapshot_usable(struct volume_op *w, const char *name)
 		volume_op_fail(w, "it is not known how large the volume was at snapshot %s", name));
 }
 
-/* What is overwritten is kept as a snapshot. */
+/* The data that will be overwritten are first saved as a snapshot. */
 static bool discard_local_data(struct volume_op *w, const char *name)
 {
 	struct drbd_state d;
@@ -209,18 +214,19 @@ static bool discard_local_data(struct volume_op *w, const char *name)
 
 /* ---- all steps ---- */
 
-/* How a step keeps out of the way of other processes: see work_begin(). */
+/* Which locks a step takes against other processes; see volume_op_lock(). */
 enum locks {
 	LOCKS_BOTH,
-	LOCKS_NONE,	 /* it only looks, or works on the logical volume alone */
-	LOCKS_UNFREEZE,	 /* it lets frozen writes go on, or ends them (rule U9c) */
-	LOCKS_UNFREEZE_SITE, /* the same for writes that wait for the other site */
+	LOCKS_NONE,	     /* it only queries, or only touches the logical volume */
+	LOCKS_UNFREEZE,	     /* it resumes or aborts suspended writes (U9c) */
+	LOCKS_UNFREEZE_SITE, /* the same, for writes that wait for the other site */
 };
 
 static const struct {
 	bool (*run)(struct volume_op *w);
 	bool (*run_named)(struct volume_op *w,
-			  const char *name); /* in its place: of a snapshot, mostly */
+			  /* alternative to `run`; usually takes a snapshot name */
+			  const char *name);
 	enum locks locks;
 } steps[STEP_COUNT_] = {
 	[STEP_QUERY] = {.run = print_replication_state},
@@ -275,10 +281,14 @@ static bool parse_argument(const char *arg, struct arguments *a)
 		const char **text;
 		bool *flag;
 	} all[] = {
-		{"id=", &a->id, NULL},		 {"name=", &a->name, NULL},
-		{"folder=", &a->directory, NULL},	 {"snapshot=", &a->snapshot, NULL},
-		{"path=", &a->path, NULL},	 {"alone=", NULL, &a->options.standalone},
-		{"force=", NULL, &a->options.force}, {"urgent=", NULL, &a->options.urgent},
+		{"id=", &a->id, NULL},
+		{"name=", &a->name, NULL},
+		{"folder=", &a->directory, NULL},
+		{"snapshot=", &a->snapshot, NULL},
+		{"path=", &a->path, NULL},
+		{"alone=", NULL, &a->options.standalone},
+		{"force=", NULL, &a->options.force},
+		{"urgent=", NULL, &a->options.urgent},
 	};
 
 	for (size_t i = 0; i < sizeof all / sizeof *all; i++) {
@@ -296,14 +306,19 @@ static bool parse_argument(const char *arg, struct arguments *a)
 	return false;
 }
 
-/* The exit status; -1: there is no such action. What takes no lock here waits for nobody. */
+/*
+ * Returns the exit status, or -1 for an unknown action. Actions that take no lock here never wait
+ * for another process.
+ */
 static int dispatch_action(struct volume_op *w, const char *action, const struct arguments *a)
 {
 	if (strcmp(action, "start") == 0)
-		return volume_op_lock(w, TOOL_LONG_TIMEOUT_US) ? sim_volume_promote(w, &a->options) : DISK_FAILED;
+		return volume_op_lock(w, TOOL_LONG_TIMEOUT_US) ? sim_volume_promote(w, &a->options)
+							       : DISK_FAILED;
 	if (strcmp(action, "stop") == 0) {
 		volume_unblock_before_stop(w);
-		return volume_op_lock(w, TOOL_LONG_TIMEOUT_US) ? sim_volume_demote(w, &a->options) : DISK_FAILED;
+		return volume_op_lock(w, TOOL_LONG_TIMEOUT_US) ? sim_volume_demote(w, &a->options)
+							       : DISK_FAILED;
 	}
 	if (strcmp(action, "find") == 0)
 		return volume_probe_in_use(w);
@@ -311,7 +326,8 @@ static int dispatch_action(struct volume_op *w, const char *action, const struct
 		return volume_check_health(w);
 	if (strcmp(action, "hold") == 0)
 		return dm_device_suspend_for_snapshot(w);
-	if (strcmp(action, "keep") == 0) /* fails if there is an older one, which is better */
+	/* fails if an older snapshot exists, which is the better one */
+	if (strcmp(action, "keep") == 0)
 		return lvm_create_snapshot(w, CONSISTENT_SNAPSHOT) ? 0 : DISK_FAILED;
 	if (strcmp(action, "keep-site") == 0)
 		return site_snapshot_before_resync(w) ? 0 : DISK_FAILED;
@@ -321,35 +337,42 @@ static int dispatch_action(struct volume_op *w, const char *action, const struct
 	return -1;
 }
 
-/* Nobody begins to use a volume before it is known that no other site does (rule Y5). */
+/*
+ * A start waits for the site replication settings, because another site may be using the volume
+ * (Y5).
+ */
 static int load_volume_settings(const char *action, const struct arguments *a, struct volume *ret)
 {
 	const struct timespec pause = {.tv_nsec = PAIR_WAIT_NS};
 	int r = volume_read_settings(a->directory, a->id, a->name, ret);
 
 	for (int i = 0;
-	     i < PAIR_WAIT_TRIES && r == 0 && *ret->told != '1' && strcmp(action, "start") == 0; i++) {
+	     i < PAIR_WAIT_TRIES && r == 0 && *ret->told != '1' && strcmp(action, "start") == 0;
+	     i++) {
 		(void)nanosleep(&pause, NULL);
 		r = volume_read_settings(a->directory, a->id, a->name, ret);
 	}
 	return r;
 }
 
-/* /lib/drbd has programs of drbd-utils that are meant to be run by its others: drbdsetup-84. */
+/* /lib/drbd contains the internal programs of drbd-utils, such as drbdsetup-84. */
 static void add_drbd_dir_to_path(void)
 {
 	const char *path = getenv("PATH");
 	char more[PATH_MAX];
 
 	if (path && snprintf(more, sizeof more, "%s:/lib/drbd", path) < (int)sizeof more)
-		(void)setenv("PATH", more, 1); /* ENOMEM: then they take longer */
+		(void)setenv("PATH", more, 1); /* on ENOMEM, the commands are merely slower */
 }
 
 static int run_volume_action(const char *action, const struct arguments *a)
 {
 	struct volume volume;
-	struct volume_op w = {
-		.v = &volume, .lock = -1, .io_lock = -1, .force = a->options.force, .path = a->path};
+	struct volume_op w = {.v = &volume,
+			      .lock = -1,
+			      .io_lock = -1,
+			      .force = a->options.force,
+			      .path = a->path};
 	int r = load_volume_settings(action, a, &volume);
 
 	add_drbd_dir_to_path();
@@ -379,7 +402,7 @@ int main(int argc, char **argv)
 		if (!parse_argument(argv[i], &a))
 			return EXIT_USAGE;
 	if (argc > 1 && a.directory) {
-		(void)mkdir(a.directory, 0700); /* -EEXIST; what else fails shows when it is used */
+		(void)mkdir(a.directory, 0700); /* errors other than EEXIST show when it is used */
 		if (strcmp(argv[1], "watch") == 0)
 			r = volume_run_watcher(a.directory, STDIN_FILENO) < 0 ? DISK_FAILED : 0;
 		else if (a.id)

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* holdfast-drbd: the kernel runs it for DRBD, by a link in the folder of our volumes. What it asks
- * about others' resources is for drbdadm, as if we were not there. */
+/*
+ * holdfast-drbd is DRBD's usermode helper. The kernel runs it through a link in the run directory
+ * of the volumes. Requests about resources that are not ours are passed on to drbdadm.
+ */
 #include "include/proc.h"
 #include "volume/helper.h"
 
@@ -14,8 +16,10 @@
 #define KEEP_US	   (10 * USEC_PER_SEC)
 #define EXIT_USAGE 64
 
-/* The other copy, or site, is about to overwrite this one: its last whole state is kept (U14), if
- * there is room. That must not keep it from being brought up to date. */
+/*
+ * The peer or the other site is about to overwrite this replica, so its last consistent state is
+ * saved if there is space (U14). A failure must not prevent the resync.
+ */
 static void snapshot_before_resync(const char *directory, uint32_t id, bool site)
 {
 	char program[PATH_MAX], id_arg[24], path[PATH_MAX + 8];

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* `drbdsetup connect` of DRBD 8.4 and `net-options` of 9 without that program, which takes the
- * secret of a link as an argument: every user of the node can read those. This tells the kernel the
- * same (linux/drbd_genl.h). */
+/*
+ * Implements `drbdsetup connect` for DRBD 8.4 and `net-options` for DRBD 9 directly over netlink
+ * (linux/drbd_genl.h). drbdsetup takes the shared secret as an argument, where every user of the
+ * node could read it.
+ */
 #include "volume/volume.h"
 
 #include "util/parse.h"
@@ -15,14 +17,14 @@
 #include <string.h>
 #include <sys/socket.h>
 
-/* of DRBD's answers */
-#define REPLY_OK	101
-#define REPLY_STATE_CHANGED 4 /* 1 to 4: success of a change of state */
-#define REPLY_MISSING INT32_MIN
+/* Result codes of DRBD. */
+#define REPLY_OK	    101
+#define REPLY_STATE_CHANGED 4 /* 1 to 4: successful state change */
+#define REPLY_MISSING	    INT32_MIN
 
 enum { CONNECT = 10, NET_OPTIONS = 29 };
 enum { CONTEXT = 2, OPTIONS = 5 };
-/* of the context */
+/* Attributes of the context. */
 enum { RESOURCE = 2, LOCAL_ADDRESS = 3, PEER_ADDRESS = 4, PEER_NODE_ID = 6 };
 
 static const struct {
@@ -37,21 +39,24 @@ static const struct {
 	{"--discard-my-data", 25, FLAG},
 };
 
-/* Errors that people can do something about. The first line counts. */
+/*
+ * Errors that an administrator can act on. They are printed first, because only the first line is
+ * reported.
+ */
 static const struct {
 	int32_t code;
 	const char *text;
 } known_errors[] = {{102, "another resource of DRBD has this node's address"},
-		{103, "another resource of DRBD has the address of the other copy"},
-		{120, "the kernel lacks hmac(sha256)"},
-		{125, "it has a connection already"}};
+		    {103, "another resource of DRBD has the address of the other copy"},
+		    {120, "the kernel lacks hmac(sha256)"},
+		    {125, "it has a connection already"}};
 
 struct drbd_header {
 	uint32_t minor;
-	int32_t code; /* of the answer */
+	int32_t code; /* result code in a reply */
 };
 
-/* Each put_*() returns 0 if it has added its part to the message. */
+/* Each of these functions returns 0 if it has added its part to the message. */
 
 static int put_address_attr(struct nl_msg *m, int type, const char *text)
 {
@@ -94,7 +99,9 @@ static int put_option_attr(struct nl_msg *m, const char *arg)
 	return -EINVAL;
 }
 
-/* "connect RESOURCE HERE THERE OPTION..." or "net-options RESOURCE NODE OPTION..." */
+/*
+ * "connect RESOURCE LOCAL_ADDRESS PEER_ADDRESS OPTION..." or "net-options RESOURCE NODE OPTION..."
+ */
 static int build_drbd_request(struct nl_msg *m, char **args)
 {
 	bool connects = strcmp(*args++, "connect") == 0;
@@ -122,11 +129,11 @@ static int build_drbd_request(struct nl_msg *m, char **args)
 	return r | (more ? nla_nest_end(m, more) : -EMSGSIZE);
 }
 
-/* ---- to the kernel, which answers at once ---- */
+/* ---- talking to the kernel, which replies at once ---- */
 
 #define REPLY_SIZE 8192
 
-/* NULL: errno */
+/* Returns NULL and sets errno on failure. */
 static struct nlmsghdr *netlink_round_trip(int fd, struct nl_msg *request, void *reply)
 {
 	struct nlmsghdr *h = reply;
@@ -145,7 +152,10 @@ static struct nlmsghdr *netlink_round_trip(int fd, struct nl_msg *request, void 
 	return NULL;
 }
 
-/* The kernel's number for DRBD's messages. 0: errno; ENOENT: its module is not loaded. */
+/*
+ * Returns DRBD's generic netlink family, or 0 with errno set. ENOENT means that the module is not
+ * loaded.
+ */
 static uint16_t resolve_drbd_family(int fd, void *reply)
 {
 	struct genlmsghdr generic = {.cmd = CTRL_CMD_GETFAMILY, .version = 1};
@@ -162,7 +172,7 @@ static uint16_t resolve_drbd_family(int fd, void *reply)
 	return id ? nla_get_u16(id) : 0;
 }
 
-/* DRBD's answer. UNKNOWN: errno. */
+/* Returns DRBD's result code, or REPLY_MISSING with errno set. */
 static int32_t send_drbd_command(int fd, char **args)
 {
 	_Alignas(struct nlmsghdr) uint8_t reply[REPLY_SIZE];

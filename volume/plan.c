@@ -6,74 +6,94 @@
 const char *replica_step_to_string(enum replica_step step)
 {
 	static const char *const names[STEP_COUNT_] = {
-		[STEP_NONE] = "none",	      [STEP_LIST] = "list",
-		[STEP_QUERY] = "ask",	      [STEP_UP] = "make",
-		[STEP_DOWN] = "down",	      [STEP_REMOVE] = "remove",
-		[STEP_GROW] = "grow",	      [STEP_SKIP_INITIAL_SYNC] = "declare",
-		[STEP_CONNECT] = "connect",   [STEP_FORCE_DISCONNECT] = "cut",
-		[STEP_DISCONNECT] = "leave",	      [STEP_RESUME_IO] = "go-on",
-		[STEP_SNAPSHOT] = "snapshot", [STEP_REMOVE_SNAPSHOT] = "unsnap",
-		[STEP_DISCARD] = "discard",   [STEP_ABORT_IO] = "let-go",
-		[STEP_SITE_CONFIGURE] = "arrange",   [STEP_SITE_CONNECT] = "join",
-		[STEP_SITE_DISCONNECT] = "part",	      [STEP_SITE_DROP_SNAPSHOT] = "unkeep",
-		[STEP_SITE_RESTORE] = "restore",   [STEP_FINISH_STOP] = "give-up",
-		[STEP_READDRESS] = "renew",	      [STEP_CHECK_SPACE] = "fit",
-		[STEP_ROLL_BACK] = "back",	      [STEP_MOUNT] = "mount",
-		[STEP_CHECK_SNAPSHOT] = "check",	      [STEP_RESYNC] = "resync",
+		[STEP_NONE] = "none",
+		[STEP_LIST] = "list",
+		[STEP_QUERY] = "ask",
+		[STEP_UP] = "make",
+		[STEP_DOWN] = "down",
+		[STEP_REMOVE] = "remove",
+		[STEP_GROW] = "grow",
+		[STEP_SKIP_INITIAL_SYNC] = "declare",
+		[STEP_CONNECT] = "connect",
+		[STEP_FORCE_DISCONNECT] = "cut",
+		[STEP_DISCONNECT] = "leave",
+		[STEP_RESUME_IO] = "go-on",
+		[STEP_SNAPSHOT] = "snapshot",
+		[STEP_REMOVE_SNAPSHOT] = "unsnap",
+		[STEP_DISCARD] = "discard",
+		[STEP_ABORT_IO] = "let-go",
+		[STEP_SITE_CONFIGURE] = "arrange",
+		[STEP_SITE_CONNECT] = "join",
+		[STEP_SITE_DISCONNECT] = "part",
+		[STEP_SITE_DROP_SNAPSHOT] = "unkeep",
+		[STEP_SITE_RESTORE] = "restore",
+		[STEP_FINISH_STOP] = "give-up",
+		[STEP_READDRESS] = "renew",
+		[STEP_CHECK_SPACE] = "fit",
+		[STEP_ROLL_BACK] = "back",
+		[STEP_MOUNT] = "mount",
+		[STEP_CHECK_SNAPSHOT] = "check",
+		[STEP_RESYNC] = "resync",
 	};
 
 	return step < STEP_COUNT_ ? names[step] : "?";
 }
 
-/* ---- what is next ---- */
+/* ---- choosing the next step ---- */
 
-/* Completes a stop that failed: other nodes have not waited for it (rule U10), and nobody else
- * repeats it. */
+/*
+ * Completes a stop that failed. Other nodes have not waited for it (U10), and nothing else retries
+ * it.
+ */
 static enum replica_step plan_finish_stop(const struct replica *c)
 {
 	return c->listed && c->stop_abandoned && c->drbd.promoted ? STEP_FINISH_STOP : STEP_NONE;
 }
 
-/* Nobody uses it any more, or this node leaves. Whoever has it promoted gives it up first. */
+/*
+ * The volume is no longer used, or this node is leaving. A promoted replica must be stopped first.
+ */
 static enum replica_step plan_teardown(const struct replica *c)
 {
-	if (c->needs_resync) /* this process may end soon: DRBD has to remember it */
+	if (c->needs_resync) /* this process may exit soon, so DRBD must record it */
 		return STEP_RESYNC;
 	if (c->drbd.promoted)
 		return plan_finish_stop(c);
 	if (c->drbd.up)
 		return STEP_DOWN;
 	return c->listed && c->settings.target_state == VOLUME_PURGED && !c->removed ? STEP_REMOVE
-									       : STEP_NONE;
+										     : STEP_NONE;
 }
 
-/* The clearance was for what is so now, and for nothing older (rule U4). */
+/* The directive must respond to the current state, and not to an older one (U4). */
 static bool may_resume_standalone(const struct replica *c)
 {
 	return c->drbd.promoted && c->drbd.frozen && c->directive.allow_standalone &&
 	       c->directive.change == c->change;
 }
 
-/* The other copy could be back, and lost again, before the kernel has the order to go on without
- * it: so the link is down at that moment. */
+/*
+ * Disconnect first. Otherwise the peer could return and be lost again before the kernel gets the
+ * command to continue without it.
+ */
 static enum replica_step plan_resume_io(const struct replica *c)
 {
 	return c->drbd.link == DRBD_STANDALONE ? STEP_RESUME_IO : STEP_FORCE_DISCONNECT;
 }
 
-/* Cuts a link that the clearance does not allow. A promotion may wait for that. */
+/* Closes a connection that the directive does not allow. A promotion may be waiting for that. */
 static enum replica_step plan_disconnect(const struct replica *c)
 {
 	if (!c->directive.number || c->directive.link || c->drbd.link == DRBD_STANDALONE)
 		return STEP_NONE;
-	/* in good order a copy that is in use tells the other one that it is old */
+	/* In a graceful disconnect, a promoted replica would mark its peer as outdated. */
 	return c->directive.leaving && !c->drbd.promoted ? STEP_DISCONNECT : STEP_FORCE_DISCONNECT;
 }
 
 bool plan_is_resync_stuck(const struct drbd_state *d)
 {
-	return d->link == DRBD_CONNECTED && d->resync == RESYNC_ESTABLISHED && d->disk == DRBD_UP_TO_DATE &&
-	       d->peer_disk == DRBD_INCONSISTENT && !d->peer_promoted;
+	return d->link == DRBD_CONNECTED && d->resync == RESYNC_ESTABLISHED &&
+	       d->disk == DRBD_UP_TO_DATE && d->peer_disk == DRBD_INCONSISTENT && !d->peer_promoted;
 }
 
 static enum replica_step plan_connection_step(const struct replica *c)
@@ -84,15 +104,16 @@ static enum replica_step plan_connection_step(const struct replica *c)
 		return STEP_NONE;
 	if (plan_is_resync_stuck(d) && !c->peer_removed)
 		return STEP_RESYNC;
-	/* whoever has the volume tells the copy there that it is old, so that no write waits */
+	/* The promoted side marks the removed replica as outdated, so that no write blocks. */
 	if (c->peer_removed && d->promoted && d->link == DRBD_CONNECTED)
 		return STEP_DISCONNECT;
 	if (c->addresses_changed && d->link != DRBD_STANDALONE)
 		return STEP_READDRESS;
 	if (c->directive.link && d->link == DRBD_STANDALONE && !d->split)
 		return STEP_CONNECT;
-	if (c->directive.never_used && d->link == DRBD_CONNECTED && d->resync == RESYNC_ESTABLISHED &&
-	    d->disk == DRBD_INCONSISTENT && d->peer_disk == DRBD_INCONSISTENT &&
+	if (c->directive.never_used && d->link == DRBD_CONNECTED &&
+	    d->resync == RESYNC_ESTABLISHED && d->disk == DRBD_INCONSISTENT &&
+	    d->peer_disk == DRBD_INCONSISTENT &&
 	    strcmp(c->settings.replica[0].name, c->settings.replica[1].name) < 0)
 		return STEP_SKIP_INITIAL_SYNC;
 	return STEP_NONE;
@@ -111,7 +132,7 @@ static bool is_replica_too_small(const struct replica *c)
 				     needs_drbd_resize(&c->pair.drbd, c->settings.bytes)));
 }
 
-/* A promoted copy that has lost its disk gets it back only while the other copy can update it. */
+/* A promoted replica that has lost its disk may reattach it only while the peer can update it. */
 static bool may_attach_disk(const struct drbd_state *d)
 {
 	return !d->promoted || (d->link == DRBD_CONNECTED && d->peer_disk == DRBD_UP_TO_DATE);
@@ -127,18 +148,22 @@ static enum replica_step plan_maintenance_step(const struct replica *c)
 	step = plan_connection_step(c);
 	if (step != STEP_NONE)
 		return step;
-	if (d->promoted && d->frozen) /* clearance to go on is near, and LVM takes its time (U9c) */
+	if (d->promoted && d->frozen) /* a directive to resume is imminent, and LVM is slow (U9c) */
 		return STEP_NONE;
-	if (!c->snapshots_listed) /* first: if LVM hangs, then in the step that can be ended */
+	if (!c->snapshots_listed) /* first, so that a hung LVM blocks the step that can be killed */
 		return STEP_LIST;
 	if (is_replica_too_small(c))
 		return STEP_GROW;
-	return c->has_consistent_snapshot && d->resync == RESYNC_ESTABLISHED && d->disk == DRBD_UP_TO_DATE ? STEP_REMOVE_SNAPSHOT
-									     : STEP_NONE;
+	return c->has_consistent_snapshot && d->resync == RESYNC_ESTABLISHED &&
+			       d->disk == DRBD_UP_TO_DATE
+		       ? STEP_REMOVE_SNAPSHOT
+		       : STEP_NONE;
 }
 
-/* What is here may be of a former copy, which counts for nothing (rule U17). One that is in use
- * has begun. */
+/*
+ * The local data may be from a replica before the move, and are then worthless (U17). A promoted
+ * replica is never in that state.
+ */
 static bool needs_new_metadata(const struct replica *c)
 {
 	return c->settings.target_state == VOLUME_IN_USE && c->settings.moved &&
@@ -166,11 +191,14 @@ enum replica_step plan_next_replica_step(const struct replica *replica)
 
 static bool is_peer_in_sync(const struct drbd_state *d)
 {
-	return d->link == DRBD_CONNECTED && d->resync == RESYNC_ESTABLISHED && d->peer_disk == DRBD_UP_TO_DATE;
+	return d->link == DRBD_CONNECTED && d->resync == RESYNC_ESTABLISHED &&
+	       d->peer_disk == DRBD_UP_TO_DATE;
 }
 
-/* Sites are connected after a split, too, until one gives way. DRBD can be told to give way only
- * when it begins to connect, and not while promoted: so an attempt from before is cut first. */
+/*
+ * The sites also connect after a split brain, until one discards its data. DRBD accepts that option
+ * only when it begins to connect, and not while promoted, so an earlier attempt is ended first.
+ */
 static enum replica_step plan_site_link_step(const struct site_replication *p)
 {
 	const struct drbd_state *d = &p->drbd;
@@ -195,7 +223,10 @@ enum replica_step plan_next_site_step(const struct replica *replica)
 	if (p->desired.serves && d->up && !d->promoted && d->disk == DRBD_INCONSISTENT &&
 	    d->link != DRBD_CONNECTED && p->snapshot_wall_us)
 		return STEP_SITE_RESTORE;
-	/* paused; STEP_ARRANGE would wait for a program that hangs in these writes (U9c) */
+	/*
+	 * Replication is paused. STEP_SITE_CONFIGURE would wait for a program that hangs in the
+	 * blocked writes (U9c).
+	 */
 	if (d->frozen && !p->desired.wait && !p->desired.link)
 		return STEP_SITE_DISCONNECT;
 	if (!p->configured)
@@ -209,17 +240,22 @@ enum replica_step plan_next_site_step(const struct replica *replica)
 		return step;
 	if (!p->queried)
 		return STEP_QUERY;
-	return p->snapshot_wall_us && is_peer_in_sync(d) && d->disk == DRBD_UP_TO_DATE ? STEP_SITE_DROP_SNAPSHOT : STEP_NONE;
+	return p->snapshot_wall_us && is_peer_in_sync(d) && d->disk == DRBD_UP_TO_DATE
+		       ? STEP_SITE_DROP_SNAPSHOT
+		       : STEP_NONE;
 }
 
-/* The newest clearance is carried out. Not while a step runs: that may be for an older
- * clearance. */
+/*
+ * A directive does not count as executed while a step runs, because that step may be for an older
+ * one.
+ */
 static bool is_directive_executed(const struct replica *c)
 {
-	return !c->busy && !may_resume_standalone(c) && (c->directive.link || c->drbd.link == DRBD_STANDALONE);
+	return !c->busy && !may_resume_standalone(c) &&
+	       (c->directive.link || c->drbd.link == DRBD_STANDALONE);
 }
 
-/* ---- what is told ---- */
+/* ---- reports ---- */
 
 static uint8_t derive_replica_state(const struct replica *c)
 {
@@ -230,7 +266,7 @@ static uint8_t derive_replica_state(const struct replica *c)
 	switch (d->disk) {
 	case DRBD_DISKLESS:
 		if (c->settings.target_state != VOLUME_IN_USE && !c->removed)
-			return REPLICA_OUTDATED; /* it is there, and nobody can use it */
+			return REPLICA_OUTDATED; /* it exists, but cannot be used */
 		return d->up ? REPLICA_FAILED : REPLICA_NONE;
 	case DRBD_DISK_FAILED:
 		return REPLICA_FAILED;
@@ -244,7 +280,7 @@ static uint8_t derive_replica_state(const struct replica *c)
 	case DRBD_DISK_TRANSIENT:
 	case DRBD_DISK_UNKNOWN:
 	default:
-		return c->reported_state; /* soon it is another one */
+		return c->reported_state; /* a transient state; keep the last one */
 	}
 }
 
@@ -257,7 +293,7 @@ static uint8_t resync_percent(const struct drbd_state *d, uint64_t total_kib)
 	return left < total_kib ? (uint8_t)(100 - left * 100 / total_kib) : 0;
 }
 
-/* DRBD's devices are larger than what programs see by what LVM has rounded up. */
+/* DRBD's devices are larger than the volume, because LVM rounds sizes up. */
 static uint64_t usable_volume_size(const struct replica *c)
 {
 	uint64_t device = (c->pair.drbd.up ? &c->pair.drbd : &c->drbd)->size_kib * 1024;
@@ -275,12 +311,15 @@ void plan_build_replica_report(const struct replica *replica, struct volume_repo
 		.kind = VOLUME_MESSAGE_REPORT,
 		.id = replica->settings.id,
 		.replica_state = derive_replica_state(replica),
-		.directive = is_directive_executed(replica) ? replica->directive.number : replica->executed_directive,
+		.directive = is_directive_executed(replica) ? replica->directive.number
+							    : replica->executed_directive,
 		.promoted = d->promoted,
 		.peer_promoted = d->peer_promoted && !replica->peer_removed,
 		.frozen = d->frozen,
-		.ahead = replica->ahead && !(d->link == DRBD_CONNECTED && d->resync == RESYNC_ESTABLISHED),
-		.connected = d->link == DRBD_CONNECTED && d->resync != RESYNC_OFF && !replica->peer_removed,
+		.ahead = replica->ahead &&
+			 !(d->link == DRBD_CONNECTED && d->resync == RESYNC_ESTABLISHED),
+		.connected = d->link == DRBD_CONNECTED && d->resync != RESYNC_OFF &&
+			     !replica->peer_removed,
 		.in_sync = is_peer_in_sync(d) && !replica->peer_removed && !replica->needs_resync,
 		.percent = resync_percent(d, replica->resync_total_kib),
 		.behind_bytes = d->behind_kib * 1024,
@@ -288,7 +327,10 @@ void plan_build_replica_report(const struct replica *replica, struct volume_repo
 	};
 }
 
-/* Until the pair is arranged the last report is repeated: nobody is to rely on half a change. */
+/*
+ * Repeats the last report until the settings are applied, so that holdfastd never sees half a
+ * change.
+ */
 bool plan_build_site_report(const struct replica *replica, struct volume_pair_report *ret)
 {
 	const struct site_replication *p = &replica->pair;
@@ -300,18 +342,19 @@ bool plan_build_site_report(const struct replica *replica, struct volume_pair_re
 		memcpy(ret, &p->last_report, sizeof *ret);
 		return true;
 	}
-	memset(ret, 0, sizeof *ret); /* it is compared as a whole */
+	memset(ret, 0, sizeof *ret); /* it is compared with memcmp() */
 	ret->kind = VOLUME_MESSAGE_PAIR_REPORT;
 	ret->id = replica->settings.id;
 	ret->percent = 100;
-	ret->rolled_back = replica->drbd.promoted && *p->desired.rollback && strcmp(p->rolled_back_to, p->desired.rollback) == 0;
+	ret->rolled_back = replica->drbd.promoted && *p->desired.rollback &&
+			   strcmp(p->rolled_back_to, p->desired.rollback) == 0;
 	if (!replica->drbd.promoted || !d->up || !p->configured)
 		return true;
 	ret->up = true;
 	ret->serves = d->promoted;
 	ret->connected = d->link == DRBD_CONNECTED && d->resync != RESYNC_OFF;
 	ret->in_sync = is_peer_in_sync(d) && d->disk == DRBD_UP_TO_DATE;
-	/* who has it in use may write at any time */
+	/* A promoted side may write at any time. */
 	ret->ahead = !ret->in_sync && (d->promoted || p->ahead);
 	ret->written = !ret->in_sync && p->ahead_known && p->ahead;
 	ret->consistent = d->disk >= DRBD_OUTDATED;
@@ -323,11 +366,12 @@ bool plan_build_site_report(const struct replica *replica, struct volume_pair_re
 	return d->promoted || p->ahead_known;
 }
 
-enum report_change plan_compare_reports(const struct volume_report *a, const struct volume_report *b)
+enum report_change plan_compare_reports(const struct volume_report *a,
+					const struct volume_report *b)
 {
-	if (a->replica_state != b->replica_state || a->promoted != b->promoted || a->peer_promoted != b->peer_promoted ||
-	    a->frozen != b->frozen || a->ahead != b->ahead || a->connected != b->connected ||
-	    a->in_sync != b->in_sync)
+	if (a->replica_state != b->replica_state || a->promoted != b->promoted ||
+	    a->peer_promoted != b->peer_promoted || a->frozen != b->frozen ||
+	    a->ahead != b->ahead || a->connected != b->connected || a->in_sync != b->in_sync)
 		return REPORT_STATE_CHANGED;
 	return a->directive != b->directive || a->percent != b->percent || a->bytes != b->bytes ||
 			       a->pool_free != b->pool_free || strcmp(a->problem, b->problem) != 0

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The resource between two sites (rules Y3 to Y9), on the node where the volume is promoted:
+ * The DRBD resource between two sites, on the node where the volume is promoted (Y3 to Y9):
  *
- *   /dev/drbd7207 <- holdfast-+7 <- /dev/drbd7463 <- holdfast-db
- *   the copies                      the sites        what people use
+ *   /dev/drbd7207  <-  holdfast-+7  <-  /dev/drbd7463  <-  holdfast-db
+ *   within cluster     dm-linear        between sites      the public device
  *
- * The second one is there since DRBD wants a device for itself, which others of the device mapper
- * share. It is as large as the volume and the metadata need: so these stay where they are when
- * the copies grow.
+ * The dm-linear layer is needed because DRBD opens its backing device exclusively,
+ * while the device mapper shares it. Its size is exactly that of the volume plus the
+ * metadata, so the metadata stay in place when the replicas grow.
  */
 #include "volume/plan.h"
 #include "volume/volume.h"
@@ -31,8 +31,9 @@ static bool is_flag_set(const char *flag)
 	return *flag == '1';
 }
 
-/* Does something with the resource between the sites. */
-static bool run_on_site_resource(struct volume_op *w, const struct volume *site, bool (*act)(struct volume_op *w))
+/* Calls `act` with the inter-site resource as the current volume. */
+static bool run_on_site_resource(struct volume_op *w, const struct volume *site,
+				 bool (*act)(struct volume_op *w))
 {
 	const struct volume *v = w->v;
 	bool done;
@@ -43,7 +44,8 @@ static bool run_on_site_resource(struct volume_op *w, const struct volume *site,
 	return done;
 }
 
-static bool query_site_resource(struct volume_op *w, const struct volume *site, struct drbd_state *ret)
+static bool query_site_resource(struct volume_op *w, const struct volume *site,
+				struct drbd_state *ret)
 {
 	const struct volume *v = w->v;
 	bool known;
@@ -54,15 +56,15 @@ static bool query_site_resource(struct volume_op *w, const struct volume *site, 
 	return known;
 }
 
-/* False: there is none here. */
+/* Returns false if the inter-site resource does not exist on this node. */
 static bool find_site_resource(const struct volume *v, struct volume *ret)
 {
 	volume_make_site_resource(v, ret);
 	return access(ret->backing, F_OK) == 0;
 }
 
-static bool query_site_state_and_ahead(struct volume_op *w, const struct volume *site, struct drbd_state *ret,
-			      bool *ret_ahead)
+static bool query_site_state_and_ahead(struct volume_op *w, const struct volume *site,
+				       struct drbd_state *ret, bool *ret_ahead)
 {
 	const struct volume *v = w->v;
 	bool known;
@@ -79,12 +81,13 @@ bool site_query_drbd(struct volume_op *w, struct drbd_state *ret, bool *ret_ahea
 
 	*ret = (struct drbd_state){0};
 	*ret_ahead = false;
-	return !find_site_resource(w->v, &site) || query_site_state_and_ahead(w, &site, ret, ret_ahead);
+	return !find_site_resource(w->v, &site) ||
+	       query_site_state_and_ahead(w, &site, ret, ret_ahead);
 }
 
-/* ---- its disk ---- */
+/* ---- the backing device ---- */
 
-/* For a volume of so many bytes. Only a device that is new has to get its name from udev. */
+/* Sizes the mapping for a volume of `bytes`. Only a new device has to wait for udev. */
 static bool map_site_backing_device(struct volume_op *w, const struct volume *site, uint64_t bytes)
 {
 	static const char error_prefix[] = "cannot prepare the copy for another site";
@@ -110,8 +113,10 @@ static int check_site_metadata(struct volume_op *w, const struct volume *site)
 	return found;
 }
 
-/* The metadata are at the end of what the volume needed when they were written: then it may have
- * been smaller. `room`: of the copies. The result is that of drbd_find_metadata(). */
+/*
+ * The metadata follow the size that the volume had when they were written, so try all earlier sizes
+ * too. `capacity` is that of the replicas. Returns the result of drbd_check_pair_metadata().
+ */
 static int search_site_metadata(struct volume_op *w, const struct volume *site, uint64_t capacity)
 {
 	uint64_t sizes[LVM_SIZES + 1] = {w->v->size};
@@ -121,7 +126,9 @@ static int search_site_metadata(struct volume_op *w, const struct volume *site, 
 		int found = 0;
 
 		if (volume_size_with_metadata(sizes[i]) <= capacity)
-			found = map_site_backing_device(w, site, sizes[i]) ? check_site_metadata(w, site) : -1;
+			found = map_site_backing_device(w, site, sizes[i])
+					? check_site_metadata(w, site)
+					: -1;
 		if (found != 0)
 			return found;
 		if (i == 0 && !lvm_get_size_history(w, sizes + 1, &more))
@@ -131,10 +138,11 @@ static int search_site_metadata(struct volume_op *w, const struct volume *site, 
 	return 0;
 }
 
-/* Another pair, or the first one: all data have to be copied. */
+/* For a new pair. All data will have to be copied. */
 static bool create_site_metadata(struct volume_op *w, const struct volume *site)
 {
-	return map_site_backing_device(w, site, w->v->size) && run_on_site_resource(w, site, drbd_create_metadata) &&
+	return map_site_backing_device(w, site, w->v->size) &&
+	       run_on_site_resource(w, site, drbd_create_metadata) &&
 	       run_on_site_resource(w, site, drbd_tag_metadata_with_pair);
 }
 
@@ -151,19 +159,26 @@ int site_lock_for_restore(struct volume_op *w)
 	return -1;
 }
 
-static bool bring_up_site_resource(struct volume_op *w, const struct volume *site, uint64_t capacity)
+static bool bring_up_site_resource(struct volume_op *w, const struct volume *site,
+				   uint64_t capacity)
 {
 	_cleanup_close_ int lock = site_lock_for_restore(w);
-	int found = lock < 0 ? -1 : search_site_metadata(w, site, capacity), r = volume_record_pair_uuid(w->v);
+	int found = lock < 0 ? -1 : search_site_metadata(w, site, capacity),
+	    r = volume_record_pair_uuid(w->v);
 
 	if (r < 0)
-		return volume_op_fail(w, "cannot write to %.40s: %.32s", w->v->directory, strerror(-r));
-	return found >= 0 && (found > 0 || create_site_metadata(w, site)) && run_on_site_resource(w, site, drbd_bring_up);
+		return volume_op_fail(w, "cannot write to %.40s: %.32s", w->v->directory,
+				      strerror(-r));
+	return found >= 0 && (found > 0 || create_site_metadata(w, site)) &&
+	       run_on_site_resource(w, site, drbd_bring_up);
 }
 
-/* ---- in use, or not ---- */
+/* ---- source and target roles ---- */
 
-/* `primary --force` is safe here: the agents know that this site's data are those that count. */
+/*
+ * `primary --force` is safe here, because the daemons have established that this site's data are
+ * authoritative.
+ */
 static bool promote_site_resource(struct volume_op *w, const struct drbd_state *d)
 {
 	bool is_new = d->disk == DRBD_INCONSISTENT && drbd_has_fresh_metadata(w);
@@ -173,7 +188,7 @@ static bool promote_site_resource(struct volume_op *w, const struct drbd_state *
 	return drbd_promote(w, is_new || d->disk == DRBD_OUTDATED);
 }
 
-/* Where writes are to wait for the other site (rule Y9), it is connected before the promotion. */
+/* If writes must wait for the other site, connect to it before the promotion (Y9). */
 static bool connect_before_promotion(struct volume_op *w, const struct drbd_state *d)
 {
 	return !is_flag_set(w->v->wait) || d->promoted || d->link == DRBD_CONNECTED ||
@@ -184,35 +199,45 @@ static bool become_source_site(struct volume_op *w)
 {
 	struct drbd_state d;
 
-	if (!drbd_query_state(w, &d) || !connect_before_promotion(w, &d) || (!d.promoted && !promote_site_resource(w, &d)) ||
-	    !drbd_set_fencing_policy(w) || !drbd_query_state(w, &d) || !dm_device_map_and_publish(w, d.size_kib))
+	if (!drbd_query_state(w, &d) || !connect_before_promotion(w, &d) ||
+	    (!d.promoted && !promote_site_resource(w, &d)) || !drbd_set_fencing_policy(w) ||
+	    !drbd_query_state(w, &d) || !dm_device_map_and_publish(w, d.size_kib))
 		return false;
 	return (!d.frozen || is_flag_set(w->v->wait) || drbd_resume_io(w)) &&
 	       (d.link == DRBD_STANDALONE || drbd_set_protocol(w, false));
 }
 
-/* Demotes this end once the other site has all writes; if cut off, DRBD notes what that lacks. */
+/*
+ * Demotes this end once the other site has all writes. If disconnected, DRBD records the missing
+ * ones.
+ */
 static bool flush_and_demote(struct volume_op *w)
 {
 	struct drbd_state d;
 
-	return drbd_query_state(w, &d) && (!d.promoted || ((d.link != DRBD_CONNECTED || drbd_flush_to_remote_site(w)) &&
-						    dm_device_retry_killing_users(w, w->v->device, false, drbd_demote)));
+	return drbd_query_state(w, &d) &&
+	       (!d.promoted ||
+		((d.link != DRBD_CONNECTED || drbd_flush_to_remote_site(w)) &&
+		 dm_device_retry_killing_users(w, w->v->device, false, drbd_demote)));
 }
 
-/* Demotes this end without waiting for the other site: what that lacks is copied when somebody has
- * the volume in use again. */
+/* The writes that the other site lacks are copied when the volume is next in use. */
 static bool demote_without_flush(struct volume_op *w)
 {
 	struct drbd_state d;
 
-	return drbd_query_state(w, &d) && (!d.promoted || dm_device_retry_killing_users(w, w->v->device, true, drbd_demote));
+	return drbd_query_state(w, &d) &&
+	       (!d.promoted || dm_device_retry_killing_users(w, w->v->device, true, drbd_demote));
 }
 
-/* The top device is first put on the copies directly, so that its users go on. */
+/*
+ * The public device is first remapped directly onto the replicas, so that its users are not
+ * disturbed.
+ */
 static bool dissolve_pair(struct volume_op *w, const struct drbd_state *lower, bool serves)
 {
-	return (!serves || dm_device_map_and_publish(w, lower->size_kib)) && site_remove_resource(w, false);
+	return (!serves || dm_device_map_and_publish(w, lower->size_kib)) &&
+	       site_remove_resource(w, false);
 }
 
 bool site_apply_pair_settings(struct volume_op *w, const struct drbd_state *lower)
@@ -226,11 +251,13 @@ bool site_apply_pair_settings(struct volume_op *w, const struct drbd_state *lowe
 		return false;
 	if (!*w->v->pair)
 		return dissolve_pair(w, lower, serves);
-	/* one pair has ended and the next begun, and the resource is still that of the first */
-	if (find_site_resource(w->v, &site) && !volume_pair_uuid_matches(w->v) && !dissolve_pair(w, lower, serves))
+	/* One pair has ended and another begun, and the resource still belongs to the first. */
+	if (find_site_resource(w->v, &site) && !volume_pair_uuid_matches(w->v) &&
+	    !dissolve_pair(w, lower, serves))
 		return false;
 	if (!query_site_resource(w, &site, &d) ||
-	    ((!d.up || d.disk == DRBD_DISKLESS) && !bring_up_site_resource(w, &site, lower->size_kib * 1024)))
+	    ((!d.up || d.disk == DRBD_DISKLESS) &&
+	     !bring_up_site_resource(w, &site, lower->size_kib * 1024)))
 		return false;
 	return run_on_site_resource(w, &site, serves ? become_source_site : flush_and_demote);
 }
@@ -239,21 +266,23 @@ bool site_needs_no_setup(const struct volume *v)
 {
 	struct volume site;
 
-	return !*v->pair && is_flag_set(v->serves) && dm_device_exists(v) && dm_device_is_published(v) && !find_site_resource(v, &site);
+	return !*v->pair && is_flag_set(v->serves) && dm_device_exists(v) &&
+	       dm_device_is_published(v) && !find_site_resource(v, &site);
 }
 
 static bool remove_site_backing_device(struct volume_op *w)
 {
 	return RUN_TOOL(w, "cannot stop its copying to another site", "dmsetup", "remove",
-		  w->v->backing + strlen(MAPPER));
+			w->v->backing + strlen(MAPPER));
 }
 
 static bool take_down_site_resource(struct volume_op *w)
 {
 	struct drbd_state d;
 
+	/* udev may have it open */
 	return drbd_query_state(w, &d) && (!d.up || drbd_take_down(w)) &&
-	       dm_device_retry_killing_users(w, w->v->backing, false, remove_site_backing_device); /* udev may look at it */
+	       dm_device_retry_killing_users(w, w->v->backing, false, remove_site_backing_device);
 }
 
 bool site_remove_resource(struct volume_op *w, bool urgent)
@@ -261,7 +290,8 @@ bool site_remove_resource(struct volume_op *w, bool urgent)
 	struct volume site;
 
 	return !find_site_resource(w->v, &site) ||
-	       (((!urgent && run_on_site_resource(w, &site, flush_and_demote)) || run_on_site_resource(w, &site, demote_without_flush)) &&
+	       (((!urgent && run_on_site_resource(w, &site, flush_and_demote)) ||
+		 run_on_site_resource(w, &site, demote_without_flush)) &&
 		run_on_site_resource(w, &site, take_down_site_resource));
 }
 
@@ -277,8 +307,10 @@ static bool connect_discarding_data(struct volume_op *w)
 	return drbd_connect(w, true);
 }
 
-/* Keeps as a snapshot what the other site never had and will overwrite. Only once, though that may
- * be tried several times: so the name has the first digits of DRBD's number for the data. */
+/*
+ * Saves data that the other site never had and will overwrite. The name contains the first digits
+ * of DRBD's generation UUID, so that repeated attempts create only one snapshot.
+ */
 static void snapshot_diverged_data(struct volume_op *w, const char *uuids)
 {
 	time_t now = time(NULL);
@@ -305,27 +337,32 @@ bool site_connect_resource(struct volume_op *w)
 	if (!d.up || d.link != DRBD_STANDALONE)
 		return true;
 	volume_make_site_resource(w->v, &site);
-	/* also if nothing is ahead here any more, as after a try that was cut off: else the sites
-	 * would find the same split again */
+	/*
+	 * Discard even if this side is no longer ahead, as after an interrupted attempt. Otherwise
+	 * the sites would find the same split brain again.
+	 */
 	discard = is_flag_set(w->v->discard) && !d.promoted;
 	if (discard && lost)
 		snapshot_diverged_data(w, uuids);
-	return run_on_site_resource(w, &site, discard ? connect_discarding_data : connect_keeping_data);
+	return run_on_site_resource(w, &site,
+				    discard ? connect_discarding_data : connect_keeping_data);
 }
 
-/* Nothing waits for a site that is not to be connected. */
+/* Writes must not wait for a site that is deliberately disconnected. */
 static bool disconnect_and_resume_io(struct volume_op *w)
 {
 	struct drbd_state d;
 
-	return drbd_disconnect(w, false) && drbd_query_state(w, &d) && (!d.frozen || drbd_resume_io(w));
+	return drbd_disconnect(w, false) && drbd_query_state(w, &d) &&
+	       (!d.frozen || drbd_resume_io(w));
 }
 
 bool site_disconnect_resource(struct volume_op *w)
 {
 	struct volume site;
 
-	return !find_site_resource(w->v, &site) || run_on_site_resource(w, &site, disconnect_and_resume_io);
+	return !find_site_resource(w->v, &site) ||
+	       run_on_site_resource(w, &site, disconnect_and_resume_io);
 }
 
 bool site_flush_writes(struct volume_op *w)
@@ -335,14 +372,16 @@ bool site_flush_writes(struct volume_op *w)
 
 	return !find_site_resource(w->v, &site) ||
 	       (query_site_resource(w, &site, &d) &&
-		(!d.promoted || d.link != DRBD_CONNECTED || run_on_site_resource(w, &site, drbd_flush_to_remote_site)));
+		(!d.promoted || d.link != DRBD_CONNECTED ||
+		 run_on_site_resource(w, &site, drbd_flush_to_remote_site)));
 }
 
 bool site_wait_disconnected(struct volume_op *w)
 {
 	struct volume site;
 
-	return !find_site_resource(w->v, &site) || run_on_site_resource(w, &site, drbd_wait_disconnected);
+	return !find_site_resource(w->v, &site) ||
+	       run_on_site_resource(w, &site, drbd_wait_disconnected);
 }
 
 bool site_abort_blocked_writes(struct volume_op *w)
@@ -352,11 +391,14 @@ bool site_abort_blocked_writes(struct volume_op *w)
 
 	return !find_site_resource(w->v, &site) ||
 	       (query_site_resource(w, &site, &d) &&
-		(!d.frozen || (volume_kill_users(w) && run_on_site_resource(w, &site, drbd_resume_io))));
+		(!d.frozen ||
+		 (volume_kill_users(w) && run_on_site_resource(w, &site, drbd_resume_io))));
 }
 
-/* DRBD sees no split where the source of a resync was cut off before it had heard of the end, and
- * wrote on: that it is ahead here is then all that tells of it. */
+/*
+ * DRBD detects no split brain if the source of a resync was disconnected before it learned of the
+ * end, and kept writing. The only sign is then that this side is ahead.
+ */
 bool site_snapshot_before_resync(struct volume_op *w)
 {
 	struct volume site;
@@ -378,12 +420,14 @@ bool site_is_inconsistent(struct volume_op *w)
 	struct volume site;
 	struct drbd_state d;
 
-	return find_site_resource(w->v, &site) && query_site_resource(w, &site, &d) && d.up && !d.promoted &&
-	       d.disk == DRBD_INCONSISTENT;
+	return find_site_resource(w->v, &site) && query_site_resource(w, &site, &d) && d.up &&
+	       !d.promoted && d.disk == DRBD_INCONSISTENT;
 }
 
-/* From the beginning to the end, where the metadata are: until these are restored, too, they say
- * that only a half is here, and it is begun again. */
+/*
+ * Copies from the beginning to the end, where the metadata are. Until those are restored, they mark
+ * the data as inconsistent, so an interrupted restore starts again.
+ */
 bool site_restore_snapshot(struct volume_op *w)
 {
 	_cleanup_close_ int lock = -1;
@@ -403,8 +447,8 @@ bool site_restore_snapshot(struct volume_op *w)
 	(void)snprintf(count, sizeof count, "count=%" PRIu64, d.size_kib * 1024);
 	return lock >= 0 &&
 	       (volume_op_run_tool(w, RESTORE_US,
-			 ARGV("dd", out, in, count, "bs=1M", "iflag=direct,count_bytes",
-			       "oflag=direct", "conv=notrunc", "status=none")) == 0 ||
+				   ARGV("dd", out, in, count, "bs=1M", "iflag=direct,count_bytes",
+					"oflag=direct", "conv=notrunc", "status=none")) == 0 ||
 		volume_op_fail(w, "cannot restore the last whole state: %.60s", w->output));
 }
 
@@ -420,11 +464,13 @@ bool site_grow_resource(struct volume_op *w)
 	if (!d.up)
 		return dm_device_grow(w);
 	if (d.size_kib * 1024 < w->v->size) {
-		/* its metadata move, which DRBD does not do otherwise */
+		/* The metadata must move, which DRBD does only while the sites are in sync. */
 		if (d.link != DRBD_CONNECTED || d.resync != RESYNC_ESTABLISHED)
-			return volume_op_fail(w, "it is enlarged when its data are the same at both "
-					    "sites");
-		if (!map_site_backing_device(w, &site, w->v->size) || !run_on_site_resource(w, &site, drbd_resize) ||
+			return volume_op_fail(w,
+					      "it is enlarged when its data are the same at both "
+					      "sites");
+		if (!map_site_backing_device(w, &site, w->v->size) ||
+		    !run_on_site_resource(w, &site, drbd_resize) ||
 		    !query_site_resource(w, &site, &d))
 			return false;
 	}

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* A volume is put in use on this node, given up, and looked at (rules U6, U7). */
+/* Starts, stops and checks a volume on this node (U6, U7). */
 #include "volume/helper.h"
 #include "volume/plan.h"
 #include "volume/volume.h"
@@ -8,19 +8,21 @@
 
 /* ---- start ---- */
 
-/* What the row of the cluster was written for is still so. */
-static bool check_promotion_preconditions(struct volume_op *w, const struct drbd_state *d, const struct start_stop_options *options)
+/* Checks that the conditions under which the cluster made its decision still hold. */
+static bool check_promotion_preconditions(struct volume_op *w, const struct drbd_state *d,
+					  const struct start_stop_options *options)
 {
 	if (!d->up)
 		return volume_op_fail(w, "its copy here is not ready");
 	if (options->standalone)
-		return d->link == DRBD_STANDALONE || volume_op_fail(w, "the other copy may be connected");
+		return d->link == DRBD_STANDALONE ||
+		       volume_op_fail(w, "the other copy may be connected");
 	if (d->link != DRBD_CONNECTED || d->resync == RESYNC_OFF || d->disk != DRBD_UP_TO_DATE)
 		return volume_op_fail(w, "the other copy has gone, or this one is not complete");
 	return !d->peer_promoted || volume_op_fail(w, "it is still in use on the other node");
 }
 
-/* Rule U11c: no write may be kept from a copy that takes itself for complete. */
+/* Writes must not be withheld from a peer that believes that it is up to date (U11c). */
 static bool restart_stuck_resync(struct volume_op *w, const struct drbd_state *d)
 {
 	return !plan_is_resync_stuck(d) || !drbd_is_version_84() || drbd_invalidate_peer(w);
@@ -28,11 +30,12 @@ static bool restart_stuck_resync(struct volume_op *w, const struct drbd_state *d
 
 static bool promote_replica(struct volume_op *w, const struct start_stop_options *options)
 {
-	_cleanup_close_ int standalone_lock = options->standalone ? drbd_helper_lock_standalone(w->v->directory, w->v->id) : -1;
+	_cleanup_close_ int standalone_lock =
+		options->standalone ? drbd_helper_lock_standalone(w->v->directory, w->v->id) : -1;
 
 	if (options->standalone && standalone_lock < 0)
 		return volume_op_fail(w, "cannot tell the kernel about the other copy: %.32s",
-				 strerror(-standalone_lock));
+				      strerror(-standalone_lock));
 	return drbd_promote(w, options->force);
 }
 
@@ -45,23 +48,30 @@ int sim_volume_promote(struct volume_op *w, const struct start_stop_options *opt
 		(void)volume_op_fail(w, "it is not known whether another site has it in use");
 	if (*w->v->told != '1' || !drbd_query_state_fast(w, &d))
 		return DISK_FAILED;
-	if (!d.promoted && (!check_promotion_preconditions(w, &d, options) || !restart_stuck_resync(w, &d) || !promote_replica(w, options)))
+	if (!d.promoted && (!check_promotion_preconditions(w, &d, options) ||
+			    !restart_stuck_resync(w, &d) || !promote_replica(w, options)))
 		return DISK_FAILED;
-	/* it has failed also if only its device cannot be made, and is stopped before anybody else
-	 * may have it; but a half copy gets its device when it is whole again */
+	/*
+	 * The start also fails if only the device cannot be created, and the volume is then stopped
+	 * before another node may have it. The exception is inconsistent data from another site,
+	 * which get their device once they are consistent again.
+	 */
 	return site_apply_pair_settings(w, &d) || site_is_inconsistent(w) ? 0 : DISK_FAILED;
 }
 
 /* ---- stop ---- */
 
-/* Frozen writes succeed at the end of this, though only this disk has them. So their processes are
- * killed first, and the other site must be cut off (rules U7, Y3c). */
+/*
+ * The blocked writes complete successfully here, although they are not replicated. Their processes
+ * are therefore killed first, and the other site must be disconnected (U7, Y3c).
+ */
 bool volume_abort_blocked_writes(struct volume_op *w)
 {
 	struct drbd_state d;
 
 	return drbd_query_state(w, &d) &&
-	       (!d.frozen || (volume_kill_users(w) && site_wait_disconnected(w) && drbd_detach_and_resume_io(w)));
+	       (!d.frozen || (volume_kill_users(w) && site_wait_disconnected(w) &&
+			      drbd_detach_and_resume_io(w)));
 }
 
 void volume_unblock_before_stop(struct volume_op *w)
@@ -69,8 +79,12 @@ void volume_unblock_before_stop(struct volume_op *w)
 	struct drbd_state d;
 
 	w->unfreezes_site = true;
-	/* frozen copies come first, by VOLUME_LET_GO; what fails here fails in the stop again */
-	if (volume_op_lock(w, TOOL_LONG_TIMEOUT_US) && w->io_lock < 0 && drbd_query_state(w, &d) && !d.frozen)
+	/*
+	 * Blocked I/O within the cluster is ended first, by VOLUME_ABORT_IO. Any failure here
+	 * recurs in the stop.
+	 */
+	if (volume_op_lock(w, TOOL_LONG_TIMEOUT_US) && w->io_lock < 0 && drbd_query_state(w, &d) &&
+	    !d.frozen)
 		(void)site_abort_blocked_writes(w);
 	volume_op_unlock(w);
 	w->unfreezes_site = false;
@@ -85,8 +99,8 @@ static int remove_devices_and_demote(struct volume_op *w, const struct start_sto
 	if (!drbd_query_state(w, &d))
 		return DISK_FAILED;
 	urgent |= d.frozen;
-	if ((d.frozen && !volume_abort_blocked_writes(w)) || !site_abort_blocked_writes(w) || !dm_device_remove(w, urgent) ||
-	    !site_remove_resource(w, urgent) ||
+	if ((d.frozen && !volume_abort_blocked_writes(w)) || !site_abort_blocked_writes(w) ||
+	    !dm_device_remove(w, urgent) || !site_remove_resource(w, urgent) ||
 	    (d.promoted && !dm_device_retry_killing_users(w, w->v->device, urgent, drbd_demote)))
 		return DISK_FAILED;
 	if (!drbd_query_state(w, &d))
@@ -109,10 +123,11 @@ int sim_volume_demote(struct volume_op *w, const struct start_stop_options *opti
 
 bool volume_finish_abandoned_stop(struct volume_op *w)
 {
-	return !volume_has_stop_marker(w->v) || sim_volume_demote(w, &(struct start_stop_options){.urgent = true}) == 0;
+	return !volume_has_stop_marker(w->v) ||
+	       sim_volume_demote(w, &(struct start_stop_options){.urgent = true}) == 0;
 }
 
-/* ---- look ---- */
+/* ---- probe and health check ---- */
 
 int volume_probe_in_use(struct volume_op *w)
 {
@@ -123,8 +138,7 @@ int volume_probe_in_use(struct volume_op *w)
 	return d.promoted || dm_device_exists(w->v) ? 0 : DISK_GONE;
 }
 
-/* The top device should be there, and is not. A volume that another site has in use needs none, nor
- * does one that gets older data back. */
+/* A volume needs no public device while another site uses it, or during a rollback. */
 static bool is_public_device_missing(const struct volume *v)
 {
 	bool passive = *v->pair || (*v->told == '1' && *v->serves == '0');
@@ -143,8 +157,10 @@ int volume_check_health(struct volume_op *w)
 		(void)volume_op_fail(w, "somebody has given it up");
 	else if (is_public_device_missing(w->v))
 		(void)volume_op_fail(w, "somebody has removed its device");
-	else if (d.disk < DRBD_CONSISTENT && (d.link != DRBD_CONNECTED || d.peer_disk != DRBD_UP_TO_DATE))
-		(void)volume_op_fail(w, "this copy is not whole, and the other one is not connected");
+	else if (d.disk < DRBD_CONSISTENT &&
+		 (d.link != DRBD_CONNECTED || d.peer_disk != DRBD_UP_TO_DATE))
+		(void)volume_op_fail(w,
+				     "this copy is not whole, and the other one is not connected");
 	else
 		return 0;
 	return DISK_GONE;

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What people use is a device of the device mapper on top of DRBD's (rule U1): it keeps its name
- * and can be taken away from whoever does not let go of it. */
+/*
+ * The public device of a volume is a device-mapper device on top of DRBD (U1). It keeps its name,
+ * and can be taken away from a process that does not close it.
+ */
 #include "volume/volume.h"
 
 #include <errno.h>
@@ -19,10 +21,13 @@
 #define MAPPER	  "/dev/mapper/"
 #define SYS_BLOCK "/sys/class/block/"
 #define SECTOR	  512
-/* Tries before the users of a busy device are ended: udev opens each new one for a moment. */
-#define BUSY_PAUSE_NS 20000000L
-#define BUSY_TRIES    10
-#define SUSPEND_MAX_MS	    2000
+/*
+ * Retries before the users of a busy device are terminated, because udev briefly opens each new
+ * device.
+ */
+#define BUSY_PAUSE_NS  20000000L
+#define BUSY_TRIES     10
+#define SUSPEND_MAX_MS 2000
 
 void dm_device_path(const struct volume *v, char ret[static DM_PATH_SIZE])
 {
@@ -40,7 +45,7 @@ bool dm_device_exists(const struct volume *v)
 
 #define LINK_SIZE (sizeof VOLUME_DEVICES + NAME_SIZE)
 
-/* The name that the configuration has. */
+/* The path that is used in the configuration. */
 static void format_public_link_path(const struct volume *v, char ret[static LINK_SIZE])
 {
 	(void)snprintf(ret, LINK_SIZE, VOLUME_DEVICES "%s", v->name);
@@ -64,7 +69,8 @@ static bool create_public_link(struct volume_op *w)
 	for (char *slash = strchr(link + strlen("/dev/"), '/'); slash;
 	     slash = strchr(slash + 1, '/')) {
 		*slash = '\0';
-		(void)mkdir(link, 0755); /* -EEXIST: fine; what else fails shows at the link */
+		/* errors other than EEXIST show when the link is created */
+		(void)mkdir(link, 0755);
 		*slash = '/';
 	}
 	(void)unlink(link);
@@ -80,7 +86,7 @@ static void remove_public_link(const struct volume *v)
 	(void)unlink(link);
 }
 
-/* DRBD's device may be smaller while the other copy is not enlarged yet. */
+/* DRBD's device may be smaller while the peer has not been enlarged yet. */
 static void format_linear_table(const struct volume *v, uint64_t capacity_kib, char ret[static 80])
 {
 	uint64_t bytes = v->size;
@@ -90,24 +96,25 @@ static void format_linear_table(const struct volume *v, uint64_t capacity_kib, c
 	(void)snprintf(ret, 80, "0 %" PRIu64 " linear %s 0", bytes / SECTOR, v->device);
 }
 
-/* Whether the top device lies on this DRBD device: its table is "0 SECTORS linear 147:7207 0". */
+/* The table has the form "0 SECTORS linear 147:7207 0". */
 static bool maps_to_this_drbd_device(struct volume_op *w)
 {
 	char device[16];
 
 	(void)snprintf(device, sizeof device, ":%s ", w->v->minor);
-	return volume_op_run_tool(w, TOOL_TIMEOUT_US, ARGV("dmsetup", "table", w->v->dm_name)) == 0 &&
+	return volume_op_run_tool(w, TOOL_TIMEOUT_US, ARGV("dmsetup", "table", w->v->dm_name)) ==
+		       0 &&
 	       strstr(w->output, device);
 }
 
-/* Gives the top device a new table. Its users notice only that their writes wait for a moment. */
+/* The users of the device only notice that their writes pause for a moment. */
 static bool reload_dm_table(struct volume_op *w, const char *error_prefix, const char *table)
 {
 	return RUN_TOOL(w, error_prefix, "dmsetup", "load", w->v->dm_name, "--table", table) &&
 	       RUN_TOOL(w, error_prefix, "dmsetup", "resume", "--noudevsync", w->v->dm_name);
 }
 
-/* True: this device of the kernel, "/sys/class/block/dm-3/dm/name", has that name. */
+/* Whether a sysfs file such as "/sys/class/block/dm-3/dm/name" contains `name`. */
 static bool sysfs_name_matches(const char *file, const char *name)
 {
 	_cleanup_close_ int fd = open(file, O_RDONLY | O_CLOEXEC);
@@ -119,7 +126,10 @@ static bool sysfs_name_matches(const char *file, const char *name)
 	return strcmp(text, name) == 0;
 }
 
-/* Makes the link in /dev/mapper: udev does so only after its look at this device and DRBD's. */
+/*
+ * Creates the link in /dev/mapper. udev would do so only after it has probed this device and
+ * DRBD's.
+ */
 static bool create_mapper_link(struct volume_op *w)
 {
 	char path[DM_PATH_SIZE], node[80] = "";
@@ -142,10 +152,11 @@ static bool create_mapper_link(struct volume_op *w)
 	return dm_device_exists(w->v) || volume_op_fail(w, "its device has no name");
 }
 
-/* Creates a device without waiting for udev, for which a busy machine needs seconds. */
+/* Does not wait for udev, which can take seconds on a busy machine. */
 static bool create_dm_device(struct volume_op *w, const char *error_prefix, const char *table)
 {
-	return RUN_TOOL(w, error_prefix, "dmsetup", "create", w->v->dm_name, "--noudevsync", "--table", table) &&
+	return RUN_TOOL(w, error_prefix, "dmsetup", "create", w->v->dm_name, "--noudevsync",
+			"--table", table) &&
 	       create_mapper_link(w);
 }
 
@@ -155,8 +166,9 @@ bool dm_device_map(struct volume_op *w, uint64_t capacity_kib)
 	char table[80];
 
 	format_linear_table(w->v, capacity_kib, table);
-	return dm_device_exists(w->v) ? maps_to_this_drbd_device(w) || reload_dm_table(w, error_prefix, table)
-				: create_dm_device(w, error_prefix, table);
+	return dm_device_exists(w->v)
+		       ? maps_to_this_drbd_device(w) || reload_dm_table(w, error_prefix, table)
+		       : create_dm_device(w, error_prefix, table);
 }
 
 bool dm_device_map_and_publish(struct volume_op *w, uint64_t capacity_kib)
@@ -184,7 +196,10 @@ bool dm_device_grow(struct volume_op *w)
 	       reload_dm_table(w, "cannot enlarge its device", table);
 }
 
-/* This file is there while writes are held, and locked by who holds them. */
+/*
+ * The marker file exists while writes are suspended, and is locked by the process that suspended
+ * them.
+ */
 static int lock_suspend_marker(const struct volume *v, int flags, char ret_path[static PATH_MAX])
 {
 	int fd;
@@ -201,19 +216,21 @@ void dm_device_resume_if_abandoned(struct volume_op *w)
 	char path[PATH_MAX];
 	_cleanup_close_ int fd = lock_suspend_marker(w->v, 0, path);
 
-	if (fd >= 0 &&
-	    (!dm_device_exists(w->v) || RUN_TOOL(w, "writes stay held", "dmsetup", "resume", w->v->dm_name)))
+	if (fd >= 0 && (!dm_device_exists(w->v) ||
+			RUN_TOOL(w, "writes stay held", "dmsetup", "resume", w->v->dm_name)))
 		(void)unlink(path);
 }
 
-/* Whoever reads what this prints closes our standard input when all snapshots are made. */
+/* The parent reads our output, and closes our standard input when all snapshots are done. */
 int dm_device_suspend_for_snapshot(struct volume_op *w)
 {
 	struct pollfd input = {.fd = STDIN_FILENO, .events = POLLIN};
 	char path[PATH_MAX];
 	_cleanup_close_ int fd = lock_suspend_marker(w->v, O_CREAT, path);
-	bool suspended = fd >= 0 && RUN_TOOL(w, "writes cannot be held", "dmsetup", "suspend", w->v->dm_name) &&
-		    site_flush_writes(w),
+	bool suspended =
+		     fd >= 0 &&
+		     RUN_TOOL(w, "writes cannot be held", "dmsetup", "suspend", w->v->dm_name) &&
+		     site_flush_writes(w),
 	     released = false;
 
 	if (suspended && printf("held\n") > 0 && fflush(stdout) == 0)
@@ -231,18 +248,23 @@ int dm_device_suspend_for_snapshot(struct volume_op *w)
 	return released ? 0 : DISK_FAILED;
 }
 
-/* Whoever still has it open gets errors from now on, and never writes to what is started later. */
+/*
+ * Processes that still have the device open get I/O errors from now on, and can never write to the
+ * volume after a later start.
+ */
 static bool fence_off_busy_device(struct volume_op *w)
 {
 	static const char error_prefix[] = "its device is in use, and cannot be removed";
 	char name[80];
 
 	(void)snprintf(name, sizeof name, "%s-lost-%d", w->v->dm_name, (int)getpid());
-	return RUN_TOOL(w, error_prefix, "dmsetup", "wipe_table", "--noflush", "--nolockfs", w->v->dm_name) &&
+	return RUN_TOOL(w, error_prefix, "dmsetup", "wipe_table", "--noflush", "--nolockfs",
+			w->v->dm_name) &&
 	       RUN_TOOL(w, error_prefix, "dmsetup", "rename", w->v->dm_name, name);
 }
 
-bool dm_device_retry_killing_users(struct volume_op *w, const char *path, bool urgent, bool (*act)(struct volume_op *w))
+bool dm_device_retry_killing_users(struct volume_op *w, const char *path, bool urgent,
+				   bool (*act)(struct volume_op *w))
 {
 	const struct timespec pause = {.tv_nsec = BUSY_PAUSE_NS};
 	struct proc_users users = {.kind = PROC_USERS_OF_DEVICE, .urgent = urgent};
@@ -258,8 +280,9 @@ bool dm_device_retry_killing_users(struct volume_op *w, const char *path, bool u
 			return false;
 	}
 	if (users.names[0])
-		(void)snprintf(w->killed_text, sizeof w->killed_text, "ended %s%s, which still used it",
-			       users.names, users.n > 2 ? " and others" : "");
+		(void)snprintf(w->killed_text, sizeof w->killed_text,
+			       "ended %s%s, which still used it", users.names,
+			       users.n > 2 ? " and others" : "");
 	return true;
 }
 
@@ -275,6 +298,7 @@ bool dm_device_remove(struct volume_op *w, bool urgent)
 
 	dm_device_path(w->v, path);
 	remove_public_link(w->v);
-	/* one whose command was cut by its time limit may have gone after that */
-	return dm_device_retry_killing_users(w, path, urgent, remove_dm_device) || !dm_device_exists(w->v) || fence_off_busy_device(w);
+	/* A removal whose command timed out may have completed afterwards. */
+	return dm_device_retry_killing_users(w, path, urgent, remove_dm_device) ||
+	       !dm_device_exists(w->v) || fence_off_busy_device(w);
 }

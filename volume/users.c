@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Who uses a volume whose writes wait (rule U7). */
+/* Finds and kills the users of a volume whose writes are blocked (U7). */
 #include "volume/volume.h"
 
 #include <fcntl.h>
@@ -9,14 +9,14 @@
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
-/* Enough to find and kill all users. Those that wait for a write go only when it ends. */
+/* Enough to find and kill all users. Those that are blocked in a write exit only when it ends. */
 #define KILL_ROUNDS 12
 
 #define TARGETS "/sys/kernel/config/target/core/*/*/udev_path"
 #define EXPORTS "/proc/fs/nfsd/exports"
 #define MOUNTS	"/proc/self/mountinfo"
 
-/* Another device is made of it, such as one of LVM. */
+/* Whether another device, such as a logical volume, is built on it. */
 static bool has_stacked_devices(dev_t device)
 {
 	char pattern[64];
@@ -48,7 +48,7 @@ static bool file_lists_device(const char *file, dev_t device)
 	return found;
 }
 
-/* An iSCSI or Fibre Channel target of the kernel. */
+/* Whether an iSCSI or Fibre Channel target in the kernel uses it. */
 static bool is_exported_as_scsi_target(dev_t device)
 {
 	bool found = false;
@@ -61,7 +61,7 @@ static bool is_exported_as_scsi_target(dev_t device)
 	return found;
 }
 
-/* A folder at or below `path` is shared by NFS. */
+/* Whether a directory at or below `path` is exported. */
 static bool is_exported_by_nfs(const char *path)
 {
 	_cleanup_free_ char *line = NULL;
@@ -106,9 +106,11 @@ bool volume_kill_users(struct volume_op *w)
 	dm_device_path(w->v, path);
 	if (stat(path, &st) < 0)
 		return true;
-	if (has_stacked_devices(st.st_rdev) || is_exported_as_scsi_target(st.st_rdev) || has_nfs_exported_mount(st.st_rdev))
-		return volume_op_fail(w, "its writes wait, and the kernel uses it (NFS, iSCSI, LVM): "
-				    "reboot this node");
+	if (has_stacked_devices(st.st_rdev) || is_exported_as_scsi_target(st.st_rdev) ||
+	    has_nfs_exported_mount(st.st_rdev))
+		return volume_op_fail(w,
+				      "its writes wait, and the kernel uses it (NFS, iSCSI, LVM): "
+				      "reboot this node");
 	users[0].device = users[1].device = st.st_rdev;
 	for (size_t i = 0; i < sizeof users / sizeof *users; i++)
 		for (int k = 0; k < KILL_ROUNDS && proc_evict_device_users(&users[i]); k++)

@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * `holdfast-volume watch` looks after the copies of volumes on this node, for as long as the agent
- * runs. For each volume it goes round:
+ * `holdfast-volume watch` manages the replicas on this node for as long as holdfastd runs. For each
+ * volume it repeats this cycle:
  *
- *   1. The agent tells what it wants and allows, and DRBD tells what is so.
- *   2. plan.c says which step is next. An order of the agent, such as a snapshot, is a step too.
- *   3. A child process carries it out (main.c): a step that hangs holds up its volume alone.
- *   4. The result is taken in, and the agent is told what is new. A step that has failed is tried
- *      again, ever more slowly.
+ *   1. holdfastd sends the desired state and directives, and DRBD the actual state.
+ *   2. plan.c chooses the next step. A command, such as a snapshot, is also a step.
+ *   3. A child process executes it (main.c), so a hung step blocks only its volume.
+ *   4. The result is applied, and changes are reported to holdfastd. A failed step
+ *      is retried with exponential backoff.
  *
- * The sections from "what the agent tells" on are in this order; the loop is the last one.
+ * The sections from "messages from holdfastd" on follow this order. The loop is last.
  */
 #include "volume/plan.h"
 #include "volume/volume.h"
@@ -25,28 +25,31 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Volumes of the newest settings, and those before them that are still being taken down. */
-#define SLOTS_MAX		(2 * VOLUMES_MAX)
+/* Space for the current volumes, and for previous ones that are still being taken down. */
+#define SLOTS_MAX	(2 * VOLUMES_MAX)
 #define EVENTS_PAUSE_US USEC_PER_SEC
-#define LINE_SIZE		1024
-#define SUSPENDS_MAX		8 /* at once */
-#define OUTPUT_SIZE		8192
+#define LINE_SIZE	1024
+#define SUSPENDS_MAX	8 /* volumes suspended at the same time */
+#define OUTPUT_SIZE	8192
 
-#define STEP_LIMIT_US  (300 * USEC_PER_SEC) /* each program has a shorter one */
+#define STEP_LIMIT_US  (300 * USEC_PER_SEC) /* each tool has a shorter timeout */
 #define PAUSE_FIRST_US USEC_PER_SEC
 #define PAUSE_MAX_US   (60 * USEC_PER_SEC)
-#define DISK_STABLE_US    (300 * USEC_PER_SEC) /* a disk that works so long is well */
-#define SETTLE_US      (200 * USEC_PER_MSEC)
-#define LIST_INTERVAL_US       (300 * USEC_PER_SEC) /* how old the room that is told may be */
-#define PROGRESS_US    (2 * USEC_PER_SEC)
-#define STOP_CHECK_US	       (5 * USEC_PER_SEC) /* a stop that failed is noticed so late */
-#define START_US       (3 * USEC_PER_SEC) /* after a promotion: STEP_ARRANGE waits so long */
+/* a disk that works for this long counts as healthy */
+#define DISK_STABLE_US	 (300 * USEC_PER_SEC)
+#define SETTLE_US	 (200 * USEC_PER_MSEC)
+#define LIST_INTERVAL_US (300 * USEC_PER_SEC) /* maximum age of the reported free space */
+#define PROGRESS_US	 (2 * USEC_PER_SEC)
+#define STOP_CHECK_US	 (5 * USEC_PER_SEC) /* maximum delay in noticing a failed stop */
+#define START_US	 (3 * USEC_PER_SEC) /* delay of STEP_SITE_CONFIGURE after a promotion */
 
-/* Why an order is refused (rule U9c). */
+/* The reason for rejecting a command while writes are blocked (U9c). */
 #define WRITES_WAIT "writes to it wait just now: try again"
 
-/* A step that failed, or was done just now: it is tried again at `again`. What else is to be done
- * is done. */
+/*
+ * A step that failed or has just run is not repeated before `retry_at`. Other steps are not
+ * affected.
+ */
 struct retry {
 	enum replica_step step;
 	ha_time retry_at;
@@ -56,49 +59,54 @@ struct retry {
 /* The progress of a resync. */
 struct progress {
 	ha_time at;
-	uint64_t kib; /* left to be copied at that time */
+	uint64_t kib; /* remaining at that time */
 	uint64_t left_us;
 };
 
-/* All that is known of one volume, and what is being done for it. */
+/* The state of one volume, and the work in progress for it. */
 struct volume_state {
 	struct replica replica;
-	const char *directory; /* VOLUME_FOLDER below the run directory */
-	int daemon_fd;	    /* its socket */
+	const char *directory; /* VOLUME_RUN_SUBDIR below the run directory */
+	int daemon_fd;	       /* the socket to holdfastd */
 
 	struct volume_report last_report;
 	enum replica_step running_step;
-	bool preempted; /* that step was ended for one that writes or a takeover wait for */
-	/* DRBD has told of the link to the other copy, or site, since the step began */
+	bool preempted; /* that step was killed for one that writes or a takeover wait for */
+	/*
+	 * DRBD has reported a change of the link to the peer, or to the other site, since the step
+	 * began.
+	 */
 	bool link_changed, site_link_changed;
 	uint64_t creating_for_move; /* settings.moved when the newest STEP_UP began */
 	struct proc_watch child;
 	struct proc_output output;
 	char printed[OUTPUT_SIZE];
-	struct proc_watch restorer;	/* of STEP_RESTORE or STEP_BACK, beside all other steps */
-	char restored[NAME_SIZE];	/* the snapshot of STEP_BACK; "": it is STEP_RESTORE */
-	bool pair_changed;		/* copy.pair.wanted has changed since the step began */
-	struct retry retry, pair_retry; /* of what plan_next() and plan_pair() say */
-	ha_time up_at;		/* end of the last STEP_UP */
+	/* runs STEP_SITE_RESTORE or STEP_ROLL_BACK, in parallel to other steps */
+	struct proc_watch restorer;
+	char restored[NAME_SIZE]; /* the snapshot of STEP_ROLL_BACK; "" for STEP_SITE_RESTORE */
+	bool pair_changed;	  /* replica.pair.desired has changed since the step began */
+	/* for the steps of plan_next_replica_step() and plan_next_site_step() */
+	struct retry retry, pair_retry;
+	ha_time up_at; /* end of the last STEP_UP */
 	char problem[PROC_TEXT_SIZE], pair_problem[PROC_TEXT_SIZE];
-	struct volume_command command;  /* number 0: none */
-	struct volume_command pending_abort; /* has come meanwhile, and is next; number 0: none has */
-	bool runs_command;		    /* the running step carries out `order` */
-	ha_time queried_at;	    /* end of the last STEP_ASK, for the progress */
+	struct volume_command command;	     /* number 0: none */
+	struct volume_command pending_abort; /* a VOLUME_ABORT_IO that runs next; number 0: none */
+	bool runs_command;		     /* the running step executes `command` */
+	ha_time queried_at;		     /* end of the last STEP_QUERY */
 	struct progress progress, pair_progress;
-	ha_time listed_at; /* room and snapshots */
-	ha_time stop_checked_at;  /* whether a stop has left something */
+	ha_time listed_at;	 /* end of the last STEP_LIST */
+	ha_time stop_checked_at; /* last check for an abandoned stop */
 	uint64_t pool_bytes, pool_free;
 };
 
-/* Writes of one volume are held for a snapshot. */
+/* A process that suspends the writes of one volume for a snapshot. */
 struct io_suspend {
 	uint32_t id; /* of the volume */
 	struct proc_watch child;
 	struct proc_output output;
 	char printed[256];
-	int resume_fd;		  /* pipe to the child: closed, writes go on; -1: there is no hold */
-	uint32_t suspend_number; /* orders that are not answered yet; 0: none */
+	int resume_fd;		 /* pipe to the child, closed to resume writes; -1: none */
+	uint32_t suspend_number; /* numbers of the commands that await a reply; 0: none */
 	uint32_t resume_number;
 };
 
@@ -108,17 +116,17 @@ struct volume_watcher {
 	struct volume_state *volumes[SLOTS_MAX];
 	struct proc_watch events; /* drbdsetup events2 */
 	struct proc_output output;
-	char line[LINE_SIZE]; /* the beginning of the next one */
+	char line[LINE_SIZE]; /* the incomplete current line */
 	size_t filled;
-	bool has_settings;	    /* the agent has named all volumes */
-	bool has_drbd_state;	    /* the first state is complete */
-	bool mixed;	    /* news came before that: some of the first state may be older */
-	struct volume_state *found; /* whom a line is about, */
-	bool site;	    /* his resource between sites, */
-	struct drbd_state before; /* and how it was */
+	bool has_settings;	    /* holdfastd has listed all volumes */
+	bool has_drbd_state;	    /* DRBD's initial state is complete */
+	bool mixed;		    /* changes arrived before that, so it may be partly stale */
+	struct volume_state *found; /* the volume that the current line is about */
+	bool site;		    /* the line is about its inter-site resource */
+	struct drbd_state before;   /* the state before that line */
 	ha_time events_at;
 	struct io_suspend suspends[SUSPENDS_MAX];
-	bool leaving; /* answered when all are down */
+	bool leaving; /* reply once all volumes are down */
 };
 
 static struct volume_state *find_volume_state(const struct volume_watcher *w, uint32_t id)
@@ -152,32 +160,32 @@ static bool is_resyncing(const struct drbd_state *d)
 	return d->resync == RESYNC_TARGET || d->resync == RESYNC_SOURCE;
 }
 
-/* In use and connected, and the other copy gets no writes: no resync has begun yet (rule U11c). */
+/* Promoted and connected, but the peer gets no writes because no resync has begun (U11c). */
 static bool is_withholding_writes(const struct drbd_state *d)
 {
 	return d->promoted && d->disk == DRBD_UP_TO_DATE && d->peer_disk == DRBD_INCONSISTENT &&
-	       d->link == DRBD_CONNECTED && (d->resync == RESYNC_ESTABLISHED || d->resync == RESYNC_OTHER);
+	       d->link == DRBD_CONNECTED &&
+	       (d->resync == RESYNC_ESTABLISHED || d->resync == RESYNC_OTHER);
 }
 
-/* ---- what the agent is told ---- */
+/* ---- messages to holdfastd ---- */
 
 static void send_to_daemon(int daemon_fd, const void *message, size_t n)
 {
-	/* the agent reads at once, or has ended, which is seen elsewhere */
+	/* holdfastd reads promptly. If it has exited, the main loop notices that. */
 	if (send(daemon_fd, message, n, MSG_NOSIGNAL) < 0 && errno != EPIPE)
 		log_err("cannot tell holdfastd of volumes: %m");
 }
 
 static void reply_to_command(int daemon_fd, uint32_t number, const char *problem)
 {
-	struct volume_done done = {
-		.kind = VOLUME_MESSAGE_DONE, .number = number, .ok = !*problem};
+	struct volume_done done = {.kind = VOLUME_MESSAGE_DONE, .number = number, .ok = !*problem};
 
 	(void)snprintf(done.problem, sizeof done.problem, "%s", problem);
 	send_to_daemon(daemon_fd, &done, sizeof done);
 }
 
-/* Taken from the clock, so that no number of an earlier process is used again. */
+/* Based on the clock, so that no number of an earlier process is reused. */
 static uint32_t next_change_number(const struct replica *c)
 {
 	uint32_t now = (uint32_t)(clock_boottime().us / USEC_PER_MSEC);
@@ -198,7 +206,8 @@ static void report_replica_if_changed(struct volume_state *v)
 	report.pool_bytes = v->pool_bytes;
 	report.pool_free = v->pool_free;
 	(void)snprintf(report.problem, sizeof report.problem, "%s", v->problem);
-	difference = v->last_report.kind ? plan_compare_reports(&v->last_report, &report) : REPORT_STATE_CHANGED;
+	difference = v->last_report.kind ? plan_compare_reports(&v->last_report, &report)
+					 : REPORT_STATE_CHANGED;
 	if (difference == REPORT_UNCHANGED)
 		return;
 	report.change = difference == REPORT_STATE_CHANGED ? next_change_number(c) : c->change;
@@ -225,11 +234,12 @@ static void report_site_if_changed(struct volume_state *v)
 	send_to_daemon(v->daemon_fd, &report, sizeof report);
 }
 
-/* Nothing can be known of the volume, since DRBD does not work here. */
+/* The state of the volume is unknown, because DRBD does not work on this node. */
 static void report_drbd_unavailable(struct volume_state *v, const char *problem)
 {
-	struct volume_report unknown = {
-		.kind = VOLUME_MESSAGE_REPORT, .id = v->replica.settings.id, .replica_state = REPLICA_UNKNOWN};
+	struct volume_report unknown = {.kind = VOLUME_MESSAGE_REPORT,
+					.id = v->replica.settings.id,
+					.replica_state = REPLICA_UNKNOWN};
 
 	if (strcmp(v->problem, problem) == 0)
 		return;
@@ -273,12 +283,13 @@ static void send_snapshot_list(struct volume_state *v)
 	}
 }
 
-/* ---- what is tried again ---- */
+/* ---- retries ---- */
 
 static bool is_site_step(enum replica_step step)
 {
-	return step == STEP_SITE_CONFIGURE || step == STEP_SITE_CONNECT || step == STEP_SITE_DISCONNECT ||
-	       step == STEP_SITE_DROP_SNAPSHOT || step == STEP_SITE_RESTORE || step == STEP_ROLL_BACK;
+	return step == STEP_SITE_CONFIGURE || step == STEP_SITE_CONNECT ||
+	       step == STEP_SITE_DISCONNECT || step == STEP_SITE_DROP_SNAPSHOT ||
+	       step == STEP_SITE_RESTORE || step == STEP_ROLL_BACK;
 }
 
 static struct retry *get_retry_for_step(struct volume_state *v, enum replica_step step)
@@ -295,26 +306,30 @@ static void back_off_step(struct volume_state *v, enum replica_step step)
 	r->retry_at = ha_time_add(clock_boottime(), r->pause_us);
 }
 
-/* The step can be done at once again. */
 static void reset_backoff(struct retry *r)
 {
 	*r = (struct retry){0};
 }
 
-/* Ends a pause that is over even if its step is not next: care_due() would stay in the past. */
+/*
+ * Clears an expired backoff even if its step is not next. Otherwise next_volume_deadline() would
+ * stay in the past.
+ */
 static void expire_backoff(struct retry *r)
 {
 	if (ha_time_reached(r->retry_at, clock_boottime()))
 		r->step = STEP_NONE;
 }
 
-/* The step, or none while it waits to be tried again. */
+/* Returns the step, or STEP_NONE while it is backed off. */
 static enum replica_step step_unless_backed_off(struct volume_state *v, enum replica_step step)
 {
 	return step == get_retry_for_step(v, step)->step ? STEP_NONE : step;
 }
 
-/* Notes that STEP_UP has ended. True: so did another one, less than PATIENCE_US ago. */
+/*
+ * Records the end of STEP_UP. Returns true if the previous one ended less than DISK_STABLE_US ago.
+ */
 static bool record_up_and_check_flapping(struct volume_state *v)
 {
 	ha_time before = v->up_at;
@@ -323,16 +338,16 @@ static bool record_up_and_check_flapping(struct volume_state *v)
 	return ha_time_since(v->up_at, before) < DISK_STABLE_US;
 }
 
-/* A step that has succeeded is not repeated at once: DRBD has yet to tell what it has changed. */
+/* A successful step is not repeated at once, because DRBD has yet to report its effect. */
 static void delay_step_repeat(struct volume_state *v, enum replica_step step)
 {
 	*get_retry_for_step(v, step) =
 		(struct retry){.step = step, .retry_at = ha_time_add(clock_boottime(), SETTLE_US)};
 }
 
-/* ---- snapshots of one moment (rule U14) ---- */
+/* ---- simultaneous snapshots (U14) ---- */
 
-/* Lets the writes go on that were held for a snapshot: the child sees the end of its input. */
+/* Closes the child's input, which makes it resume the writes. */
 static void release_suspend(struct io_suspend *h)
 {
 	if (h->resume_fd >= 0)
@@ -340,7 +355,7 @@ static void release_suspend(struct io_suspend *h)
 	h->resume_fd = -1;
 }
 
-/* The hold of a volume; NULL: there is none. */
+/* Returns NULL if the volume is not suspended. */
 static struct io_suspend *find_volume_suspend(struct volume_watcher *w, uint32_t id)
 {
 	for (size_t i = 0; i < SUSPENDS_MAX; i++)
@@ -357,7 +372,8 @@ static struct io_suspend *find_free_suspend_slot(struct volume_watcher *w)
 	return NULL;
 }
 
-static void start_suspend_process(struct volume_watcher *w, const struct volume_command *cmd, const char *name)
+static void start_suspend_process(struct volume_watcher *w, const struct volume_command *cmd,
+				  const char *name)
 {
 	struct io_suspend *h = find_volume_suspend(w, cmd->id) ? NULL : find_free_suspend_slot(w);
 	char id[24], named[NAME_SIZE + 8], directory[PATH_MAX];
@@ -366,7 +382,8 @@ static void start_suspend_process(struct volume_watcher *w, const struct volume_
 	int fds[2];
 
 	if (!h || pipe2(fds, O_CLOEXEC) < 0) {
-		reply_to_command(w->daemon_fd, cmd->number, "busy with another snapshot: try again");
+		reply_to_command(w->daemon_fd, cmd->number,
+				 "busy with another snapshot: try again");
 		return;
 	}
 	(void)snprintf(id, sizeof id, "id=%u", cmd->id);
@@ -400,11 +417,12 @@ static void poll_suspend_process(const struct volume_watcher *w, struct io_suspe
 	if (!proc_succeeded(&h->child.result) && !*errmsg)
 		(void)snprintf(errmsg, sizeof errmsg, "%s", h->child.result.text);
 	if (h->suspend_number || h->resume_number)
-		reply_to_command(w->daemon_fd, h->suspend_number ? h->suspend_number : h->resume_number, errmsg);
+		reply_to_command(w->daemon_fd,
+				 h->suspend_number ? h->suspend_number : h->resume_number, errmsg);
 	h->suspend_number = h->resume_number = 0;
 }
 
-/* ---- what the agent tells ---- */
+/* ---- messages from holdfastd ---- */
 
 union message {
 	uint8_t kind;
@@ -419,7 +437,8 @@ static void save_volume_settings(const struct volume_state *v)
 	struct volume described;
 	int r;
 
-	volume_init_from_settings(&v->replica.settings, &v->replica.pair.desired, v->directory, &described);
+	volume_init_from_settings(&v->replica.settings, &v->replica.pair.desired, v->directory,
+				  &described);
 	r = volume_write_settings(&described);
 	if (r < 0)
 		log_err("cannot write to %s: %s", v->directory, strerror(-r));
@@ -427,20 +446,24 @@ static void save_volume_settings(const struct volume_state *v)
 
 static void apply_volume_settings(struct volume_state *v, const struct volume_settings *settings)
 {
-	/* the first settings count as new addresses, too: an earlier process may have connected */
+	/*
+	 * The first settings also count as a change of addresses, because an earlier process may
+	 * have connected.
+	 */
 	for (size_t i = 0; i < 2; i++)
-		v->replica.addresses_changed |=
-			memcmp(&v->replica.settings.replica[i].address, &settings->replica[i].address,
-			       sizeof settings->replica[i].address) != 0;
-	v->replica.peer_removed |= *v->replica.settings.replica[1].name && v->replica.drbd.link != DRBD_STANDALONE &&
-			  strcmp(v->replica.settings.replica[1].name, settings->replica[1].name) != 0;
+		v->replica.addresses_changed |= memcmp(&v->replica.settings.replica[i].address,
+						       &settings->replica[i].address,
+						       sizeof settings->replica[i].address) != 0;
+	v->replica.peer_removed |=
+		*v->replica.settings.replica[1].name && v->replica.drbd.link != DRBD_STANDALONE &&
+		strcmp(v->replica.settings.replica[1].name, settings->replica[1].name) != 0;
 	v->replica.settings = *settings;
 	v->replica.listed = v->replica.in_new_list = true;
 	reset_backoff(&v->retry);
 	save_volume_settings(v);
 }
 
-/* Only after the last settings it is known which volumes are not listed any more. */
+/* Only the end of the list shows which volumes are no longer in it. */
 static void finish_settings_list(struct volume_watcher *w)
 {
 	w->has_settings = true;
@@ -482,7 +505,8 @@ static void on_pair_message(struct volume_state *v, const struct volume_pair *pa
 	if (*pair->uuid && strcmp(p->desired.uuid, pair->uuid) != 0)
 		p->last_report.kind = 0; /* that report was about another pair */
 	if (pair->link && !p->desired.link)
-		p->drbd.split = false; /* the agent knows of the split, and wants the link */
+		/* holdfastd knows of the split brain, and wants to connect */
+		p->drbd.split = false;
 	if (!*pair->rollback)
 		p->rolled_back_to[0] = '\0';
 	p->desired = *pair;
@@ -492,7 +516,7 @@ static void on_pair_message(struct volume_state *v, const struct volume_pair *pa
 	save_volume_settings(v);
 }
 
-/* The order is answered by a struct volume_done. */
+/* The reply to a command is a struct volume_done. */
 static void queue_volume_command(struct volume_state *v, const struct volume_command *cmd)
 {
 	if (cmd->type == VOLUME_KEEP) {
@@ -500,7 +524,8 @@ static void queue_volume_command(struct volume_state *v, const struct volume_com
 		reset_backoff(&v->retry);
 		reply_to_command(v->daemon_fd, cmd->number, "");
 	} else if (cmd->type == VOLUME_ABORT_IO && v->command.number && !v->pending_abort.number) {
-		v->pending_abort = *cmd; /* kept: the agent does not repeat this order */
+		/* keep it, because holdfastd does not repeat this command */
+		v->pending_abort = *cmd;
 	} else if (v->command.number) {
 		reply_to_command(v->daemon_fd, cmd->number, "busy with it: try again");
 	} else {
@@ -530,7 +555,10 @@ static void on_command_message(struct volume_watcher *w, const struct volume_com
 		reply_to_command(w->daemon_fd, cmd->number, "there is no such volume here");
 	} else if (cmd->type == VOLUME_SUSPEND_IO &&
 		   (v->replica.drbd.frozen || v->replica.pair.drbd.frozen)) {
-		/* dmsetup would hang in those writes, and leave the device suspended afterwards */
+		/*
+		 * dmsetup would hang in the blocked writes, and leave the device suspended
+		 * afterwards.
+		 */
 		reply_to_command(w->daemon_fd, cmd->number, WRITES_WAIT);
 	} else if (cmd->type == VOLUME_SUSPEND_IO) {
 		start_suspend_process(w, cmd, v->replica.settings.name);
@@ -539,7 +567,7 @@ static void on_command_message(struct volume_watcher *w, const struct volume_com
 	}
 }
 
-/* False: the agent has ended. */
+/* Returns false if holdfastd has exited. */
 static bool receive_daemon_message(struct volume_watcher *w)
 {
 	union message m;
@@ -561,10 +589,12 @@ static bool receive_daemon_message(struct volume_watcher *w)
 	return n > 0;
 }
 
-/* ---- what DRBD tells ---- */
+/* ---- events from DRBD ---- */
 
-/* DRBD has told of a change, which is in v->copy.drbd already. Draws the conclusions: which pauses
- * end or begin, and what is not known any more, so that a step has to find it out again. */
+/*
+ * Called when DRBD has reported a change, which is already applied to v->replica.drbd. Adjusts the
+ * backoffs, and invalidates the state that a step has to query again.
+ */
 static void on_drbd_state_change(struct volume_state *v, const struct drbd_state *before)
 {
 	struct replica *c = &v->replica;
@@ -573,46 +603,58 @@ static void on_drbd_state_change(struct volume_state *v, const struct drbd_state
 	if (d->link != before->link)
 		v->link_changed = true;
 	c->peer_removed &= d->link != DRBD_STANDALONE;
-	/* Rule U11c: writes may reach this copy alone, which no state shows after the next meeting.
-	 * A resync makes up for them. */
+	/*
+	 * Writes may be reaching only this replica, and no DRBD state shows that after the next
+	 * connection. A resync makes up for them (U11c).
+	 */
 	c->needs_resync |= is_withholding_writes(d) && drbd_is_version_84();
 	c->needs_resync &= d->up && !is_resyncing(d);
-	if (!d->promoted) /* its next user may write: a snapshot would have to go back anew */
+	if (!d->promoted) /* its next user may write, so a rollback would have to be repeated */
 		c->pair.rolled_back_to[0] = '\0';
-	/* just promoted, and not paired: the start that is under way makes the device itself */
+	/* Just promoted and not paired: the running start creates the device itself. */
 	if (d->promoted && !before->promoted && !*c->pair.desired.uuid)
 		v->pair_retry = (struct retry){.step = STEP_SITE_CONFIGURE,
 					       .retry_at = ha_time_add(clock_boottime(), START_US)};
-	/* connected: after the next cut STEP_CONNECT need not wait */
+	/* Once connected, STEP_CONNECT need not wait after the next disconnect. */
 	if (d->link == DRBD_CONNECTED && d->resync != RESYNC_OFF && v->retry.step == STEP_CONNECT)
 		reset_backoff(&v->retry);
 	if (is_resyncing(d) && d->resync != before->resync) {
 		c->resync_total_kib = d->behind_kib;
 		v->progress = (struct progress){0};
 	}
-	/* brought up to date: DRBD's numbers are new, and a WHOLE_SNAPSHOT may have to go */
+	/*
+	 * The resync is complete: the UUIDs have changed, and CONSISTENT_SNAPSHOT may have to be
+	 * removed.
+	 */
 	if (d->resync == RESYNC_ESTABLISHED && before->resync == RESYNC_TARGET)
 		c->queried = c->snapshots_listed = false;
 	if (d->resync == RESYNC_ESTABLISHED)
 		c->ahead = false;
 	if (d->link == DRBD_CONNECTED && d->resync != RESYNC_OFF)
 		c->was_in_sync = d->resync == RESYNC_ESTABLISHED && d->disk == DRBD_UP_TO_DATE &&
-			  d->peer_disk == DRBD_UP_TO_DATE;
-	/* Demoted, or given its disk, while not connected: this copy may have been written alone.
-	 * It is not reported until STEP_ASK has read DRBD's numbers, which alone show that. */
+				 d->peer_disk == DRBD_UP_TO_DATE;
+	/*
+	 * Demoted or attached while disconnected: this replica may have been written standalone.
+	 * Only its UUIDs show that, so it is not reported until STEP_QUERY has read them.
+	 */
 	if (!d->promoted && d->link != DRBD_CONNECTED &&
-	    (before->promoted || (before->disk < DRBD_INCONSISTENT && d->disk >= DRBD_INCONSISTENT)))
+	    (before->promoted ||
+	     (before->disk < DRBD_INCONSISTENT && d->disk >= DRBD_INCONSISTENT)))
 		c->ahead_unknown = true;
-	c->ahead_unknown &= d->up; /* what was taken down tells nothing any more */
-	/* STEP_ASK is due for a copy that is not connected and was just demoted, cut off while the
-	 * two were not even, or whose disk has changed. Not for one that was only cut off from an
-	 * equal copy: it has not gone on alone, and a takeover must not wait for the step. */
+	c->ahead_unknown &= d->up; /* a resource that is down cannot be queried */
+	/*
+	 * STEP_QUERY is due for a disconnected replica that was just demoted, lost its peer while
+	 * they were not in sync, or changed its disk state. It is not due after merely losing a
+	 * peer that was in sync: the replica has not continued standalone, and a takeover must not
+	 * wait for the step.
+	 */
 	if (!d->promoted && d->link != DRBD_CONNECTED &&
-	    (before->promoted || (before->link == DRBD_CONNECTED && !c->was_in_sync) || before->disk != d->disk))
+	    (before->promoted || (before->link == DRBD_CONNECTED && !c->was_in_sync) ||
+	     before->disk != d->disk))
 		c->queried = false;
 }
 
-/* As care_heard(), of the resource between the sites. */
+/* Like on_drbd_state_change(), for the inter-site resource. */
 static void on_site_drbd_state_change(struct volume_state *v, const struct drbd_state *before)
 {
 	struct site_replication *p = &v->replica.pair;
@@ -620,12 +662,14 @@ static void on_site_drbd_state_change(struct volume_state *v, const struct drbd_
 
 	if (d->link != before->link)
 		v->site_link_changed = true;
-	if (d->link == DRBD_CONNECTED && d->resync != RESYNC_OFF && v->pair_retry.step == STEP_SITE_CONNECT)
+	if (d->link == DRBD_CONNECTED && d->resync != RESYNC_OFF &&
+	    v->pair_retry.step == STEP_SITE_CONNECT)
 		reset_backoff(&v->pair_retry);
 	if (is_resyncing(d) && d->resync != before->resync) {
 		p->resync_total_kib = d->behind_kib;
 		v->pair_progress = (struct progress){0};
-		v->replica.snapshots_listed &= d->resync != RESYNC_TARGET; /* there is one snapshot more */
+		/* the helper has added a snapshot */
+		v->replica.snapshots_listed &= d->resync != RESYNC_TARGET;
 	}
 	if (d->promoted != before->promoted || d->resync != before->resync ||
 	    d->disk != before->disk)
@@ -646,7 +690,7 @@ static struct drbd_state *select_event_target(uint32_t id, bool site, void *user
 	return state;
 }
 
-/* All is told anew. */
+/* The new reader prints the full state again. */
 static void restart_event_reader(struct volume_watcher *w, uint64_t pause_us)
 {
 	proc_watch_kill(&w->events);
@@ -699,12 +743,15 @@ static void start_event_reader(struct volume_watcher *w)
 {
 	char path[PATH_MAX];
 	char *argv[] = {path, (char[]){"events2"}, (char[]){"--statistics"}, NULL};
-	const struct proc_program program = {
-		.argv = argv, .env = environ, .shares_process_group = true, .dies_with_parent = true};
+	const struct proc_program program = {.argv = argv,
+					     .env = environ,
+					     .shares_process_group = true,
+					     .dies_with_parent = true};
 
 	w->events_at = ha_time_add(clock_boottime(), EVENTS_PAUSE_US);
 	if (!proc_find_in_path("drbdsetup", path)) {
-		report_all_unavailable(w, "DRBD is not installed on this node (package drbd-utils)");
+		report_all_unavailable(w,
+				       "DRBD is not installed on this node (package drbd-utils)");
 		return;
 	}
 	for (size_t i = 0; i < SLOTS_MAX; i++)
@@ -713,7 +760,8 @@ static void start_event_reader(struct volume_watcher *w)
 				(struct drbd_state){.peer_disk = DRBD_DISK_UNKNOWN};
 	w->filled = 0;
 	w->mixed = false;
-	w->output = (struct proc_output){.inherit_stderr = true, .on_data = on_event_reader_output, .userdata = w};
+	w->output = (struct proc_output){
+		.inherit_stderr = true, .on_data = on_event_reader_output, .userdata = w};
 	proc_watch_start(&w->events, &program, &w->output);
 }
 
@@ -724,14 +772,15 @@ static void poll_event_reader(struct volume_watcher *w)
 		if (w->events.pid > 0)
 			return;
 		if (!w->has_drbd_state && !w->events.result.aborted)
-			report_all_unavailable(w, "DRBD does not answer on this node: modprobe drbd");
+			report_all_unavailable(w,
+					       "DRBD does not answer on this node: modprobe drbd");
 		restart_event_reader(w, w->events.result.aborted ? 0 : EVENTS_PAUSE_US);
 	} else if (ha_time_reached(w->events_at, clock_boottime())) {
 		start_event_reader(w);
 	}
 }
 
-/* ---- a step begins ---- */
+/* ---- starting a step ---- */
 
 static const char *snapshot_name_for_step(const struct volume_state *v, enum replica_step step)
 {
@@ -740,8 +789,8 @@ static const char *snapshot_name_for_step(const struct volume_state *v, enum rep
 	return v->runs_command ? v->command.name : CONSISTENT_SNAPSHOT;
 }
 
-static void spawn_step_process(const struct volume_state *v, enum replica_step step, struct proc_watch *child,
-		     struct proc_output *output)
+static void spawn_step_process(const struct volume_state *v, enum replica_step step,
+			       struct proc_watch *child, struct proc_output *output)
 {
 	const struct volume_settings *s = &v->replica.settings;
 	char id[24], name[NAME_SIZE + 8], directory[PATH_MAX], snapshot[NAME_SIZE + 16];
@@ -759,7 +808,8 @@ static void spawn_step_process(const struct volume_state *v, enum replica_step s
 	const struct proc_program program = {
 		.argv = argv,
 		.env = environ,
-		.timeout_us = step == STEP_SITE_RESTORE || step == STEP_ROLL_BACK ? 0 : STEP_LIMIT_US,
+		.timeout_us =
+			step == STEP_SITE_RESTORE || step == STEP_ROLL_BACK ? 0 : STEP_LIMIT_US,
 		.shares_process_group = true,
 		.dies_with_parent = true};
 
@@ -788,9 +838,11 @@ static void begin_step(struct volume_state *v, enum replica_step step)
 	if (step == STEP_UP)
 		v->creating_for_move = v->replica.settings.moved;
 	if (step == STEP_QUERY)
-		v->replica.queried = v->replica.pair.queried = true; /* unless something happens meanwhile */
+		/* cleared again if the state changes meanwhile */
+		v->replica.queried = v->replica.pair.queried = true;
 	if (step == STEP_READDRESS || step == STEP_CONNECT)
-		v->replica.addresses_changed = false; /* unless new addresses come meanwhile */
+		/* set again if new addresses arrive meanwhile */
+		v->replica.addresses_changed = false;
 	if (step == STEP_SITE_CONNECT)
 		v->replica.pair.discarding = v->replica.pair.desired.discard;
 	v->output = (struct proc_output){.data = v->printed, .size = sizeof v->printed - 1};
@@ -799,23 +851,25 @@ static void begin_step(struct volume_state *v, enum replica_step step)
 
 static enum replica_step step_for_command(const struct volume_state *v)
 {
-	static const enum replica_step steps[] = {
-		[VOLUME_SNAPSHOT] = STEP_SNAPSHOT, [VOLUME_SNAPSHOT_REMOVE] = STEP_REMOVE_SNAPSHOT,
-		[VOLUME_DISCARD] = STEP_DISCARD,   [VOLUME_ABORT_IO] = STEP_ABORT_IO,
-		[VOLUME_CHECK_SPACE] = STEP_CHECK_SPACE,	   [VOLUME_MOUNT] = STEP_MOUNT,
-		[VOLUME_CHECK_SNAPSHOT] = STEP_CHECK_SNAPSHOT};
+	static const enum replica_step steps[] = {[VOLUME_SNAPSHOT] = STEP_SNAPSHOT,
+						  [VOLUME_SNAPSHOT_REMOVE] = STEP_REMOVE_SNAPSHOT,
+						  [VOLUME_DISCARD] = STEP_DISCARD,
+						  [VOLUME_ABORT_IO] = STEP_ABORT_IO,
+						  [VOLUME_CHECK_SPACE] = STEP_CHECK_SPACE,
+						  [VOLUME_MOUNT] = STEP_MOUNT,
+						  [VOLUME_CHECK_SNAPSHOT] = STEP_CHECK_SNAPSHOT};
 
 	return v->command.number ? steps[v->command.type] : STEP_NONE;
 }
 
-/* A resync runs: DRBD tells its progress only when asked, so STEP_ASK is repeated. */
+/* DRBD reports the progress of a resync only on request, so STEP_QUERY is repeated. */
 static bool needs_progress_query(const struct volume_state *v)
 {
 	return v->retry.step != STEP_QUERY &&
 	       (is_resyncing(&v->replica.drbd) || is_resyncing(&v->replica.pair.drbd));
 }
 
-/* The next step for the pair. No process is started for STEP_ARRANGE if all is arranged already. */
+/* No process is started for STEP_SITE_CONFIGURE if there is nothing to set up. */
 static enum replica_step next_site_step(struct volume_state *v)
 {
 	enum replica_step step = step_unless_backed_off(v, plan_next_site_step(&v->replica));
@@ -823,40 +877,45 @@ static enum replica_step next_site_step(struct volume_state *v)
 
 	if (step != STEP_SITE_CONFIGURE)
 		return step;
-	volume_init_from_settings(&v->replica.settings, &v->replica.pair.desired, v->directory, &described);
+	volume_init_from_settings(&v->replica.settings, &v->replica.pair.desired, v->directory,
+				  &described);
 	v->replica.pair.configured = site_needs_no_setup(&described);
-	return v->replica.pair.configured ? step_unless_backed_off(v, plan_next_site_step(&v->replica)) : step;
+	return v->replica.pair.configured
+		       ? step_unless_backed_off(v, plan_next_site_step(&v->replica))
+		       : step;
 }
 
-/* No event tells of a stop that failed or was killed, so its file is looked for now and then. */
+/* No event reports a stop that failed or was killed, so its marker file is polled. */
 static void check_for_abandoned_stop(struct volume_state *v, ha_time now)
 {
 	if (ha_time_since(now, v->stop_checked_at) < STOP_CHECK_US)
 		return;
 	v->stop_checked_at = now;
-	v->replica.stop_abandoned = v->replica.drbd.promoted && volume_is_stop_abandoned(v->directory, v->replica.settings.id);
+	v->replica.stop_abandoned = v->replica.drbd.promoted &&
+				    volume_is_stop_abandoned(v->directory, v->replica.settings.id);
 }
 
-/* Frozen writes, or a takeover, wait for this step. */
+/* Blocked writes or a takeover are waiting for this step. */
 static bool is_urgent_step(enum replica_step step)
 {
 	return step == STEP_RESUME_IO || step == STEP_FORCE_DISCONNECT;
 }
 
-/* The step that releases writes which wait for the other site, if one is due. */
+/* Returns the step that releases writes waiting for the other site, if one is due. */
 static enum replica_step site_unfreeze_step(struct volume_state *v)
 {
 	enum replica_step step = step_unless_backed_off(v, plan_next_site_step(&v->replica));
 
-	return v->replica.ever_queried && v->replica.pair.drbd.frozen && (step == STEP_SITE_DISCONNECT || step == STEP_SITE_CONNECT)
+	return v->replica.ever_queried && v->replica.pair.drbd.frozen &&
+			       (step == STEP_SITE_DISCONNECT || step == STEP_SITE_CONNECT)
 		       ? step
 		       : STEP_NONE;
 }
 
 /*
- * Rule U9c: kills a query that may hang in front of a step that cannot wait. STEP_LIST makes LVM
- * read all disks of the machine, any of which may hang. STEP_ASK waits for the I/O lock, which a
- * program that hangs in frozen writes may hold.
+ * Kills a query that may hang ahead of a step that cannot wait (U9c). STEP_LIST makes LVM read all
+ * disks of the machine, any of which may hang. STEP_QUERY waits for the I/O lock, which a tool that
+ * hangs in blocked writes may hold.
  */
 static void preempt_blocking_query(struct volume_state *v)
 {
@@ -865,24 +924,25 @@ static void preempt_blocking_query(struct volume_state *v)
 	enum replica_step next = step_unless_backed_off(v, plan_next_replica_step(&v->replica));
 	bool unfreezes = stops || is_urgent_step(next) || site_unfreeze_step(v) != STEP_NONE;
 
-	if (v->preempted || !((v->running_step == STEP_LIST && (unfreezes || next == STEP_RESYNC)) ||
-			      (v->running_step == STEP_QUERY && unfreezes && frozen)))
+	if (v->preempted ||
+	    !((v->running_step == STEP_LIST && (unfreezes || next == STEP_RESYNC)) ||
+	      (v->running_step == STEP_QUERY && unfreezes && frozen)))
 		return;
 	v->preempted = true;
 	proc_watch_kill(&v->child);
 }
 
 /*
- * The order that may begin now. While writes wait that is only the one that ends them (U9c): what
- * takes a snapshot back waits, all others are refused.
+ * Returns the step of the command that may begin now. While writes are blocked, that is only the
+ * command that ends them. The removal of a snapshot waits, and all others are rejected (U9c).
  */
 static enum replica_step next_command_step(struct volume_state *v)
 {
 	bool frozen = v->replica.drbd.promoted && v->replica.drbd.frozen;
 	enum replica_step step = step_for_command(v);
 
-	if (step != STEP_NONE &&
-	    (v->pending_abort.number || (frozen && step != STEP_ABORT_IO && step != STEP_REMOVE_SNAPSHOT))) {
+	if (step != STEP_NONE && (v->pending_abort.number || (frozen && step != STEP_ABORT_IO &&
+							      step != STEP_REMOVE_SNAPSHOT))) {
 		reply_to_command(v->daemon_fd, v->command.number, WRITES_WAIT);
 		v->command.number = 0;
 	}
@@ -890,7 +950,8 @@ static enum replica_step next_command_step(struct volume_state *v)
 		v->command = v->pending_abort;
 		v->pending_abort.number = 0;
 	}
-	return frozen && step_for_command(v) == STEP_REMOVE_SNAPSHOT ? STEP_NONE : step_for_command(v);
+	return frozen && step_for_command(v) == STEP_REMOVE_SNAPSHOT ? STEP_NONE
+								     : step_for_command(v);
 }
 
 static void begin_next_step(struct volume_state *v)
@@ -908,7 +969,8 @@ static void begin_next_step(struct volume_state *v)
 		step = site_unfreeze_step(v);
 	if (step == STEP_NONE)
 		step = next_site_step(v);
-	if (step == STEP_NONE && needs_progress_query(v) && ha_time_since(now, v->queried_at) >= PROGRESS_US)
+	if (step == STEP_NONE && needs_progress_query(v) &&
+	    ha_time_since(now, v->queried_at) >= PROGRESS_US)
 		step = STEP_QUERY;
 	if (ha_time_since(now, v->listed_at) >= LIST_INTERVAL_US)
 		v->replica.snapshots_listed = false;
@@ -916,10 +978,14 @@ static void begin_next_step(struct volume_state *v)
 		begin_step(v, step);
 }
 
-/* ---- a step has ended ---- */
+/* ---- the end of a step ---- */
 
-/* What is left of a resync, and how long that takes at the pace since the last look. */
-static void update_resync_progress(struct progress *p, uint64_t left_kib, struct drbd_state *d, uint64_t *total_kib)
+/*
+ * Records the remaining data of a resync, and estimates the time from the rate since the last
+ * query.
+ */
+static void update_resync_progress(struct progress *p, uint64_t left_kib, struct drbd_state *d,
+				   uint64_t *total_kib)
 {
 	ha_time now = clock_boottime();
 
@@ -944,14 +1010,16 @@ static void parse_query_output(struct volume_state *v)
 		return;
 	v->replica.ahead = ahead;
 	v->replica.ever_queried = true;
-	v->replica.ahead_unknown &= !v->replica.queried; /* else it has changed meanwhile */
+	/* stays set if the state has changed meanwhile */
+	v->replica.ahead_unknown &= !v->replica.queried;
 	v->queried_at = clock_boottime();
-	update_resync_progress(&v->progress, left_kib, &v->replica.drbd, &v->replica.resync_total_kib);
+	update_resync_progress(&v->progress, left_kib, &v->replica.drbd,
+			       &v->replica.resync_total_kib);
 	/* NOLINTNEXTLINE(cert-err34-c) */
 	if (!site || sscanf(site, "site %d %" SCNu64, &ahead, &left_kib) != 2)
 		return;
 	p->ahead = ahead;
-	p->ahead_known = p->queried; /* else it has changed meanwhile */
+	p->ahead_known = p->queried; /* false if the state has changed meanwhile */
 	update_resync_progress(&v->pair_progress, left_kib, &p->drbd, &p->resync_total_kib);
 }
 
@@ -983,14 +1051,17 @@ static void apply_step_success(struct volume_state *v, enum replica_step step)
 		c->removed = true;
 	if (step == STEP_FINISH_STOP)
 		c->stop_abandoned = false;
-	/* DRBD's event about the link may come later: until then it counts as connecting */
+	/* DRBD's event may arrive later. Until then, assume that it is connecting. */
 	if (step == STEP_CONNECT && !v->link_changed)
 		c->drbd.link = DRBD_CONNECTING;
 	if (step == STEP_SITE_CONNECT && !v->site_link_changed && c->pair.drbd.up)
 		c->pair.drbd.link = DRBD_CONNECTING;
-	/* The step may have changed DRBD's numbers. It is repeated if the state that it has seen is
-	 * not the present one. */
-	if (step == STEP_RESYNC && c->needs_resync && !v->link_changed && !is_withholding_writes(&c->drbd))
+	/*
+	 * The step may have changed the UUIDs. It is repeated if the state has changed since it
+	 * ran.
+	 */
+	if (step == STEP_RESYNC && c->needs_resync && !v->link_changed &&
+	    !is_withholding_writes(&c->drbd))
 		c->needs_resync = c->queried = false;
 	if (step == STEP_SITE_CONFIGURE)
 		c->pair.configured = !v->pair_changed;
@@ -1013,7 +1084,7 @@ static void on_step_exit(struct volume_state *v)
 	v->replica.busy = false;
 	if (step == STEP_QUERY && (v->preempted || !ok))
 		v->replica.queried = v->replica.pair.queried = false;
-	if (v->preempted) /* ended by make_way(): no failure, and it is planned again */
+	if (v->preempted) /* killed by preempt_blocking_query(); not a failure, and planned again */
 		return;
 	if (ok)
 		apply_step_success(v, step);
@@ -1029,7 +1100,10 @@ static void on_step_exit(struct volume_state *v)
 		log_warning("volume %s: %s", v->replica.settings.name, errmsg);
 	if (!ok || (step != STEP_QUERY && step != STEP_LIST))
 		(void)snprintf(problem, sizeof v->problem, "%s", ok ? "" : errmsg);
-	/* the other copy may refuse to be connected, and a disk fail again: that is seen later */
+	/*
+	 * Also back off after these steps: the peer may reject the connection or the disk fail
+	 * again, which shows only later.
+	 */
 	if (!ok || step == STEP_CONNECT || step == STEP_SITE_CONNECT || step == STEP_RESYNC ||
 	    (step == STEP_UP && record_up_and_check_flapping(v)))
 		back_off_step(v, step);
@@ -1061,8 +1135,10 @@ static void poll_restore_process(struct volume_state *v)
 
 /* ---- the loop ---- */
 
-/* Takes what the processes of the volume have to tell, tells what is new, and begins what is next.
- * `known`: what DRBD and the agent have told is complete. */
+/*
+ * Collects the results of the volume's processes, reports changes, and begins the next step.
+ * `known`: the initial state from DRBD and holdfastd is complete.
+ */
 static void advance_volume(struct volume_state *v, bool known)
 {
 	poll_restore_process(v);
@@ -1080,7 +1156,7 @@ static void advance_volume(struct volume_state *v, bool known)
 		begin_next_step(v);
 }
 
-/* When care_serve() is due at the latest. */
+/* Returns the latest time at which advance_volume() must run. */
 static ha_time next_volume_deadline(const struct volume_state *v, bool known)
 {
 	ha_time due = v->replica.pair.restoring ? v->restorer.deadline : HA_TIME_NEVER;
@@ -1098,7 +1174,7 @@ static ha_time next_volume_deadline(const struct volume_state *v, bool known)
 	return due;
 }
 
-/* The volume is not listed any more, and nothing is left to do for it. */
+/* Whether the volume is no longer listed, and no work remains for it. */
 static bool is_volume_finished(const struct volume_state *v)
 {
 	return !v->replica.listed && v->running_step == STEP_NONE && !v->replica.pair.restoring &&
@@ -1145,7 +1221,8 @@ static void wait_for_events(const struct volume_watcher *w)
 
 		if (!v)
 			continue;
-		due = ha_time_min(due, next_volume_deadline(v, w->has_drbd_state && w->has_settings));
+		due = ha_time_min(due,
+				  next_volume_deadline(v, w->has_drbd_state && w->has_settings));
 		if (v->replica.pair.restoring) {
 			fds[n++] = (struct pollfd){.fd = v->restorer.pidfd, .events = POLLIN};
 			fds[n++] = (struct pollfd){.fd = v->restorer.output, .events = POLLIN};
@@ -1163,7 +1240,8 @@ int volume_run_watcher(const char *directory, int daemon_fd)
 	static struct volume_watcher w = {.events = {.pidfd = -1, .output = -1}};
 
 	for (size_t i = 0; i < SUSPENDS_MAX; i++)
-		w.suspends[i] = (struct io_suspend){.resume_fd = -1, .child = {.pidfd = -1, .output = -1}};
+		w.suspends[i] =
+			(struct io_suspend){.resume_fd = -1, .child = {.pidfd = -1, .output = -1}};
 	w.daemon_fd = daemon_fd;
 	w.directory = directory;
 	while (receive_daemon_message(&w)) {

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * What a process works with that does something for one volume:
+ * Support for the processes that work on one volume:
  *
- *   - its note, a file in the run directory with a line for each of its settings, which
- *     `holdfast-volume watch` writes. Only root can read it: it has the secret of the link;
- *   - the files beside it: marks of its pair and of a stop, and locks;
- *   - the programs of LVM, DRBD and the device mapper, run with these locks and with limits.
+ *   - Its settings file in the run directory, which `holdfast-volume watch` writes.
+ *     Only root can read it, because it contains the secret of the link.
+ *   - The files next to it: the pair's UUID, the stop marker, and the locks.
+ *   - Running the tools of LVM, DRBD and the device mapper, with locks and timeouts.
  */
 #include "volume/volume.h"
 
@@ -28,27 +28,31 @@
 #include <time.h>
 #include <unistd.h>
 
-#define SETTINGS_FILE_MAX  4096
-#define TRY_NS	  20000000L
-#define ARGUMENTS 30
+#define SETTINGS_FILE_MAX 4096
+#define TRY_NS		  20000000L
+#define ARGUMENTS	  30
 
-/* ---- the note ---- */
+/* ---- the settings file ---- */
 
-#define SETTINGS_FIELD(member)                                                                         \
+#define SETTINGS_FIELD(member)                                                               \
 	{                                                                                    \
 #member, offsetof(struct volume, member), sizeof((struct volume *)0)->member \
 	}
 static const struct {
 	const char *key;
 	size_t offset, size;
-} settings_fields[] = {SETTINGS_FIELD(id),	    SETTINGS_FIELD(name),	      SETTINGS_FIELD(bytes),	 SETTINGS_FIELD(group),  SETTINGS_FIELD(pool),
-	     SETTINGS_FIELD(here),    SETTINGS_FIELD(there),      SETTINGS_FIELD(peer),	 SETTINGS_FIELD(secret), SETTINGS_FIELD(first),
-	     SETTINGS_FIELD(told),    SETTINGS_FIELD(pair),	      SETTINGS_FIELD(serves),	 SETTINGS_FIELD(sync),   SETTINGS_FIELD(wait),
-	     SETTINGS_FIELD(discard), SETTINGS_FIELD(site_first), SETTINGS_FIELD(site_secret), SETTINGS_FIELD(moved),  SETTINGS_FIELD(link)};
+} settings_fields[] = {
+	SETTINGS_FIELD(id),	 SETTINGS_FIELD(name),	     SETTINGS_FIELD(bytes),
+	SETTINGS_FIELD(group),	 SETTINGS_FIELD(pool),	     SETTINGS_FIELD(here),
+	SETTINGS_FIELD(there),	 SETTINGS_FIELD(peer),	     SETTINGS_FIELD(secret),
+	SETTINGS_FIELD(first),	 SETTINGS_FIELD(told),	     SETTINGS_FIELD(pair),
+	SETTINGS_FIELD(serves),	 SETTINGS_FIELD(sync),	     SETTINGS_FIELD(wait),
+	SETTINGS_FIELD(discard), SETTINGS_FIELD(site_first), SETTINGS_FIELD(site_secret),
+	SETTINGS_FIELD(moved),	 SETTINGS_FIELD(link)};
 #define N_SETTINGS_FIELDS (sizeof settings_fields / sizeof *settings_fields)
 
 static void format_drbd_address(const struct sockaddr_storage *address, unsigned int port,
-			  char ret[static ADDRESS_SIZE])
+				char ret[static ADDRESS_SIZE])
 {
 	char text[INET6_ADDRSTRLEN] = "";
 
@@ -69,12 +73,13 @@ static void derive_device_names(struct volume *v, const char *directory)
 	uint64_t id;
 
 	if (parse_u64(v->id, 1, UINT32_MAX, &id) < 0)
-		id = 0; /* no resource has it */
+		id = 0; /* matches no resource */
 	if (parse_u64(v->bytes, 0, UINT64_MAX / 2, &v->size) < 0)
 		v->size = 0;
 	(void)snprintf(v->directory, sizeof v->directory, "%s", directory);
 	(void)snprintf(v->resource, sizeof v->resource, "hf-%" PRIu64, id);
-	(void)snprintf(v->minor, sizeof v->minor, "%" PRIu64, VOLUME_MINOR_BASE + id % VOLUME_PORTS);
+	(void)snprintf(v->minor, sizeof v->minor, "%" PRIu64,
+		       VOLUME_MINOR_BASE + id % VOLUME_PORTS);
 	(void)snprintf(v->device, sizeof v->device, "/dev/drbd%s", v->minor);
 	(void)snprintf(v->backing, sizeof v->backing, "/dev/%s/%s", v->group, v->resource);
 	(void)snprintf(v->dm_name, sizeof v->dm_name, "holdfast-%s", v->name);
@@ -107,18 +112,20 @@ void volume_make_site_resource(const struct volume *v, struct volume *ret)
 	(void)snprintf(ret->minor, sizeof ret->minor, "%" PRIu64,
 		       VOLUME_MINOR_BASE + VOLUME_PORTS + id % VOLUME_PORTS);
 	(void)snprintf(ret->device, sizeof ret->device, "/dev/drbd%s", ret->minor);
-	/* no name that people give begins so */
+	/* Names chosen by users cannot begin with '+'. */
 	(void)snprintf(ret->backing, sizeof ret->backing, "/dev/mapper/holdfast-+%" PRIu64, id);
 	loopback.sin_addr.s_addr = htonl(VOLUME_LOOPBACK + (uint32_t)(id % VOLUME_PORTS));
-	format_drbd_address((const struct sockaddr_storage *)&loopback, VOLUME_SITE_PORT, ret->here);
-	format_drbd_address((const struct sockaddr_storage *)&loopback, VOLUME_PROXY_PORT, ret->there);
+	format_drbd_address((const struct sockaddr_storage *)&loopback, VOLUME_SITE_PORT,
+			    ret->here);
+	format_drbd_address((const struct sockaddr_storage *)&loopback, VOLUME_PROXY_PORT,
+			    ret->there);
 	(void)snprintf(ret->peer, sizeof ret->peer, "site");
 	memcpy(ret->secret, v->site_secret, sizeof ret->secret);
 	memcpy(ret->first, v->site_first, sizeof ret->first);
 }
 
 void volume_init_from_settings(const struct volume_settings *s, const struct volume_pair *pair,
-		     const char *directory, struct volume *ret)
+			       const char *directory, struct volume *ret)
 {
 	unsigned int port = VOLUME_PORT + s->id % VOLUME_PORTS;
 
@@ -139,8 +146,8 @@ void volume_init_from_settings(const struct volume_settings *s, const struct vol
 	derive_device_names(ret, directory);
 }
 
-/* The volume's file with this ending. */
-static void format_volume_file_path(const struct volume *v, const char *ending, char ret[static PATH_MAX])
+static void format_volume_file_path(const struct volume *v, const char *ending,
+				    char ret[static PATH_MAX])
 {
 	(void)snprintf(ret, PATH_MAX, "%s/%s%s", v->directory, v->id, ending);
 }
@@ -166,10 +173,12 @@ static void parse_settings_line(struct volume *v, char *line)
 	*value++ = '\0';
 	for (size_t i = 0; i < N_SETTINGS_FIELDS; i++)
 		if (strcmp(line, settings_fields[i].key) == 0)
-			(void)snprintf((char *)v + settings_fields[i].offset, settings_fields[i].size, "%s", value);
+			(void)snprintf((char *)v + settings_fields[i].offset,
+				       settings_fields[i].size, "%s", value);
 }
 
-int volume_read_settings(const char *directory, const char *id, const char *name, struct volume *ret)
+int volume_read_settings(const char *directory, const char *id, const char *name,
+			 struct volume *ret)
 {
 	_cleanup_free_ char *text = NULL;
 	char path[PATH_MAX], *rest, *line;
@@ -191,7 +200,7 @@ int volume_read_settings(const char *directory, const char *id, const char *name
 	return 0;
 }
 
-/* ---- for which pair the resource between the sites is ---- */
+/* ---- which pair the inter-site resource belongs to ---- */
 
 int volume_record_pair_uuid(const struct volume *v)
 {
@@ -209,11 +218,11 @@ bool volume_pair_uuid_matches(const struct volume *v)
 	size_t n;
 
 	format_volume_file_path(v, ".pair", path);
-	/* no file: an earlier version of Holdfast has made the resource */
+	/* Without the file, an earlier version of Holdfast has created the resource. */
 	return file_load(path, sizeof v->pair, &text, &n, &mode) < 0 || strcmp(text, v->pair) == 0;
 }
 
-/* ---- a stop that is not over ---- */
+/* ---- the stop marker ---- */
 
 void volume_set_stop_marker(const struct volume *v, bool stopping)
 {
@@ -226,7 +235,7 @@ void volume_set_stop_marker(const struct volume *v, bool stopping)
 		return;
 	}
 	fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
-	if (fd >= 0) /* else nobody completes a stop that fails */
+	if (fd >= 0) /* without the marker, a failed stop is not completed later */
 		(void)close(fd);
 }
 
@@ -253,7 +262,8 @@ bool volume_is_stop_abandoned(const char *directory, uint32_t id)
 
 void volume_remove_run_files(const struct volume *v)
 {
-	static const char *const endings[] = {".stop", ".pair", VOLUME_SETTINGS_SUFFIX, ".io-lock", ".lock"};
+	static const char *const endings[] = {".stop", ".pair", VOLUME_SETTINGS_SUFFIX, ".io-lock",
+					      ".lock"};
 	char path[PATH_MAX];
 
 	for (size_t i = 0; i < sizeof endings / sizeof *endings; i++) {
@@ -293,12 +303,16 @@ static bool acquire_lock_file(struct volume_op *w, const char *kind, ha_time unt
 	return true;
 }
 
-/* io-lock first: who waits for it must not have the other lock, which is needed to thaw. */
+/*
+ * Takes io-lock first. A process that waits for it must not hold the other lock, which is needed to
+ * unblock the writes.
+ */
 bool volume_op_lock(struct volume_op *w, uint64_t limit_us)
 {
 	ha_time until = ha_time_add(clock_boottime(), limit_us);
 
-	if ((!w->unfreezes && !w->unfreezes_site && !acquire_lock_file(w, "io-lock", until, &w->io_lock)) ||
+	if ((!w->unfreezes && !w->unfreezes_site &&
+	     !acquire_lock_file(w, "io-lock", until, &w->io_lock)) ||
 	    !acquire_lock_file(w, "lock", until, &w->lock)) {
 		volume_op_unlock(w);
 		return false;
@@ -317,14 +331,14 @@ void volume_op_unlock(struct volume_op *w)
 	w->lock = w->io_lock = -1;
 }
 
-/* ---- programs ---- */
+/* ---- tools ---- */
 
 static bool is_lvm_tool(const char *program)
 {
 	return strncmp(program, "lv", 2) == 0 || strncmp(program, "vg", 2) == 0;
 }
 
-/* Made once: this process does one step. */
+/* Built only once, because this process runs a single step. */
 static const char *get_lvm_config_argument(void)
 {
 	static const char times[] = "report{time_format=\"%s\"} ";
@@ -340,12 +354,14 @@ static bool is_read_only_tool(const char *program)
 	return strcmp(program, "lvs") == 0 || strcmp(program, "vgs") == 0;
 }
 
-/* The lock that a program gets as standard input, and so keeps for as long as it hangs in the
- * kernel (rule U9c); 0: none. */
+/*
+ * Returns the lock that a tool gets as standard input, and thus holds for as long as it hangs in
+ * the kernel, or 0 for none (U9c).
+ */
 static int select_lock_for_tool(const struct volume_op *w, const char *program)
 {
-	bool on_top =
-		w->v->is_site_resource || strcmp(program, "dd") == 0 || strcmp(program, "dmsetup") == 0;
+	bool on_top = w->v->is_site_resource || strcmp(program, "dd") == 0 ||
+		      strcmp(program, "dmsetup") == 0;
 
 	if (is_read_only_tool(program) || w->lock < 0)
 		return 0;
@@ -354,13 +370,18 @@ static int select_lock_for_tool(const struct volume_op *w, const char *program)
 	return w->io_lock < 0 ? 0 : w->io_lock;
 }
 
-/* With a module 8.4, drbdsetup of drbd-utils 9 only runs drbdsetup-84, which doubles the time. */
+/*
+ * With the 8.4 module, drbdsetup of drbd-utils 9 merely runs drbdsetup-84, which doubles the time.
+ */
 static const char *resolve_tool_name(const char *name)
 {
 	static const char old[] = "drbdsetup-84";
 	char path[PATH_MAX];
 
-	return strcmp(name, "drbdsetup") == 0 && drbd_is_version_84() && proc_find_in_path(old, path) ? old : name;
+	return strcmp(name, "drbdsetup") == 0 && drbd_is_version_84() &&
+			       proc_find_in_path(old, path)
+		       ? old
+		       : name;
 }
 
 static bool has_secret_argument(const char *const argv[])
@@ -377,14 +398,19 @@ int volume_op_run_tool(struct volume_op *w, uint64_t limit_us, const char *const
 	const char *args[ARGUMENTS + 3] = {resolve_tool_name(argv[0])};
 	size_t n = 1;
 	const struct proc_program program = {.argv = (char *const *)(uintptr_t)args,
-					     /* every user can read the arguments of programs */
-					     .entry = has_secret_argument(argv) ? drbd_netlink_main : NULL,
+					     /* Every user can read the arguments of a program. */
+					     .entry = has_secret_argument(argv) ? drbd_netlink_main
+										: NULL,
 					     .name = "drbd",
 					     .input = select_lock_for_tool(w, argv[0]),
 					     .timeout_us = limit_us};
-	/* LVM warns of much, also of our filter if it has a devices file: that is no answer */
-	struct proc_output output = {
-		.discard_stderr = is_read_only_tool(argv[0]), .data = w->output, .size = sizeof w->output - 1};
+	/*
+	 * LVM prints many warnings, for example about our filter if it has a devices file. They
+	 * must not be parsed as output.
+	 */
+	struct proc_output output = {.discard_stderr = is_read_only_tool(argv[0]),
+				     .data = w->output,
+				     .size = sizeof w->output - 1};
 	int r;
 
 	for (; n < ARGUMENTS && argv[n]; n++)
@@ -400,8 +426,10 @@ int volume_op_run_tool(struct volume_op *w, uint64_t limit_us, const char *const
 	return r;
 }
 
-/* "7207: State change failed: (-2) Need access to UpToDate data" and the like: what follows the
- * number, or the first line. */
+/*
+ * Returns the first line or, for a line like "7207: State change failed: (-2) Need access to
+ * UpToDate data", the text after the error number.
+ */
 static const char *extract_tool_error(char *output)
 {
 	char *line = output + strspn(output, " \t\n"), *number;
@@ -411,7 +439,7 @@ static const char *extract_tool_error(char *output)
 	return number ? number + 2 : line;
 }
 
-/* LVM waits for its locks; metadata of DRBD are 32 MiB for each TiB, and written at once. */
+/* LVM waits for its locks. DRBD's metadata are 32 MiB for each TiB, and are written all at once. */
 static bool is_slow_tool(const char *program)
 {
 	return is_lvm_tool(program) || strcmp(program, "drbdmeta") == 0;
@@ -419,7 +447,8 @@ static bool is_slow_tool(const char *program)
 
 bool volume_op_run_checked(struct volume_op *w, const char *error_prefix, const char *const argv[])
 {
-	int r = volume_op_run_tool(w, is_slow_tool(argv[0]) ? TOOL_LONG_TIMEOUT_US : TOOL_TIMEOUT_US, argv);
+	int r = volume_op_run_tool(
+		w, is_slow_tool(argv[0]) ? TOOL_LONG_TIMEOUT_US : TOOL_TIMEOUT_US, argv);
 
 	if (r == 0)
 		return true;

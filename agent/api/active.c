@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Which of two sites is active (docs/sites.md), as people see and change it, and as agents of the
- * two tell each other. Both kinds of orders are decided at the active site: whoever is asked at the
- * other one hands them over.
+ * API methods that show and change which of two sites is active (docs/sites.md), and the messages
+ * about this between the sites. The active site decides both promotions and demotions; the passive
+ * site forwards them.
  */
 #include "agent/api/internal.h"
 
@@ -14,21 +14,24 @@
 #include <stdio.h>
 #include <string.h>
 
-#define STATUS_VALID_MAX_US      USEC_PER_SEC /* of an answer that nothing limits */
-#define SITE_REACHABLE_US      SITE_TIMEOUT_US
-#define FORWARD_TIMEOUT_US	      (20 * USEC_PER_SEC) /* for the other site to answer */
-#define MESSAGE_INTERVAL_MS	      1000
-#define PEER_LEASE_MAX_US (3600 * USEC_PER_SEC) /* longer is none */
+#define STATUS_VALID_MAX_US USEC_PER_SEC /* longest validity of a SiteStatus reply */
+#define SITE_REACHABLE_US   SITE_TIMEOUT_US
+#define FORWARD_TIMEOUT_US  (20 * USEC_PER_SEC) /* for the other site's reply */
+#define MESSAGE_INTERVAL_MS 1000
+#define PEER_LEASE_MAX_US   (3600 * USEC_PER_SEC) /* a longer lease is ignored */
 
-/* ---- what sites tell each other ---- */
+/* ---- messages between sites ---- */
 
-/* False while a volume of a group that only the active site runs is still given away (Z10). */
+/*
+ * Returns false while the other site is not yet the source of every volume whose group runs only at
+ * the active site (Z10).
+ */
 static bool are_site_volumes_released(const struct config *config)
 {
 	for (uint8_t i = 0; i < config->n_pairs; i++) {
 		int volume = config_find_volume(config, config->pairs[i].name);
-		uint16_t r =
-			volume < 0 ? UINT16_MAX : config_get_volume_resource(config, (uint8_t)volume);
+		uint16_t r = volume < 0 ? UINT16_MAX
+					: config_get_volume_resource(config, (uint8_t)volume);
 
 		if (r != UINT16_MAX && config->groups[config->resources[r].group].site &&
 		    config->pairs[i].source)
@@ -37,8 +40,10 @@ static bool are_site_volumes_released(const struct config *config)
 	return true;
 }
 
-/* Rule Z12: our question for the other site's promise. Only this life of this node can count from
- * `at_us`, so the question names node and incarnation too. */
+/*
+ * Formats our request for the other site's promise to stay passive (Z12). `at_us` is meaningful
+ * only to this incarnation of this node, so the request names both.
+ */
 static void format_lease_request(const struct api *api, uint64_t at_us, char ret[SITE_REQUEST_SIZE])
 {
 	struct core_self_info self;
@@ -48,7 +53,10 @@ static void format_lease_request(const struct api *api, uint64_t at_us, char ret
 		       self.incarnation, at_us);
 }
 
-/* When this life of this node asked the question `text`. ZERO: it is none of ours. */
+/*
+ * Returns when this incarnation of this node sent the request `text`, or ZERO if it did not send
+ * it.
+ */
 static ha_time parse_lease_request_time(const struct api *api, const char *text)
 {
 	const char *at = text ? strrchr(text, '.') : NULL;
@@ -84,36 +92,42 @@ void site_role_add_to_message(struct api *api, const struct site_config *site, j
 	}
 	if (*remote->pending_request && info.peer_lease_us)
 		(void)json_object_set_new(role, "stays_passive",
-					  json_pack("{s:s, s:I}", "asked", remote->pending_request, "us",
-						    (json_int_t)info.peer_lease_us));
+					  json_pack("{s:s, s:I}", "asked", remote->pending_request,
+						    "us", (json_int_t)info.peer_lease_us));
 	*remote->pending_request = '\0';
 	(void)json_object_set_new(msg, "role", role);
 }
 
-/* More often while one of the two needs the other's word: its right to be active hangs on that. */
+/* The interval is shorter while one site depends on the other's promise to stay active. */
 unsigned int site_role_message_interval_ms(const struct api *api)
 {
-	uint64_t lease_ms = api->ctx->config->site.lease_us / USEC_PER_MSEC, ms = MESSAGE_INTERVAL_MS;
+	uint64_t lease_ms = api->ctx->config->site.lease_us / USEC_PER_MSEC,
+		 ms = MESSAGE_INTERVAL_MS;
 	struct core_site_info info;
 
 	core_get_site_info(api->ctx->core, clock_boottime(), &info);
 	if (api->ctx->config->site.etcd)
-		ms = info.needs_peer_lease || info.peer_report.needs_peer_lease ? lease_ms / 20 : lease_ms / 5;
+		ms = info.needs_peer_lease || info.peer_report.needs_peer_lease ? lease_ms / 20
+										: lease_ms / 5;
 	return (unsigned int)(ms < MESSAGE_INTERVAL_MS ? ms : MESSAGE_INTERVAL_MS);
 }
 
-/* Keeps the other site's question, to be answered in our next talk, and takes in its promise. */
-static void parse_peer_site_lease(struct api *api, const struct site_config *site, const json_t *role,
-			struct peer_site_report *report)
+/*
+ * Saves the other site's lease request, to be answered in our next message, and parses the lease
+ * that it grants us.
+ */
+static void parse_peer_site_lease(struct api *api, const struct site_config *site,
+				  const json_t *role, struct peer_site_report *report)
 {
 	const json_t *lease = json_object_get(role, "stays_passive");
 	const char *request = json_string_value(json_object_get(role, "asks"));
 	json_int_t us = json_integer_value(json_object_get(lease, "us"));
 
 	report->needs_peer_lease = request && strlen(request) < SITE_REQUEST_SIZE;
-	(void)snprintf(site_get_remote_state(api, site->id)->pending_request, SITE_REQUEST_SIZE, "%s",
-		       report->needs_peer_lease ? request : "");
-	report->requested_at = parse_lease_request_time(api, json_string_value(json_object_get(lease, "asked")));
+	(void)snprintf(site_get_remote_state(api, site->id)->pending_request, SITE_REQUEST_SIZE,
+		       "%s", report->needs_peer_lease ? request : "");
+	report->requested_at =
+		parse_lease_request_time(api, json_string_value(json_object_get(lease, "asked")));
 	if (report->requested_at.us && us > 0 && (uint64_t)us < PEER_LEASE_MAX_US)
 		report->peer_lease_us = (uint64_t)us;
 }
@@ -125,7 +139,8 @@ void site_role_on_message(struct api *api, const struct site_config *site, const
 	json_int_t term = json_integer_value(json_object_get(role, "term"));
 	struct core_event event = {.type = CORE_EVENT_SITE_REPORT};
 
-	if (!is || term < 0 || term > UINT32_MAX / 2 || site != config_get_paired_site(api->ctx->config))
+	if (!is || term < 0 || term > UINT32_MAX / 2 ||
+	    site != config_get_paired_site(api->ctx->config))
 		return;
 	while (event.site_report.role < SITE_ROLE_COUNT_ &&
 	       strcmp(is, site_role_to_string((enum site_role)event.site_report.role)) != 0)
@@ -140,13 +155,13 @@ void site_role_on_message(struct api *api, const struct site_config *site, const
 	api->ctx->run_iteration(api->ctx);
 }
 
-/* ---- an order that the other site has to decide (rule Z9) ---- */
+/* ---- requests that the other site must decide (Z9) ---- */
 
 static void queue_remote_demotion(struct api *api, struct remote_demotion request)
 {
 	if (api->remote_demotion.call) {
 		api_reject_call(request.call, reply_code_to_string(REPLY_BUSY),
-			   "another command about the sites is under way on this node");
+				"another command about the sites is under way on this node");
 		return;
 	}
 	request.until = ha_time_add(clock_boottime(), FORWARD_TIMEOUT_US);
@@ -161,7 +176,8 @@ static struct remote_demotion pop_remote_demotion(struct api *api)
 	return request;
 }
 
-bool site_role_forward_promotion(struct api *api, struct varlink_call *call, const struct command *command)
+bool site_role_forward_promotion(struct api *api, struct varlink_call *call,
+				 const struct command *command)
 {
 	struct core_site_info info;
 
@@ -183,7 +199,8 @@ json_t *site_role_demote_params(struct api *api, const struct site_config *site)
 	return json_pack("{s:I}", "term", (json_int_t)request->term);
 }
 
-bool site_role_on_demote_reply(struct api *api, const struct site_config *site, const json_t *parameters)
+bool site_role_on_demote_reply(struct api *api, const struct site_config *site,
+			       const json_t *parameters)
 {
 	const json_t *reply = json_object_get(parameters, "heard");
 	const char *error = json_string_value(json_object_get(reply, "error"));
@@ -208,7 +225,7 @@ bool site_role_on_demote_reply(struct api *api, const struct site_config *site, 
 	return true;
 }
 
-/* Volumes of groups that only the active site runs are in use there (rule Z10). */
+/* Volumes of groups that run only at the active site must have their source at that site (Z10). */
 static void move_volumes_to_active_site(struct api *api, ha_time now)
 {
 	const struct config *config = api->ctx->config;
@@ -219,32 +236,35 @@ static void move_volumes_to_active_site(struct api *api, ha_time now)
 	core_get_site_info(api->ctx->core, now, &info);
 	if (!self.quorate || self.view.coordinator != api->ctx->self ||
 	    (info.role != SITE_ACTIVE && info.role != SITE_LEAVING))
-		return; /* the other site sees to it */
+		return; /* the other site takes care of it */
 	for (uint8_t i = 0; i < config->n_pairs; i++) {
 		int volume = config_find_volume(config, config->pairs[i].name);
-		uint16_t r =
-			volume < 0 ? UINT16_MAX : config_get_volume_resource(config, (uint8_t)volume);
+		uint16_t r = volume < 0 ? UINT16_MAX
+					: config_get_volume_resource(config, (uint8_t)volume);
 
 		if (r != UINT16_MAX && config->groups[config->resources[r].group].site)
 			pair_move_source(api, &config->volumes[volume], info.role == SITE_ACTIVE);
 	}
 }
 
-/* The other site was lost just before it was asked: who accepted data loss need not repeat it. */
+/*
+ * The other site became unreachable just before the request was forwarded. A client that has
+ * accepted data loss need not repeat its command.
+ */
 static void on_remote_demotion_timeout(struct api *api)
 {
 	struct remote_demotion request = pop_remote_demotion(api);
 
 	if (request.accepts_loss)
 		command_submit(api, request.call,
-			      (struct command){.kind = REQUEST_SITE_PROMOTE,
-					       .target = NODE_NONE,
-					       .group = UINT16_MAX,
-					       .force = true,
-					       .wait = request.wait});
+			       (struct command){.kind = REQUEST_SITE_PROMOTE,
+						.target = NODE_NONE,
+						.group = UINT16_MAX,
+						.force = true,
+						.wait = request.wait});
 	else
 		api_reject_call(request.call, reply_code_to_string(REPLY_TARGET_DOWN),
-			   "the other site does not answer. Check: holdfast site list");
+				"the other site does not answer. Check: holdfast site list");
 }
 
 void site_role_run_timers(struct api *api, ha_time now)
@@ -292,24 +312,26 @@ void method_site_change_role(struct varlink_call *call, json_t *parameters, void
 	    !api_get_flag_param(call, parameters, "wait", &command.wait))
 		return;
 	if (!config_get_paired_site(ctx->config)) {
-		api_reject_call(call, reply_code_to_string(REPLY_NO_TARGET),
-			   "this cluster is not paired with one at another site. To pair them: "
-			   "holdfast site pair");
+		api_reject_call(
+			call, reply_code_to_string(REPLY_NO_TARGET),
+			"this cluster is not paired with one at another site. To pair them: "
+			"holdfast site pair");
 		return;
 	}
 	core_get_site_info(ctx->core, clock_boottime(), &info);
 	promote |= toggle && !is_site_active(&info);
 	command.kind = promote ? REQUEST_SITE_PROMOTE : REQUEST_SITE_DEMOTE;
 	command.force = promote && force;
-	if (toggle) /* of two at the same moment one is refused (rule Z9) */
-		command.value = core_get_request_revision(ctx->core, (const struct request *)&command);
+	if (toggle) /* of two simultaneous switches, one is rejected (Z9) */
+		command.value =
+			core_get_request_revision(ctx->core, (const struct request *)&command);
 	newest = info.peer_report.term > info.term ? info.peer_report.term : info.term;
 	if (promote && info.role == SITE_PASSIVE && info.report_age_us < SITE_REACHABLE_US &&
 	    (info.term || info.peer_report.role != SITE_PASSIVE))
 		queue_remote_demotion(api, (struct remote_demotion){.call = call,
-							.wait = command.wait,
-							.accepts_loss = force,
-							.term = toggle ? newest : 0});
+								    .wait = command.wait,
+								    .accepts_loss = force,
+								    .term = toggle ? newest : 0});
 	else
 		command_submit(api, call, command);
 }
@@ -329,7 +351,7 @@ void method_peer_demote(struct varlink_call *call, json_t *parameters, void *use
 	if (&api->ctx->config->sites[i] != config_get_paired_site(api->ctx->config) ||
 	    info.role != SITE_ACTIVE || (term && info.term != term)) {
 		api_reject_call(call, reply_code_to_string(REPLY_BUSY),
-			   "another switch between the sites came first");
+				"another switch between the sites came first");
 		return;
 	}
 	command.value = core_get_request_revision(api->ctx->core, (const struct request *)&command);
@@ -360,20 +382,21 @@ void method_site_set_failover(struct varlink_call *call, json_t *parameters, voi
 		varlink_reply_invalid_param(call, "enabled");
 		return;
 	}
-	r = etcd_client_set_failover_off(api->etcd, json_is_false(enabled), on_failover_setting_written, api);
+	r = etcd_client_set_failover_off(api->etcd, json_is_false(enabled),
+					 on_failover_setting_written, api);
 	if (r >= 0)
 		api->failover_call = call;
 	else
-		api_reject_call(call, r == -EBUSY ? "busy" : "not-ready",
-			   r == -EBUSY
-				   ? "the same command is under way on this node. Try again later"
-				   : "this node does not use etcd, without which no site fails "
-				     "over by itself");
+		api_reject_call(
+			call, r == -EBUSY ? "busy" : "not-ready",
+			r == -EBUSY ? "the same command is under way on this node. Try again later"
+				    : "this node does not use etcd, without which no site fails "
+				      "over by itself");
 }
 
 /* ---- SiteStatus ---- */
 
-/* The role of this site in one word, as load balancers go by it. */
+/* Returns this site's role as the keyword that load balancers use. */
 static const char *local_site_status_name(const struct core_site_info *info)
 {
 	if (info->serves)
@@ -386,16 +409,17 @@ static const char *local_site_status_name(const struct core_site_info *info)
 static const char *remote_site_status_name(const struct core_site_info *info)
 {
 	if (info->report_age_us < SITE_REACHABLE_US)
-		return info->peer_report.role == SITE_ACTIVE	 ? "active"
+		return info->peer_report.role == SITE_ACTIVE	? "active"
 		       : info->peer_report.role == SITE_PASSIVE ? "passive"
-							 : "switching";
+								: "switching";
 	return info->serves ? "passive" : "unknown";
 }
 
-/* What follows from an etcd that does not answer, and the way out (rule Z12). */
+/* Describes the consequences of an unreachable etcd, and how to recover (Z12). */
 static const char *etcd_outage_advice(const struct core_site_info *info)
 {
-	bool passive = info->report_age_us < SITE_REACHABLE_US && info->peer_report.role == SITE_PASSIVE;
+	bool passive =
+		info->report_age_us < SITE_REACHABLE_US && info->peer_report.role == SITE_PASSIVE;
 
 	if (info->serves)
 		return info->by_peer_lease
@@ -404,7 +428,7 @@ static const char *etcd_outage_advice(const struct core_site_info *info)
 			       : "Another node of this site gets an answer, or got one just now";
 	if (info->role == SITE_PASSIVE)
 		return info->peer_lease_us ? "This site has promised the other one to stay passive"
-					: "The other site may be active";
+					   : "The other site may be active";
 	return passive ? "The other site confirms that it is passive. To run the "
 			 "groups here: holdfast site promote"
 		       : "Nor does the other site say that it is passive. Make one of the two "
@@ -413,9 +437,9 @@ static const char *etcd_outage_advice(const struct core_site_info *info)
 
 #define MESSAGE_SIZE (ETCD_TEXT_SIZE + 200)
 
-/* Why the role of this site is not known, or how it cannot stay; NULL: nothing is wrong. */
+/* Returns why this site's role is unknown or at risk, or NULL if there is no problem. */
 static const char *describe_site_problem(const struct api *api, const struct core_site_info *info,
-			      char text[MESSAGE_SIZE])
+					 char text[MESSAGE_SIZE])
 {
 	const struct etcd_reply *etcd = etcd_client_last_reply(api->etcd);
 	struct core_self_info self;
@@ -470,16 +494,18 @@ void method_site_status(struct varlink_call *call, json_t *, void *userdata)
 				 config->managed.uuid ? config->managed.uuid : "", "status",
 				 local_site_status_name(&info), "self", true));
 	if (other)
-		(void)json_array_append_new(sites,
-					    json_pack("{s:s, s:s, s:s, s:b}", "name", other->name,
-						      "id", other->cluster_uuid, "status",
-						      remote_site_status_name(&info), "self", false));
-	api_reply_or_oom(call, json_pack("{s:s, s:I, s:I, s:I, s:b, s:b, s:s*, s:o}", "status",
-					  local_site_status_name(&info), "valid_ms",
-					  (json_int_t)(status_validity_us(&info) / USEC_PER_MSEC), "term",
-					  (json_int_t)info.term, "since_us", (json_int_t)info.role_age_us,
-					  "etcd", config->site.etcd != NULL, "failover",
-					  config->site.etcd && !config->site.failover_manual &&
-						  !etcd_client_last_reply(api->etcd)->off,
-					  "message", describe_site_problem(api, &info, text), "sites", sites));
+		(void)json_array_append_new(
+			sites, json_pack("{s:s, s:s, s:s, s:b}", "name", other->name, "id",
+					 other->cluster_uuid, "status",
+					 remote_site_status_name(&info), "self", false));
+	api_reply_or_oom(call,
+			 json_pack("{s:s, s:I, s:I, s:I, s:b, s:b, s:s*, s:o}", "status",
+				   local_site_status_name(&info), "valid_ms",
+				   (json_int_t)(status_validity_us(&info) / USEC_PER_MSEC), "term",
+				   (json_int_t)info.term, "since_us", (json_int_t)info.role_age_us,
+				   "etcd", config->site.etcd != NULL, "failover",
+				   config->site.etcd && !config->site.failover_manual &&
+					   !etcd_client_last_reply(api->etcd)->off,
+				   "message", describe_site_problem(api, &info, text), "sites",
+				   sites));
 }

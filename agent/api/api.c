@@ -12,22 +12,23 @@
 
 #define METHOD(name) "io.holdfast.Agent." name
 
-#define CYCLE_BUSY_US       (500 * USEC_PER_MSEC) /* while jobs run, or copies move */
-#define CYCLE_IDLE_US  (10 * USEC_PER_SEC)
-#define CYCLE_HEALTHY_US  (60 * USEC_PER_SEC)
-#define PEER_CHECK_FIRST_US (5 * USEC_PER_SEC)
-#define PEER_CHECK_INTERVAL_US       (30 * USEC_PER_SEC)
+#define CYCLE_BUSY_US	       (500 * USEC_PER_MSEC) /* while jobs run or replicas move */
+#define CYCLE_IDLE_US	       (10 * USEC_PER_SEC)
+#define CYCLE_HEALTHY_US       (60 * USEC_PER_SEC)
+#define PEER_CHECK_FIRST_US    (5 * USEC_PER_SEC)
+#define PEER_CHECK_INTERVAL_US (30 * USEC_PER_SEC)
 
-/* ---- methods that the manager answers (manage/main.c) ---- */
+/* ---- methods that the manager handles (manage/main.c) ---- */
 
-static void forward_call_to_manager(struct api *api, struct varlink_call *call, json_t *parameters, enum request_queue queue)
+static void forward_call_to_manager(struct api *api, struct varlink_call *call, json_t *parameters,
+				    enum request_queue queue)
 {
 	struct manager_request request = {.queue = (uint8_t)queue};
 
 	(void)snprintf(request.method, sizeof request.method, "%s",
 		       strrchr(varlink_call_method(call), '.') + 1);
 	if (queue != QUEUE_JOB && varlink_call_is_oneway(call))
-		varlink_reply(call, NULL); /* nobody wants to know */
+		varlink_reply(call, NULL); /* the client does not want the result */
 	else
 		manager_submit_request(api->manager, call, &request, json_incref(parameters));
 }
@@ -35,7 +36,8 @@ static void forward_call_to_manager(struct api *api, struct varlink_call *call, 
 static void forward_short_query(struct varlink_call *call, json_t *parameters, void *userdata)
 {
 	forward_call_to_manager(userdata, call, parameters,
-	    varlink_call_access(call) == VARLINK_ACCESS_ADMIN ? QUEUE_ADMIN : QUEUE_SHORT);
+				varlink_call_access(call) == VARLINK_ACCESS_ADMIN ? QUEUE_ADMIN
+										  : QUEUE_SHORT);
 }
 
 static void forward_status_query(struct varlink_call *call, json_t *parameters, void *userdata)
@@ -44,11 +46,15 @@ static void forward_status_query(struct varlink_call *call, json_t *parameters, 
 	struct api *api = userdata;
 
 	if (api->ctx->config->n_monitors && (!lists || string_array_contains(lists, "monitors")))
-		monitor_stats_refresh(api->monitors); /* for who looks again */
+		/* so that the next query has current figures */
+		monitor_stats_refresh(api->monitors);
 	forward_short_query(call, parameters, userdata);
 }
 
-/* Those of this node are asked for by a long question, which must not wait for itself. */
+/*
+ * A long query requests this node's own snapshots. That request must use another queue, or it could
+ * wait for itself.
+ */
 static void forward_snapshots_query(struct varlink_call *call, json_t *parameters, void *userdata)
 {
 	if (field_get_bool(parameters, "own"))
@@ -67,7 +73,7 @@ static void forward_job_request(struct varlink_call *call, json_t *parameters, v
 	forward_call_to_manager(userdata, call, parameters, QUEUE_JOB);
 }
 
-/* ---- all methods ---- */
+/* ---- method table ---- */
 
 static const struct varlink_method methods[] = {
 	{METHOD("Lower"), VARLINK_ACCESS_NONE, varlink_handle_lower_access},
@@ -165,8 +171,9 @@ static void on_call_abandoned(struct varlink_call *call, void *userdata)
 
 	volumes_cancel_callbacks(api->volumes, call);
 	if (!manager_drop_call(api->manager, call) && !site_pairing_drop_call(api, call) &&
-	    !site_role_drop_call(api, call) && !script_drop_call(api, call) && !config_txn_drop_call(api, call) &&
-	    !fence_methods_drop_call(api, call) && !ocf_exchange_drop_call(api, call))
+	    !site_role_drop_call(api, call) && !script_drop_call(api, call) &&
+	    !config_txn_drop_call(api, call) && !fence_methods_drop_call(api, call) &&
+	    !ocf_exchange_drop_call(api, call))
 		command_drop_call(api, call);
 }
 
@@ -176,15 +183,15 @@ static void on_client_disconnected(const void *client, void *userdata)
 	config_txn_on_disconnect(userdata, client);
 }
 
-/* Who asked for a change: the events that follow say what came of it. */
+/* Logs which user requested a change. The events that follow show its outcome. */
 static void log_modifying_call(const struct varlink_call *call, const char *method, void *)
 {
 	const char *name = strrchr(method, '.'), *origin = varlink_call_origin(call);
 
 	name = name ? name + 1 : method;
 	if (origin)
-		log_info("command %s by user %u on node %s", name, (unsigned int)varlink_call_uid(call),
-			 origin);
+		log_info("command %s by user %u on node %s", name,
+			 (unsigned int)varlink_call_uid(call), origin);
 	else
 		log_info("command %s by user %u (process %d)", name,
 			 (unsigned int)varlink_call_uid(call), (int)varlink_call_pid(call));
@@ -192,7 +199,7 @@ static void log_modifying_call(const struct varlink_call *call, const char *meth
 
 /* ---- life cycle ---- */
 
-/* Which jobs there are, and how pairs of volumes stand, by the events of former agents. */
+/* Restores the list of jobs and the states of volume pairs from the events of previous daemons. */
 static void replay_stored_events(struct api *api)
 {
 	const struct event_record *record = NULL;
@@ -236,8 +243,10 @@ int api_start(struct api *api)
 	return 0;
 }
 
-/* How often the manager is to look at jobs and volumes, and at the line for `systemctl status`
- * (manage/jobs.c); 0: there is no need. */
+/*
+ * Returns how often the manager should poll jobs and volumes and update the line for `systemctl
+ * status` (manage/jobs.c), or 0 if there is no need.
+ */
 static uint64_t manager_cycle_interval_us(const struct api *api)
 {
 	const struct config *config = api->ctx->config;
@@ -246,8 +255,8 @@ static uint64_t manager_cycle_interval_us(const struct api *api)
 
 	if (notify_has_service_manager(api->notify))
 		us = shm->seqlock.event_count != api->cycle_event_count ? USEC_PER_SEC
-		     : api->healthy			  ? CYCLE_HEALTHY_US
-							  : CYCLE_IDLE_US;
+		     : api->healthy					? CYCLE_HEALTHY_US
+									: CYCLE_IDLE_US;
 	for (size_t i = 0; i < shm->n_jobs; i++)
 		if (shm->jobs[i].state == JOB_RUNNING)
 			return CYCLE_BUSY_US;
@@ -269,17 +278,20 @@ static void start_manager_cycle_if_due(struct api *api, ha_time now)
 		return;
 	api->cycle_at = now;
 	api->cycle_event_count = api->shm->seqlock.event_count;
-	manager_submit_request(api->manager, NULL, &(struct manager_request){.method = "round", .queue = QUEUE_CYCLE},
-		    NULL);
+	manager_submit_request(api->manager, NULL,
+			       &(struct manager_request){.method = "round", .queue = QUEUE_CYCLE},
+			       NULL);
 }
 
 static void start_peer_check_if_due(struct api *api, ha_time now)
 {
-	if (!ha_time_reached(api->peer_check_at, now) || manager_queue_is_busy(api->manager, QUEUE_PEER_CHECK))
+	if (!ha_time_reached(api->peer_check_at, now) ||
+	    manager_queue_is_busy(api->manager, QUEUE_PEER_CHECK))
 		return;
 	api->peer_check_at = ha_time_add(now, PEER_CHECK_INTERVAL_US);
-	manager_submit_request(api->manager, NULL, &(struct manager_request){.method = "reach", .queue = QUEUE_PEER_CHECK},
-		    NULL);
+	manager_submit_request(
+		api->manager, NULL,
+		&(struct manager_request){.method = "reach", .queue = QUEUE_PEER_CHECK}, NULL);
 }
 
 void api_run_pending_work(struct api *api, ha_time now)
@@ -300,7 +312,7 @@ ha_time api_deadline(const struct api *api)
 
 void api_stop(struct api *api)
 {
-	/* The server first: it reports every kept call as gone. */
+	/* Free the server first: it reports each pending call as abandoned. */
 	api->ctl = varlink_server_free(api->ctl);
 	api->manager = manager_free(api->manager);
 	config_calls_free(&api->config_calls);

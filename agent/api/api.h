@@ -2,8 +2,10 @@
 #ifndef HF_AGENT_API_API_H
 #define HF_AGENT_API_API_H
 
-/* What clients of the socket ask for (io.holdfast.Agent): the modules that are asked, and what the
- * daemon calls. */
+/*
+ * The daemon's Varlink API (io.holdfast.Agent): its state, and the functions that the main loop
+ * calls.
+ */
 
 #include "agent/api/kept.h"
 #include "agent/api/apply.h"
@@ -27,19 +29,19 @@
 #include "include/monitor.h"
 #include "util/notify.h"
 
-/* Since when something is so of a volume. */
+/* Tracks since when a condition has held for a volume. */
 struct volume_condition {
-	uint32_t id; /* of the volume; 0: it is not so */
+	uint32_t id; /* volume ID; 0: the condition does not hold */
 	ha_time since;
 };
 
 struct api {
 	struct daemon_context *ctx;
 
-	/* who is asked */
+	/* Modules that the methods use. */
 	struct config_txn *config_txn;
 	const struct arbiters *arbiters;
-	const struct qdisk_client *qdisk; /* NULL: none is configured */
+	const struct qdisk_client *qdisk; /* NULL: no quorum disk is configured */
 	struct fencing *fencing;
 	struct hb_udp *lan;
 	struct monitors *monitors;
@@ -55,70 +57,95 @@ struct api {
 	const struct daemon_watchdog *watchdog;
 	const struct resources *resources;
 
-	/* of the daemon, to be shown */
+	/* Daemon properties that the status shows. */
 	const struct warnings *warnings;
 	bool realtime, memory_locked;
-	uint64_t late_us_max; /* the loop, ever */
-	int core_fd;	      /* the memory of the core */
+	uint64_t late_us_max; /* largest wake-up latency of the loop so far */
+	int core_fd;	      /* the shared memory that holds the core */
 
-	/* calls in hand */
+	/* Calls in progress. */
 	struct varlink_server *ctl;
 	struct manager *manager;
 	uint64_t last_token;
 	struct pending_command pending_commands[COMMANDS_MAX];
 	struct fault_injection injections[INJECTIONS_MAX];
 	struct script scripts[SCRIPTS_MAX];
-	struct ocf_exchange *exchanges; /* of values of OCF agents */
+	struct ocf_exchange *exchanges; /* pending OcfExchange calls */
 	struct config_calls config_calls;
 	struct fence_client fence_clients[FENCE_CLIENTS_MAX];
 	struct site_pairing site_pairing;
 	struct remote_demotion remote_demotion;
-	struct varlink_call *failover_call; /* switches site failover off, or on; NULL: none */
+	struct varlink_call *failover_call; /* pending SiteFailover call; NULL: none */
 
-	/* other sites */
+	/* Other sites. */
 	struct remote_site_state remote_sites[SITES_MAX];
 	struct pair_runtime pairs[VOLUMES_MAX];
-	ha_time pairs_started_at;			    /* this agent has looked at pairs since then */
-	ha_time pairs_at, sites_at, volume_move_at; /* when each is looked at again */
+	ha_time pairs_started_at;		    /* when this daemon first evaluated the pairs */
+	ha_time pairs_at, sites_at, volume_move_at; /* next run of each periodic task */
 
-	/* for the manager */
+	/* State for the manager. */
 	struct status_shm *shm;
 	int shm_fd;
 	struct volume_condition deleted[VOLUMES_MAX], create_failed[VOLUMES_MAX];
-	ha_time off_disk_since[NODES_MAX]; /* ZERO: it is not */
-	ha_time cycle_at;		   /* of the last round, */
-	uint64_t cycle_event_count;		   /* and the board's news then */
-	bool healthy;			   /* by its verdict */
-	ha_time stats_at;		   /* when monitors were asked last for the shortcut */
-	ha_time peer_check_at;		   /* when the ways of commands are tried next */
+	ha_time off_disk_since[NODES_MAX]; /* ZERO: not missing from the quorum disk */
+	ha_time cycle_at;		   /* start of the manager's last poll cycle */
+	uint64_t cycle_event_count;	   /* the snapshot's event count at that time */
+	bool healthy;			   /* result of that cycle */
+	ha_time stats_at;      /* last request for monitor statistics for the status fast path */
+	ha_time peer_check_at; /* next check that commands reach the peers */
 };
 
-/* Listens. -EADDRINUSE: another agent runs on this node. */
+/*
+ * Starts listening. Returns -EADDRINUSE if another daemon is running on this node, or another
+ * -errno.
+ */
 _must_check_ int api_start(struct api *api);
 void api_stop(struct api *api);
 
-/* The core is changed only between these two: the manager copies it at other times. */
+/*
+ * Seqlock write section: the core changes only between these two calls, and the manager copies it
+ * at other times.
+ */
 void status_shm_lock_core(struct status_shm *shm, ha_time now);
 void status_shm_unlock_core(struct status_shm *shm, ha_time next_turn_at);
-/* Something may change that is no event: the next status needs a new board. */
+/*
+ * Invalidates the snapshot, because state may change without an event. The next status request
+ * refreshes it.
+ */
 void status_shm_invalidate(struct status_shm *shm);
-/* Keeps what the status tells of an event. `event`: as this node counts now. */
-void status_shm_apply_event(struct api *api, const struct event *event, const struct event_record *record);
-/* Once a second: notes since when members are missing on a quorum disk that works here. */
+/*
+ * Updates the snapshot from an event. The indexes in `event` refer to this node's active
+ * configuration.
+ */
+void status_shm_apply_event(struct api *api, const struct event *event,
+			    const struct event_record *record);
+/*
+ * Called once per second. Tracks since when members have been missing from a quorum disk that works
+ * here.
+ */
 void status_shm_track_qdisk_absence(struct api *api, ha_time now);
 
-/* CORE_ACTION_ANSWER. */
-void command_on_core_result(struct api *api, uint64_t token, uint8_t code, const struct request_id *id);
+/* Handle CORE_ACTION_REPLY. */
+void command_on_core_result(struct api *api, uint64_t token, uint8_t code,
+			    const struct request_id *id);
 void fault_inject_on_core_result(struct api *api, uint64_t token, uint8_t code);
-/* This node is stopped only as long as somebody is connected: the next agent takes part. */
+/*
+ * Returns true if this node is stopped only by a fault injection. The next daemon then rejoins the
+ * cluster.
+ */
 bool fault_inject_has_stopped_node(const struct api *api);
-/* At the end of each turn: what is next for sites, pairs and the manager; and when at the
- * latest. */
+/*
+ * api_run_pending_work() runs pending work for sites, pairs and the manager at the end of each
+ * iteration. api_deadline() returns when it must run at the latest.
+ */
 void api_run_pending_work(struct api *api, ha_time now);
 ha_time api_deadline(const struct api *api);
-/* A client here is yet to hear that the new configuration was agreed on. */
+/* Returns true if a local client still waits to learn that the new configuration was agreed on. */
 bool config_txn_has_waiting_client(const struct api *api);
-/* Numbers of objects mean other ones from now on: call it before the new configuration is used. */
+/*
+ * Discards state that refers to objects by index. Call this before a new configuration becomes
+ * active.
+ */
 void api_on_config_change(struct api *api);
 
 #endif

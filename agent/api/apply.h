@@ -3,90 +3,96 @@
 #define HF_AGENT_API_APPLY_H
 
 /*
- * Another configuration for an agent that runs (docs/operations.md, C1 to C4). A text comes from a
- * client (config.c), or by its hash from a peer (fetch.c); it is checked, kept on disk as
- * `config.pending` and told to the core as ready. When the cluster has agreed on it, swap.c
- * puts it in the place of the one in force, and then it is written to the configuration file.
+ * Changes the configuration of a running daemon (docs/operations.md, C1 to C4). The text comes from
+ * a client (agent/api/config.c), or is fetched from a peer by its hash (agent/api/fetch.c). It is
+ * validated, saved as `config.pending`, and reported to the core as ready. Once the cluster has
+ * agreed on it, agent/swap.c activates it, and then it is written to the configuration file.
  *
- *   none --prepare, fetch--> keeping --on disk--> ready --agreed--> due --swap--> none, installing
- *                               |                   |               | ^
- *                               +---- failed -------+-- forgotten   +-+ something still runs
+ *   none --prepare, fetch--> saving --on disk--> ready --agreed--> due --activate--> none
+ *
+ * A failed save and a discarded text return to "none". A text stays "due" for as long as
+ * an affected resource is still running.
  */
 
 #include "agent/host.h"
 
 #include <limits.h>
 
-#define CONFIG_TXN_TEXT_MAX (1024 * 1024)
-#define CONFIG_TXN_ERROR_SIZE  200
-#define CONFIG_TXN_MAY_STILL_RUN                                                                 \
+#define CONFIG_TXN_TEXT_MAX   (1024 * 1024)
+#define CONFIG_TXN_ERROR_SIZE 200
+#define CONFIG_TXN_MAY_STILL_RUN                                                            \
 	"a node that is removed may still run groups. Stop it, or confirm that it is off: " \
 	"holdfast fence confirm NODE"
-#define CONFIG_TXN_PENDING_US (10 * 60 * USEC_PER_SEC) /* kept for so long without an agreement */
+/* a text that is not agreed on expires after this */
+#define CONFIG_TXN_PENDING_US (10 * 60 * USEC_PER_SEC)
 
 enum config_txn_state { CONFIG_TXN_NONE, CONFIG_TXN_SAVING, CONFIG_TXN_READY };
 
-/* What came of keeping a text. `found`: see "keep" in files.h. */
+/*
+ * Reports the result of saving a text. `found` is the output of the "keep" job
+ * (agent/files/files.h).
+ */
 typedef void (*config_txn_done_fn)(void *userdata, bool ok, const char *found);
 
 struct config_txn {
 	struct daemon_context *ctx;
 	struct worker_client *files;
-	const struct net *net; /* set by who made it */
-	bool survives_restart;	       /* by loop.c: what runs here would outlive this process (K16) */
+	const struct net *net; /* set by the owner after creation */
+	/* set by agent/loop.c: local groups would survive a hot restart (K16) */
+	bool survives_restart;
 
-	/* in force */
-	char path[PATH_MAX]; /* of the configuration file */
-	char *text;	     /* of host->config */
-	uint64_t generation; /* 0: it was not applied by command */
-	uint64_t wall_us;    /* when it was applied; if not by command: when the file was written */
-	uint64_t generation_max; /* ever applied here */
+	/* The active configuration. */
+	char path[PATH_MAX];	 /* of the configuration file */
+	char *text;		 /* source text of ctx->config */
+	uint64_t generation;	 /* 0: not applied by a command */
+	uint64_t wall_us;	 /* when it was applied, or else the file's modification time */
+	uint64_t generation_max; /* highest generation ever applied here */
 
-	/* changed by hand */
-	char *previous_text; /* the text that was in force before; NULL: not known */
+	/* Detection of manual edits. */
+	char *previous_text; /* the previously active text; NULL: unknown */
 	sd_event_source *watch;
-	ha_time file_check_at;    /* when the file is read again */
-	uint64_t file_hash; /* of what the file says; 0: it has errors */
-	bool edited;	    /* by hand: it says something else than what is in force */
+	ha_time file_check_at; /* when the file is read again */
+	uint64_t file_hash;    /* of the file's contents; 0: it has errors */
+	bool edited;	       /* the file differs from the active configuration */
 
-	/* to be applied */
+	/* The pending configuration. */
 	enum config_txn_state state;
 	struct config *pending;
 	char *pending_text;
-	char *pending_reasons;	 /* why all have to stop for it, a line each */
-	bool pending_restart;	 /* there are such */
-	bool pending_hot_restart;	 /* the next process takes it, and goes on (J7) */
-	bool pending_removes_us; /* this node is not in it any more (J8) */
-	unsigned int n_saving;	 /* jobs on their way to the disk */
-	bool abandoned;		 /* by who brought it: nobody can agree on it now */
+	char *pending_reasons;	  /* why it requires a cluster stop, one reason per line */
+	bool pending_restart;	  /* it requires a cluster stop */
+	bool pending_hot_restart; /* it requires a hot restart (J7) */
+	bool pending_removes_us;  /* it removes this node (J8) */
+	unsigned int n_saving;	  /* save jobs in progress */
+	bool abandoned; /* its client has gone, so the cluster must not agree on it any more */
 	ha_time pending_until;
 	config_txn_done_fn on_saved;
 	void *on_saved_userdata;
 
-	/* agreed */
+	/* After the cluster has agreed. */
 	bool due;
 	uint64_t due_generation, due_hash;
-	ha_time due_at; /* tried next */
+	ha_time due_at; /* next attempt to activate it */
 
-	/* being written to the file */
+	/* Writing the configuration file. */
 	bool install_due, installing;
-	bool install_managed; /* what people write in the file stays as it is there */
+	bool install_managed; /* replace only the daemon-maintained section */
 	ha_time install_at;
 	uint64_t install_wall_us;
-	bool installed_for_restart; /* it is written for a successor */
+	bool installed_for_restart; /* the file is ready for the next daemon */
 	config_txn_done_fn on_installed;
 	void *on_installed_userdata;
 
-	ha_time reexec_at; /* then the agent starts again with what was installed */
+	ha_time reexec_at; /* when the daemon restarts with the installed file */
 
-	/* being fetched */
+	/* Fetching from a peer. */
 	bool fetching;
 	uint8_t fetch_from;
 	uint64_t fetch_hash, fetch_generation, fetch_pause_us;
 	ha_time fetch_at;
 
-	char problem[CONFIG_TXN_ERROR_SIZE]; /* why this node does not have what the cluster agreed on */
-	uint64_t problem_generation;	     /* generation of it that an event was written for */
+	char problem[CONFIG_TXN_ERROR_SIZE]; /* why this node lacks the agreed configuration */
+	uint64_t problem_generation;	     /* generation for which `problem` was logged */
 };
 
 struct config_txn_params {
@@ -95,51 +101,61 @@ struct config_txn_params {
 	const char *path; /* of the configuration file */
 };
 
-/* At the start, when files may be waited for. `text`: of host->config; it is taken over. */
-_must_check_ int config_txn_new(const struct config_txn_params *config, char *text, struct config_txn **ret);
+/*
+ * Call this during start-up only, because it blocks on files. Takes ownership of `text`, the source
+ * of ctx->config. Returns 0 or -errno.
+ */
+_must_check_ int config_txn_new(const struct config_txn_params *config, char *text,
+				struct config_txn **ret);
 struct config_txn *config_txn_free(struct config_txn *apply);
-/* The core is there: what was kept from the last run is told. */
+/* Call this once the core exists. Reports a configuration that the previous daemon left pending. */
 void config_txn_start(struct config_txn *apply);
 
 /*
- * A text that is to be applied, and has passed "check" of files.h: 0 and apply->pending, being
- * kept; `kept` follows. -EINVAL: `report` says why; -EBUSY: another one is being kept, or is agreed
- * on; -errno. A former one that was only ready is replaced.
+ * Makes `text`, which has passed the "check" job (agent/files/files.h), the pending configuration
+ * and starts saving it. It replaces one that is merely ready. Returns 0, and calls `on_saved`
+ * later. Returns -EINVAL with the reasons in `report`, -EBUSY if another text is being saved or has
+ * been agreed on, or another -errno.
  */
-_must_check_ int config_txn_set_pending(struct config_txn *apply, const char *text, struct config_report *report,
-			       config_txn_done_fn on_saved, void *userdata);
+_must_check_ int config_txn_set_pending(struct config_txn *apply, const char *text,
+					struct config_report *report, config_txn_done_fn on_saved,
+					void *userdata);
 void config_txn_discard(struct config_txn *apply);
 
-/* CORE_ACTION_CONFIG. */
+/* Handles CORE_ACTION_CONFIG. */
 void config_txn_on_agreed(struct config_txn *apply, const struct core_action *action);
-/* True: what the cluster has agreed on can be put in the place of what is in force, now. */
+/* Returns true if the agreed configuration should be activated now. */
 _must_check_ bool config_txn_is_due(const struct config_txn *apply, ha_time now);
 /*
- * What is due has to be taken by a successor: writes it to the file first. True: it is there, and
- * this process may end.
+ * Writes a due configuration that needs a hot restart to the file. Returns true once it is there
+ * and this process may exit.
  */
 _must_check_ bool config_txn_prepare_restart(struct config_txn *apply, ha_time now);
-/* The change is made: host->config is what was apply->pending. */
+/* Completes the change after the pending configuration has become ctx->config. */
 void config_txn_complete(struct config_txn *apply, ha_time now);
-/* The configuration could not be installed: it is tried again. */
+/* Records that the configuration could not be activated, and schedules a retry. */
 void config_txn_retry_later(struct config_txn *apply, ha_time now, const char *errmsg);
 
 ha_time config_txn_deadline(const struct config_txn *apply);
-/* True: the agent is to start again, with what was installed. */
+/* Returns true if the daemon must restart with the installed configuration. */
 _must_check_ bool config_txn_run_timers(struct config_txn *apply, ha_time now);
 
 /*
- * Whether a node can take `config` as far as that changes or removes resources (rule C4).
- * Else `why` says what has to stop first. `leave`: also if a resource is removed that did not stop,
- * which may go on running.
+ * Returns true if `node` runs no resource that `config` changes or removes (C4). Otherwise `errmsg`
+ * says what must stop first. With `leave_running`, a resource that failed to stop may be removed,
+ * and may keep running.
  */
-_must_check_ bool config_txn_node_can_apply(const struct daemon_context *ctx, const struct config *config, uint8_t node,
-				 bool leave_running, char errmsg[CONFIG_TXN_ERROR_SIZE]);
+_must_check_ bool config_txn_node_can_apply(const struct daemon_context *ctx,
+					    const struct config *config, uint8_t node,
+					    bool leave_running, char errmsg[CONFIG_TXN_ERROR_SIZE]);
 
-/* Why a configuration is not applied: in the status, and an event once for each generation and
- * reason. */
-void config_txn_report_problem(struct config_txn *apply, uint64_t generation, uint64_t hash, const char *errmsg);
-/* fetch.c: fetches what the cluster has agreed on, if it is newer than what is here. */
+/*
+ * Shows in the status why a configuration is not applied, and logs an event once per generation and
+ * reason.
+ */
+void config_txn_report_problem(struct config_txn *apply, uint64_t generation, uint64_t hash,
+			       const char *errmsg);
+/* agent/api/fetch.c: fetches the agreed configuration if it is newer than the local one. */
 #define CONFIG_FETCH_POLL_US USEC_PER_SEC
 void config_fetch_if_outdated(struct config_txn *apply, ha_time now);
 

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Writes on the board (include/board.h) what the modules of this agent know, and what events say.
- * It only copies: the sentences are made by the manager. */
+/*
+ * Writes the status snapshot (include/board.h) from the daemon's modules and from events. It only
+ * copies data; the manager formats it.
+ */
 #include "agent/api/internal.h"
 
 #include "util/clock.h"
@@ -10,9 +12,11 @@
 #include <string.h>
 #include <sys/mman.h>
 
-#define SNAPSHOT_VALID_US USEC_PER_SEC	       /* while nothing happens, only counters get old */
-#define MONITOR_STATS_INTERVAL_US (100 * USEC_PER_MSEC) /* between two questions to the monitors */
-#define LINK_STATS_INTERVAL_US	 USEC_PER_MSEC /* for each link: their figures take long, and are not made anew */
+#define SNAPSHOT_VALID_US USEC_PER_SEC /* while nothing happens, only counters become stale */
+/* between requests to the monitor process */
+#define MONITOR_STATS_INTERVAL_US (100 * USEC_PER_MSEC)
+/* per link, because link statistics are slow to collect */
+#define LINK_STATS_INTERVAL_US USEC_PER_MSEC
 
 #define COUNT(list)	    (sizeof(list) / sizeof *(list))
 #define COPY_TEXT(to, text) (void)snprintf(to, sizeof(to), "%s", string_or_empty(text))
@@ -22,9 +26,9 @@ static const char *string_or_empty(const char *text)
 	return text ? text : "";
 }
 
-/* ---- signs ---- */
+/* ---- seqlocks ---- */
 
-/* Makes a count odd, or even again. */
+/* Increments a sequence counter, which is odd while a write is in progress. */
 static void seqlock_increment(uint64_t *count)
 {
 	__atomic_thread_fence(__ATOMIC_RELEASE);
@@ -51,7 +55,7 @@ void status_shm_unlock_core(struct status_shm *shm, ha_time next_turn_at)
 		seqlock_increment(&shm->seqlock.core_seq);
 }
 
-/* ---- what events say ---- */
+/* ---- data from events ---- */
 
 static void record_monitor_event(struct api *api, const struct event *event, uint64_t wall_us)
 {
@@ -63,7 +67,10 @@ static void record_monitor_event(struct api *api, const struct event *event, uin
 	COPY_TEXT(api->shm->monitors[event->arg[0]].text, event->text);
 }
 
-/* A node, or something of the group, has failed. Planned moves do not count. */
+/*
+ * Counts moves that were caused by a failure of a node or within the group. Planned moves do not
+ * count.
+ */
 static void count_failover(struct api *api, const struct event *event)
 {
 	static const bool counts[CAUSE_COUNT_] = {
@@ -84,7 +91,10 @@ static bool volume_or_database_exists(const struct config *config, uint32_t id)
 	return config_find_volume_by_id(config, id) >= 0;
 }
 
-/* The id of the volume or database whose copy has a problem, or no more; 0: another event. */
+/*
+ * Returns the ID of the volume or database whose replica failed or recovered, or 0 for any other
+ * event.
+ */
 static uint32_t replica_id_from_event(const struct config *config, const struct event *event)
 {
 	if (event->id == EVENT_VOLUME_PROBLEM || event->id == EVENT_VOLUME_WORKS)
@@ -97,12 +107,16 @@ static uint32_t replica_id_from_event(const struct config *config, const struct 
 	return 0;
 }
 
-/* A new agent tells the problems of its databases anew, but not that a former one is over. */
+/*
+ * A restarted daemon reports the current problems of its databases again, but not the end of
+ * earlier ones.
+ */
 static void clear_database_problems(struct api *api, uint8_t node)
 {
 	for (size_t i = 0; i < REPLICA_PROBLEMS_MAX; i++)
 		if (api->shm->replica_problems[i].node == node &&
-		    config_find_volume_by_id(api->ctx->config, api->shm->replica_problems[i].id) < 0)
+		    config_find_volume_by_id(api->ctx->config, api->shm->replica_problems[i].id) <
+			    0)
 			api->shm->replica_problems[i].id = 0;
 }
 
@@ -134,7 +148,8 @@ static void record_replica_problem(struct api *api, const struct event *event)
 	memcpy(slot->text, event->text, sizeof slot->text);
 }
 
-void status_shm_apply_event(struct api *api, const struct event *event, const struct event_record *record)
+void status_shm_apply_event(struct api *api, const struct event *event,
+			    const struct event_record *record)
 {
 	seqlock_increment(&api->shm->seqlock.status_seq);
 	api->shm->seqlock.event_count++;
@@ -184,7 +199,8 @@ static void write_bpf_status(const struct api *api, ha_time now, struct shm_bpf 
 	for (unsigned int i = 0; (name = hb_bpf_counter_name(i)); i++)
 		append_counter(&to->counts, name, programs ? hb_bpf_read_counter(programs, i) : 0);
 	while (programs && to->n_programs < COUNT(to->programs) &&
-	       hb_bpf_get_program_info(programs, to->n_programs, &to->programs[to->n_programs]) >= 0)
+	       hb_bpf_get_program_info(programs, to->n_programs, &to->programs[to->n_programs]) >=
+		       0)
 		to->n_programs++;
 	while (programs && to->n_problems < COUNT(to->problems) &&
 	       (problem = attacher_get_problem(api->bpf->attacher, to->n_problems)))
@@ -249,7 +265,8 @@ static void write_link_stats(const struct api *api, ha_time now, struct status_s
 {
 	const struct config *config = api->ctx->config;
 
-	if (ha_time_since(now, b->links_at) < (config->n_nodes - 1U) * config->n_links * LINK_STATS_INTERVAL_US)
+	if (ha_time_since(now, b->links_at) <
+	    (config->n_nodes - 1U) * config->n_links * LINK_STATS_INTERVAL_US)
 		return;
 	b->links_at = now;
 	for (uint8_t n = 0; n < config->n_nodes; n++)
@@ -257,7 +274,7 @@ static void write_link_stats(const struct api *api, ha_time now, struct status_s
 			hb_udp_get_link_stats(api->lan, n, k, &b->nodes[n].links[k]);
 }
 
-/* The newest order to switch the node off, if that has failed. */
+/* Records the most recent attempt to power the node off, if it failed. */
 static void write_fence_failure(const struct api *api, const char *node, struct shm_node *to)
 {
 	const struct fence_record *r;
@@ -290,7 +307,8 @@ static void write_node_status(const struct api *api, ha_time now, struct status_
 		b->n_arbiters++;
 	b->dropped.n = 0;
 	for (enum hb_drop_reason r = HB_OK + 1; r < HB_DROP_REASON_COUNT_; r++)
-		append_counter(&b->dropped, hb_drop_reason_to_string(r), hb_udp_get_drop_count(api->lan, r));
+		append_counter(&b->dropped, hb_drop_reason_to_string(r),
+			       hb_udp_get_drop_count(api->lan, r));
 	COPY_TEXT(b->disk_problem, qdisk_client_last_error(api->qdisk));
 	write_link_stats(api, now, b);
 }
@@ -311,9 +329,8 @@ void status_shm_track_qdisk_absence(struct api *api, ha_time now)
 	core_get_disk_info(ctx->core, now, &disk);
 	for (uint8_t n = 0; n < ctx->config->n_nodes; n++) {
 		core_get_peer_info(ctx->core, n, now, &peer);
-		if (disk.state != QDISK_STATE_OK || n == ctx->self ||
-		    peer.state != PEER_MEMBER || peer.mode != NODE_MODE_ONLINE ||
-		    node_mask_has(disk.writers, n))
+		if (disk.state != QDISK_STATE_OK || n == ctx->self || peer.state != PEER_MEMBER ||
+		    peer.mode != NODE_MODE_ONLINE || node_mask_has(disk.writers, n))
 			api->off_disk_since[n] = HA_TIME_ZERO;
 		else if (!api->off_disk_since[n].us)
 			api->off_disk_since[n] = now;
@@ -322,8 +339,9 @@ void status_shm_track_qdisk_absence(struct api *api, ha_time now)
 
 /* ---- volumes and sites ---- */
 
-/* For how long something has been `so` of the volume `id`, as far as this agent has seen. */
-static uint64_t condition_duration_us(struct volume_condition *condition, uint32_t id, bool holds, ha_time now)
+/* Returns how long the condition has held for volume `id`, as observed by this daemon. */
+static uint64_t condition_duration_us(struct volume_condition *condition, uint32_t id, bool holds,
+				      ha_time now)
 {
 	if (!holds || condition->id != id)
 		*condition = (struct volume_condition){holds ? id : 0, now};
@@ -335,11 +353,14 @@ static void write_volume_status(struct api *api, uint8_t i, ha_time now, struct 
 	const struct volume_config *volume = &api->ctx->config->volumes[i];
 	const struct volume_report *report = volumes_get_report(api->volumes, volume->id);
 	const struct volume_snapshot *snapshot;
-	bool create_failed = volume->to && report && *report->problem && report->replica_state <= REPLICA_NONE;
+	bool create_failed =
+		volume->to && report && *report->problem && report->replica_state <= REPLICA_NONE;
 
 	to->report = report ? *report : (struct volume_report){0};
-	to->deleted_us = condition_duration_us(&api->deleted[i], volume->id, volume->deleted_s, now);
-	to->create_failed_us = condition_duration_us(&api->create_failed[i], volume->id, create_failed, now);
+	to->deleted_us =
+		condition_duration_us(&api->deleted[i], volume->id, volume->deleted_s, now);
+	to->create_failed_us =
+		condition_duration_us(&api->create_failed[i], volume->id, create_failed, now);
 	for (to->n_snapshots = 0;
 	     (snapshot = volumes_get_snapshot(api->volumes, volume->id, to->n_snapshots));)
 		to->snapshots[to->n_snapshots++] = *snapshot;
@@ -363,7 +384,7 @@ static void write_replica_and_site_status(struct api *api, ha_time now, struct s
 	b->etcd = *etcd_client_last_reply(api->etcd);
 }
 
-/* ---- the whole ---- */
+/* ---- the complete snapshot ---- */
 
 void status_shm_write(struct api *api, bool changing)
 {
@@ -396,8 +417,12 @@ void status_shm_refresh(struct api *api, bool changing)
 	struct shm_seqlock *seqlock = &api->shm->seqlock;
 	ha_time now = clock_boottime();
 
-	/* Not each time: the monitors' answer spoils the board, which would be wanted again. */
-	if (api->ctx->config->n_monitors && ha_time_since(now, api->stats_at) >= MONITOR_STATS_INTERVAL_US) {
+	/*
+	 * Rate-limited, because the monitors' reply invalidates the snapshot and would trigger
+	 * another refresh.
+	 */
+	if (api->ctx->config->n_monitors &&
+	    ha_time_since(now, api->stats_at) >= MONITOR_STATS_INTERVAL_US) {
 		api->stats_at = now;
 		monitor_stats_refresh(api->monitors);
 	}

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Commands for the core, from a client's call to the core's answer. api.c calls ctl_command():
- *  1. The method becomes a kind of request, and names become indexes: kind_of(), find_object().
- *  2. The request is posted to the core (core/request.c), and the call is kept: command_enter().
- *  3. The core answers in a later step: commands_answered().
- * None of this needs the manager. It is asked afterwards, to tell the client why the command was
- * refused, or how far it is (manage/command.c).
+ * Passes commands from clients to the core. The method table calls method_core_command():
+ *   1. The method becomes a request kind, and names become indexes: request_kind_from_method(),
+ *      resolve_command_object().
+ *   2. The request is posted to the core (core/request.c), and the call stays pending:
+ *      command_submit().
+ *   3. The core replies in a later step: command_on_core_result().
+ * None of this needs the manager. It is used afterwards, to tell the client why the
+ * command was rejected or how far it has got (manage/command.c).
  */
 #include "agent/api/internal.h"
 
@@ -15,15 +17,14 @@
 #include <string.h>
 
 static void reject_command(struct api *api, struct varlink_call *call, struct command command,
-		   enum reply_code code)
+			   enum reply_code code)
 {
 	command.code = (uint8_t)code;
 	command_reply_via_manager(api, call, &command);
 }
 
-/* ---- 1. what a command is about ---- */
+/* ---- 1. resolving the command's object ---- */
 
-/* The kind of request that a method of ctl_command() gives. */
 static uint8_t request_kind_from_method(const char *method)
 {
 	static const char *const methods[REQUEST_KIND_COUNT_] = {
@@ -59,8 +60,9 @@ static uint8_t request_kind_from_method(const char *method)
 	return REQUEST_NONE;
 }
 
-/* The index of a volume or database among the core's volumes; -1: the call has been answered. */
-static int resolve_volume_param(const struct config *config, struct varlink_call *call, const json_t *parameters)
+/* Returns the core's index of the volume or database. Returns -1 after rejecting the call. */
+static int resolve_volume_param(const struct config *config, struct varlink_call *call,
+				const json_t *parameters)
 {
 	const char *name = json_string_value(json_object_get(parameters, "volume"));
 	int i = name ? config_find_volume(config, name) : -1;
@@ -71,9 +73,12 @@ static int resolve_volume_param(const struct config *config, struct varlink_call
 	return i >= 0 ? i : api_get_object_param(config, call, parameters, "volume");
 }
 
-/* Old data are used only by who accepts the loss. False: the call has been answered. */
-static bool resolve_replica_params(struct api *api, struct varlink_call *call, const json_t *parameters,
-		      struct command *command)
+/*
+ * A stale replica is promoted only if the client accepts the data loss. Returns false after
+ * rejecting the call.
+ */
+static bool resolve_replica_params(struct api *api, struct varlink_call *call,
+				   const json_t *parameters, struct command *command)
 {
 	const struct config *config = api->ctx->config;
 	int i = resolve_volume_param(config, call, parameters);
@@ -94,9 +99,9 @@ static bool resolve_replica_params(struct api *api, struct varlink_call *call, c
 	return false;
 }
 
-/* False: the call has been answered. */
-static bool resolve_command_object(struct api *api, struct varlink_call *call, const json_t *parameters,
-			struct command *command)
+/* Returns false after rejecting the call. */
+static bool resolve_command_object(struct api *api, struct varlink_call *call,
+				   const json_t *parameters, struct command *command)
 {
 	static const char *const names[] = {[REQUEST_ON_GROUP] = "group",
 					    [REQUEST_ON_RESOURCE] = "resource",
@@ -125,9 +130,12 @@ static bool resolve_command_object(struct api *api, struct varlink_call *call, c
 	       api_get_node_param(ctx->config, call, parameters, &command->target);
 }
 
-/* A group is stopped wherever it is; if the command names a server, only if it runs there. False:
- * refused, and the call has been answered. */
-static bool check_group_runs_on_target(struct api *api, struct varlink_call *call, struct command *command, ha_time now)
+/*
+ * A group is stopped wherever it runs. If the command names a node, it is rejected when the group
+ * runs on another one. Returns false after rejecting the call.
+ */
+static bool check_group_runs_on_target(struct api *api, struct varlink_call *call,
+				       struct command *command, ha_time now)
 {
 	const struct daemon_context *ctx = api->ctx;
 	const char *target = config_node_name(ctx->config, command->target), *current;
@@ -141,7 +149,8 @@ static bool check_group_runs_on_target(struct api *api, struct varlink_call *cal
 	current = config_node_name(ctx->config, info.current);
 	if (!self.quorate)
 		api_reject_call(call, reply_code_to_string(REPLY_NO_QUORUM),
-			   "this node has no quorum, so it does not know what runs on %s", target);
+				"this node has no quorum, so it does not know what runs on %s",
+				target);
 	else if (current && strcmp(current, target) != 0)
 		reject_command(api, call, *command, REPLY_RUNS_ELSEWHERE);
 	else
@@ -149,7 +158,7 @@ static bool check_group_runs_on_target(struct api *api, struct varlink_call *cal
 	return command->target == NODE_NONE;
 }
 
-/* ---- 2. it is posted to the core ---- */
+/* ---- 2. posting to the core ---- */
 
 static bool target_same_object(const struct command *a, const struct command *b)
 {
@@ -166,7 +175,10 @@ static bool target_same_object(const struct command *a, const struct command *b)
 	return type != REQUEST_ON_NODE || a->target == b->target;
 }
 
-/* Where the command's group runs; for a stop, if no node is known to run it: where it still may. */
+/*
+ * Returns the node that runs the command's group. For a stop with no such node, returns one that
+ * may still be running it.
+ */
 static uint8_t find_node_running_group(const struct daemon_context *ctx, const struct command *c)
 {
 	const struct group_config *group = &ctx->config->groups[c->group];
@@ -188,7 +200,8 @@ void command_submit(struct api *api, struct varlink_call *call, struct command c
 	struct pending_command *slot = NULL;
 	char requester[VARLINK_REQUESTER_SIZE];
 
-	for (struct pending_command *e = api->pending_commands; e < api->pending_commands + COMMANDS_MAX; e++) {
+	for (struct pending_command *e = api->pending_commands;
+	     e < api->pending_commands + COMMANDS_MAX; e++) {
 		if (!e->token) {
 			slot = e;
 		} else if (target_same_object(&e->command, &command)) {
@@ -198,40 +211,48 @@ void command_submit(struct api *api, struct varlink_call *call, struct command c
 	}
 	if (!slot) {
 		api_reject_call(call, "busy",
-			   "too many commands are under way on this node. Try again later");
+				"too many commands are under way on this node. Try again later");
 		return;
 	}
 	command.submitted = true;
-	command.from = command_concerns_group(&command) ? find_node_running_group(api->ctx, &command) : NODE_NONE;
+	command.from = command_concerns_group(&command)
+			       ? find_node_running_group(api->ctx, &command)
+			       : NODE_NONE;
 	*slot = (struct pending_command){command, call, ++api->last_token};
 	api->ctx->post_event(api->ctx,
-			&(struct core_event){.type = CORE_EVENT_REQUEST,
-					     .request = {.kind = command.kind,
-							 .target = command.target,
-							 .group = command.group,
-							 .object = command.object,
-							 .ratio = command.ratio,
-							 .value = command.value,
-							 .token = slot->token,
-							 .text = varlink_call_format_requester(call, requester)}});
+			     &(struct core_event){.type = CORE_EVENT_REQUEST,
+						  .request = {.kind = command.kind,
+							      .target = command.target,
+							      .group = command.group,
+							      .object = command.object,
+							      .ratio = command.ratio,
+							      .value = command.value,
+							      .token = slot->token,
+							      .text = varlink_call_format_requester(
+								      call, requester)}});
 	api->ctx->run_iteration(api->ctx);
 }
 
-/* ---- the methods, which do 1 and 2 ---- */
+/* ---- the methods, which do steps 1 and 2 ---- */
 
 static manager_validated_fn on_idle_check_done;
 
-/* `checked`: what the manager says of a command with `idle`; NULL: it has not been asked. */
+/*
+ * `checked` is the manager's result for a command with the `idle` flag, or NULL if the manager has
+ * not been asked yet.
+ */
 static void parse_and_submit_command(struct api *api, struct varlink_call *call, json_t *parameters,
-			 const struct manager_msg *checked)
+				     const struct manager_msg *checked)
 {
-	struct command command = {.kind = request_kind_from_method(varlink_call_method(call)), .target = NODE_NONE};
+	struct command command = {.kind = request_kind_from_method(varlink_call_method(call)),
+				  .target = NODE_NONE};
 	bool idle, force, while_connected, permit;
 
 	if (!api_get_flag_param(call, parameters, "wait", &command.wait) ||
 	    !resolve_command_object(api, call, parameters, &command))
 		return;
-	if (command_object_type(&command) == REQUEST_ON_VOLUME) { /* which has none of the other flags */
+	/* volume commands have none of the other flags */
+	if (command_object_type(&command) == REQUEST_ON_VOLUME) {
 		command_submit(api, call, command);
 		return;
 	}
@@ -243,15 +264,17 @@ static void parse_and_submit_command(struct api *api, struct varlink_call *call,
 	if (command.kind >= REQUEST_NODE_STOP && command.kind <= REQUEST_NODE_REBOOT)
 		command.force = force;
 	if (idle && !checked) {
-		manager_validate_call(
-			api->manager, call,
-			&(struct manager_request){.method = "idle", .queue = QUEUE_JOB, .command = command},
-			parameters, on_idle_check_done);
+		manager_validate_call(api->manager, call,
+				      &(struct manager_request){.method = "idle",
+								.queue = QUEUE_JOB,
+								.command = command},
+				      parameters, on_idle_check_done);
 		return;
 	}
-	if (command.kind == REQUEST_GROUP_STOP && !check_group_runs_on_target(api, call, &command, clock_boottime()))
+	if (command.kind == REQUEST_GROUP_STOP &&
+	    !check_group_runs_on_target(api, call, &command, clock_boottime()))
 		return;
-	if (idle) /* refused too if another order overtakes it */
+	if (idle) /* rejected as well if another command overtakes it */
 		command.value = checked->number;
 	if (permit && (command.kind == REQUEST_NODE_STOP || command.kind == REQUEST_NODE_START))
 		command.value = VALUE_REBOOT_LOCK;
@@ -262,9 +285,9 @@ static void parse_and_submit_command(struct api *api, struct varlink_call *call,
 		command_submit(api, call, command);
 }
 
-/* Without a manager the command takes effect as one without `idle`. */
+/* Without a manager, the command is executed as if `idle` were not set. */
 static void on_idle_check_done(struct api *api, struct varlink_call *call, json_t *parameters,
-		    const struct manager_msg *msg)
+			       const struct manager_msg *msg)
 {
 	parse_and_submit_command(api, call, parameters, msg ?: &(struct manager_msg){0});
 }
@@ -274,7 +297,7 @@ void method_core_command(struct varlink_call *call, json_t *parameters, void *us
 	parse_and_submit_command(userdata, call, parameters, NULL);
 }
 
-/* Ratio 1 restores, whatever was set. */
+/* A ratio of 1 resets any multiplier. */
 void method_ratio_set(struct varlink_call *call, json_t *parameters, void *userdata)
 {
 	struct command command = {.kind = REQUEST_RATIO_SET, .target = NODE_NONE};
@@ -297,29 +320,36 @@ void method_ratio_set(struct varlink_call *call, json_t *parameters, void *userd
 	command_submit(userdata, call, command);
 }
 
-/* ---- 3. the core answers ---- */
+/* ---- 3. the core's result ---- */
 
-void command_reply_via_manager(struct api *api, struct varlink_call *call, const struct command *command)
+void command_reply_via_manager(struct api *api, struct varlink_call *call,
+			       const struct command *command)
 {
-	const struct manager_request request = {.method = "command", .queue = QUEUE_JOB, .command = *command};
+	const struct manager_request request = {
+		.method = "command", .queue = QUEUE_JOB, .command = *command};
 
 	manager_submit_request(api->manager, call, &request, NULL);
 }
 
-/* It may end this agent, or change its configuration: who does not wait for its end is answered at
- * once (rules O2, C2). */
+/*
+ * These commands may end this daemon or change its configuration, so a client that does not wait
+ * for completion gets its reply at once (O2, C2).
+ */
 static bool needs_immediate_reply(const struct api *api, const struct command *c)
 {
 	if (c->wait || c->code != REPLY_ACCEPTED)
 		return false;
 	if (command_object_type(c) == REQUEST_ON_NODE)
 		return c->kind != REQUEST_NODE_START && c->target == api->ctx->self;
-	return command_object_type(c) == REQUEST_ON_CLUSTER || command_object_type(c) == REQUEST_ON_CONFIG;
+	return command_object_type(c) == REQUEST_ON_CLUSTER ||
+	       command_object_type(c) == REQUEST_ON_CONFIG;
 }
 
-void command_on_core_result(struct api *api, uint64_t token, uint8_t code, const struct request_id *id)
+void command_on_core_result(struct api *api, uint64_t token, uint8_t code,
+			    const struct request_id *id)
 {
-	for (struct pending_command *e = api->pending_commands; e < api->pending_commands + COMMANDS_MAX; e++) {
+	for (struct pending_command *e = api->pending_commands;
+	     e < api->pending_commands + COMMANDS_MAX; e++) {
 		struct varlink_call *call = e->call;
 		struct command command = e->command;
 
@@ -347,12 +377,14 @@ void command_drop_call(struct api *api, const struct varlink_call *call)
 void api_on_config_change(struct api *api)
 {
 	status_shm_on_config_change(api);
-	for (struct pending_command *e = api->pending_commands; e < api->pending_commands + COMMANDS_MAX; e++) {
+	for (struct pending_command *e = api->pending_commands;
+	     e < api->pending_commands + COMMANDS_MAX; e++) {
 		if (!e->call || !command_has_config_index(&e->command))
 			continue;
-		api_reject_call(e->call, reply_code_to_string(REPLY_TIMEOUT),
-			   "not confirmed before the configuration changed. The command may still "
-			   "take effect. Check: holdfast status");
+		api_reject_call(
+			e->call, reply_code_to_string(REPLY_TIMEOUT),
+			"not confirmed before the configuration changed. The command may still "
+			"take effect. Check: holdfast status");
 		*e = (struct pending_command){0};
 	}
 }

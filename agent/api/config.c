@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * This node's part in a change of the configuration (apply.h has the picture), in three parts:
- *
- *   1. What a new one costs (rules C4, J7 to J9): whether this process can take it, or only its
- *      successor, or none while the cluster runs. config_stops.c says what has to stop first.
- *   2. Its life: it is checked and kept, told to the core as ready, agreed on, and, once
- *      agent/swap.c has put it in force, written to the file. People may change that by hand.
- *   3. The methods that bring it, from ConfigReserve to ConfigCommit. Begin to read there.
+ * This node's part in a configuration change (see the diagram in agent/api/apply.h):
+ *   1. What a change requires (C4, J7 to J9): a reload, a hot restart, or a cluster stop.
+ *      agent/api/config_stops.c decides which resources must stop first.
+ *   2. The life cycle of a text: it is validated, saved, reported to the core as ready,
+ *      agreed on, activated by agent/swap.c, and written to the file. Manual edits of
+ *      that file are detected.
+ *   3. The API methods, from ConfigReserve to ConfigCommit. Start reading there.
  */
 #include "agent/api/internal.h"
 
@@ -30,18 +30,19 @@
 #include <sys/inotify.h>
 #include <sys/stat.h>
 
-#define MANAGED_BEGIN	 "managed = {" /* of what agents write */
-#define DISK_TIMEOUT_US	 (30 * USEC_PER_SEC)
-#define ACTIVATE_RETRY_US	 (USEC_PER_SEC)
-#define INSTALL_RETRY_US (30 * USEC_PER_SEC)
-#define EDIT_DEBOUNCE_US		 (500 * USEC_PER_MSEC) /* an editor writes more than once */
+#define MANAGED_BEGIN	  "managed = {" /* start of the daemon-maintained section */
+#define DISK_TIMEOUT_US	  (30 * USEC_PER_SEC)
+#define ACTIVATE_RETRY_US (USEC_PER_SEC)
+#define INSTALL_RETRY_US  (30 * USEC_PER_SEC)
+/* editors write a file more than once */
+#define EDIT_DEBOUNCE_US (500 * USEC_PER_MSEC)
 #define REPLY_GRACE_US	 (500 * USEC_PER_MSEC)
-#define CHECK_TIMEOUT_US	 (30 * USEC_PER_SEC)
+#define CHECK_TIMEOUT_US (30 * USEC_PER_SEC)
 #define GET_CHUNK_SIZE	 (32 * 1024)
 
-/* ---- which process can take it ---- */
+/* ---- reload, hot restart or cluster stop ---- */
 
-/* core_regroups() of `config`. */
+/* Returns the result of core_check_member_change() for `config`. */
 static int check_membership_change(const struct daemon_context *ctx, const struct config *config)
 {
 	_cleanup_free_ struct core_config *next = calloc(1, sizeof *next);
@@ -52,8 +53,8 @@ static int check_membership_change(const struct daemon_context *ctx, const struc
 	return core_check_member_change(ctx->core, next);
 }
 
-/* The nodes that `config` removes. */
-static node_mask nodes_removed_by_config(const struct daemon_context *ctx, const struct config *config)
+static node_mask nodes_removed_by_config(const struct daemon_context *ctx,
+					 const struct config *config)
 {
 	const struct config *from = ctx->config;
 	node_mask mask = 0;
@@ -63,7 +64,7 @@ static node_mask nodes_removed_by_config(const struct daemon_context *ctx, const
 	return mask;
 }
 
-/* The cluster service has stopped here; this agent runs. */
+/* The daemon itself keeps running when the cluster service has stopped. */
 static bool is_cluster_service_stopped(const struct daemon_context *ctx)
 {
 	struct core_self_info self = {0};
@@ -73,7 +74,10 @@ static bool is_cluster_service_stopped(const struct daemon_context *ctx)
 	return self.mode == NODE_MODE_STOPPED;
 }
 
-/* Rule J8. Who has just stopped is still in the view for a moment. */
+/*
+ * A node that has just stopped is still in the view for a moment, so its state is checked instead
+ * (J8).
+ */
 static bool removed_node_may_run_groups(const struct daemon_context *ctx, node_mask removed)
 {
 	struct core_peer_info info;
@@ -87,7 +91,10 @@ static bool removed_node_may_run_groups(const struct daemon_context *ctx, node_m
 	return false;
 }
 
-/* Rule J9: a node outside the view is not known to be off. That its lease ended is not enough. */
+/*
+ * Returns true if a node outside the view is not known to be powered off. An expired lease is not
+ * enough (J9).
+ */
 static bool absent_node_may_have_power(const struct daemon_context *ctx)
 {
 	struct core_self_info self;
@@ -104,7 +111,7 @@ static bool absent_node_may_have_power(const struct daemon_context *ctx)
 	return false;
 }
 
-/* Why `takeover` cannot change while groups run (rule J9). */
+/* Returns why `takeover` cannot change while groups run (J9). */
 static const char *takeover_change_error(const struct config *from, const struct config *to)
 {
 	for (uint8_t n = 0; from->takeover == TAKEOVER_FENCE && n < from->n_nodes; n++)
@@ -115,14 +122,16 @@ static const char *takeover_change_error(const struct config *from, const struct
 	return "takeover can change while groups run, but not together with nodes or votes";
 }
 
-/* Why a successor cannot take other nodes, votes, links or takeover while groups run; NULL: it can.
+/*
+ * Returns why a hot restart cannot change nodes, votes, links or `takeover` while groups run, or
+ * NULL if it can.
  */
 static const char *find_hot_restart_blocker(const struct config_txn *a, const struct config *config)
 {
 	int r;
 
 	if (!a->ctx->core)
-		return NULL; /* said when it begins */
+		return NULL; /* checked once the core exists */
 	if (is_cluster_service_stopped(a->ctx))
 		return "";
 	if (context_restart_blocker(a->ctx))
@@ -133,8 +142,9 @@ static const char *find_hot_restart_blocker(const struct config_txn *a, const st
 	if (r == -EBUSY)
 		return "the nodes that are up now would not have a majority of the votes";
 	if (r == -EADDRINUSE)
-		return removed_node_may_run_groups(a->ctx, nodes_removed_by_config(a->ctx, config)) ? CONFIG_TXN_MAY_STILL_RUN
-									      : NULL;
+		return removed_node_may_run_groups(a->ctx, nodes_removed_by_config(a->ctx, config))
+			       ? CONFIG_TXN_MAY_STILL_RUN
+			       : NULL;
 	if (r < 0 && config->takeover != a->ctx->config->takeover)
 		return takeover_change_error(a->ctx->config, config);
 	if (config->takeover != a->ctx->config->takeover && absent_node_may_have_power(a->ctx))
@@ -146,15 +156,20 @@ static const char *find_hot_restart_blocker(const struct config_txn *a, const st
 		     : NULL;
 }
 
-/* Sets pending_reasons, and who can take what is pending. */
+/*
+ * Determines whether the pending configuration needs a hot restart or a cluster stop, and sets
+ * pending_reasons.
+ */
 static int classify_pending_change(struct config_txn *a, const struct config *config)
 {
 	_cleanup_free_ char *all = config_list_restart_reasons(a->ctx->config, config, false);
 	_cleanup_free_ char *hard = config_list_restart_reasons(a->ctx->config, config, true);
-	const char *errmsg = all && *all && hard && !*hard ? find_hot_restart_blocker(a, config) : "";
+	const char *errmsg =
+		all && *all && hard && !*hard ? find_hot_restart_blocker(a, config) : "";
 
-	a->pending_removes_us = node_mask_has(nodes_removed_by_config(a->ctx, config), a->ctx->self);
-	if (a->pending_removes_us) { /* it is written here, and that was all (J8) */
+	a->pending_removes_us =
+		node_mask_has(nodes_removed_by_config(a->ctx, config), a->ctx->self);
+	if (a->pending_removes_us) { /* this node only writes the file and exits (J8) */
 		a->pending_reasons = strdup("");
 		return a->pending_reasons ? 0 : -ENOMEM;
 	}
@@ -170,10 +185,10 @@ static int classify_pending_change(struct config_txn *a, const struct config *co
 	return a->pending_reasons ? 0 : -ENOMEM;
 }
 
-/* ---- what went wrong ---- */
+/* ---- errors ---- */
 
-/* Shown in the status for as long as it holds; an event once for each generation and reason. */
-void config_txn_report_problem(struct config_txn *a, uint64_t generation, uint64_t hash, const char *errmsg)
+void config_txn_report_problem(struct config_txn *a, uint64_t generation, uint64_t hash,
+			       const char *errmsg)
 {
 	bool same = a->problem_generation == generation && strcmp(a->problem, errmsg) == 0;
 
@@ -181,9 +196,9 @@ void config_txn_report_problem(struct config_txn *a, uint64_t generation, uint64
 	if (same)
 		return;
 	a->problem_generation = generation;
-	context_log_event(a->ctx,
-		 hash == a->ctx->config->hash ? EVENT_CONFIG_UNWRITTEN : EVENT_CONFIG_FAILED,
-		 generation, hash, errmsg);
+	context_log_event(
+		a->ctx, hash == a->ctx->config->hash ? EVENT_CONFIG_UNWRITTEN : EVENT_CONFIG_FAILED,
+		generation, hash, errmsg);
 }
 
 static void clear_problem(struct config_txn *a)
@@ -192,14 +207,15 @@ static void clear_problem(struct config_txn *a)
 	a->problem_generation = 0;
 }
 
-/* ---- what is pending ---- */
+/* ---- the pending configuration ---- */
 
 static void free_pending_config(struct config_txn *a)
 {
 	a->pending = config_free(a->pending);
 	free(TAKE_PTR(a->pending_text));
 	free(TAKE_PTR(a->pending_reasons));
-	a->pending_hot_restart = a->pending_removes_us = a->installed_for_restart = a->abandoned = false;
+	a->pending_hot_restart = a->pending_removes_us = a->installed_for_restart = a->abandoned =
+		false;
 	a->pending_until = HA_TIME_NEVER;
 	a->state = CONFIG_TXN_NONE;
 	a->on_saved = NULL;
@@ -217,10 +233,11 @@ static void post_config_ready(struct config_txn *a)
 	int r = check_membership_change(a->ctx, a->pending);
 
 	if ((r < 0 && r != -EADDRINUSE) || a->pending_removes_us)
-		return; /* told when it can be */
+		return; /* reported later, when that becomes possible */
 	event.config_ready.hash = a->pending->hash;
 	event.config_ready.abandoned = a->abandoned;
-	event.config_ready.changes_members = r || a->pending_hot_restart; /* one after the other */
+	/* such changes must not overlap */
+	event.config_ready.changes_members = r || a->pending_hot_restart;
 	event.config_ready.changes_takeover = a->ctx->config->takeover != a->pending->takeover;
 	event.config_ready.removes = nodes_removed_by_config(a->ctx, a->pending);
 	a->ctx->post_event(a->ctx, &event);
@@ -232,7 +249,7 @@ static void log_job_failure(void *, bool ok, const char *reply, size_t)
 		log_warning("%s", reply);
 }
 
-/* The cluster has agreed on what is pending: it cannot be forgotten any more. */
+/* Once the cluster has agreed on the pending configuration, it can no longer be discarded. */
 static bool is_pending_config_agreed(const struct config_txn *a)
 {
 	struct core_cluster_info info;
@@ -278,8 +295,10 @@ void config_txn_discard(struct config_txn *a)
 		on_saved(a->on_saved_userdata, false, "it was dropped meanwhile");
 }
 
-/* Whoever wanted it applied has gone, perhaps with the word that the cluster agrees on it: it is
- * kept, but not agreed on any more (rule C7). */
+/*
+ * The client that wanted to apply the text has disconnected, possibly while the cluster was
+ * agreeing on it. The text is kept, but no new agreement on it may begin (C7).
+ */
 static void abandon_pending_config(struct config_txn *a)
 {
 	if (a->state == CONFIG_TXN_NONE || a->abandoned)
@@ -291,8 +310,8 @@ static void abandon_pending_config(struct config_txn *a)
 
 /* ---- preparing ---- */
 
-static void check_fip_interface_exists(const struct config_txn *a, const struct config *config, uint16_t index,
-			    struct config_report *report)
+static void check_fip_interface_exists(const struct config_txn *a, const struct config *config,
+				       uint16_t index, struct config_report *report)
 {
 	const struct resource_config *r = &config->resources[index];
 	const struct group_config *g = &config->groups[r->group];
@@ -306,9 +325,9 @@ static void check_fip_interface_exists(const struct config_txn *a, const struct 
 					    r->name, r->fip->interface);
 }
 
-/* Counts as an error of the new text: what this node does not have. */
+/* Reports requirements that this node does not meet as errors of the new text. */
 static void check_config_for_this_node(const struct config_txn *a, const struct config *config,
-		       struct config_report *report)
+				       struct config_report *report)
 {
 	const struct daemon_context *ctx = a->ctx;
 	const char *self = ctx->config->nodes[ctx->self].name;
@@ -341,9 +360,12 @@ static void check_config_for_this_node(const struct config_txn *a, const struct 
 	"node\n"                                                                    \
 	"# were kept, the rest is as in the file that was applied.\n"
 
-/* The text as this node keeps it: with other paths than the distributed one it has to be written
- * anew. */
-static char *text_with_local_settings(struct config *config, const struct config *local, const char *text)
+/*
+ * Returns the text that this node stores; the caller frees it. If the node's own paths differ from
+ * the distributed ones, the text is regenerated.
+ */
+static char *text_with_local_settings(struct config *config, const struct config *local,
+				      const char *text)
 {
 	_cleanup_free_ char *printed = NULL;
 	char *ret = NULL;
@@ -366,7 +388,7 @@ static void on_pending_saved(void *userdata, bool ok, const char *reply, size_t)
 
 	a->n_saving--;
 	if (a->state != CONFIG_TXN_SAVING || a->n_saving > 0)
-		return; /* of one that was forgotten meanwhile */
+		return; /* the result is for a text that was discarded meanwhile */
 	a->on_saved = NULL;
 	if (ok) {
 		a->state = CONFIG_TXN_READY;
@@ -378,7 +400,7 @@ static void on_pending_saved(void *userdata, bool ok, const char *reply, size_t)
 	on_saved(a->on_saved_userdata, ok, reply);
 }
 
-/* Only what agents write is new. False without memory to know it. */
+/* Returns true if only the daemon-maintained section differs. Returns false if out of memory. */
 static bool is_admin_section_unchanged(const char *a, const char *b)
 {
 	_cleanup_free_ char *one = config_replace_managed_part(a, MANAGED_BEGIN);
@@ -403,15 +425,19 @@ static int start_saving_pending(struct config_txn *a)
 	_cleanup_free_ char *texts = NULL;
 	int r;
 
-	/* A node that catches up cannot refuse, and must not wait for its storage. */
+	/*
+	 * A node that is catching up cannot reject the change, and must not wait for its storage.
+	 */
 	if (!is_pending_config_agreed(a))
 		disk_audit_list_changes(active, a->pending, active->nodes[a->ctx->self].name,
 					disks);
-	(void)snprintf(changes, sizeof changes, "%u%s", config_changed_tiebreakers(active, a->pending),
-		       disks);
-	if (a->previous_text && !is_admin_section_unchanged(a->text, a->pending_text)) { /* it may be an old copy */
+	(void)snprintf(changes, sizeof changes, "%u%s",
+		       config_changed_tiebreakers(active, a->pending), disks);
+	/* it may be an outdated copy */
+	if (a->previous_text && !is_admin_section_unchanged(a->text, a->pending_text)) {
 		(void)snprintf(generation, sizeof generation, "%" PRIu64, a->generation);
-		r = asprintf(&texts, "%s%c%s%c%s", a->pending_text, '\0', a->text, '\0', a->previous_text);
+		r = asprintf(&texts, "%s%c%s%c%s", a->pending_text, '\0', a->text, '\0',
+			     a->previous_text);
 		if (r < 0)
 			return -ENOMEM;
 		job.args[3] = generation;
@@ -424,9 +450,12 @@ static int start_saving_pending(struct config_txn *a)
 	return r;
 }
 
-/* Loads `text`, checks it against this node, and makes it apply->pending. -EINVAL: `report` says
- * why not. */
-static int load_text_as_pending(struct config_txn *a, const char *text, struct config_report *report)
+/*
+ * Parses `text`, checks it against this node, and makes it the pending configuration. Returns
+ * -EINVAL with the reasons in `report`.
+ */
+static int load_text_as_pending(struct config_txn *a, const char *text,
+				struct config_report *report)
 {
 	struct config *config = NULL;
 	int r = config_load_validated_text(text, &config, report);
@@ -450,7 +479,7 @@ static int load_text_as_pending(struct config_txn *a, const char *text, struct c
 }
 
 int config_txn_set_pending(struct config_txn *a, const char *text, struct config_report *report,
-		  config_txn_done_fn on_saved, void *userdata)
+			   config_txn_done_fn on_saved, void *userdata)
 {
 	bool was_ready = a->state == CONFIG_TXN_READY;
 	int r;
@@ -462,7 +491,7 @@ int config_txn_set_pending(struct config_txn *a, const char *text, struct config
 	if (r < 0)
 		return r;
 	if (was_ready)
-		post_no_config_ready(a->ctx); /* until the new one is on disk */
+		post_no_config_ready(a->ctx); /* until the new text is on disk */
 	a->state = CONFIG_TXN_SAVING;
 	a->on_saved = on_saved;
 	a->on_saved_userdata = userdata;
@@ -493,21 +522,21 @@ static void on_config_file_written(void *userdata, bool ok, const char *reply, s
 			clear_problem(a);
 		return;
 	}
-	/* It is in force all the same, and after a restart it is applied again. */
+	/* The configuration is active nevertheless, and is applied again after a restart. */
 	config_txn_report_problem(a, a->generation, a->ctx->config->hash, reply);
 	a->install_due = true;
 	a->install_at = ha_time_add(clock_boottime(), INSTALL_RETRY_US);
 }
 
-static int start_install_job(struct config_txn *a, const char *text, uint64_t generation, uint64_t hash)
+static int start_install_job(struct config_txn *a, const char *text, uint64_t generation,
+			     uint64_t hash)
 {
 	char numbers[3][24];
 	const struct worker_job job = {
 		.queue = WORKER_QUEUE_DISK,
 		.limit_us = DISK_TIMEOUT_US,
-		.args = {a->install_managed ? "change" : "install",
-			 a->ctx->config->state_directory, a->path, numbers[0], numbers[1],
-			 numbers[2]},
+		.args = {a->install_managed ? "change" : "install", a->ctx->config->state_directory,
+			 a->path, numbers[0], numbers[1], numbers[2]},
 		.text = text,
 		.n = strlen(text),
 		.done = on_config_file_written,
@@ -535,9 +564,9 @@ static void write_active_config_file(struct config_txn *a, ha_time now)
 	a->installing = true;
 }
 
-/* Writes what is pending to the file; `installed` follows. */
-static int write_pending_config_file(struct config_txn *a, uint64_t generation, config_txn_done_fn on_done,
-			 void *userdata)
+/* Starts writing the pending configuration to the file, and calls `on_done` afterwards. */
+static int write_pending_config_file(struct config_txn *a, uint64_t generation,
+				     config_txn_done_fn on_done, void *userdata)
 {
 	int r;
 
@@ -556,14 +585,14 @@ static int write_pending_config_file(struct config_txn *a, uint64_t generation, 
 	return 0;
 }
 
-/* ---- the cluster has agreed ---- */
+/* ---- after the cluster has agreed ---- */
 
 void config_txn_on_agreed(struct config_txn *a, const struct core_action *action)
 {
 	if (a->state != CONFIG_TXN_READY || a->pending->hash != action->config.hash) {
 		config_txn_report_problem(a, action->config.generation, action->config.hash,
-			      "the new configuration is missing on this node");
-		return; /* it is fetched, like by a node that was away */
+					  "the new configuration is missing on this node");
+		return; /* it will be fetched, as on a node that was down */
 	}
 	a->due = true;
 	a->due_generation = action->config.generation;
@@ -627,11 +656,15 @@ static void on_removal_config_written(void *userdata, bool ok, const char *errms
 	if (ok)
 		a->reexec_at = HA_TIME_ZERO;
 	else
-		log_err("this node was removed, but its configuration file cannot say so: %s", errmsg);
+		log_err("this node was removed, but its configuration file cannot say so: %s",
+			errmsg);
 }
 
-/* A removed node ends only when the cluster has agreed: until then it can be started again. The
- * configuration without it is written, and the next process says so and ends (rule J8). */
+/*
+ * A removed node exits only after the cluster has agreed; until then it can be started again. It
+ * writes the configuration that excludes it and restarts. The next process logs the removal and
+ * exits (J8).
+ */
 static void finish_own_removal(struct config_txn *a, ha_time now)
 {
 	struct core_cluster_info info;
@@ -639,11 +672,12 @@ static void finish_own_removal(struct config_txn *a, ha_time now)
 	if (!a->pending_removes_us || a->state != CONFIG_TXN_READY || !is_pending_config_agreed(a))
 		return;
 	core_get_cluster_info(a->ctx->core, now, &info);
-	if (write_pending_config_file(a, info.desired.config_generation, on_removal_config_written, a) >= 0)
-		a->pending_removes_us = false; /* once */
+	if (write_pending_config_file(a, info.desired.config_generation, on_removal_config_written,
+				      a) >= 0)
+		a->pending_removes_us = false; /* do this only once */
 }
 
-/* ---- a file that people have changed by hand, and that is not in force (rule C9) ---- */
+/* ---- detecting manual edits that have not been applied (C9) ---- */
 
 static void on_config_file_hashed(void *userdata, bool ok, const char *reply, size_t)
 {
@@ -654,7 +688,7 @@ static void on_config_file_hashed(void *userdata, bool ok, const char *reply, si
 	a->edited = a->file_hash != a->ctx->config->hash && !a->install_due && !a->installing;
 }
 
-/* Compares the file by what it says, not by its bytes: a changed comment changes nothing. */
+/* Compares the parsed configuration rather than the bytes, so a changed comment does not count. */
 static void check_file_for_edits(struct config_txn *a, ha_time now)
 {
 	const struct worker_job job = {
@@ -674,7 +708,8 @@ static void check_file_for_edits(struct config_txn *a, ha_time now)
 		a->file_check_at = ha_time_add(now, DISK_TIMEOUT_US);
 }
 
-static int on_config_file_changed(sd_event_source *, const struct inotify_event *event, void *userdata)
+static int on_config_file_changed(sd_event_source *, const struct inotify_event *event,
+				  void *userdata)
 {
 	struct config_txn *a = userdata;
 
@@ -685,7 +720,7 @@ static int on_config_file_changed(sd_event_source *, const struct inotify_event 
 	return 0;
 }
 
-/* If the file cannot be watched, nobody is warned of changes by hand, and that is all. */
+/* If the file cannot be watched, the only loss is the warning about manual edits. */
 static void watch_config_file(struct config_txn *a)
 {
 	char directory[PATH_MAX];
@@ -699,7 +734,7 @@ static void watch_config_file(struct config_txn *a)
 		log_warning("cannot watch %s: %s", a->path, strerror(-r));
 }
 
-/* ---- time ---- */
+/* ---- timers ---- */
 
 ha_time config_txn_deadline(const struct config_txn *a)
 {
@@ -735,7 +770,10 @@ bool config_txn_run_timers(struct config_txn *a, ha_time now)
 
 /* ---- life cycle ---- */
 
-/* What was ready when the last agent ended: the cluster may have agreed on it since. */
+/*
+ * Loads the text that was ready when the previous daemon exited. The cluster may have agreed on it
+ * since.
+ */
 static int load_saved_pending_config(struct config_txn *a)
 {
 	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
@@ -759,7 +797,7 @@ static int load_saved_pending_config(struct config_txn *a)
 		return r;
 	if (r < 0 || a->pending->hash == a->ctx->config->hash || a->pending_restart) {
 		free_pending_config(a);
-		(void)unlink(path); /* of no use, and replaced by the next one anyway */
+		(void)unlink(path); /* useless; if this fails, the next one overwrites it */
 		return 0;
 	}
 	a->state = CONFIG_TXN_READY;
@@ -779,7 +817,7 @@ static int make_absolute_path(const char *input, char path[PATH_MAX])
 	return snprintf(path, PATH_MAX, "%s/%s", directory, input) >= PATH_MAX ? -ENAMETOOLONG : 0;
 }
 
-/* Without a time of its own (some images have none) the file counts as written now. */
+/* A file without a modification time, as in some images, counts as written now. */
 static uint64_t file_mtime_us(const char *path)
 {
 	struct stat st;
@@ -789,7 +827,7 @@ static uint64_t file_mtime_us(const char *path)
 	return (uint64_t)st.st_mtim.tv_sec * USEC_PER_SEC + (uint64_t)st.st_mtim.tv_nsec / 1000;
 }
 
-/* What is known of the configuration that the agent starts with. */
+/* Determines the generation and time of the configuration that the daemon starts with. */
 static void load_applied_generation(struct config_txn *a)
 {
 	struct config_applied last;
@@ -824,7 +862,8 @@ int config_txn_new(const struct config_txn_params *config, char *text, struct co
 	a->ctx = config->ctx;
 	a->files = config->files;
 	a->ctx->config_text = a->text = text;
-	a->pending_until = a->due_at = a->install_at = a->reexec_at = a->file_check_at = HA_TIME_NEVER;
+	a->pending_until = a->due_at = a->install_at = a->reexec_at = a->file_check_at =
+		HA_TIME_NEVER;
 	a->fetch_at = ha_time_add(clock_boottime(), CONFIG_FETCH_POLL_US);
 	r = make_absolute_path(config->path, a->path);
 	if (r < 0)
@@ -852,7 +891,7 @@ struct config_txn *config_txn_free(struct config_txn *a)
 	return NULL;
 }
 
-/* ---- clients that bring one ---- */
+/* ---- clients that apply a configuration ---- */
 
 static void free_upload(struct config_upload *upload)
 {
@@ -901,8 +940,8 @@ static const char *get_string_param(json_t *parameters, const char *name)
 static void reject_as_reserved(const struct api *api, struct varlink_call *call)
 {
 	api_reject_call(call, "busy",
-		   "another 'config apply' is under way, on node %s. Wait until it has ended",
-		   api->config_calls.reserved_by);
+			"another 'config apply' is under way, on node %s. Wait until it has ended",
+			api->config_calls.reserved_by);
 }
 
 static bool is_valid_upload_id(const char *id)
@@ -910,7 +949,10 @@ static bool is_valid_upload_id(const char *id)
 	return id && *id && strlen(id) <= UPLOAD_ID_MAX;
 }
 
-/* Groups may be stopped for a client's text: no other text replaces it until the client goes. */
+/*
+ * Groups may be stopped for a client's text, so no other text may replace it until that client
+ * disconnects.
+ */
 void method_config_reserve(struct varlink_call *call, json_t *parameters, void *userdata)
 {
 	const char *id = get_string_param(parameters, "id"), *origin = varlink_call_origin(call);
@@ -949,7 +991,8 @@ void method_config_put(struct varlink_call *call, json_t *parameters, void *user
 {
 	struct api *api = userdata;
 	struct config_upload *upload = &api->config_calls.upload;
-	const char *id = get_string_param(parameters, "id"), *text = get_string_param(parameters, "text");
+	const char *id = get_string_param(parameters, "id"),
+		   *text = get_string_param(parameters, "text");
 	uint64_t offset;
 	int r;
 
@@ -995,7 +1038,6 @@ static json_t *append_problems_json(json_t *list, const struct config_report *re
 	return list;
 }
 
-/* An array of the lines of a text. */
 static json_t *text_lines_to_json(const char *text)
 {
 	json_t *list = text ? json_array() : NULL;
@@ -1040,7 +1082,7 @@ static json_t *build_prepare_reply(const struct api *api, const struct config_re
 			 text_lines_to_json(api->config_txn->pending_reasons));
 }
 
-/* Adds the lines of `found` to the problems. False: an error is among them. */
+/* Adds the lines of `found` to the reply's problems. Returns false if any of them is an error. */
 static bool add_node_check_problems(json_t *prepared, const char *found)
 {
 	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
@@ -1062,7 +1104,7 @@ static void send_prepare_reply(void *userdata, bool ok, const char *found)
 		(void)json_object_set_new(prepared, "hash", json_string(""));
 		config_txn_discard(api->config_txn);
 	}
-	if (!call) { /* the client has gone: nobody will ask for the rest */
+	if (!call) { /* the client has disconnected and will not commit */
 		json_decref(prepared);
 		config_txn_discard(api->config_txn);
 	} else if (ok) {
@@ -1075,29 +1117,32 @@ static void send_prepare_reply(void *userdata, bool ok, const char *found)
 
 static void reply_with_config_errors(struct varlink_call *call, const struct config_report *report)
 {
-	api_reply_or_oom(call,
-			  json_pack("{s:s, s:b, s:i, s:o, s:[], s:[]}", "hash", "", "removed", 0,
-				    "generation", 0, "problems", append_problems_json(json_array(), report),
-				    "affected", "restart"));
+	api_reply_or_oom(call, json_pack("{s:s, s:b, s:i, s:o, s:[], s:[]}", "hash", "", "removed",
+					 0, "generation", 0, "problems",
+					 append_problems_json(json_array(), report), "affected",
+					 "restart"));
 }
 
 /*
- * What this node is to have. Who brings a file does not change what agents write in it; an order of
- * an agent changes nothing else, and must be made of what is in force. NULL: no memory.
+ * Returns the complete new text, or NULL if out of memory. An administrator's file cannot change
+ * the daemon-maintained section. A job, which passes `base`, changes only that section and must be
+ * based on the active configuration.
  */
 static char *merge_upload_with_active(const struct api *api, const char *base)
 {
 	const char *text = api->config_calls.upload.text;
 
-	return base ? config_replace_managed_part(api->config_txn->text, text) : config_replace_managed_part(text, api->config_txn->text);
+	return base ? config_replace_managed_part(api->config_txn->text, text)
+		    : config_replace_managed_part(text, api->config_txn->text);
 }
 
-/* The configuration that the text was made of (`base`) is no longer in force. */
+/* `base` is the hash of the configuration from which the text was derived. */
 static bool is_base_config_outdated(const struct api *api, const char *base)
 {
 	uint64_t hash;
 
-	return base && (worker_parse_config_hash(base, &hash) < 0 || hash != api->ctx->config->hash);
+	return base &&
+	       (worker_parse_config_hash(base, &hash) < 0 || hash != api->ctx->config->hash);
 }
 
 static void reject_prepare_call(struct varlink_call *call, int error)
@@ -1105,12 +1150,16 @@ static void reject_prepare_call(struct varlink_call *call, int error)
 	if (error == -ESTALE)
 		api_reject_call(call, "busy", "the configuration has changed meanwhile");
 	else if (error == -EBUSY)
-		api_reject_call(call, "busy", "another configuration is being applied on this node");
+		api_reject_call(call, "busy",
+				"another configuration is being applied on this node");
 	else
 		api_reject_call(call, "failed", "%s", strerror(-error));
 }
 
-/* Warns the person who applies what is pending, if the file here was changed by hand. */
+/*
+ * Warns the administrator if the local file has manual edits that the pending configuration will
+ * overwrite.
+ */
 static void warn_about_manual_edits(const struct config_txn *a, struct config_report *report)
 {
 	if (a->edited && a->file_hash != a->pending->hash)
@@ -1130,7 +1179,7 @@ static void on_upload_validated(void *userdata, bool ok, const char *problems, s
 	int r;
 
 	if (!call)
-		return; /* the client has gone */
+		return; /* the client has disconnected */
 	if (!ok || !report) {
 		api_reject_call(call, "store-failed", "%s", report ? problems : "no memory");
 		return;
@@ -1140,7 +1189,8 @@ static void on_upload_validated(void *userdata, bool ok, const char *problems, s
 		r = -ESTALE;
 	else
 		r = report->errors ? -EINVAL
-				   : config_txn_set_pending(api->config_txn, text, report, send_prepare_reply, api);
+				   : config_txn_set_pending(api->config_txn, text, report,
+							    send_prepare_reply, api);
 	if (r == -EINVAL) {
 		reply_with_config_errors(call, report);
 	} else if (r < 0) {
@@ -1154,18 +1204,18 @@ static void on_upload_validated(void *userdata, bool ok, const char *problems, s
 	}
 }
 
-/* This process reads the text only when holdfast-work has found no error in it. */
+/* The daemon parses the text only after holdfast-work has found no error in it. */
 static int start_upload_validation(struct api *api, struct varlink_call *call, const char *base)
 {
 	struct config_calls *c = &api->config_calls;
 	_cleanup_free_ char *text = merge_upload_with_active(api, base);
 	const struct worker_job job = {.queue = WORKER_QUEUE_DISK,
-				      .limit_us = CHECK_TIMEOUT_US,
-				      .args = {"check"},
-				      .text = text,
-				      .n = text ? strlen(text) : 0,
-				      .done = on_upload_validated,
-				      .userdata = api};
+				       .limit_us = CHECK_TIMEOUT_US,
+				       .args = {"check"},
+				       .text = text,
+				       .n = text ? strlen(text) : 0,
+				       .done = on_upload_validated,
+				       .userdata = api};
 	int r = text ? worker_submit_job(api->config_txn->files, &job) : -ENOMEM;
 
 	if (r < 0)
@@ -1181,7 +1231,8 @@ void method_config_prepare(struct varlink_call *call, json_t *parameters, void *
 {
 	struct api *api = userdata;
 	struct config_calls *c = &api->config_calls;
-	const char *id = get_string_param(parameters, "id"), *base = get_string_param(parameters, "base");
+	const char *id = get_string_param(parameters, "id"),
+		   *base = get_string_param(parameters, "base");
 	int r;
 
 	if (!id || !c->upload.text || strcmp(id, c->upload.id) != 0) {
@@ -1199,7 +1250,10 @@ void method_config_prepare(struct varlink_call *call, json_t *parameters, void *
 		reject_prepare_call(call, r);
 }
 
-/* Not left to the manager: one that is broken on some node would keep all from a change. */
+/*
+ * The daemon handles this itself, because a broken manager on one node would otherwise block all
+ * configuration changes.
+ */
 void method_config_state(struct varlink_call *call, json_t *, void *userdata)
 {
 	const struct api *api = userdata;
@@ -1212,9 +1266,9 @@ void method_config_state(struct varlink_call *call, json_t *, void *userdata)
 	core_get_peer_info(ctx->core, ctx->self, clock_boottime(), &self);
 	(void)snprintf(hash, sizeof hash, "%016" PRIx64, ctx->config->hash);
 	api_reply_or_oom(call, json_pack("{s:s, s:I, s:o, s:b}", "hash", hash, "generation",
-					  (json_int_t)cluster.desired.config_generation, "problem",
-					  status_string_to_json(api->config_txn->problem), "stopped",
-					  self.phase == NODE_MODE_STOPPED));
+					 (json_int_t)cluster.desired.config_generation, "problem",
+					 status_string_to_json(api->config_txn->problem), "stopped",
+					 self.phase == NODE_MODE_STOPPED));
 }
 
 void method_config_forget(struct varlink_call *call, json_t *, void *userdata)
@@ -1222,7 +1276,8 @@ void method_config_forget(struct varlink_call *call, json_t *, void *userdata)
 	struct api *api = userdata;
 
 	if (is_pending_config_agreed(api->config_txn)) {
-		api_reject_call(call, "busy", "the cluster is already changing to this configuration");
+		api_reject_call(call, "busy",
+				"the cluster is already changing to this configuration");
 		return;
 	}
 	config_txn_discard(api->config_txn);
@@ -1232,7 +1287,7 @@ void method_config_forget(struct varlink_call *call, json_t *, void *userdata)
 
 /* ---- ConfigCommit, ConfigInstall ---- */
 
-/* Reads the parameter "hash". False: it is no hash, and the call has been answered. */
+/* Reads the parameter "hash". If it is invalid, rejects the call and returns false. */
 static bool get_hash_param(struct varlink_call *call, json_t *parameters, uint64_t *ret)
 {
 	const char *text = get_string_param(parameters, "hash");
@@ -1243,8 +1298,12 @@ static bool get_hash_param(struct varlink_call *call, json_t *parameters, uint64
 	return false;
 }
 
-/* Every member could take the pending configuration now (rule C4). False: the call is answered. */
-static bool all_members_can_apply(const struct api *api, struct varlink_call *call, bool leave_running)
+/*
+ * Checks that every member could activate the pending configuration now (C4). Returns false after
+ * rejecting the call.
+ */
+static bool all_members_can_apply(const struct api *api, struct varlink_call *call,
+				  bool leave_running)
 {
 	struct core_self_info self;
 	char errmsg[CONFIG_TXN_ERROR_SIZE];
@@ -1252,7 +1311,8 @@ static bool all_members_can_apply(const struct api *api, struct varlink_call *ca
 
 	core_get_self_info(api->ctx->core, clock_boottime(), &self);
 	node_mask_for_each (n, self.view.members) {
-		if (config_txn_node_can_apply(api->ctx, api->config_txn->pending, (uint8_t)n, leave_running, errmsg))
+		if (config_txn_node_can_apply(api->ctx, api->config_txn->pending, (uint8_t)n,
+					      leave_running, errmsg))
 			continue;
 		api_reject_call(call, "group-running", "%s", errmsg);
 		return false;
@@ -1261,8 +1321,8 @@ static bool all_members_can_apply(const struct api *api, struct varlink_call *ca
 }
 
 /*
- * Rule C8. A node that is away goes on by the former arbiter, if it lives: then this node must not
- * go by another one. False: the call has been answered.
+ * An unreachable node that is still alive keeps using the old arbiter, so this node must not switch
+ * to another one (C8). Returns false after rejecting the call.
  */
 static bool may_change_arbiter(const struct api *api, struct varlink_call *call)
 {
@@ -1278,10 +1338,10 @@ static bool may_change_arbiter(const struct api *api, struct varlink_call *call)
 		    info.state == PEER_LEFT || down_implies_stopped(info.down_confirmation))
 			continue;
 		api_reject_call(call, "unproven",
-			   "node %s is unreachable, and may still use the former "
-			   "arbiter. Start it; or, if it has no power: holdfast fence "
-			   "confirm %s",
-			   config->nodes[n].name, config->nodes[n].name);
+				"node %s is unreachable, and may still use the former "
+				"arbiter. Start it; or, if it has no power: holdfast fence "
+				"confirm %s",
+				config->nodes[n].name, config->nodes[n].name);
 		return false;
 	}
 	return true;
@@ -1300,24 +1360,25 @@ void method_config_commit(struct varlink_call *call, json_t *parameters, void *u
 		return;
 	if (a->state != CONFIG_TXN_READY || a->pending->hash != hash || a->pending_restart) {
 		api_reject_call(call, "not-ready",
-			   "this node does not have the new configuration ready");
+				"this node does not have the new configuration ready");
 		return;
 	}
 	if (!all_members_can_apply(api, call, leave_running) || !may_change_arbiter(api, call))
 		return;
 	command_submit(api, call,
-		      (struct command){.kind = REQUEST_CONFIG,
-				       .target = NODE_NONE,
-				       .group = UINT16_MAX,
-				       .object = UINT16_MAX,
-				       .value = hash,
-				       .wait = wait});
+		       (struct command){.kind = REQUEST_CONFIG,
+					.target = NODE_NONE,
+					.group = UINT16_MAX,
+					.object = UINT16_MAX,
+					.value = hash,
+					.wait = wait});
 }
 
 bool config_txn_has_waiting_client(const struct api *api)
 {
 	for (size_t i = 0; i < COMMANDS_MAX; i++)
-		if (api->pending_commands[i].call && api->pending_commands[i].command.kind == REQUEST_CONFIG)
+		if (api->pending_commands[i].call &&
+		    api->pending_commands[i].command.kind == REQUEST_CONFIG)
 			return true;
 	return false;
 }
@@ -1336,7 +1397,7 @@ static void send_install_reply(void *userdata, bool ok, const char *errmsg)
 	if (call)
 		varlink_reply(call, NULL);
 	log_notice("restarting with the new configuration");
-	/* The answer may have a way to go through the channel, which ends with this agent. */
+	/* The reply may still have to pass through the proxy, which exits with this daemon. */
 	api->config_txn->reexec_at = ha_time_add(clock_boottime(), REPLY_GRACE_US);
 	api->ctx->run_iteration(api->ctx);
 }
@@ -1358,14 +1419,15 @@ void method_config_install(struct varlink_call *call, json_t *parameters, void *
 	}
 	core_get_self_info(api->ctx->core, clock_boottime(), &self);
 	if (self.mode != NODE_MODE_STOPPED) {
-		api_reject_call(call, "running",
-			   "the cluster service is running here. Stop it first: holdfast cluster "
-			   "stop");
+		api_reject_call(
+			call, "running",
+			"the cluster service is running here. Stop it first: holdfast cluster "
+			"stop");
 		return;
 	}
 	if (a->state != CONFIG_TXN_READY || a->pending->hash != hash) {
 		api_reject_call(call, "not-ready",
-			   "this node does not have the new configuration ready");
+				"this node does not have the new configuration ready");
 		return;
 	}
 	r = write_pending_config_file(api->config_txn, generation, send_install_reply, api);
@@ -1393,7 +1455,8 @@ void method_config_get(struct varlink_call *call, json_t *parameters, void *user
 	    !api_get_number_param(call, parameters, "offset", 0, &at))
 		return;
 	if (hash != api->ctx->config->hash)
-		text = a->state == CONFIG_TXN_READY && a->pending->hash == hash ? a->pending_text : NULL;
+		text = a->state == CONFIG_TXN_READY && a->pending->hash == hash ? a->pending_text
+										: NULL;
 	if (!text) {
 		api_reject_call(call, "no-such-configuration", "this node does not have it");
 		return;
@@ -1405,8 +1468,8 @@ void method_config_get(struct varlink_call *call, json_t *parameters, void *user
 	}
 	(void)snprintf(hex, sizeof hex, "%016" PRIx64, hash);
 	reply = json_pack("{s:s%, s:I, s:s}", "text", text + at,
-			  utf8_prefix_length(text + at, n - at, GET_CHUNK_SIZE), "total", (json_int_t)n, "hash",
-			  hex);
+			  utf8_prefix_length(text + at, n - at, GET_CHUNK_SIZE), "total",
+			  (json_int_t)n, "hash", hex);
 	if (reply)
 		varlink_reply(call, reply);
 	else

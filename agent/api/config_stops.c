@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Decides whether resources must stop before a node can take a new configuration. */
+/* Decides whether resources must stop before a node can activate a new configuration. */
 #include "agent/api/apply.h"
 
 #include "agent/host.h"
@@ -9,8 +9,12 @@
 #include <stdio.h>
 #include <string.h>
 
-/* The resource was told to stop, and does not: its own stop program need not be what helps. */
-static bool is_resource_stop_stuck(const struct daemon_context *ctx, uint16_t resource, uint8_t node)
+/*
+ * Returns true if the resource should stop but has not. Its configured stop program may be the
+ * cause, so a change must remain possible.
+ */
+static bool is_resource_stop_stuck(const struct daemon_context *ctx, uint16_t resource,
+				   uint8_t node)
 {
 	enum resource_state state = core_get_resource_state(ctx->core, resource, node);
 	struct core_group_info info;
@@ -20,9 +24,12 @@ static bool is_resource_stop_stuck(const struct daemon_context *ctx, uint16_t re
 	       (state == RESOURCE_STOP_FAILED || state == RESOURCE_STOPPING);
 }
 
-/* The volume that this resource is loses its copy on that node (docs/volumes.md, U17). */
-static bool node_loses_volume_replica(const struct config *from, const struct config *to, uint16_t resource,
-		       uint8_t node)
+/*
+ * Returns true if the resource is a volume whose replica on `node` is removed (docs/volumes.md,
+ * U17).
+ */
+static bool node_loses_volume_replica(const struct config *from, const struct config *to,
+				      uint16_t resource, uint8_t node)
 {
 	uint8_t v = from->resources[resource].volume;
 	const struct volume_config *was = v < from->n_volumes ? &from->volumes[v] : NULL;
@@ -33,7 +40,7 @@ static bool node_loses_volume_replica(const struct config *from, const struct co
 }
 
 static bool group_lists_node(const struct config *config, const struct group_config *group,
-		     const char *node)
+			     const char *node)
 {
 	for (uint8_t i = 0; i < group->n_nodes; i++)
 		if (strcmp(config->nodes[group->nodes[i]].name, node) == 0)
@@ -41,9 +48,9 @@ static bool group_lists_node(const struct config *config, const struct group_con
 	return false;
 }
 
-/* The database that this resource is has no copy on that node any more. */
-static bool node_loses_database_replica(const struct config *from, const struct config *to, uint16_t resource,
-			   uint8_t node)
+/* Returns true if the resource is a database whose replica on `node` is removed. */
+static bool node_loses_database_replica(const struct config *from, const struct config *to,
+					uint16_t resource, uint8_t node)
 {
 	for (uint8_t i = 0; i < from->n_databases; i++)
 		for (uint8_t k = 0; k < to->n_databases; k++) {
@@ -57,8 +64,8 @@ static bool node_loses_database_replica(const struct config *from, const struct 
 	return false;
 }
 
-bool config_txn_node_can_apply(const struct daemon_context *ctx, const struct config *config, uint8_t node, bool leave_running,
-		    char errmsg[CONFIG_TXN_ERROR_SIZE])
+bool config_txn_node_can_apply(const struct daemon_context *ctx, const struct config *config,
+			       uint8_t node, bool leave_running, char errmsg[CONFIG_TXN_ERROR_SIZE])
 {
 	const struct config *from = ctx->config;
 
@@ -71,7 +78,8 @@ bool config_txn_node_can_apply(const struct daemon_context *ctx, const struct co
 		if (state == RESOURCE_OFFLINE)
 			continue;
 		if (node_loses_volume_replica(from, config, i, node) ||
-		    (state != RESOURCE_STANDBY && node_loses_database_replica(from, config, i, node))) {
+		    (state != RESOURCE_STANDBY &&
+		     node_loses_database_replica(from, config, i, node))) {
 			(void)snprintf(errmsg, CONFIG_TXN_ERROR_SIZE,
 				       "group %s uses the copy of its data on %s, which is to go. "
 				       "Move it first: holdfast group move %s",

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Fencing by hand: clients that wait are joined to the orders that they gave, which agent/fence/
- * carries out. And what was done. */
+/*
+ * API methods for manual fencing and the fencing history. agent/fence/ executes the requests; this
+ * file reports their progress to the waiting clients.
+ */
 #include "agent/api/internal.h"
 
 #include <errno.h>
@@ -17,14 +19,15 @@ bool fence_methods_drop_call(struct api *api, const struct varlink_call *call)
 
 		if (w->call != call)
 			continue;
-		(void)fencing_detach_client(api->fencing, w); /* it goes on without */
+		/* the request continues without its client */
+		(void)fencing_detach_client(api->fencing, w);
 		*w = (struct fence_client){0};
 		return true;
 	}
 	return false;
 }
 
-/* ---- orders ---- */
+/* ---- requests ---- */
 
 static json_t *fence_step_to_json(const struct fence_step *step)
 {
@@ -33,16 +36,19 @@ static json_t *fence_step_to_json(const struct fence_step *step)
 	(void)snprintf(device, sizeof device, "%s%s%s", step->device, *step->plug ? ":" : "",
 		       step->plug);
 	return json_pack("{s:i, s:o, s:s, s:b, s:I, s:o}", "level", step->level + 1, "device",
-			 status_string_to_json(device), "step", step->step, "ok", step->ok, "took_us",
-			 (json_int_t)step->took_us, "text", status_string_to_json(step->text));
+			 status_string_to_json(device), "step", step->step, "ok", step->ok,
+			 "took_us", (json_int_t)step->took_us, "text",
+			 status_string_to_json(step->text));
 }
 
 static void on_fence_step(const struct fence_step *step, void *userdata)
 {
 	const struct fence_client *w = userdata;
 
-	if (varlink_call_wants_more(w->call)) /* false: gone, and call_gone() follows */
-		(void)varlink_reply_more(w->call, json_pack("{s:o}", "step", fence_step_to_json(step)));
+	/* on failure, the client has disconnected and call_gone() follows */
+	if (varlink_call_wants_more(w->call))
+		(void)varlink_reply_more(w->call,
+					 json_pack("{s:o}", "step", fence_step_to_json(step)));
 }
 
 static void on_fence_finished(const struct fence_end *end, void *userdata)
@@ -50,15 +56,16 @@ static void on_fence_finished(const struct fence_end *end, void *userdata)
 	struct fence_client *w = userdata, last = *w;
 
 	*w = (struct fence_client){0};
-	api_reply_or_oom(last.call,
-			  json_pack("{s:s, s:s, s:i, s:I, s:o}", "result",
-				    !end->ok	    ? "failed"
-				    : last.confirms ? "confirmed"
-						    : "done",
-				    "power",
-				    fence_power_state_to_string((enum fence_power_reading)end->power),
-				    "level", end->level + 1, "took_us", (json_int_t)end->took_us,
-				    "text", status_string_to_json(end->text)));
+	api_reply_or_oom(
+		last.call,
+		json_pack("{s:s, s:s, s:i, s:I, s:o}", "result",
+			  !end->ok	  ? "failed"
+			  : last.confirms ? "confirmed"
+					  : "done",
+			  "power",
+			  fence_power_state_to_string((enum fence_power_reading)end->power),
+			  "level", end->level + 1, "took_us", (json_int_t)end->took_us, "text",
+			  status_string_to_json(end->text)));
 }
 
 static struct fence_client *find_free_client_slot(struct api *api)
@@ -69,7 +76,7 @@ static struct fence_client *find_free_client_slot(struct api *api)
 	return NULL;
 }
 
-/* "io.holdfast.Agent.FenceOff" */
+/* `method` is a full name such as "io.holdfast.Agent.FenceOff". */
 static enum fence_op fence_action_from_method(const char *method)
 {
 	const char *suffix = strstr(method, ".Fence");
@@ -85,11 +92,12 @@ void method_fence_action(struct varlink_call *call, json_t *parameters, void *us
 {
 	struct api *api = userdata;
 	struct fence_client *w = find_free_client_slot(api);
-	struct fence_manual_request request = {.action = fence_action_from_method(varlink_call_method(call)),
-					      .uid = varlink_call_uid(call),
-					      .step = on_fence_step,
-					      .end = on_fence_finished,
-					      .userdata = w};
+	struct fence_manual_request request = {
+		.action = fence_action_from_method(varlink_call_method(call)),
+		.uid = varlink_call_uid(call),
+		.step = on_fence_step,
+		.end = on_fence_finished,
+		.userdata = w};
 	int target = api_get_object_param(api->ctx->config, call, parameters, "server"), r;
 	char errmsg[FENCE_ERRMSG_SIZE] = "";
 	uint64_t level;
@@ -103,7 +111,8 @@ void method_fence_action(struct varlink_call *call, json_t *parameters, void *us
 	request.power_test = strstr(varlink_call_method(call), ".FencePowerTest");
 	request.level = (uint8_t)(level - 1);
 	if (!w) {
-		api_reject_call(call, "busy", "too many fencing commands are under way on this node");
+		api_reject_call(call, "busy",
+				"too many fencing commands are under way on this node");
 		return;
 	}
 	request.target = (uint8_t)target;
@@ -113,13 +122,13 @@ void method_fence_action(struct varlink_call *call, json_t *parameters, void *us
 		return;
 	*w = (struct fence_client){0};
 	api_reject_call(call,
-		   r == -EBUSY	  ? "busy"
-		   : r == -ENODEV ? "no-device"
-				  : "not-begun",
-		   "%s", *errmsg ? errmsg : strerror(-r));
+			r == -EBUSY    ? "busy"
+			: r == -ENODEV ? "no-device"
+				       : "not-begun",
+			"%s", *errmsg ? errmsg : strerror(-r));
 }
 
-/* ---- what was done ---- */
+/* ---- history ---- */
 
 static json_t *fence_record_to_json(const struct fence_record *r)
 {
@@ -131,23 +140,24 @@ static json_t *fence_record_to_json(const struct fence_record *r)
 		step.level = r->level;
 		(void)json_array_append_new(steps, fence_step_to_json(&step));
 	}
-	return json_pack("{s:I, s:s, s:s, s:i, s:s, s:o, s:b, s:s, s:I, s:o, s:o}", "wall_us",
-			 (json_int_t)r->wall_us, "server", r->target, "order",
-			 fence_op_to_string(r->action), "level", r->level + 1, "by", r->by, "uid",
-			 r->uid == (uid_t)-1 ? json_null() : json_integer((json_int_t)r->uid), "ok",
-			 r->ok, "power",
-			 fence_power_state_to_string((enum fence_power_reading)r->power), "took_us",
-			 (json_int_t)r->took_us, "text", status_string_to_json(r->text), "steps", steps);
+	return json_pack(
+		"{s:I, s:s, s:s, s:i, s:s, s:o, s:b, s:s, s:I, s:o, s:o}", "wall_us",
+		(json_int_t)r->wall_us, "server", r->target, "order", fence_op_to_string(r->action),
+		"level", r->level + 1, "by", r->by, "uid",
+		r->uid == (uid_t)-1 ? json_null() : json_integer((json_int_t)r->uid), "ok", r->ok,
+		"power", fence_power_state_to_string((enum fence_power_reading)r->power), "took_us",
+		(json_int_t)r->took_us, "text", status_string_to_json(r->text), "steps", steps);
 }
 
-/* About one node, or with NODE_NONE about any. */
+/* Returns the records for `target`, or for all nodes if it is NODE_NONE. */
 static json_t *fence_history_to_json(const struct api *api, uint8_t target, size_t max)
 {
 	const char *name = config_node_name(api->ctx->config, target);
 	json_t *records = json_array();
 	const struct fence_record *r;
 
-	for (size_t i = 0; (r = fencing_get_history_record(api->fencing, i)) && json_array_size(records) < max;
+	for (size_t i = 0;
+	     (r = fencing_get_history_record(api->fencing, i)) && json_array_size(records) < max;
 	     i++)
 		if (!name || strcmp(r->target, name) == 0)
 			(void)json_array_append_new(records, fence_record_to_json(r));
@@ -162,6 +172,6 @@ void method_fence_history(struct varlink_call *call, json_t *parameters, void *u
 
 	if (api_get_number_param(call, parameters, "limit", HISTORY_LIMIT, &max) &&
 	    api_get_node_param(api->ctx->config, call, parameters, &target))
-		api_reply_or_oom(call,
-				  json_pack("{s:o}", "orders", fence_history_to_json(api, target, max)));
+		api_reply_or_oom(call, json_pack("{s:o}", "orders",
+						 fence_history_to_json(api, target, max)));
 }

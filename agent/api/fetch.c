@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* A configuration that the cluster agreed on while this node was away is fetched from a peer that
- * has it (docs/operations.md, C2), from one after the other, with growing pauses. */
+/*
+ * Fetches a configuration that the cluster agreed on while this node was down (docs/operations.md,
+ * C2). The peers that have it are tried in turn, with exponential backoff.
+ */
 #include "agent/api/apply.h"
 
 #include "agent/files/files.h"
@@ -28,7 +30,7 @@ static void on_fetched_config_saved(void *userdata, bool ok, const char *found)
 
 	if (ok) {
 		a->fetch_pause_us = 0;
-		return; /* the core orders what is next */
+		return; /* the core triggers the activation */
 	}
 	config_txn_report_problem(a, a->fetch_generation, a->fetch_hash, found);
 	back_off_fetching(a);
@@ -43,25 +45,29 @@ static void on_config_fetched(void *userdata, bool ok, const char *reply, size_t
 
 	a->fetching = false;
 	if (!ok || !report) {
-		config_txn_report_problem(a, a->fetch_generation, a->fetch_hash, ok ? "no memory" : reply);
+		config_txn_report_problem(a, a->fetch_generation, a->fetch_hash,
+					  ok ? "no memory" : reply);
 		back_off_fetching(a);
 		return;
 	}
 	r = config_txn_set_pending(a, reply, report, on_fetched_config_saved, a);
 	if (r == -EINVAL)
 		config_txn_report_problem(a, a->fetch_generation, a->fetch_hash,
-			      config_report_first_error(report, errmsg));
+					  config_report_first_error(report, errmsg));
 	else if (r >= 0 && a->pending->hash != a->fetch_hash)
-		config_txn_discard(a); /* it was replaced there meanwhile */
+		config_txn_discard(a); /* the peer has replaced it meanwhile */
 	else if (r >= 0 && a->pending_restart)
 		config_txn_report_problem(a, a->fetch_generation, a->fetch_hash,
-			      "it changes keys that need a restart: "
-			      "`holdfast config apply --offline`, and restart");
+					  "it changes keys that need a restart: "
+					  "`holdfast config apply --offline`, and restart");
 	if (r < 0 || a->state == CONFIG_TXN_NONE || a->pending_restart)
 		back_off_fetching(a);
 }
 
-/* The next node after the one that was asked last that runs with what we want; NODE_NONE. */
+/*
+ * Returns the next reachable peer, in round-robin order, whose configuration differs from ours, or
+ * NODE_NONE.
+ */
 static uint8_t choose_source_peer(const struct config_txn *a, ha_time now)
 {
 	struct core_peer_info info;
@@ -102,8 +108,10 @@ static void start_config_fetch(struct config_txn *a, ha_time now)
 		a->fetching = true;
 }
 
-/* Whether the cluster has agreed on something newer that is not here. A file that somebody has
- * changed after the newest one was applied is left alone: it shows as different. */
+/*
+ * A file that was edited after the newest configuration was applied is left alone; the status shows
+ * that it differs.
+ */
 void config_fetch_if_outdated(struct config_txn *a, ha_time now)
 {
 	struct core_cluster_info info;
@@ -115,11 +123,17 @@ void config_fetch_if_outdated(struct config_txn *a, ha_time now)
 	if (!info.desired.config_hash || info.desired.config_hash == a->ctx->config->hash ||
 	    info.desired.config_generation < a->generation_max || a->state == CONFIG_TXN_SAVING)
 		return;
-	/* of two with one number, that halves agreed on, the newer row names the right one */
+	/*
+	 * If two partitions agreed on different texts with the same generation, the newer record
+	 * names the right one.
+	 */
 	if (info.desired.config_generation == a->generation_max &&
 	    a->generation != a->generation_max)
 		return;
-	/* Another one that is only ready is replaced: the cluster goes on without it. */
+	/*
+	 * Any other text that is merely ready is replaced, because the cluster has moved on without
+	 * it.
+	 */
 	if (a->due || (a->pending && a->pending->hash == info.desired.config_hash))
 		return;
 	a->fetch_hash = info.desired.config_hash;

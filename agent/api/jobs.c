@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Orders that go on without who gave them (docs/volumes.md, H1). Every node knows them all by their
- * events, and has them on its board. How far each is, the manager finds out (manage/jobs.c). */
+/*
+ * Tracks jobs: operations that continue after their client has disconnected (docs/volumes.md, H1).
+ * Every node learns of all jobs from their events and lists them in its status snapshot. The
+ * manager determines their progress (manage/jobs.c).
+ */
 #include "agent/api/internal.h"
 
 #include "report/names.h"
@@ -16,7 +19,7 @@ static struct job *find_job_by_number(struct status_shm *shm, uint64_t number)
 	return NULL;
 }
 
-/* ---- what events say ---- */
+/* ---- events ---- */
 
 static void record_job_started(struct status_shm *shm, const struct event_record *record)
 {
@@ -50,14 +53,14 @@ static void record_job_ended(struct status_shm *shm, const struct event_record *
 		return;
 	job->state = record->event.id == EVENT_JOB_DONE ? JOB_SUCCEEDED : JOB_FAILED;
 	job->ended_wall_us = record->local_wall_us;
-	/* "db: there is no room" */
+	/* Strip the prefix from a text like "db: there is no room". */
 	if (strncmp(text, job->object, n) == 0 && strncmp(text + n, ": ", 2) == 0)
 		text += n + 2;
 	(void)snprintf(job->message, sizeof job->message, "%s",
 		       job->state == JOB_FAILED ? text : "");
 }
 
-/* A volume has grown: jobs that asked for that size, or less, have reached it. */
+/* Jobs that requested the volume's new size, or less, have reached their target. */
 static void mark_resize_jobs_reached(struct api *api, const struct event *event)
 {
 	const struct config *config = api->ctx->config;
@@ -81,15 +84,16 @@ void jobs_apply_event(struct api *api, const struct event *event, const struct e
 		mark_resize_jobs_reached(api, event);
 }
 
-/* ---- what the manager says ---- */
+/* ---- messages from the manager ---- */
 
 static void log_and_publish_event(struct daemon_context *ctx, const struct event *event)
 {
 	ctx->log_event(ctx, event);
-	ctx->publish_events(ctx); /* whoever is told of it may ask for it at once */
+	ctx->publish_events(ctx); /* a client that learns the job's number may query it at once */
 }
 
-uint64_t jobs_log_start(struct api *api, const struct manager_request *request, const struct manager_msg *msg)
+uint64_t jobs_log_start(struct api *api, const struct manager_request *request,
+			const struct manager_msg *msg)
 {
 	struct event event = context_make_event(api->ctx, EVENT_JOB_BEGUN);
 	uint64_t number;
@@ -120,14 +124,16 @@ void jobs_on_process_exit(struct api *api, uint64_t number)
 void jobs_log_end(struct api *api, uint64_t number, const char *errmsg)
 {
 	const struct job *job = find_job_by_number(api->shm, number);
-	struct event event = context_make_event(api->ctx, *errmsg ? EVENT_JOB_FAILED : EVENT_JOB_DONE);
+	struct event event =
+		context_make_event(api->ctx, *errmsg ? EVENT_JOB_FAILED : EVENT_JOB_DONE);
 	char text[2 * EVENT_TEXT_SIZE];
 
 	if (!job || job->state != JOB_RUNNING)
-		return; /* another process has seen it first */
+		return; /* another process has already ended it */
 	event.arg[0] = job->kind;
 	event.arg[1] = number;
-	(void)snprintf(text, sizeof text, "%.40s%s%.100s", job->object, *errmsg ? ": " : "", errmsg);
+	(void)snprintf(text, sizeof text, "%.40s%s%.100s", job->object, *errmsg ? ": " : "",
+		       errmsg);
 	memcpy(event.text, text, strnlen(text, sizeof event.text - 1));
 	log_and_publish_event(api->ctx, &event);
 }

@@ -2,126 +2,129 @@
 #ifndef HF_AGENT_API_KEPT_H
 #define HF_AGENT_API_KEPT_H
 
-/* Calls that are answered later, with what is to be known of them until then. All zero: none. */
+/* State of calls that are answered later. A structure that is all zero is unused. */
 
 #include "include/core.h"
 #include "include/ctl.h"
 #include "include/manager.h"
 #include "include/pairs.h"
 
-/* ---- command.c ---- */
+/* ---- agent/api/command.c ---- */
 
 #define COMMANDS_MAX 32
 
 /* A command that the core has not answered yet. */
 struct pending_command {
 	struct command command;
-	struct varlink_call *call; /* NULL: the client has gone */
-	uint64_t token;	       /* 0: a free place */
+	struct varlink_call *call; /* NULL: the client has disconnected */
+	uint64_t token;		   /* 0: the slot is free */
 };
 
-/* ---- trial.c ---- */
+/* ---- agent/api/trial.c ---- */
 
 #define INJECTIONS_MAX 4
 
-/* A fault that lasts as long as a connection. */
+/* An injected fault, which lasts as long as its client's connection. */
 struct fault_injection {
-	uint8_t undo;	/* what ends it, an enum request_kind; REQUEST_NONE: a free place */
+	uint8_t undo;	/* enum request_kind that ends the fault; REQUEST_NONE: the slot is free */
 	uint8_t target; /* node */
-	char monitor[NAME_SIZE]; /* of MONITOR_UNFAIL */
-	const void *client;	 /* NULL: it has gone */
-	uint64_t token;		 /* of the order that is not answered yet; 0: none */
-	uint64_t request_seq;		 /* core_newest() with the fault; 0: not known */
-	bool undoing;		 /* its undoing was ordered */
-	ha_time retry_at;		 /* not before */
+	char monitor[NAME_SIZE]; /* for REQUEST_MONITOR_UNFAIL */
+	const void *client;	 /* NULL: disconnected */
+	uint64_t token;		 /* of the request that awaits the core's result; 0: none */
+	uint64_t request_seq;	 /* core_get_request_revision() after the injection; 0: unknown */
+	bool undoing;		 /* the undo request has been submitted */
+	ha_time retry_at;	 /* earliest time of the next undo attempt */
 };
 
-/* ---- config.c ---- */
+/* ---- agent/api/config.c ---- */
 
 #define UPLOAD_ID_MAX 64
 
-/* A text that is coming in. One at a time: who comes later takes the place. */
+/* A configuration text that is being uploaded. There is only one; a later upload replaces it. */
 struct config_upload {
 	char id[UPLOAD_ID_MAX + 1];
 	char *text;
 	size_t n;
 };
 
-/* A client that waits for the disk. */
+/* Configuration calls that wait for the disk or the worker. */
 struct config_calls {
 	struct config_upload upload;
 	struct varlink_call *checking, *preparing, *installing;
-	char *unchecked;	     /* the text that holdfast-work checks; NULL: none */
-	uint64_t base_hash;	     /* the hash of what was in force when that text was made */
-	bool from_admin;		     /* that text is a file, not an order */
-	const void *reserving_client;	     /* the connection of whoever applies one; NULL: nobody */
-	char reserved_by[NAME_SIZE]; /* the node from which he does */
-	char reserved_id[UPLOAD_ID_MAX + 1]; /* the only text that is taken meanwhile */
-	json_t *prepared;		  /* what it will be told */
+	char *unchecked;    /* the text that holdfast-work is validating; NULL: none */
+	uint64_t base_hash; /* hash of the configuration that this text is based on */
+	bool from_admin;    /* the text is an administrator's file, not from a job */
+	/* connection of the client that is applying a configuration; NULL: none */
+	const void *reserving_client;
+	char reserved_by[NAME_SIZE];	     /* the node on which that client runs */
+	char reserved_id[UPLOAD_ID_MAX + 1]; /* the only upload that is accepted meanwhile */
+	json_t *prepared;		     /* the reply for `preparing` */
 };
 
-/* ---- fence.c: clients that wait for the end of an order ---- */
+/* ---- agent/api/fence.c: clients that wait for a fence request ---- */
 
 #define FENCE_CLIENTS_MAX 32
 
 struct fence_client {
-	struct varlink_call *call; /* NULL: a free place */
-	bool confirms;	       /* its success is a proof */
+	struct varlink_call *call; /* NULL: the slot is free */
+	bool confirms;		   /* success confirms that the node is off */
 };
 
-/* ---- pair*.c ---- */
+/* ---- agent/api/pair*.c ---- */
 
-/* What is known of a pair beside the configuration. */
+/* The runtime state of a volume pair. */
 struct pair_runtime {
-	uint32_t id;			/* of the volume here; 0: free */
+	uint32_t id;			/* ID of the local volume; 0: the slot is free */
 	char uuid[SITE_UUID_SIZE];	/* of the pair */
-	uint8_t state;			/* enum pair_state, by the newest event */
-	uint64_t since_us, complete_us; /* of the calendar */
-	bool consistent;			/* the data here are those of one moment, or can be */
-	bool startup_done;			/* the other site may have been heard (rule Y5) */
-	uint8_t last_source;			/* 1: there, 2: here, as was told last; 0: not yet */
-	ha_time gone_since; /* the other site does not know it any more; ZERO: it does */
-	/* on the node that has the volume */
-	bool has_remote; /* `word`, from the one that has it there, at: */
+	uint8_t state;			/* enum pair_state, from the newest event */
+	uint64_t since_us, complete_us; /* wall clock */
+	bool consistent;		/* the local data is consistent, or can be made so */
+	bool startup_done;		/* the start-up wait for the other site is over (Y5) */
+	uint8_t last_source; /* last logged source: 1 the other site, 2 this site, 0 none yet */
+	ha_time gone_since;  /* since when the other site no longer lists the pair; ZERO: it does */
+	/* The rest is used only on the node that has the volume. */
+	/* `remote` was received from the node that has the volume at the other site */
+	bool has_remote;
 	ha_time remote_at;
 	struct pair_report remote_config;
 	struct pair_remote_state remote;
-	bool remote_written;	      /* word.alone is no mere possibility */
-	char last_snapshot[NAME_SIZE]; /* a snapshot of this name has been ordered here */
-	ha_time candidate_since;  /* it is in another state than `state` since then; ZERO: it is not */
-	uint8_t candidate;	      /* which one */
+	bool remote_written;	       /* remote.alone is certain, not merely possible */
+	char last_snapshot[NAME_SIZE]; /* the last snapshot that was requested here */
+	/* since when the observed state differs from `state`; ZERO: it does not */
+	ha_time candidate_since;
+	uint8_t candidate; /* the observed state */
 };
 
-/* ---- site.c ---- */
+/* ---- agent/api/site.c ---- */
 
-/* A client that uses the key of another cluster. */
+/* A pending SiteComplete call, which uses the pairing key of another cluster. */
 struct site_pairing {
-	struct varlink_call *call; /* NULL: there is none */
+	struct varlink_call *call; /* NULL: none */
 	struct site_key key;
 	json_t *notes;
 	ha_time until;
 };
 
-/* ---- active.c ---- */
+/* ---- agent/api/active.c ---- */
 
-/* A client that wants this site to be active: the other one is asked to give that away. */
+/* A pending call to promote this site, for which the other site is asked to demote itself. */
 struct remote_demotion {
-	struct varlink_call *call; /* NULL: there is none */
+	struct varlink_call *call; /* NULL: none */
 	bool wait, accepts_loss;
-	uint32_t term; /* of the role that it is to change; 0: of any */
+	uint32_t term; /* the term that it applies to; 0: any */
 	bool sent;
 	ha_time until;
 };
 
-/* ---- script.c ---- */
+/* ---- agent/api/script.c ---- */
 
-#define SCRIPTS_MAX	4 /* at once */
+#define SCRIPTS_MAX	4 /* running at the same time */
 #define SCRIPT_NAME_MAX 64
 
 struct script {
-	uint32_t job; /* 0: free */
+	uint32_t job; /* 0: the slot is free */
 	char name[SCRIPT_NAME_MAX + 1];
-	struct varlink_call *call; /* NULL: its client has gone */
+	struct varlink_call *call; /* NULL: the client has disconnected */
 };
 
 #endif

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Keeps holdfast-manager running, and hands it questions (docs/manager.md). The process of a
- * question replies to the client itself. This loop gives out turns, and asks again if that process
- * ends before it has done anything.
+ * Supervises holdfast-manager and passes requests to it (docs/manager.md). The manager forks a
+ * process for each request, which replies to the client directly. This file schedules the requests
+ * in queues, and retries a request if its process exits before it has had any effect.
  */
 #include "agent/api/internal.h"
 #include "agent/peers/companion.h"
@@ -23,45 +23,54 @@
 
 #define PAUSE_FIRST_US (10 * USEC_PER_MSEC)
 #define PAUSE_MAX_US   (500 * USEC_PER_MSEC)
-#define ACCEPT_TIMEOUT_US	       (500 * USEC_PER_MSEC) /* for a manager that runs to take a question */
-#define PROGRESS_TIMEOUT_US     (20 * USEC_PER_SEC)
-#define SEND_RETRY_US       (20 * USEC_PER_MSEC) /* while its socket is full */
-#define EXIT_LOG_INTERVAL_US	       (60 * USEC_PER_SEC)  /* between two events about its end */
-#define ATTEMPTS_MAX	       6
-#define CLIENT_JOBS_MAX     32 /* of clients: they go on without them */
+/* for a running manager to accept a request */
+#define ACCEPT_TIMEOUT_US   (500 * USEC_PER_MSEC)
+#define PROGRESS_TIMEOUT_US (20 * USEC_PER_SEC)
+#define SEND_RETRY_US	    (20 * USEC_PER_MSEC) /* while the manager's socket is full */
+/* between events about the manager's exit */
+#define EXIT_LOG_INTERVAL_US (60 * USEC_PER_SEC)
+#define ATTEMPTS_MAX	     6
+#define CLIENT_JOBS_MAX	     32 /* limited, because jobs outlive their clients */
 
-/* How many work in a lane at a time, and for how long each may be silent; 0: there is no limit. */
+/*
+ * For each queue: how many requests run concurrently, and how long each may go without a message. 0
+ * means no limit.
+ */
 static const struct {
 	unsigned int concurrency;
 	uint64_t timeout_us;
 } queue_limits[QUEUE_COUNT_] = {
-	[QUEUE_ADMIN] = {4, PROGRESS_TIMEOUT_US},		 [QUEUE_SHORT] = {4, PROGRESS_TIMEOUT_US},
-	[QUEUE_LONG] = {4, PROGRESS_TIMEOUT_US},		 [QUEUE_JOB] = {0, PROGRESS_TIMEOUT_US},
-	[QUEUE_CONFIG_CHANGE] = {1, 200 * USEC_PER_SEC}, [QUEUE_VOLUME_STEPS] = {1, 60 * USEC_PER_SEC},
-	[QUEUE_CYCLE] = {1, PROGRESS_TIMEOUT_US},		 [QUEUE_PEER_CHECK] = {1, 250 * USEC_PER_SEC},
+	[QUEUE_ADMIN] = {4, PROGRESS_TIMEOUT_US},
+	[QUEUE_SHORT] = {4, PROGRESS_TIMEOUT_US},
+	[QUEUE_LONG] = {4, PROGRESS_TIMEOUT_US},
+	[QUEUE_JOB] = {0, PROGRESS_TIMEOUT_US},
+	[QUEUE_CONFIG_CHANGE] = {1, 200 * USEC_PER_SEC},
+	[QUEUE_VOLUME_STEPS] = {1, 60 * USEC_PER_SEC},
+	[QUEUE_CYCLE] = {1, PROGRESS_TIMEOUT_US},
+	[QUEUE_PEER_CHECK] = {1, 250 * USEC_PER_SEC},
 };
 
 struct queued_request {
 	struct manager_request;
 	char *parameters; /* as JSON */
 	struct manager *manager;
-	struct varlink_call *call; /* NULL: nobody waits for a reply */
-	bool is_job;	       /* it goes on without its client */
-	bool abandoned;	       /* its client has gone; it only shows whether the manager hangs */
-	bool queued;	       /* for its turn in `lane` */
+	struct varlink_call *call; /* NULL: no client waits for a reply */
+	bool is_job;		   /* it continues without its client */
+	bool abandoned; /* the client has disconnected; kept only to detect a hung manager */
+	bool queued;	/* it waits in `queue` */
 	uint8_t first_queue, tries;
 	manager_validated_fn *on_checked; /* NULL: the manager replies */
-	bool unchecked;		   /* it goes on without the manager, in the next turn */
+	bool unchecked; /* it proceeds without the manager in the next iteration */
 
-	/* of its process */
-	int control_fd; /* -1: there is none */
+	/* The request's process. */
+	int control_fd; /* -1: no process */
 	sd_event_source *source;
-	bool accepted;    /* it has said a word, */
-	pid_t pid;     /* and so this is known */
-	bool has_effects;     /* it may have changed something, or replied: it cannot be asked again */
-	bool replying; /* the client may have got a part */
+	bool accepted;	  /* the process has sent a message */
+	pid_t pid;	  /* known once `accepted` is set */
+	bool has_effects; /* it may have changed something or replied, so it cannot be retried */
+	bool replying;	  /* the client may have received part of the reply */
 	bool overdue;
-	ha_time sent_at, due; /* its next word is */
+	ha_time sent_at, due; /* `due`: deadline for its next message */
 	uint64_t job;
 	TAILQ_ENTRY(queued_request) link;
 };
@@ -70,17 +79,17 @@ struct manager {
 	struct api *api;
 	struct supervised_helper process;
 	char program[PATH_MAX], *argv[2];
-	int program_fd;   /* the program, as it was when this agent began */
-	bool ready; /* it has said that it runs */
-	bool hangs; /* or fails, and is being ended */
+	int program_fd; /* the executable as it was when this daemon started */
+	bool ready;	/* the manager has reported that it is running */
+	bool hangs;	/* it hangs or keeps failing, and is being terminated */
 	uint64_t accept_timeout_us;
 	ha_time retry_at, exit_logged_at;
-	TAILQ_HEAD(request_list, queued_request) requests; /* the oldest first */
+	TAILQ_HEAD(request_list, queued_request) requests; /* oldest first */
 };
 
-/* ---- the end of a question ---- */
+/* ---- ending a request ---- */
 
-/* Closing the line ends its process. */
+/* Closing the control socket terminates the request's process. */
 static void close_control_socket(struct queued_request *a)
 {
 	a->source = sd_event_source_disable_unref(a->source);
@@ -101,7 +110,7 @@ static void free_request(struct queued_request *a)
 	free(a);
 }
 
-/* This may step the core, and so end other questions too. */
+/* This may step the core, which may end other requests too. */
 static void continue_checked_call(struct queued_request *a, const struct manager_msg *msg)
 {
 	json_t *parameters = json_loads(a->parameters, 0, NULL);
@@ -117,7 +126,7 @@ static void continue_checked_call(struct queued_request *a, const struct manager
 	json_decref(parameters);
 }
 
-/* Tells the client what can be told without the manager. */
+/* Gives the client the best reply that is possible without the manager. */
 static void fail_request(struct queued_request *a)
 {
 	const struct daemon_context *ctx = a->manager->api->ctx;
@@ -134,14 +143,16 @@ static void fail_request(struct queued_request *a)
 	else if (a->call && a->command.kind)
 		command_reply_without_manager(a->call, &a->command);
 	else if (a->call && a->has_effects)
-		api_reject_call(a->call, "failed",
-			   "the command was interrupted, since a process of holdfast-manager has "
-			   "ended. It may have taken effect. Check: holdfast status");
+		api_reject_call(
+			a->call, "failed",
+			"the command was interrupted, since a process of holdfast-manager has "
+			"ended. It may have taken effect. Check: holdfast status");
 	else if (a->call)
-		api_reject_call(a->call, "failed",
-			   "holdfast-manager does not answer on %s. What runs goes on running. For "
-			   "the reason, there: journalctl -u holdfast",
-			   ctx->config->nodes[ctx->self].name);
+		api_reject_call(
+			a->call, "failed",
+			"holdfast-manager does not answer on %s. What runs goes on running. For "
+			"the reason, there: journalctl -u holdfast",
+			ctx->config->nodes[ctx->self].name);
 	else if (a->is_job)
 		log_warning("%s was not carried out: holdfast-manager does not answer", a->method);
 	free_request(a);
@@ -152,7 +163,8 @@ static void restart_hung_manager(struct manager *m)
 	if (m->process.fd < 0 || m->hangs)
 		return;
 	m->hangs = true;
-	m->accept_timeout_us = m->accept_timeout_us < PROGRESS_TIMEOUT_US ? 2 * m->accept_timeout_us : m->accept_timeout_us;
+	m->accept_timeout_us = m->accept_timeout_us < PROGRESS_TIMEOUT_US ? 2 * m->accept_timeout_us
+									  : m->accept_timeout_us;
 	supervise_terminate_helper(&m->process);
 }
 
@@ -162,7 +174,8 @@ static void retry_request(struct queued_request *a)
 		fail_request(a);
 		return;
 	}
-	if (a->tries == 2 && a->manager->ready) /* it may be what its processes get from it */
+	/* the fault may be in the state that its processes inherit */
+	if (a->tries == 2 && a->manager->ready)
 		restart_hung_manager(a->manager);
 	close_control_socket(a);
 	a->queue = a->first_queue;
@@ -183,12 +196,12 @@ bool manager_drop_call(struct manager *m, const struct varlink_call *call)
 		log_notice("a command is not carried out: its client did not wait for the check");
 	if (a->abandoned && (a->control_fd < 0 || a->accepted)) {
 		free_request(a);
-		m->retry_at = clock_boottime(); /* it is the turn of another one */
+		m->retry_at = clock_boottime(); /* another request can start now */
 	}
 	return true;
 }
 
-/* ---- what its process says ---- */
+/* ---- messages from a request's process ---- */
 
 static void reset_progress_deadline(struct queued_request *a)
 {
@@ -197,7 +210,7 @@ static void reset_progress_deadline(struct queued_request *a)
 	a->due = us ? ha_time_add(clock_boottime(), us) : HA_TIME_NEVER;
 }
 
-/* A process that has gone is noticed by the end of its line. */
+/* A send error is ignored: an exited process is detected when its control socket closes. */
 static void reply_to_request_process(struct queued_request *a, uint64_t number)
 {
 	status_shm_write(a->manager->api, manager_is_changing_config(a->manager));
@@ -252,7 +265,10 @@ static void handle_process_message(struct queued_request *a, const struct manage
 	}
 }
 
-/* Takes all words that have come. False: the process has ended, and `a` may be gone. */
+/*
+ * Handles all received messages. Returns false if the process has ended; `a` may then have been
+ * freed.
+ */
 static bool read_process_messages(struct queued_request *a)
 {
 	struct manager_msg msg;
@@ -293,7 +309,7 @@ static int on_control_socket_readable(sd_event_source *, int, uint32_t, void *us
 	return 0;
 }
 
-/* ---- turns ---- */
+/* ---- scheduling ---- */
 
 static int send_request_message(const struct queued_request *a, int control)
 {
@@ -319,7 +335,8 @@ static int start_request_process(struct queued_request *a)
 		return -errno;
 	a->control_fd = control[0];
 	status_shm_write(api, manager_is_changing_config(a->manager));
-	r = sd_event_add_io(api->ctx->event, &a->source, a->control_fd, EPOLLIN, on_control_socket_readable, a);
+	r = sd_event_add_io(api->ctx->event, &a->source, a->control_fd, EPOLLIN,
+			    on_control_socket_readable, a);
 	if (r >= 0)
 		r = sd_event_source_set_priority(a->source, AGENT_PRIORITY_STREAM);
 	if (r >= 0)
@@ -330,7 +347,7 @@ static int start_request_process(struct queued_request *a)
 	return r;
 }
 
-/* False: it has to wait on. */
+/* Returns false if the request must keep waiting. */
 static bool try_start_request(struct queued_request *a)
 {
 	struct manager *m = a->manager;
@@ -346,7 +363,8 @@ static bool try_start_request(struct queued_request *a)
 		if (a->queued)
 			m->retry_at = ha_time_add(a->sent_at, SEND_RETRY_US);
 		else
-			a->due = ha_time_add(a->sent_at, m->ready ? m->accept_timeout_us : PROGRESS_TIMEOUT_US);
+			a->due = ha_time_add(a->sent_at,
+					     m->ready ? m->accept_timeout_us : PROGRESS_TIMEOUT_US);
 	}
 	return !a->queued;
 }
@@ -361,11 +379,12 @@ static void schedule_queued_requests(struct manager *m)
 	TAILQ_FOREACH (a, &m->requests, link)
 		working[a->queue] += !a->queued;
 	TAILQ_FOREACH (a, &m->requests, link)
-		if (a->queued && (!queue_limits[a->queue].concurrency || working[a->queue] < queue_limits[a->queue].concurrency))
+		if (a->queued && (!queue_limits[a->queue].concurrency ||
+				  working[a->queue] < queue_limits[a->queue].concurrency))
 			working[a->queue] += try_start_request(a);
 }
 
-/* Kills the process that is silent. If there is none yet, it is the manager that hangs. */
+/* Kills the request's process. If it has none yet, the manager itself hangs and is restarted. */
 static void kill_unresponsive_process(struct queued_request *a, ha_time now)
 {
 	struct manager *m = a->manager;
@@ -385,20 +404,26 @@ void manager_dispatch(struct manager *m, ha_time now)
 	struct queued_request *a, *next;
 	struct stat st;
 
-	/* After an upgrade the file is of another build, which could not read our memory. */
-	if (ha_time_reached(supervise_next_start_time(&m->process), now) && fstat(m->program_fd, &st) == 0 &&
-	    st.st_nlink == 0)
-		(void)snprintf(m->program, sizeof m->program, "/proc/%d/fd/%d", getpid(), m->program_fd);
+	/*
+	 * After an upgrade, the installed file is another build, which could not read our shared
+	 * memory.
+	 */
+	if (ha_time_reached(supervise_next_start_time(&m->process), now) &&
+	    fstat(m->program_fd, &st) == 0 && st.st_nlink == 0)
+		(void)snprintf(m->program, sizeof m->program, "/proc/%d/fd/%d", getpid(),
+			       m->program_fd);
 	supervise_start_if_due(&m->process, now);
 	for (a = TAILQ_FIRST(&m->requests); a; a = next) {
 		next = TAILQ_NEXT(a, link);
 		if (a->unchecked) {
 			continue_checked_call(a, NULL);
-			m->retry_at = ha_time_add(now, SEND_RETRY_US); /* a turn that steps the core */
+			/* schedule an iteration that steps the core */
+			m->retry_at = ha_time_add(now, SEND_RETRY_US);
 			continue;
 		}
-		/* it may be this agent that has not listened */
-		if (!ha_time_reached(a->due, now) || !read_process_messages(a) || !ha_time_reached(a->due, now))
+		/* Read first: this daemon may have been the slow one. */
+		if (!ha_time_reached(a->due, now) || !read_process_messages(a) ||
+		    !ha_time_reached(a->due, now))
 			continue;
 		if (a->overdue)
 			fail_request(a);
@@ -418,7 +443,7 @@ ha_time manager_deadline(const struct manager *m)
 	return at;
 }
 
-/* ---- questions ---- */
+/* ---- submitting requests ---- */
 
 static unsigned int count_client_jobs(const struct manager *m)
 {
@@ -450,7 +475,8 @@ bool manager_queue_is_busy(const struct manager *m, enum request_queue queue)
 	return false;
 }
 
-static void fill_requester_info(const struct daemon_context *ctx, const struct varlink_call *call, struct manager_request *request)
+static void fill_requester_info(const struct daemon_context *ctx, const struct varlink_call *call,
+				struct manager_request *request)
 {
 	const char *origin = call ? varlink_call_origin(call) : NULL;
 	int from = origin ? config_find_node(ctx->config, origin) : ctx->self;
@@ -465,15 +491,17 @@ static void fill_requester_info(const struct daemon_context *ctx, const struct v
 	request->admin = varlink_call_access(call) >= VARLINK_ACCESS_ADMIN;
 }
 
-void manager_validate_call(struct manager *m, struct varlink_call *call, const struct manager_request *request,
-		   json_t *parameters, manager_validated_fn *on_checked)
+void manager_validate_call(struct manager *m, struct varlink_call *call,
+			   const struct manager_request *request, json_t *parameters,
+			   manager_validated_fn *on_checked)
 {
-	/* As text they may be several times as long as what a client has sent. */
+	/* The serialized parameters may be several times as long as the client's message. */
 	_cleanup_free_ char *text =
 		parameters ? json_dumps(parameters, JSON_COMPACT) : strdup("{}");
 	bool is_job = request->queue == QUEUE_JOB && !request->command.kind;
 	bool fits = text && strlen(text) <= VARLINK_MESSAGE_MAX;
-	bool has_space = fits && m->program[0] && (!is_job || !call || count_client_jobs(m) < CLIENT_JOBS_MAX);
+	bool has_space = fits && m->program[0] &&
+			 (!is_job || !call || count_client_jobs(m) < CLIENT_JOBS_MAX);
 	struct queued_request *a = has_space ? calloc(1, sizeof *a) : NULL;
 
 	if (!a) {
@@ -487,28 +515,28 @@ void manager_validate_call(struct manager *m, struct varlink_call *call, const s
 			api_reject_call(call, "too-long", "the parameters are too long");
 		else if (call)
 			api_reject_call(call, "busy",
-				   "too many commands wait on this node. Try again later");
+					"too many commands wait on this node. Try again later");
 		return;
 	}
 	*a = (struct queued_request){.parameters = TAKE_PTR(text),
-			    .manager = m,
-			    .call = call,
-			    .is_job = is_job,
-			    .queued = true,
-			    .first_queue = request->queue,
-			    .on_checked = on_checked,
-			    .control_fd = -1,
-			    .due = HA_TIME_NEVER};
+				     .manager = m,
+				     .call = call,
+				     .is_job = is_job,
+				     .queued = true,
+				     .first_queue = request->queue,
+				     .on_checked = on_checked,
+				     .control_fd = -1,
+				     .due = HA_TIME_NEVER};
 	*(struct manager_request *)a = *request;
 	a->config_number = m->api->shm->seqlock.config_number;
 	fill_requester_info(m->api->ctx, call, (struct manager_request *)a);
 	TAILQ_INSERT_TAIL(&m->requests, a, link);
-	if (!status_shm_is_core_locked(m->api->shm)) /* else at the end of the turn */
+	if (!status_shm_is_core_locked(m->api->shm)) /* otherwise at the end of the iteration */
 		schedule_queued_requests(m);
 }
 
-void manager_submit_request(struct manager *m, struct varlink_call *call, const struct manager_request *request,
-		 json_t *parameters)
+void manager_submit_request(struct manager *m, struct varlink_call *call,
+			    const struct manager_request *request, json_t *parameters)
 {
 	manager_validate_call(m, call, request, parameters, NULL);
 	json_decref(parameters);
@@ -522,18 +550,19 @@ void manager_start_job(struct manager *m, const char *job_name, uint32_t id, jso
 	manager_submit_request(m, NULL, &request, parameters);
 }
 
-/* ---- the process that lasts ---- */
+/* ---- the manager's main process ---- */
 
 static int on_manager_started(void *userdata)
 {
 	struct manager *m = userdata;
 	const struct passed_fds memory = {MANAGER_SHM_COUNT,
-					   {[MANAGER_SHM_STATUS] = m->api->shm_fd,
-					    [MANAGER_SHM_CORE] = m->api->core_fd,
-					    [MANAGER_SHM_EVENTS] = store_events_fd(m->api->store)}};
+					  {[MANAGER_SHM_STATUS] = m->api->shm_fd,
+					   [MANAGER_SHM_CORE] = m->api->core_fd,
+					   [MANAGER_SHM_EVENTS] = store_events_fd(m->api->store)}};
 
 	m->ready = m->hangs = false;
-	status_shm_write(m->api, manager_is_changing_config(m)); /* it needs the configuration to listen */
+	/* the manager needs the configuration to listen */
+	status_shm_write(m->api, manager_is_changing_config(m));
 	return file_send_with_fds(m->process.fd, "m", 1, memory);
 }
 
@@ -555,12 +584,14 @@ static void on_manager_exited(void *userdata, uint64_t pause_us, const char *err
 	struct queued_request *a, *next;
 	ha_time now = clock_boottime();
 
-	if (!m->exit_logged_at.us || ha_time_since(now, m->exit_logged_at) >= EXIT_LOG_INTERVAL_US) {
+	if (!m->exit_logged_at.us ||
+	    ha_time_since(now, m->exit_logged_at) >= EXIT_LOG_INTERVAL_US) {
 		m->exit_logged_at = now;
 		context_log_event(m->api->ctx, EVENT_MANAGER_ENDED, pause_us, 0,
-			 m->hangs ? "it did not answer" : errmsg);
+				  m->hangs ? "it did not answer" : errmsg);
 	}
-	for (a = TAILQ_FIRST(&m->requests); a && !m->ready; a = next) { /* it cannot be started */
+	/* the manager cannot be started */
+	for (a = TAILQ_FIRST(&m->requests); a && !m->ready; a = next) {
 		next = TAILQ_NEXT(a, link);
 		if (a->control_fd < 0 && !a->unchecked)
 			retry_request(a);
@@ -580,15 +611,15 @@ int manager_new(struct api *api, struct manager **ret)
 	m->accept_timeout_us = ACCEPT_TIMEOUT_US;
 	m->retry_at = HA_TIME_NEVER;
 	m->process = (struct supervised_helper){.ctx = api->ctx,
-					.name = "manager",
-					.argv = m->argv,
-					.pause_first_us = PAUSE_FIRST_US,
-					.pause_max_us = PAUSE_MAX_US,
-					.userdata = m,
-					.on_starting = on_manager_started,
-					.on_message = on_manager_message,
-					.on_exited = on_manager_exited,
-					.fd = -1};
+						.name = "manager",
+						.argv = m->argv,
+						.pause_first_us = PAUSE_FIRST_US,
+						.pause_max_us = PAUSE_MAX_US,
+						.userdata = m,
+						.on_starting = on_manager_started,
+						.on_message = on_manager_message,
+						.on_exited = on_manager_exited,
+						.fd = -1};
 	if (program_find_executable(MANAGER_PROGRAM, m->program) < 0)
 		log_err("cannot find " MANAGER_PROGRAM ": there is no status on this node");
 	m->program_fd = open(m->program, O_PATH | O_CLOEXEC);

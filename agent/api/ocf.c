@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What holdfast-ocf asks for (docs/roles.md). Failovers depend on it, so it is not left to the
- * manager. */
+/*
+ * API methods for holdfast-ocf (docs/roles.md). Failovers depend on them, so they do not go through
+ * the manager.
+ */
 #include "agent/api/internal.h"
 #include "include/ocf_roles.h"
 #include "include/resource.h"
@@ -15,7 +17,7 @@
 
 #define EXCHANGE_TIMEOUT_US (10 * USEC_PER_SEC)
 
-/* ---- OcfLook: what the status says about one resource, by the same names ---- */
+/* ---- OcfLook: the status of one resource, with the field names of GetStatus ---- */
 
 static json_t *ocf_nodes_to_json(const struct daemon_context *ctx, ha_time now)
 {
@@ -54,8 +56,9 @@ static json_t *ocf_group_to_json(const struct daemon_context *ctx, uint16_t g, h
 
 	core_get_group_info(ctx->core, g, now, &info);
 	return json_pack("{s:s, s:s, s:s?, s:o, s:o, s:o}", "name", config->groups[g].name,
-			 "wanted", info.desired.target_state == TARGET_ONLINE ? "online" : "offline",
-			 "owner", config_node_name(config, info.desired.owner), "servers",
+			 "wanted",
+			 info.desired.target_state == TARGET_ONLINE ? "online" : "offline", "owner",
+			 config_node_name(config, info.desired.owner), "servers",
 			 status_group_nodes_json(config, g), "failed_on",
 			 status_node_names_json(config, info.failed_on), "obstacles",
 			 status_unmet_prereqs_json(config, g, &info));
@@ -92,25 +95,24 @@ void method_ocf_get_context(struct varlink_call *call, json_t *parameters, void 
 	core_get_self_info(ctx->core, now, &self);
 	core_get_cluster_info(ctx->core, now, &cluster);
 	core_get_disk_info(ctx->core, now, &disk);
-	api_reply_or_oom(
-		call,
-		json_pack("{s:{s:s, s:b, s:b, s:b, s:b, s:{s:I, s:o}, s:o, s:[o], s:[o]}}", "scene",
-			  "self", config->nodes[ctx->self].name, "suspended",
-			  cluster.desired.mode == CLUSTER_SUSPENDED, "lease_valid", self.lease_valid,
-			  "alone", self.arbiter_quorum, "has_disk", disk.state != QDISK_STATE_NONE, "view",
-			  "epoch", (json_int_t)self.view.epoch, "members",
-			  status_node_names_json(config, self.view.members), "servers",
-			  ocf_nodes_to_json(ctx, now), "groups",
-			  ocf_group_to_json(ctx, config->resources[i].group, now), "resources",
-			  ocf_resource_to_json(ctx, (uint16_t)i, now)));
+	api_reply_or_oom(call,
+			 json_pack("{s:{s:s, s:b, s:b, s:b, s:b, s:{s:I, s:o}, s:o, s:[o], s:[o]}}",
+				   "scene", "self", config->nodes[ctx->self].name, "suspended",
+				   cluster.desired.mode == CLUSTER_SUSPENDED, "lease_valid",
+				   self.lease_valid, "alone", self.arbiter_quorum, "has_disk",
+				   disk.state != QDISK_STATE_NONE, "view", "epoch",
+				   (json_int_t)self.view.epoch, "members",
+				   status_node_names_json(config, self.view.members), "servers",
+				   ocf_nodes_to_json(ctx, now), "groups",
+				   ocf_group_to_json(ctx, config->resources[i].group, now),
+				   "resources", ocf_resource_to_json(ctx, (uint16_t)i, now)));
 }
 
-/* ---- OcfExchange: what OCF agents keep in the cluster (G71). Another process reads, merges and
- * writes it ---- */
+/* ---- OcfExchange: values that OCF agents store in the cluster (G71) ---- */
 
 struct ocf_exchange {
 	struct ocf_exchange *next;
-	struct varlink_call *call; /* NULL: its client has gone */
+	struct varlink_call *call; /* NULL: the client has disconnected */
 	uint32_t job;
 	int output;
 };
@@ -141,9 +143,9 @@ void ocf_exchange_free_all(struct api *api)
 }
 
 /*
- * Rule G72: by the quorum disk, nodes outside this view have had no view of their own that is newer
- * than this epoch. A node writes down a hold before it has one, and a limit with it (B12).
- * null: not known.
+ * Returns an epoch such that, according to the quorum disk, no node outside this view has had a
+ * newer view of its own (G72). This is known because a node writes its disk lock, with an epoch
+ * limit, before it holds it (B12). Returns JSON null if it is unknown.
  */
 static json_t *find_absent_nodes_epoch(const struct daemon_context *ctx)
 {
@@ -181,13 +183,15 @@ static void on_values_stored(uint32_t job, const struct proc_result *end, void *
 	if ((*at)->call && proc_succeeded(end) && lseek((*at)->output, 0, SEEK_SET) == 0 &&
 	    file_read_all((*at)->output, OCF_VALUES_MAX, &text, &n) >= 0)
 		api_reply_or_oom((*at)->call, json_pack("{s:s, s:o}", "values", text, "disk_epoch",
-							 find_absent_nodes_epoch(api->ctx)));
+							find_absent_nodes_epoch(api->ctx)));
 	else if ((*at)->call)
-		api_reject_call((*at)->call, "failed", "the values cannot be stored: %s", end->text);
+		api_reject_call((*at)->call, "failed", "the values cannot be stored: %s",
+				end->text);
 	free_exchange(at);
 }
 
-static int start_storing_values(struct api *api, const char *resource, const char *values, int output)
+static int start_storing_values(struct api *api, const char *resource, const char *values,
+				int output)
 {
 	const struct config *config = api->ctx->config;
 	char path[PATH_MAX], name[NAME_SIZE + 32], state[PATH_MAX + 32], run[PATH_MAX + 32];
@@ -199,7 +203,9 @@ static int start_storing_values(struct api *api, const char *resource, const cha
 					     .input = input,
 					     .output = output,
 					     .timeout_us = EXCHANGE_TIMEOUT_US};
-	int r = input < 0 ? input : output < 0 ? output : program_find_executable(OCF_ROLES_PROGRAM, path);
+	int r = input < 0    ? input
+		: output < 0 ? output
+			     : program_find_executable(OCF_ROLES_PROGRAM, path);
 
 	(void)snprintf(name, sizeof name, OCF_ENV_RESOURCE "=%s", resource);
 	(void)snprintf(state, sizeof state, OCF_ENV_STATE "=%s", config->state_directory);
@@ -207,6 +213,7 @@ static int start_storing_values(struct api *api, const char *resource, const cha
 	return r < 0 ? r : proc_job_start(api->ctx->jobs, &program, on_values_stored, api);
 }
 
+/* Starts a helper process that reads, merges and writes the stored values. */
 void method_ocf_exchange(struct varlink_call *call, json_t *parameters, void *userdata)
 {
 	struct api *api = userdata;
@@ -221,10 +228,12 @@ void method_ocf_exchange(struct varlink_call *call, json_t *parameters, void *us
 	}
 	output = file_create_memfd("holdfast-values", "", 0);
 	e = calloc(1, sizeof *e);
-	r = e ? start_storing_values(api, resource, field_get_string(parameters, "values"), output) : -ENOMEM;
+	r = e ? start_storing_values(api, resource, field_get_string(parameters, "values"), output)
+	      : -ENOMEM;
 	if (r < 0) {
 		free(e);
-		api_reject_call(call, "failed", "cannot run " OCF_ROLES_PROGRAM ": %s", strerror(-r));
+		api_reject_call(call, "failed", "cannot run " OCF_ROLES_PROGRAM ": %s",
+				strerror(-r));
 		return;
 	}
 	*e = (struct ocf_exchange){api->exchanges, call, (uint32_t)r, TAKE_FD(output)};

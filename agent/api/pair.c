@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* How pairs of volumes stand ("States of a pair" in docs/volumes.md). The node that has the volume
- * sees it, and tells all others by events. */
+/*
+ * Tracks the states of volume pairs ("States of a pair" in docs/volumes.md). The node that has the
+ * volume observes the state and announces it to the others in events.
+ */
 #include "agent/api/internal.h"
 
 #include "util/clock.h"
@@ -9,12 +11,15 @@
 #include <stdio.h>
 #include <string.h>
 
-/* A link that is only being made is not cut, and two that have yet to compare are not split. */
+/*
+ * Delay before reporting a cut link or a split: the link may still be connecting, and the replicas
+ * may not have been compared yet.
+ */
 #define STATE_DEBOUNCE_US (3 * USEC_PER_SEC)
 
-/* ---- what is known ---- */
+/* ---- lookups ---- */
 
-/* What was heard of a pair that has ended says nothing of the next one of the same volume. */
+/* Resets the entry if the volume has a new pair, to which the old pair's state does not apply. */
 static struct pair_runtime *reset_if_pair_replaced(const struct api *api, struct pair_runtime *live)
 {
 	const struct pair_config *pair = pair_find_by_volume_id(api->ctx->config, live->id);
@@ -58,7 +63,8 @@ struct remote_site_state *site_get_remote_state(struct api *api, uint32_t id)
 	return slot;
 }
 
-const struct remote_site_state *pair_get_remote_site(struct api *api, const struct pair_config *pair)
+const struct remote_site_state *pair_get_remote_site(struct api *api,
+						     const struct pair_config *pair)
 {
 	int site = config_find_object(api->ctx->config, CONFIG_SITE, pair->site);
 
@@ -68,43 +74,52 @@ const struct remote_site_state *pair_get_remote_site(struct api *api, const stru
 struct pair_term pair_newest_remote_term(struct api *api, const struct pair_config *pair)
 {
 	const struct config *config = api->ctx->config;
-	const struct pair_report *remote = site_find_pair_report(pair_get_remote_site(api, pair), pair->uuid);
+	const struct pair_report *remote =
+		site_find_pair_report(pair_get_remote_site(api, pair), pair->uuid);
 	int volume = config_find_object(config, CONFIG_VOLUME, pair->name);
 	const struct pair_runtime *live =
 		volume < 0 ? NULL : pair_get_runtime(api, config->volumes[volume].id);
-	struct pair_term newest =
-		remote && !pair_report_is_too_far_ahead(pair, remote) ? remote->term : (struct pair_term){0};
+	struct pair_term newest = remote && !pair_report_is_too_far_ahead(pair, remote)
+					  ? remote->term
+					  : (struct pair_term){0};
 
-	return live && live->has_remote && live->remote.term.number > newest.number ? live->remote.term
-									     : newest;
+	return live && live->has_remote && live->remote.term.number > newest.number
+		       ? live->remote.term
+		       : newest;
 }
 
 /* ---- the node that has the volume ---- */
 
-/* Whether there is a split, supposing that `ours` and `theirs` say which copy was written alone. */
-static bool is_split_brain(const struct pair_runtime *live, const struct pair_local_state *local, bool ours,
-		     bool theirs)
+/*
+ * Returns whether there is a split, assuming that `ours` and `theirs` say which replicas were
+ * written standalone.
+ */
+static bool is_split_brain(const struct pair_runtime *live, const struct pair_local_state *local,
+			   bool ours, bool theirs)
 {
 	struct pair_local_state staying = *local;
 	struct pair_remote_state remote = live->remote;
 
-	staying.leaving = false; /* a split says PAIR_STAY before */
+	/* pair_next_step() would return PAIR_CANCEL_LEAVE before it reports the split */
+	staying.leaving = false;
 	staying.diverged = ours;
 	remote.diverged = theirs;
 	return live->has_remote && pair_next_step(&staying, &remote) == PAIR_SPLIT;
 }
 
-enum pair_split pair_detect_split(const struct pair_runtime *live, const struct volume_pair_report *report,
-			   const struct pair_local_state *local)
+enum pair_split pair_detect_split(const struct pair_runtime *live,
+				  const struct volume_pair_report *report,
+				  const struct pair_local_state *local)
 {
 	if (report->split || is_split_brain(live, local, report->written, live->remote_written))
 		return PAIR_SPLIT_CERTAIN;
-	return is_split_brain(live, local, local->diverged, live->remote.diverged) ? PAIR_SPLIT_POSSIBLE
-								 : PAIR_SPLIT_NONE;
+	return is_split_brain(live, local, local->diverged, live->remote.diverged)
+		       ? PAIR_SPLIT_POSSIBLE
+		       : PAIR_SPLIT_NONE;
 }
 
-static enum pair_state observe_pair_state(struct api *api, const struct pair_config *pair, uint32_t id,
-			    const struct pair_local_state *local)
+static enum pair_state observe_pair_state(struct api *api, const struct pair_config *pair,
+					  uint32_t id, const struct pair_local_state *local)
 {
 	const struct volume_pair_report *report = volumes_get_pair_report(api->volumes, id);
 	const struct site_transfer_stats *carried = site_client_get_volume_report(api->sites, id);
@@ -114,7 +129,7 @@ static enum pair_state observe_pair_state(struct api *api, const struct pair_con
 	if (pair_detect_split(live, report, local) != PAIR_SPLIT_NONE)
 		return PAIR_STATE_SPLIT;
 	if (pair->until_s && pair->accept_loss && !pair->source && !report->connected)
-		return PAIR_STATE_CUT; /* so that take_lost() need not wait for it */
+		return PAIR_STATE_CUT; /* so that take_over_if_site_lost() need not wait */
 	if (pair->until_s || moves)
 		return PAIR_STATE_SWITCHING;
 	if (pair->paused || (live->has_remote && live->remote_config.paused))
@@ -154,9 +169,9 @@ static enum event_id event_for_pair_state(enum pair_state state)
 	}
 }
 
-/* "osaka cannot be reached. The copy lacks the last 1.5 s" */
-static void format_pair_state_text(const struct pair_config *pair, enum pair_state state, uint64_t complete_us,
-		     char text[static EVENT_TEXT_SIZE])
+/* Example: "osaka cannot be reached. The copy lacks at least the last 1.5 s" */
+static void format_pair_state_text(const struct pair_config *pair, enum pair_state state,
+				   uint64_t complete_us, char text[static EVENT_TEXT_SIZE])
 {
 	static const char *const reasons[PAIR_STATE_COUNT_] = {
 		[PAIR_STATE_PAUSED] = " (paused)",
@@ -166,7 +181,8 @@ static void format_pair_state_text(const struct pair_config *pair, enum pair_sta
 	};
 	uint64_t now = clock_wall_us();
 	char span[DURATION_STRLEN];
-	bool behind = event_for_pair_state(state) == EVENT_PAIR_BEHIND && complete_us && complete_us < now;
+	bool behind = event_for_pair_state(state) == EVENT_PAIR_BEHIND && complete_us &&
+		      complete_us < now;
 
 	(void)snprintf(text, EVENT_TEXT_SIZE, "%s%s%s%s", pair->site,
 		       reasons[state] ? reasons[state] : "",
@@ -174,8 +190,8 @@ static void format_pair_state_text(const struct pair_config *pair, enum pair_sta
 		       behind ? format_time_span(span, now - complete_us) : "");
 }
 
-static void log_pair_event(struct api *api, uint8_t volume, const struct pair_config *pair, enum event_id id,
-		const uint64_t arg[3])
+static void log_pair_event(struct api *api, uint8_t volume, const struct pair_config *pair,
+			   enum event_id id, const uint64_t arg[3])
 {
 	struct event event = context_make_event(api->ctx, id);
 
@@ -191,22 +207,22 @@ static void log_pair_event(struct api *api, uint8_t volume, const struct pair_co
 	api->ctx->log_event(api->ctx, &event);
 }
 
-/* Says by an event when the volume has changed from one site to the other. */
+/* Logs an event when the volume's source has moved between the sites. */
 static void log_source_change(struct api *api, uint8_t volume, const struct pair_config *pair,
-		      struct pair_runtime *live)
+			      struct pair_runtime *live)
 {
 	uint8_t serves = pair->source ? 2 : 1, before = live->last_source;
 
 	live->last_source = serves;
 	if (before && before != serves)
 		log_pair_event(api, volume, pair,
-		    !pair->source ? EVENT_PAIR_THERE
-		    : pair->taken ? EVENT_PAIR_FORCED
-				  : EVENT_PAIR_HERE,
-		    NULL);
+			       !pair->source ? EVENT_PAIR_THERE
+			       : pair->taken ? EVENT_PAIR_FORCED
+					     : EVENT_PAIR_HERE,
+			       NULL);
 }
 
-/* A state that is told only if it lasts (DOUBT_US). */
+/* Returns true for states that are reported only if they last for STATE_DEBOUNCE_US. */
 static bool state_needs_debounce(enum pair_state state, enum pair_split split)
 {
 	return state == PAIR_STATE_CUT || state == PAIR_STATE_TAKEN_OVER ||
@@ -214,7 +230,7 @@ static bool state_needs_debounce(enum pair_state state, enum pair_split split)
 }
 
 void pair_track_state(struct api *api, uint8_t volume, const struct pair_config *pair,
-		const struct pair_local_state *local, ha_time now)
+		      const struct pair_local_state *local, ha_time now)
 {
 	uint32_t id = api->ctx->config->volumes[volume].id;
 	const struct volume_pair_report *report = volumes_get_pair_report(api->volumes, id);
@@ -238,7 +254,8 @@ void pair_track_state(struct api *api, uint8_t volume, const struct pair_config 
 	    ha_time_since(now, live->candidate_since) < STATE_DEBOUNCE_US)
 		return;
 	log_pair_event(api, volume, pair, event_for_pair_state(state),
-	    (const uint64_t[]){state, live->complete_us, report->consistent || report->consistent_wall_us});
+		       (const uint64_t[]){state, live->complete_us,
+					  report->consistent || report->consistent_wall_us});
 }
 
 /* ---- all nodes ---- */
@@ -259,15 +276,18 @@ void pair_apply_event(struct api *api, const struct event *event, const struct e
 		live->complete_us = event->arg[2];
 }
 
-/* No node has the volume (its group is down, or did not start): nobody sees how the pair is. */
+/*
+ * Returns true if no node has the volume, because its group is down or failed to start. No node
+ * then observes the pair.
+ */
 static bool is_volume_inactive(const struct api *api, uint16_t resource)
 {
 	const struct core *core = api->ctx->core;
 	struct core_group_info group = {.current = NODE_NONE};
 
 	if (resource != UINT16_MAX)
-		core_get_group_info(core, api->ctx->config->resources[resource].group, clock_boottime(),
-				&group);
+		core_get_group_info(core, api->ctx->config->resources[resource].group,
+				    clock_boottime(), &group);
 	return group.current == NODE_NONE ||
 	       core_get_resource_state(core, resource, group.current) == RESOURCE_START_FAILED;
 }
@@ -282,15 +302,17 @@ enum pair_state pair_get_state(struct api *api, const struct pair_config *pair)
 
 	if (!pair->site[0])
 		return PAIR_STATE_WAITING;
-	state = volume < 0 ? PAIR_STATE_BROKEN
-			   : (enum pair_state)pair_get_runtime(api, config->volumes[volume].id)->state;
+	state = volume < 0
+			? PAIR_STATE_BROKEN
+			: (enum pair_state)pair_get_runtime(api, config->volumes[volume].id)->state;
 	if (state == PAIR_STATE_SPLIT)
 		return state;
 	if (pair->until_s)
 		return PAIR_STATE_SWITCHING;
 	if (pair->paused)
 		return PAIR_STATE_PAUSED;
-	return state == PAIR_STATE_NONE || is_volume_inactive(api, resource) ? PAIR_STATE_CUT : state;
+	return state == PAIR_STATE_NONE || is_volume_inactive(api, resource) ? PAIR_STATE_CUT
+									     : state;
 }
 
 void pair_write_status(struct api *api, uint32_t id, struct shm_pair *to)

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * What follows for each volume that has a copy here from what stands in the configuration and what
- * the other site says (docs/volumes.md, Y3 to Y9): whether it may be used, whether its data are
- * copied, and, on the node that has it, the next step of ctl/site/terms.c.
+ * Decides, for each volume with a replica on this node, whether it may be used and whether it is
+ * replicated to the other site (docs/volumes.md, Y3 to Y9). The inputs are the configuration and
+ * the other site's messages. The node that has the volume also executes the next step of the switch
+ * protocol (ctl/site/terms.c).
  */
 #include "agent/api/internal.h"
 
@@ -13,27 +14,28 @@
 
 #define POLL_INTERVAL_US (100 * USEC_PER_MSEC)
 
-/* One volume, at one moment. */
+/* The state of one paired volume at one moment. */
 struct pair_snapshot {
 	uint8_t volume; /* index */
 	uint32_t id;
 	const struct pair_config *pair;
 	struct pair_runtime *live;
 	bool here;   /* this node has the volume */
-	bool frozen; /* its writes wait: another node may be given the volume (rule U2) */
-	const struct volume_pair_report *report; /* NULL: not `here`, or nothing is known yet */
+	bool frozen; /* its writes are suspended, and another node may get the volume (U2) */
+	const struct volume_pair_report *report; /* NULL: not `here`, or no report yet */
 	struct core_volume_info info;
-	struct pair_local_state local; /* without `report` only what is written */
+	struct pair_local_state local; /* without `report`, only the part from the configuration */
 };
 
-/* ---- what is seen ---- */
+/* ---- collecting the state ---- */
 
-static struct pair_snapshot collect_pair_snapshot(struct api *api, uint8_t volume, const struct pair_config *pair)
+static struct pair_snapshot collect_pair_snapshot(struct api *api, uint8_t volume,
+						  const struct pair_config *pair)
 {
 	struct pair_snapshot snap = {.volume = volume,
-			    .id = api->ctx->config->volumes[volume].id,
-			    .pair = pair,
-			    .local = pair_state_from_config(pair)};
+				     .id = api->ctx->config->volumes[volume].id,
+				     .pair = pair,
+				     .local = pair_state_from_config(pair)};
 	const struct volume_report *replica = volumes_get_report(api->volumes, snap.id);
 
 	snap.live = pair_get_runtime(api, snap.id);
@@ -45,12 +47,13 @@ static struct pair_snapshot collect_pair_snapshot(struct api *api, uint8_t volum
 	if (!snap.report)
 		return snap;
 	snap.local.diverged = snap.report->ahead || snap.report->split;
-	snap.local.stopped =
-		snap.local.leaving && snap.info.quiesced && !snap.report->serves && snap.report->in_sync;
+	snap.local.stopped = snap.local.leaving && snap.info.quiesced && !snap.report->serves &&
+			     snap.report->in_sync;
 	return snap;
 }
 
-bool pair_get_local_side(struct api *api, const struct pair_config *pair, struct pair_local_state *ret)
+bool pair_get_local_side(struct api *api, const struct pair_config *pair,
+			 struct pair_local_state *ret)
 {
 	int volume = config_find_object(api->ctx->config, CONFIG_VOLUME, pair->name);
 	struct pair_snapshot snap;
@@ -62,11 +65,15 @@ bool pair_get_local_side(struct api *api, const struct pair_config *pair, struct
 	return snap.report;
 }
 
-/* ---- whether it may be used here ---- */
+/* ---- whether the volume may be used here ---- */
 
-/* Rule Y5: a cluster that has just begun to run does not know yet whether somebody has made the
- * other site the source meanwhile. One that runs does not ask. */
-static bool is_startup_wait_over(const struct api *api, const struct pair_snapshot *snap, ha_time now)
+/*
+ * A cluster that has just started does not know whether the other site was made the source
+ * meanwhile, so it waits to hear from that site. A cluster that is already running does not wait
+ * (Y5).
+ */
+static bool is_startup_wait_over(const struct api *api, const struct pair_snapshot *snap,
+				 ha_time now)
 {
 	const struct config *config = api->ctx->config;
 	uint16_t resource = config_get_volume_resource(config, snap->volume);
@@ -75,7 +82,7 @@ static bool is_startup_wait_over(const struct api *api, const struct pair_snapsh
 
 	if (resource != UINT16_MAX)
 		core_get_group_info(api->ctx->core, config->resources[resource].group, now, &group);
-	/* who is only about to start it has not asked either */
+	/* A node that is only about to start the volume has not waited either. */
 	if (group.current != NODE_NONE && group.current != api->ctx->self &&
 	    core_get_resource_state(api->ctx->core, resource, group.current) == RESOURCE_ONLINE)
 		return true;
@@ -87,25 +94,29 @@ static bool is_startup_wait_over(const struct api *api, const struct pair_snapsh
 	       ha_time_since(now, api->pairs_started_at) >= config->site.start_wait_us;
 }
 
-/* Where a person has made both sites the source, neither stops for it; but none begins with old
- * data either. */
+/*
+ * If an administrator has made both sites the source, neither stops because of that. But neither
+ * starts with stale data.
+ */
 static bool should_serve_volume(struct api *api, const struct pair_snapshot *snap, ha_time now)
 {
 	struct pair_term newest = pair_newest_remote_term(api, snap->pair);
 
 	snap->live->startup_done = snap->live->startup_done || is_startup_wait_over(api, snap, now);
 	return pair_may_serve(&snap->local, snap->live->startup_done) &&
-	       (!snap->info.at_other_site || !newest.source || newest.number <= snap->local.term.number);
+	       (!snap->info.at_other_site || !newest.source ||
+		newest.number <= snap->local.term.number);
 }
 
-/* ---- whether its data are copied ---- */
+/* ---- whether the volume is replicated ---- */
 
-static bool has_same_replication_mode(const struct pair_config *pair, const struct pair_report *remote)
+static bool has_same_replication_mode(const struct pair_config *pair,
+				      const struct pair_report *remote)
 {
 	return pair->mode == remote->mode && pair->wait_when_cut == remote->wait_when_cut;
 }
 
-/* The source tells when a pair that is copied at snapshots only is connected. */
+/* For a pair that replicates only at snapshots, the source decides when to connect. */
 static bool is_replication_due(const struct pair_snapshot *snap)
 {
 	return snap->pair->mode != PAIR_SNAPSHOTS_ONLY ||
@@ -113,7 +124,10 @@ static bool is_replication_due(const struct pair_snapshot *snap)
 				   : snap->live->remote_config.refresh[0] != '\0');
 }
 
-/* A link can change between Sync and Async; to make one, DRBD wants the same at both sites. */
+/*
+ * An established link can change between Sync and Async, but DRBD needs the same mode at both sites
+ * to connect.
+ */
 static bool are_modes_compatible(const struct pair_snapshot *snap, bool connected)
 {
 	const struct pair_report *remote = &snap->live->remote_config;
@@ -128,9 +142,10 @@ static bool may_connect_sites(const struct pair_snapshot *snap)
 	const struct pair_runtime *live = snap->live;
 	bool connected = snap->report && snap->report->connected;
 
-	if (!live->has_remote) /* this agent has just begun: as it is */
+	if (!live->has_remote) /* this daemon has just started: change nothing */
 		return connected;
-	return !snap->pair->paused && !live->remote_config.paused && are_modes_compatible(snap, connected) && is_replication_due(snap) &&
+	return !snap->pair->paused && !live->remote_config.paused &&
+	       are_modes_compatible(snap, connected) && is_replication_due(snap) &&
 	       pair_may_resync(&snap->local, &live->remote);
 }
 
@@ -144,10 +159,10 @@ static void send_pair_directive(struct api *api, const struct pair_snapshot *sna
 
 	if (site < 0)
 		return;
-	memset(&to, 0, sizeof to); /* it is compared as a whole */
+	memset(&to, 0, sizeof to); /* the struct is compared bytewise */
 	to.kind = VOLUME_MESSAGE_PAIR;
 	to.id = snap->id;
-	/* what uses it is stopped first */
+	/* Keep serving until the volume's users have stopped. */
 	to.serves = wanted || (snap->report && snap->report->serves && !snap->info.quiesced);
 	to.first = config->sites[site].key_here;
 	to.link = may_connect_sites(snap);
@@ -162,7 +177,7 @@ static void send_pair_directive(struct api *api, const struct pair_snapshot *sna
 
 /* ---- the next step ---- */
 
-/* Our mode has fewer changes than the other site's; with as many, the source's mode counts. */
+/* The mode with more changes wins. If both have as many, the source's mode wins. */
 static bool is_local_mode_outdated(const struct pair_snapshot *snap)
 {
 	const struct pair_report *remote = &snap->live->remote_config;
@@ -181,28 +196,32 @@ static void start_next_pair_job(struct api *api, const struct pair_snapshot *sna
 
 	if (!snap->report || !live->has_remote || manager_is_changing_config(api->manager))
 		return;
-	theirs.eligible &= snap->report->in_sync; /* else it would stand still for long (Y6) */
+	/* otherwise the switch would suspend I/O for long (Y6) */
+	theirs.eligible &= snap->report->in_sync;
 	step = pair_next_step(&snap->local, &theirs);
 	if (step != PAIR_IDLE && step != PAIR_SPLIT)
 		manager_start_job(api->manager, "pair-step", snap->id,
-			      json_pack("{s:i, s:I, s:I, s:I, s:b, s:b}", "step", (int)step,
-					"until", (json_int_t)pair->until_s, "from",
-					(json_int_t)snap->local.term.number, "term",
-					(json_int_t)theirs.term.number, "source",
-					theirs.term.source, "over", theirs.term.overrides));
+				  json_pack("{s:i, s:I, s:I, s:I, s:b, s:b}", "step", (int)step,
+					    "until", (json_int_t)pair->until_s, "from",
+					    (json_int_t)snap->local.term.number, "term",
+					    (json_int_t)theirs.term.number, "source",
+					    theirs.term.source, "over", theirs.term.overrides));
 	else if (is_local_mode_outdated(snap))
 		manager_start_job(api->manager, "pair-mode", snap->id,
-			      json_pack("{s:i, s:b, s:I}", "mode", live->remote_config.mode, "wait",
-					live->remote_config.wait_when_cut, "changes",
-					(json_int_t)live->remote_config.changes));
+				  json_pack("{s:i, s:b, s:I}", "mode", live->remote_config.mode,
+					    "wait", live->remote_config.wait_when_cut, "changes",
+					    (json_int_t)live->remote_config.changes));
 	else if (pair->refresh && pair->source && snap->report->in_sync)
 		manager_start_job(api->manager, "pair-keep", snap->id, NULL);
 	else if ((pair->taken || pair->over || pair->resigns) && snap->report->in_sync)
 		manager_start_job(api->manager, "pair-settle", snap->id,
-			      json_pack("{s:I}", "term", (json_int_t)pair->term));
+				  json_pack("{s:I}", "term", (json_int_t)pair->term));
 }
 
-/* SnapshotsOnly: takes a snapshot here of what has come for one that the source has taken. */
+/*
+ * In mode SnapshotsOnly, takes a local snapshot of the data that was received for a snapshot of the
+ * source.
+ */
 static void snapshot_received_data(struct api *api, const struct pair_snapshot *snap)
 {
 	struct pair_runtime *live = snap->live;
@@ -216,9 +235,12 @@ static void snapshot_received_data(struct api *api, const struct pair_snapshot *
 	manager_start_job(api->manager, "volume-keep", snap->id, json_pack("{s:s}", "name", name));
 }
 
-/* ---- all of them ---- */
+/* ---- all volumes ---- */
 
-/* No device while data are to be brought back; with VOLUME_BACK_NOW a user keeps the one it has. */
+/*
+ * A volume has no device while a snapshot is being restored. With VOLUME_ROLLBACK_NONE, a current
+ * user keeps its device.
+ */
 static bool should_have_device(const struct api *api, uint8_t index)
 {
 	const char *back = api->ctx->config->volumes[index].back;
@@ -242,7 +264,7 @@ static void update_unpaired_volume(struct api *api, uint8_t index)
 	if (volume->back && volumes_is_snapshot_restored(api->volumes, volume->id) &&
 	    !manager_is_changing_config(api->manager))
 		manager_start_job(api->manager, "volume-back", volume->id,
-			      json_pack("{s:s}", "snapshot", volume->back));
+				  json_pack("{s:s}", "snapshot", volume->back));
 }
 
 void pair_update_all(struct api *api, ha_time now)
@@ -271,10 +293,11 @@ void pair_update_all(struct api *api, ha_time now)
 		snap = collect_pair_snapshot(api, i, pair);
 		send_pair_directive(api, &snap, now);
 		if (!snap.here) {
-			snap.live->has_remote = false; /* it is another node's business */
+			snap.live->has_remote = false; /* another node handles this pair */
 			continue;
 		}
-		if (!snap.frozen) /* else its connections could outlive it, and what it had */
+		/* otherwise its connections, and their data, could outlive its ownership */
+		if (!snap.frozen)
 			carried[n++] = volume->id;
 		if (snap.report)
 			pair_track_state(api, i, pair, &snap.local, now);

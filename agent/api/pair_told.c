@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * What two sites tell each other of their pairs of volumes. Any node tells what stands in the
- * configuration; the two nodes that have the volume tell each other what they see besides
- * (docs/volumes.md, Y7a). All of it is told again and again, so nothing depends on a single word.
+ * The messages about volume pairs between two sites. Any node sends the data from the
+ * configuration; the two nodes that have the volume also exchange their observations
+ * (docs/volumes.md, Y7a). Everything is repeated periodically, so no single message matters.
  */
 #include "agent/api/internal.h"
 
@@ -14,11 +14,12 @@
 #include <string.h>
 
 #define MESSAGE_INTERVAL_MS 500
-#define PAIR_GONE_TIMEOUT_US (30 * USEC_PER_SEC) /* a node there may be behind with its configuration */
+/* a remote node may have an outdated configuration */
+#define PAIR_GONE_TIMEOUT_US (30 * USEC_PER_SEC)
 
-/* ---- as JSON ---- */
+/* ---- JSON encoding ---- */
 
-/* What any node can tell; NULL: there is no such volume any more. */
+/* Returns the data that any node can send, or NULL if the volume no longer exists. */
 static json_t *pair_config_to_json(const struct api *api, const struct pair_config *pair)
 {
 	const struct config *config = api->ctx->config;
@@ -32,8 +33,8 @@ static json_t *pair_config_to_json(const struct api *api, const struct pair_conf
 		return NULL;
 	pair_hash_offered_uuid(pair->uuid, offered);
 	if (resource != UINT16_MAX)
-		core_get_group_info(api->ctx->core, config->resources[resource].group, clock_boottime(),
-				&group);
+		core_get_group_info(api->ctx->core, config->resources[resource].group,
+				    clock_boottime(), &group);
 	return json_pack(
 		"{s:s, s:s, s:I, s:I, s:s, s:b, s:I, s:b, s:b, s:b, s:I, s:b, s:b, s:s*, s:s*}",
 		"uuid", pair->site[0] ? pair->uuid : offered, "name", volume->name, "id",
@@ -71,7 +72,8 @@ bool pair_parse_remote(const json_t *msg, struct pair_report *ret)
 		.paused = field_get_bool(msg, "paused"),
 		.waiting = field_get_bool(msg, "waiting"),
 		.serves = field_get_bool(msg, "serves"),
-		.term = {.source = field_get_bool(msg, "source"), .overrides = field_get_bool(msg, "over")},
+		.term = {.source = field_get_bool(msg, "source"),
+			 .overrides = field_get_bool(msg, "over")},
 	};
 	uint64_t id;
 
@@ -95,7 +97,7 @@ bool pair_parse_remote(const json_t *msg, struct pair_report *ret)
 	return true;
 }
 
-/* ---- any node to any node ---- */
+/* ---- between any two nodes ---- */
 
 void pair_parse_remote_list(struct remote_site_state *site_state, const json_t *list, ha_time now)
 {
@@ -106,7 +108,8 @@ void pair_parse_remote_list(struct remote_site_state *site_state, const json_t *
 	site_state->pairs_at = now;
 	site_state->n_pairs = 0;
 	site_state->has_invalid_pair = false;
-	for (size_t i = 0; (msg = json_array_get(list, i)) && site_state->n_pairs < VOLUMES_MAX; i++) {
+	for (size_t i = 0; (msg = json_array_get(list, i)) && site_state->n_pairs < VOLUMES_MAX;
+	     i++) {
 		if (pair_parse_remote(msg, &site_state->pairs[site_state->n_pairs]))
 			site_state->n_pairs++;
 		else
@@ -127,8 +130,8 @@ json_t *pair_list_to_json(const struct api *api, const struct site_config *site)
 	for (uint8_t i = 0; i < config->n_pairs; i++) {
 		const struct pair_config *pair = &config->pairs[i];
 		json_t *entry = pair->site[0] && strcmp(pair->site, site->name) != 0
-				       ? NULL
-				       : pair_config_to_json(api, pair);
+					? NULL
+					: pair_config_to_json(api, pair);
 
 		if (entry)
 			(void)json_array_append_new(list, entry);
@@ -136,9 +139,9 @@ json_t *pair_list_to_json(const struct api *api, const struct site_config *site)
 	return list;
 }
 
-/* ---- which site is to have the volume in use ---- */
+/* ---- which site is the source ---- */
 
-/* DRBD takes longer to miss a site that has lost its power. */
+/* The site link notices a site that has lost power sooner than DRBD does. */
 static bool is_remote_site_connected(struct api *api, const struct pair_config *pair)
 {
 	const struct remote_site_state *site_state = pair_get_remote_site(api, pair);
@@ -146,23 +149,29 @@ static bool is_remote_site_connected(struct api *api, const struct pair_config *
 	return site_state && site_is_connected(site_state, clock_boottime());
 }
 
-/* Who still sends data is there, and may write: it is only not heard yet, or not by this node. DRBD
- * misses one that has lost its power within 8 s. */
-static bool is_remote_site_lost(struct api *api, const struct pair_config *pair, enum pair_state state)
+/*
+ * A site that still sends data is alive and may write, even if this node has no messages from it.
+ * DRBD notices a site that has lost power within 8 s.
+ */
+static bool is_remote_site_lost(struct api *api, const struct pair_config *pair,
+				enum pair_state state)
 {
 	return !is_remote_site_connected(api, pair) && !pair_state_has_link(state);
 }
 
-/* Makes this site the source without the other one (rule Y7). */
+/* Makes this site the source without the other site's consent (Y7). */
 static void start_forced_takeover(struct api *api, const struct volume_config *volume,
-		 const struct pair_config *pair)
+				  const struct pair_config *pair)
 {
-	manager_start_job(api->manager, "pair-take", volume->id,
-		      json_pack("{s:I}", "term", (json_int_t)pair_newest_remote_term(api, pair).number));
+	manager_start_job(
+		api->manager, "pair-take", volume->id,
+		json_pack("{s:I}", "term", (json_int_t)pair_newest_remote_term(api, pair).number));
 }
 
-/* The volume waits for the other site to give it away, and that site is lost since: takes it
- * without that site, if this was allowed. False: nothing of this is so. */
+/*
+ * Takes the volume over if a switch is waiting for the other site, that site has been lost since,
+ * and data loss was accepted. Returns true if it did.
+ */
 static bool take_over_if_site_lost(struct api *api, const struct volume_config *volume)
 {
 	const struct pair_config *pair = pair_find_by_volume_id(api->ctx->config, volume->id);
@@ -186,47 +195,51 @@ void pair_move_source(struct api *api, const struct volume_config *volume, bool 
 	state = pair_get_state(api, pair);
 	if (state == PAIR_STATE_ACTIVE && is_remote_site_connected(api, pair))
 		manager_start_job(api->manager, "pair-switch", volume->id,
-			      json_pack("{s:b}", "here", here));
-	else if (here && is_remote_site_lost(api, pair, state) && pair_get_runtime(api, volume->id)->consistent)
+				  json_pack("{s:b}", "here", here));
+	else if (here && is_remote_site_lost(api, pair, state) &&
+		 pair_get_runtime(api, volume->id)->consistent)
 		start_forced_takeover(api, volume, pair);
 }
 
-/* ---- keys that were used, pairs that were ended, switches that were not possible ---- */
+/* ---- used pairing keys, ended pairs, expired switches ---- */
 
 static void bind_pair_if_key_used(struct api *api, const struct volume_config *volume,
-			  const struct pair_config *pair)
+				  const struct pair_config *pair)
 {
 	const struct config *config = api->ctx->config;
 
 	for (uint8_t i = 0; i < config->n_sites; i++) {
-		const struct pair_report *remote =
-			site_find_pair_report(site_get_remote_state(api, config->sites[i].id), pair->uuid);
+		const struct pair_report *remote = site_find_pair_report(
+			site_get_remote_state(api, config->sites[i].id), pair->uuid);
 
 		if (!remote || remote->waiting)
 			continue;
 		manager_start_job(api->manager, "pair-bind", volume->id,
-			      json_pack("{s:s, s:s, s:s, s:I}", "uuid", pair->uuid, "site",
-					config->sites[i].name, "name", remote->name, "id",
-					(json_int_t)remote->id));
+				  json_pack("{s:s, s:s, s:s, s:I}", "uuid", pair->uuid, "site",
+					    config->sites[i].name, "name", remote->name, "id",
+					    (json_int_t)remote->id));
 		return;
 	}
 }
 
-/* Ends a pair that its site, though it is heard and understood, has not told of for a while. */
+/*
+ * Ends a pair that the other site has not listed for some time, although it is connected and its
+ * messages are valid.
+ */
 static void end_pair_if_gone_remotely(struct api *api, const struct volume_config *volume,
-			 const struct pair_config *pair, ha_time now)
+				      const struct pair_config *pair, ha_time now)
 {
 	const struct remote_site_state *site_state = pair_get_remote_site(api, pair);
 	struct pair_runtime *live = pair_get_runtime(api, volume->id);
 
-	if (!site_state || !site_state->pairs_at.us || site_state->has_invalid_pair || !site_is_connected(site_state, now) ||
-	    site_find_pair_report(site_state, pair->uuid))
+	if (!site_state || !site_state->pairs_at.us || site_state->has_invalid_pair ||
+	    !site_is_connected(site_state, now) || site_find_pair_report(site_state, pair->uuid))
 		live->gone_since = HA_TIME_ZERO;
 	else if (!live->gone_since.us)
 		live->gone_since = now;
 	else if (ha_time_since(now, live->gone_since) > PAIR_GONE_TIMEOUT_US)
 		manager_start_job(api->manager, "pair-end", volume->id,
-			      json_pack("{s:s}", "uuid", pair->uuid));
+				  json_pack("{s:s}", "uuid", pair->uuid));
 }
 
 void pair_reconcile_with_remote(struct api *api, ha_time now)
@@ -247,7 +260,7 @@ void pair_reconcile_with_remote(struct api *api, ha_time now)
 			continue;
 		if (pair->until_s && pair->until_s < clock_wall_us() / USEC_PER_SEC)
 			manager_start_job(api->manager, "pair-stay", config->volumes[volume].id,
-				      json_pack("{s:I}", "term", (json_int_t)pair->term));
+					  json_pack("{s:I}", "term", (json_int_t)pair->term));
 		else if (pair->site[0])
 			end_pair_if_gone_remotely(api, &config->volumes[volume], pair, now);
 		else
@@ -255,7 +268,7 @@ void pair_reconcile_with_remote(struct api *api, ha_time now)
 	}
 }
 
-/* ---- the nodes that have the volume ---- */
+/* ---- between the nodes that have the volume ---- */
 
 static json_t *pair_status_to_json(struct api *api, const struct pair_config *pair, uint32_t id)
 {
@@ -268,17 +281,17 @@ static json_t *pair_status_to_json(struct api *api, const struct pair_config *pa
 		return msg; /* the rest is not known yet */
 	(void)json_object_update_new(
 		msg, json_pack("{s:b, s:b, s:b, s:b, s:b}", "able", report->consistent, "wants",
-				!pair->source && pair->until_s, "alone", local.diverged, "written",
-				report->written || report->split, "resigns", pair->resigns));
+			       !pair->source && pair->until_s, "alone", local.diverged, "written",
+			       report->written || report->split, "resigns", pair->resigns));
 	if (!pair->source && report->in_sync && carried)
-		(void)json_object_update_new(msg,
-					     json_pack("{s:I, s:I}", "complete_us",
-						       (json_int_t)carried->complete_us, "behind",
-						       (json_int_t)carried->behind));
+		(void)json_object_update_new(msg, json_pack("{s:I, s:I}", "complete_us",
+							    (json_int_t)carried->complete_us,
+							    "behind", (json_int_t)carried->behind));
 	return msg;
 }
 
-static void apply_remote_pair_status(struct api *api, const struct pair_config *pair, uint32_t id, const json_t *msg)
+static void apply_remote_pair_status(struct api *api, const struct pair_config *pair, uint32_t id,
+				     const json_t *msg)
 {
 	struct pair_runtime *live = pair_get_runtime(api, id);
 	struct pair_report remote;
@@ -288,18 +301,20 @@ static void apply_remote_pair_status(struct api *api, const struct pair_config *
 		return;
 	live->remote_config = remote;
 	if (!json_is_boolean(json_object_get(msg, "alone")))
-		return; /* that node does not know the rest yet */
-	live->remote = (struct pair_remote_state){.term = remote.term,
-					.eligible = json_is_true(json_object_get(msg, "able")),
-					.wants_source = json_is_true(json_object_get(msg, "wants")),
-					.diverged = json_is_true(json_object_get(msg, "alone")),
-					.resigns = json_is_true(json_object_get(msg, "resigns"))};
+		return; /* the remote node has no observations yet */
+	live->remote = (struct pair_remote_state){
+		.term = remote.term,
+		.eligible = json_is_true(json_object_get(msg, "able")),
+		.wants_source = json_is_true(json_object_get(msg, "wants")),
+		.diverged = json_is_true(json_object_get(msg, "alone")),
+		.resigns = json_is_true(json_object_get(msg, "resigns"))};
 	live->remote_written = json_is_true(json_object_get(msg, "written"));
 	live->has_remote = true;
 	live->remote_at = clock_boottime();
 }
 
-void pair_handle_peer_talk(struct api *api, struct varlink_call *call, uint32_t id, const json_t *parameters)
+void pair_handle_peer_talk(struct api *api, struct varlink_call *call, uint32_t id,
+			   const json_t *parameters)
 {
 	const struct pair_config *pair = pair_find_by_volume_id(api->ctx->config, id);
 	const json_t *reply = json_object_get(json_object_get(parameters, "heard"), "parameters");
@@ -307,13 +322,14 @@ void pair_handle_peer_talk(struct api *api, struct varlink_call *call, uint32_t 
 
 	if (pair && json_object_get(reply, "pair"))
 		apply_remote_pair_status(api, pair, id, json_object_get(reply, "pair"));
-	msg = pair && !json_object_get(parameters, "error") ? pair_status_to_json(api, pair, id) : NULL;
+	msg = pair && !json_object_get(parameters, "error") ? pair_status_to_json(api, pair, id)
+							    : NULL;
 	if (msg)
 		api_reply_or_oom(call, json_pack("{s:s, s:{s:o}, s:i}", "method",
-						  VARLINK_INTERFACE "PeerTerm", "say", "pair", msg,
-						  "wait_ms", MESSAGE_INTERVAL_MS));
+						 VARLINK_INTERFACE "PeerTerm", "say", "pair", msg,
+						 "wait_ms", MESSAGE_INTERVAL_MS));
 	else
-		varlink_reply(call, NULL); /* nothing more is to be said */
+		varlink_reply(call, NULL); /* nothing more to send */
 }
 
 void method_peer_term(struct varlink_call *call, json_t *parameters, void *userdata)
@@ -325,12 +341,12 @@ void method_peer_term(struct varlink_call *call, json_t *parameters, void *userd
 	uint64_t id = 0;
 	json_t *msg;
 
-	if (origin && varlink_call_access(call) == VARLINK_ACCESS_NONE && strncmp(origin, prefix, n) == 0 &&
-	    parse_u64(origin + n, 1, UINT32_MAX, &id) >= 0)
+	if (origin && varlink_call_access(call) == VARLINK_ACCESS_NONE &&
+	    strncmp(origin, prefix, n) == 0 && parse_u64(origin + n, 1, UINT32_MAX, &id) >= 0)
 		pair = pair_find_by_volume_id(api->ctx->config, (uint32_t)id);
 	if (!pair) {
 		varlink_reply_error(call, VARLINK_INTERFACE "PermissionDenied",
-				json_pack("{s:s}", "needs", "site"));
+				    json_pack("{s:s}", "needs", "site"));
 		return;
 	}
 	apply_remote_pair_status(api, pair, (uint32_t)id, json_object_get(parameters, "pair"));

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Parameters of calls, and the refusals that name what is wrong with them. */
+/* Helpers that read the parameters of API calls and send error replies. */
 #include "agent/api/internal.h"
 
 #include <stdarg.h>
@@ -15,7 +15,8 @@ void api_reject_call(struct varlink_call *call, const char *answer, const char *
 	(void)vsnprintf(message, sizeof message, format, args);
 	va_end(args);
 	varlink_reply_error(call, "io.holdfast.Agent.Refused",
-			json_pack("{s:s, s:o}", "answer", answer, "message", status_string_to_json(message)));
+			    json_pack("{s:s, s:o}", "answer", answer, "message",
+				      status_string_to_json(message)));
 }
 
 void api_reply_or_oom(struct varlink_call *call, json_t *parameters)
@@ -27,7 +28,7 @@ void api_reply_or_oom(struct varlink_call *call, json_t *parameters)
 }
 
 bool api_get_number_param(struct varlink_call *call, const json_t *parameters, const char *name,
-		    uint64_t default_value, uint64_t *ret)
+			  uint64_t default_value, uint64_t *ret)
 {
 	const json_t *value = json_object_get(parameters, name);
 	bool present = value && !json_is_null(value);
@@ -39,7 +40,8 @@ bool api_get_number_param(struct varlink_call *call, const json_t *parameters, c
 	return false;
 }
 
-bool api_get_flag_param(struct varlink_call *call, const json_t *parameters, const char *name, bool *ret)
+bool api_get_flag_param(struct varlink_call *call, const json_t *parameters, const char *name,
+			bool *ret)
 {
 	const json_t *value = json_object_get(parameters, name);
 
@@ -50,13 +52,14 @@ bool api_get_flag_param(struct varlink_call *call, const json_t *parameters, con
 	return false;
 }
 
-void api_reply_no_such_object(struct varlink_call *call, const struct object_type *kind, const char *name)
+void api_reply_no_such_object(struct varlink_call *call, const struct object_type *kind,
+			      const char *name)
 {
 	varlink_reply_error(call, kind->error, json_pack("{s:s}", kind->name, name));
 }
 
-int api_get_object_param(const struct config *config, struct varlink_call *call, const json_t *parameters,
-		   const char *name)
+int api_get_object_param(const struct config *config, struct varlink_call *call,
+			 const json_t *parameters, const char *name)
 {
 	const struct object_type *kind = object_type_find(name);
 	const char *text = json_string_value(json_object_get(parameters, name));
@@ -69,8 +72,8 @@ int api_get_object_param(const struct config *config, struct varlink_call *call,
 	return r < 0 ? -1 : r;
 }
 
-bool api_get_node_param(const struct config *config, struct varlink_call *call, const json_t *parameters,
-		   uint8_t *ret)
+bool api_get_node_param(const struct config *config, struct varlink_call *call,
+			const json_t *parameters, uint8_t *ret)
 {
 	const json_t *value = json_object_get(parameters, "server");
 	int n = NODE_NONE;
@@ -86,10 +89,11 @@ void command_reply_without_manager(struct varlink_call *call, const struct comma
 	const char *code_name = reply_code_to_string((enum reply_code)command->code);
 
 	if (command->code != REPLY_ACCEPTED && command->code != REPLY_NOTHING_TO_DO)
-		api_reject_call(call, code_name,
-			   "the cluster has answered \"%s\". holdfast-manager, which would explain "
-			   "that, does not answer",
-			   code_name);
+		api_reject_call(
+			call, code_name,
+			"the cluster has answered \"%s\". holdfast-manager, which would explain "
+			"that, does not answer",
+			code_name);
 	else if (command->wait)
 		api_reject_call(
 			call, reply_code_to_string(REPLY_TIMEOUT),

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * What clusters tell each other (docs/volumes.md, Y2). The process that connects them asks this
- * agent what is to be said (PeerTalk), says it to an agent of the other site (PeerPair, PeerHello),
- * and brings back the answer with its next question. Other sites can call nothing else, and each
- * only for itself.
+ * The RPCs between sites (docs/volumes.md, Y2). The site proxy asks this daemon for the next
+ * message (PeerTalk), sends it to a daemon of the other site (PeerPair, PeerHello), and returns the
+ * reply with its next PeerTalk. Other sites can call no other methods, and each acts only for
+ * itself.
  */
 #include "agent/api/internal.h"
 
@@ -17,16 +17,20 @@
 #include <string.h>
 #include <sys/random.h>
 
-#define UPDATE_INTERVAL_MIN_US (30 * USEC_PER_SEC) /* from one change that a site asks for to the next */
+/* between configuration changes that a site triggers */
+#define UPDATE_INTERVAL_MIN_US (30 * USEC_PER_SEC)
 
 static const char *get_string_param(const json_t *parameters, const char *name)
 {
 	return json_string_value(json_object_get(parameters, name));
 }
 
-/* ---- what we say of ourselves ---- */
+/* ---- describing this cluster ---- */
 
-/* First the address that people chose, then the nodes: it may be a floating IP that is down. */
+/*
+ * Lists the configured address first and then those of the nodes, because it may be a floating IP
+ * that is down.
+ */
 static json_t *local_addresses_to_json(const struct config *config)
 {
 	json_t *list = json_array();
@@ -62,20 +66,25 @@ static void handle_hello_reply(struct api *api, uint32_t id, const json_t *param
 	if (error || !reply)
 		return;
 	h->at = clock_boottime();
-	pair_parse_remote_list(h, json_object_get(json_object_get(reply, "parameters"), "pairs"), h->at);
+	pair_parse_remote_list(h, json_object_get(json_object_get(reply, "parameters"), "pairs"),
+			       h->at);
 	h->latency_us = (uint64_t)json_integer_value(json_object_get(parameters, "latency_us"));
 	(void)snprintf(
 		h->version, sizeof h->version, "%.15s",
 		json_string_value(json_object_get(json_object_get(reply, "parameters"), "version"))
 			?: "");
 	site_role_on_message(api, &api->ctx->config->sites[site_find_by_id(api->ctx->config, id)],
-		     json_object_get(reply, "parameters"));
+			     json_object_get(reply, "parameters"));
 }
 
-/* What we tell `site` of ourselves, with our role and the pairs of volumes that it shares. */
+/*
+ * Builds the message for `site`: our identity, our role, and the volume pairs that we share with
+ * it.
+ */
 static json_t *build_site_status_message(struct api *api, const struct site_config *site)
 {
-	json_t *msg = cluster_identity_to_json(api->ctx->config), *pairs = pair_list_to_json(api, site);
+	json_t *msg = cluster_identity_to_json(api->ctx->config),
+	       *pairs = pair_list_to_json(api, site);
 
 	if (pairs)
 		(void)json_object_set_new(msg, "pairs", pairs);
@@ -97,22 +106,23 @@ static json_t *build_hello_message(struct api *api, const struct site_config *si
 	return msg;
 }
 
-static void reply_with_next_message(const struct api *api, struct varlink_call *call, const char *method,
-		       json_t *msg)
+static void reply_with_next_message(const struct api *api, struct varlink_call *call,
+				    const char *method, json_t *msg)
 {
-	api_reply_or_oom(call, json_pack("{s:s, s:o, s:i}", "method", method, "say", msg,
-					  "wait_ms", (int)site_role_message_interval_ms(api)));
+	api_reply_or_oom(call, json_pack("{s:s, s:o, s:i}", "method", method, "say", msg, "wait_ms",
+					 (int)site_role_message_interval_ms(api)));
 }
 
-/* Only our own process may ask. Nobody but root can have such an origin. */
+/* Only our own site proxy may call this. Only root can set that origin. */
 static bool check_caller_is_site_proxy(struct varlink_call *call)
 {
 	const char *origin = varlink_call_origin(call);
 
-	if (origin && varlink_call_access(call) == VARLINK_ACCESS_NONE && strcmp(origin, SITE_SYNC_ORIGIN) == 0)
+	if (origin && varlink_call_access(call) == VARLINK_ACCESS_NONE &&
+	    strcmp(origin, SITE_SYNC_ORIGIN) == 0)
 		return true;
 	varlink_reply_error(call, VARLINK_INTERFACE "PermissionDenied",
-			json_pack("{s:s}", "needs", "root"));
+			    json_pack("{s:s}", "needs", "root"));
 	return false;
 }
 
@@ -125,7 +135,8 @@ void method_peer_talk(struct varlink_call *call, json_t *parameters, void *userd
 	json_t *demote;
 	int i;
 
-	if (!check_caller_is_site_proxy(call) || !api_get_number_param(call, parameters, "site", 0, &id) ||
+	if (!check_caller_is_site_proxy(call) ||
+	    !api_get_number_param(call, parameters, "site", 0, &id) ||
 	    !api_get_number_param(call, parameters, "volume", 0, &volume))
 		return;
 	if (volume) {
@@ -133,7 +144,8 @@ void method_peer_talk(struct varlink_call *call, json_t *parameters, void *userd
 		return;
 	}
 	if (id == 0 && first) {
-		reply_with_next_message(api, call, VARLINK_INTERFACE "PeerPair", cluster_identity_to_json(api->ctx->config));
+		reply_with_next_message(api, call, VARLINK_INTERFACE "PeerPair",
+					cluster_identity_to_json(api->ctx->config));
 		return;
 	}
 	if (id == 0)
@@ -142,22 +154,26 @@ void method_peer_talk(struct varlink_call *call, json_t *parameters, void *userd
 	i = site_find_by_id(config, (uint32_t)id);
 	if (i >= 0 && !first && !site_role_on_demote_reply(api, &config->sites[i], parameters))
 		handle_hello_reply(api, (uint32_t)id, parameters);
-	config = api->ctx->config; /* another configuration may have begun by that */
+	config = api->ctx->config; /* that may have activated another configuration */
 	i = site_find_by_id(config, (uint32_t)id);
-	demote = i < 0 || json_object_get(parameters, "error") ? NULL
-							       : site_role_demote_params(api, &config->sites[i]);
+	demote = i < 0 || json_object_get(parameters, "error")
+			 ? NULL
+			 : site_role_demote_params(api, &config->sites[i]);
 	if (demote)
 		reply_with_next_message(api, call, VARLINK_INTERFACE "PeerDemote", demote);
 	else if (i >= 0 && !json_object_get(parameters, "error"))
-		reply_with_next_message(api, call, VARLINK_INTERFACE "PeerHello", build_hello_message(api, &config->sites[i]));
+		reply_with_next_message(api, call, VARLINK_INTERFACE "PeerHello",
+					build_hello_message(api, &config->sites[i]));
 	else
-		varlink_reply(call, NULL); /* nothing more is to be said */
+		varlink_reply(call, NULL); /* nothing more to send */
 }
 
 /* ---- PeerPair, PeerHello ---- */
 
-/* Whoever has the key gets a secret of his own, as often as he asks. The first one who uses it is
- * the other site from then on, and all others have nothing. */
+/*
+ * Each caller that has the pairing key gets a secret of its own, as often as it asks. The first one
+ * to use its secret becomes the other site, and all other secrets are then worthless.
+ */
 void method_peer_pair(struct varlink_call *call, json_t *, void *userdata)
 {
 	struct api *api = userdata;
@@ -171,7 +187,7 @@ void method_peer_pair(struct varlink_call *call, json_t *, void *userdata)
 		return;
 	if (config->sites[i].key_until_s * USEC_PER_SEC < clock_wall_us()) {
 		varlink_reply_error(call, VARLINK_INTERFACE "KeyRefused",
-				json_pack("{s:s}", "reason", "old"));
+				    json_pack("{s:s}", "reason", "old"));
 		return;
 	}
 	if (site_client_decrypt_secret(api->sites, config->sites[i].secret, seed) < 0 ||
@@ -189,7 +205,10 @@ void method_peer_pair(struct varlink_call *call, json_t *, void *userdata)
 	api_reply_or_oom(call, reply);
 }
 
-/* Adds the site's secret to `said`, sealed for the configuration. False: it cannot be made. */
+/*
+ * Adds the site's secret to `msg`, encrypted for storage in the configuration. Returns false if it
+ * cannot be derived.
+ */
 static bool add_encrypted_secret(const struct api *api, const struct site_config *site, json_t *msg)
 {
 	const char *text = get_string_param(msg, "tag");
@@ -243,11 +262,14 @@ void method_peer_hello(struct varlink_call *call, json_t *parameters, void *user
 	(void)json_object_del(msg, "secret");
 	(void)json_object_del(msg, "pairs");
 	changes = ha_time_reached(remote->change_at, now) &&
-		  (site->cluster_uuid ? site_address_changed(site, msg) : add_encrypted_secret(api, site, msg));
+		  (site->cluster_uuid ? site_address_changed(site, msg)
+				      : add_encrypted_secret(api, site, msg));
 	if (changes)
-		remote->change_at = ha_time_add(now, UPDATE_INTERVAL_MIN_US); /* it cannot keep us busy */
+		/* so that the site cannot keep us busy */
+		remote->change_at = ha_time_add(now, UPDATE_INTERVAL_MIN_US);
 	site_role_on_message(api, site, parameters);
-	i = site_identify_caller(api, call, "site-"); /* another configuration may have begun by that */
+	/* that may have activated another configuration */
+	i = site_identify_caller(api, call, "site-");
 	if (i >= 0)
 		api_reply_or_oom(call, build_site_status_message(api, &api->ctx->config->sites[i]));
 	if (changes)

@@ -28,7 +28,7 @@ const char *script_error_to_string(int code)
 	}
 }
 
-/* ---- the end ---- */
+/* ---- script exit ---- */
 
 static int shell_exit_code(const struct proc_result *end)
 {
@@ -50,12 +50,12 @@ static void on_script_exit(uint32_t job, const struct proc_result *end, void *us
 	context_log_event(api->ctx, EVENT_SCRIPT_ENDED, (uint64_t)code, end->elapsed_us, s->name);
 	if (s->call && script_error_to_string(code))
 		api_reject_call(s->call, "not-run", "script %s: %s", s->name,
-			   script_error_to_string(code));
+				script_error_to_string(code));
 	else if (s->call)
 		api_reply_or_oom(s->call,
-				  json_pack("{s:i, s:b, s:I, s:o}", "exit_code", code, "timed_out",
-					    end->aborted, "took_us", (json_int_t)end->elapsed_us, "text",
-					    status_string_to_json(end->text)));
+				 json_pack("{s:i, s:b, s:I, s:o}", "exit_code", code, "timed_out",
+					   end->aborted, "took_us", (json_int_t)end->elapsed_us,
+					   "text", status_string_to_json(end->text)));
 	*s = (struct script){0};
 }
 
@@ -69,7 +69,7 @@ bool script_drop_call(struct api *api, const struct varlink_call *call)
 	return false;
 }
 
-/* ---- the beginning ---- */
+/* ---- starting a script ---- */
 
 struct script_call {
 	const char *name, *log;
@@ -77,8 +77,9 @@ struct script_call {
 	bool by_root;
 };
 
-/* False: a parameter is invalid, and the call has been answered. */
-static bool parse_script_params(struct varlink_call *call, json_t *parameters, struct script_call *ret)
+/* If a parameter is invalid, rejects the call and returns false. */
+static bool parse_script_params(struct varlink_call *call, json_t *parameters,
+				struct script_call *ret)
 {
 	const json_t *log = json_object_get(parameters, "log");
 
@@ -147,8 +148,8 @@ void method_script_run(struct varlink_call *call, json_t *parameters, void *user
 	s = find_free_script_slot(api, params.name, &same);
 	if (same || !s) {
 		api_reject_call(call, "busy", "script %s: %s", params.name,
-			   same ? "already running on this node"
-				: "too many scripts are running already");
+				same ? "already running on this node"
+				     : "too many scripts are running already");
 		return;
 	}
 	limit_us = params.timeout_s * USEC_PER_SEC;
@@ -159,5 +160,6 @@ void method_script_run(struct varlink_call *call, json_t *parameters, void *user
 	}
 	*s = (struct script){.job = (uint32_t)r, .call = call};
 	(void)snprintf(s->name, sizeof s->name, "%s", params.name);
-	context_log_event(api->ctx, EVENT_SCRIPT_STARTED, varlink_call_uid(call), limit_us, s->name);
+	context_log_event(api->ctx, EVENT_SCRIPT_STARTED, varlink_call_uid(call), limit_us,
+			  s->name);
 }

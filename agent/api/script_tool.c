@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* holdfastd --script: makes sure that a script is what it should be, and becomes it. */
+/* holdfastd --script: checks that a script is safe to run as root, and executes it. */
 #include "agent/api/script.h"
 
 #include "util/log.h"
@@ -18,7 +18,7 @@
 #include <sys/syscall.h>
 #include <sysexits.h>
 
-/* No part of the way to it may lead out of the directory or through a link. */
+/* The path must not leave the directory or follow a symbolic link. */
 static int open_script(const char *directory, const char *name)
 {
 	const struct open_how how = {.flags = O_RDONLY,
@@ -44,7 +44,7 @@ static bool is_writable_only_by_root(int fd)
 
 #define NOBODY 65534
 
-/* The effective ids of the process, as opposed to those that it can take back. */
+/* The effective user and group IDs of the process. The saved IDs are not changed. */
 struct effective_ids {
 	uid_t uid;
 	gid_t gid;
@@ -84,7 +84,7 @@ static int open_for_append(const char *path)
 	return fd < 0 ? -errno : (int)fd;
 }
 
-/* The process is no use any more if this fails: it may be neither root nor nobody. */
+/* After a failure the process must exit, because its credentials are undefined. */
 static int open_as_nobody(const char *path)
 {
 	const struct effective_ids nobody = {.uid = NOBODY, .gid = NOBODY};
@@ -92,7 +92,7 @@ static int open_as_nobody(const char *path)
 	int fd, r;
 
 	if (prctl(PR_GET_SECUREBITS) & SECBIT_NO_SETUID_FIXUP)
-		return -EPERM; /* another user would keep root's capabilities */
+		return -EPERM; /* the new user would keep root's capabilities */
 	r = get_credentials(&saved);
 	if (r < 0)
 		return r;
@@ -106,8 +106,8 @@ static int open_as_nobody(const char *path)
 }
 
 /*
- * What root writes there must be a file made for it: not one that others may write too, nor a
- * second name of something else, nor a switch of the kernel, whose file systems have no blocks.
+ * Root will write to this file, so it must belong to user nobody, must not be a hard link to
+ * another file, and must not be a kernel setting. Kernel file systems have no blocks.
  */
 static bool is_private_log_file(int fd, const struct stat *st)
 {
@@ -159,8 +159,11 @@ int script_main(int argc, char **argv)
 		log_err("%s: %s", argv[4], strerror(-r));
 		return SCRIPT_ERROR_LOG;
 	}
-	/* By its descriptor: what was looked at is what is run. A script's reader needs it open,
-	 * and has only that for $0. */
+	/*
+	 * Execute the descriptor, so that the file that was checked is the one that runs. An
+	 * interpreter needs it open and gets only that path as $0, so the name is passed in the
+	 * environment.
+	 */
 	if (setenv("HOLDFAST_SCRIPT", argv[2], true) < 0)
 		return SCRIPT_ERROR_EXEC;
 	(void)snprintf(path, sizeof path, "/dev/fd/%d", fd);

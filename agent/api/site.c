@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Other clusters (docs/volumes.md, Y1): the part of pairing that needs the cluster key or the
- * connection with them, and whether each is heard. The manager says who may pair, checks keys, and
- * writes sites into the configuration (manage/sites.c). */
+/*
+ * Pairing with other clusters (docs/volumes.md, Y1): the steps that need the cluster key or the
+ * site connection, and tracking of whether each site is connected. The manager authorizes pairings,
+ * validates keys, and writes sites into the configuration (manage/sites.c).
+ */
 #include "agent/api/internal.h"
 
 #include "util/clock.h"
@@ -13,8 +15,8 @@
 #include <string.h>
 #include <sys/random.h>
 
-#define PAIRING_TIMEOUT_US (30 * USEC_PER_SEC) /* for the other site to answer */
-#define POLL_INTERVAL_US	   (USEC_PER_SEC)
+#define PAIRING_TIMEOUT_US (30 * USEC_PER_SEC) /* for the other site's reply */
+#define POLL_INTERVAL_US   (USEC_PER_SEC)
 
 static const char *get_string_param(const json_t *parameters, const char *name)
 {
@@ -28,17 +30,18 @@ int site_identify_caller(const struct api *api, struct varlink_call *call, const
 	uint64_t id;
 	int i = -1;
 
-	if (origin && varlink_call_access(call) == VARLINK_ACCESS_NONE && strncmp(origin, prefix, n) == 0 &&
-	    parse_u64(origin + n, 1, UINT32_MAX, &id) >= 0)
+	if (origin && varlink_call_access(call) == VARLINK_ACCESS_NONE &&
+	    strncmp(origin, prefix, n) == 0 && parse_u64(origin + n, 1, UINT32_MAX, &id) >= 0)
 		i = site_find_by_id(api->ctx->config, (uint32_t)id);
 	if (i < 0)
 		varlink_reply_error(call, VARLINK_INTERFACE "PermissionDenied",
-				json_pack("{s:s}", "needs", "site"));
+				    json_pack("{s:s}", "needs", "site"));
 	return i;
 }
 
-/* Has the manager go on with a call, by other parameters, which are taken over. */
-static void continue_call_in_manager(struct api *api, struct varlink_call *call, const char *job_name, json_t *parameters)
+/* Has the manager continue a call with other parameters. Takes ownership of them. */
+static void continue_call_in_manager(struct api *api, struct varlink_call *call,
+				     const char *job_name, json_t *parameters)
 {
 	struct manager_request request = {.queue = QUEUE_JOB};
 
@@ -46,7 +49,7 @@ static void continue_call_in_manager(struct api *api, struct varlink_call *call,
 	manager_submit_request(api->manager, call, &request, parameters);
 }
 
-/* ---- SiteStart: a key ---- */
+/* ---- SiteStart: creating a pairing key ---- */
 
 void method_site_start_pairing(struct varlink_call *call, json_t *parameters, void *userdata)
 {
@@ -68,16 +71,16 @@ void method_site_start_pairing(struct varlink_call *call, json_t *parameters, vo
 	continue_call_in_manager(api, call, "site-offer", p);
 }
 
-/* ---- SiteComplete: the key of another site ---- */
+/* ---- SiteComplete: using another site's pairing key ---- */
 
 static void start_pairing_with_key(struct api *api, struct varlink_call *call, json_t *parameters,
-		    const struct manager_msg *checked)
+				   const struct manager_msg *checked)
 {
 	struct site_pairing *pairing = &api->site_pairing;
 
 	if (pairing->call) {
 		api_reject_call(call, "busy",
-			   "another site is being paired on this node. Try again later");
+				"another site is being paired on this node. Try again later");
 		return;
 	}
 	pairing->call = call;
@@ -92,11 +95,11 @@ void method_site_complete_pairing(struct varlink_call *call, json_t *parameters,
 	const struct api *api = userdata;
 
 	manager_validate_call(api->manager, call,
-		      &(struct manager_request){.method = "site-key", .queue = QUEUE_JOB}, parameters,
-		      start_pairing_with_key);
+			      &(struct manager_request){.method = "site-key", .queue = QUEUE_JOB},
+			      parameters, start_pairing_with_key);
 }
 
-/* The call, which is to be answered; NULL: its client has gone. */
+/* Returns the call that still needs a reply, or NULL if its client has disconnected. */
 static struct varlink_call *end_pairing(struct api *api)
 {
 	struct varlink_call *call = api->site_pairing.call;
@@ -107,7 +110,7 @@ static struct varlink_call *end_pairing(struct api *api)
 	return call;
 }
 
-/* `parameters`: of PeerTalk, with what the other site has answered; NULL: it is silent. */
+/* `parameters` are those of PeerTalk, with the other site's reply, or NULL after a timeout. */
 static void fail_pairing(struct api *api, const json_t *parameters)
 {
 	json_t *p = json_pack("{s:s, s:o*}", "address", api->site_pairing.key.address, "talk",
@@ -119,7 +122,8 @@ static void fail_pairing(struct api *api, const json_t *parameters)
 void site_on_pairing_reply(struct api *api, const json_t *parameters)
 {
 	json_t *theirs = json_object_get(json_object_get(parameters, "heard"), "parameters");
-	const char *text = get_string_param(theirs, "secret"), *uuid = get_string_param(theirs, "uuid");
+	const char *text = get_string_param(theirs, "secret"),
+		   *uuid = get_string_param(theirs, "uuid");
 	const struct site_key *key = &api->site_pairing.key;
 	uint8_t secret[SITE_SECRET_BYTES];
 	char encrypted[SITE_ENCRYPTED_SIZE];
@@ -128,7 +132,8 @@ void site_on_pairing_reply(struct api *api, const json_t *parameters)
 	if (!api->site_pairing.call)
 		return;
 	if (!text || hex_decode(text, SITE_SECRET_BYTES, secret) < 0 || !uuid ||
-	    strcmp(uuid, key->cluster) != 0 || site_client_encrypt_secret(api->sites, secret, encrypted) < 0) {
+	    strcmp(uuid, key->cluster) != 0 ||
+	    site_client_encrypt_secret(api->sites, secret, encrypted) < 0) {
 		fail_pairing(api, parameters);
 		return;
 	}
@@ -142,10 +147,14 @@ void site_on_pairing_reply(struct api *api, const json_t *parameters)
 	continue_call_in_manager(api, end_pairing(api), "site-complete", p);
 }
 
-/* ---- time ---- */
+/* ---- timers ---- */
 
-/* Notes that a site was connected or lost. `says`: this node writes the event, one for all. */
-static void track_site_connectivity(struct api *api, const struct site_config *site, bool log_event, ha_time now)
+/*
+ * Records that a site has connected or been lost. `log_event` is set on only one node, so that the
+ * event is logged once.
+ */
+static void track_site_connectivity(struct api *api, const struct site_config *site, bool log_event,
+				    ha_time now)
 {
 	struct remote_site_state *remote = site_get_remote_state(api, site->id);
 	bool connected = site_is_connected(remote, now);
@@ -157,11 +166,12 @@ static void track_site_connectivity(struct api *api, const struct site_config *s
 	if (!log_event)
 		return;
 	(void)snprintf(text, sizeof text, "%s%s%.50s", site->name,
-		       connected || !*remote->problem ? "" : ": ", connected ? "" : remote->problem);
+		       connected || !*remote->problem ? "" : ": ",
+		       connected ? "" : remote->problem);
 	context_log_event(api->ctx, connected ? EVENT_SITE_CONNECTED : EVENT_SITE_LOST, 0, 0, text);
 }
 
-/* After `keygen --rotate`, before the former key is forgotten. */
+/* Needed after `keygen --rotate`, before the old key is dropped. */
 static void reencrypt_site_secret(struct api *api, const struct site_config *site)
 {
 	uint8_t secret[SITE_SECRET_BYTES];
@@ -170,8 +180,9 @@ static void reencrypt_site_secret(struct api *api, const struct site_config *sit
 	if (!manager_is_changing_config(api->manager) &&
 	    site_client_decrypt_secret(api->sites, site->secret, secret) == 1 &&
 	    site_client_encrypt_secret(api->sites, secret, encrypted) >= 0)
-		manager_start_job(api->manager, "site-seal", site->id,
-			      json_pack("{s:s, s:s}", "former", site->secret, "secret", encrypted));
+		manager_start_job(
+			api->manager, "site-seal", site->id,
+			json_pack("{s:s, s:s}", "former", site->secret, "secret", encrypted));
 	explicit_bzero(secret, sizeof secret);
 }
 

@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Faults that somebody makes only to see what happens (`holdfast drill`): a node that is stopped, a
- * monitor that is told to fail. They end with the connection on which they were ordered, so
- * whoever is killed leaves nothing behind. Only the node itself can be stopped in this way: it can
- * end that also if it is alone.
+ * Fault injection for `holdfast drill`: stopping a node, or forcing a monitor to fail. A fault ends
+ * with the connection that requested it, so a killed client leaves nothing behind. A node can only
+ * stop itself in this way, because it can undo that even when it is isolated.
  */
 #include "agent/api/internal.h"
 
@@ -13,14 +12,14 @@
 
 #define UNDO_RETRY_US USEC_PER_SEC
 
-/* The kind of request that ends the fault of `command`. */
 static uint8_t undo_request_kind(const struct command *command)
 {
 	return command->kind == REQUEST_NODE_STOP ? REQUEST_NODE_START : REQUEST_MONITOR_UNFAIL;
 }
 
-/* The request that undoes a trial; false: its monitor has gone with another configuration. */
-static bool build_undo_request(const struct api *api, const struct fault_injection *t, struct request *ret)
+/* Returns false if the injection's monitor was removed from the configuration. */
+static bool build_undo_request(const struct api *api, const struct fault_injection *t,
+			       struct request *ret)
 {
 	int i = t->undo == REQUEST_NODE_START
 			? 0
@@ -49,24 +48,25 @@ void fault_inject_start(struct api *api, struct varlink_call *call, const struct
 		t++;
 	if (t == api->injections + INJECTIONS_MAX) {
 		api_reject_call(call, "busy",
-			   "too many drills are under way on this node. Try again later");
+				"too many drills are under way on this node. Try again later");
 		return;
 	}
 	*t = (struct fault_injection){.undo = undo_request_kind(command),
-			    .target = command->target,
-			    .client = varlink_call_client(call),
-			    .token = token};
+				      .target = command->target,
+				      .client = varlink_call_client(call),
+				      .token = token};
 	if (command->kind == REQUEST_MONITOR_FAIL)
 		(void)snprintf(t->monitor, NAME_SIZE, "%s",
 			       api->ctx->config->monitors[command->object].name);
 	command_submit(api, call, *command);
-	if (api->last_token < token) /* it was refused */
+	if (api->last_token < token) /* the command was rejected */
 		*t = (struct fault_injection){0};
 }
 
 void fault_inject_drop_if_undone(struct api *api, const struct command *command)
 {
-	for (struct fault_injection *t = api->injections; t < api->injections + INJECTIONS_MAX; t++) {
+	for (struct fault_injection *t = api->injections; t < api->injections + INJECTIONS_MAX;
+	     t++) {
 		struct request undo;
 
 		if (t->undo && t->undo == command->kind && t->target == command->target &&
@@ -76,7 +76,6 @@ void fault_inject_drop_if_undone(struct api *api, const struct command *command)
 	}
 }
 
-/* True: its fault is there, or may be. */
 static bool may_have_taken_effect(uint8_t code)
 {
 	return code == REPLY_ACCEPTED || code == REPLY_TIMEOUT || code == REPLY_STORE_FAILED;
@@ -92,7 +91,8 @@ void fault_inject_on_core_result(struct api *api, uint64_t token, uint8_t code)
 	if (t == api->injections + INJECTIONS_MAX)
 		return;
 	t->token = 0;
-	if (t->undoing ? code == REPLY_ACCEPTED || code == REPLY_NOTHING_TO_DO : !may_have_taken_effect(code))
+	if (t->undoing ? code == REPLY_ACCEPTED || code == REPLY_NOTHING_TO_DO
+		       : !may_have_taken_effect(code))
 		*t = (struct fault_injection){0};
 	else if (!t->undoing && code == REPLY_ACCEPTED && build_undo_request(api, t, &undo))
 		t->request_seq = core_get_request_revision(api->ctx->core, &undo);
@@ -113,13 +113,14 @@ bool fault_inject_has_stopped_node(const struct api *api)
 	return false;
 }
 
-/* Nothing is to be done if somebody has ordered something else about it since. */
+/* Does nothing if another command for the same object has been issued since the injection. */
 static void submit_undo_request(struct api *api, struct fault_injection *t)
 {
 	struct core_event event = {.type = CORE_EVENT_REQUEST};
 	struct request r;
 
-	if (!build_undo_request(api, t, &r) || (t->request_seq && core_get_request_revision(api->ctx->core, &r) != t->request_seq)) {
+	if (!build_undo_request(api, t, &r) ||
+	    (t->request_seq && core_get_request_revision(api->ctx->core, &r) != t->request_seq)) {
 		*t = (struct fault_injection){0};
 		return;
 	}
@@ -137,7 +138,8 @@ static void submit_undo_request(struct api *api, struct fault_injection *t)
 
 void fault_inject_undo_abandoned(struct api *api, ha_time now)
 {
-	for (struct fault_injection *t = api->injections; t < api->injections + INJECTIONS_MAX; t++) {
+	for (struct fault_injection *t = api->injections; t < api->injections + INJECTIONS_MAX;
+	     t++) {
 		if (!t->undo || t->client || t->token || !ha_time_reached(t->retry_at, now))
 			continue;
 		t->retry_at = ha_time_add(now, UNDO_RETRY_US);

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* VolumeStep: what the copy here does for an order that several nodes carry out together
- * (manage/steps.c). */
+/*
+ * The method VolumeStep: the local replica's part in a job that several nodes execute together
+ * (manage/steps.c).
+ */
 #include "agent/api/internal.h"
 
 #include "include/steps.h"
@@ -9,7 +11,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* -1: there is no such step. */
+/* Returns -1 for an unknown step. */
 static int parse_volume_step_name(const char *name)
 {
 	for (size_t i = 0; i < sizeof volume_step_names / sizeof *volume_step_names; i++)
@@ -42,15 +44,15 @@ void method_volume_step(struct varlink_call *call, json_t *parameters, void *use
 		return;
 	if (step < 0 || (name && parse_object_name(name) < 0) ||
 	    (path && strlen(path) >= sizeof command.path)) {
-		varlink_reply_invalid_param(call, step < 0		       ? "step"
-					: name && parse_object_name(name) < 0 ? "name"
-								       : "path");
+		varlink_reply_invalid_param(call, step < 0				? "step"
+						  : name && parse_object_name(name) < 0 ? "name"
+											: "path");
 		return;
 	}
 	if (step == VOLUME_SNAPSHOT &&
 	    volumes_get_snapshot(api->volumes, (uint32_t)id, VOLUME_SNAPSHOTS_MAX - 1)) {
 		api_reject_call(call, "too-long", "it has %d snapshots already. Delete one first",
-			   VOLUME_SNAPSHOTS_MAX);
+				VOLUME_SNAPSHOTS_MAX);
 		return;
 	}
 	command.type = (uint8_t)step;
@@ -60,6 +62,7 @@ void method_volume_step(struct varlink_call *call, json_t *parameters, void *use
 	r = volumes_send_command(api->volumes, &command, on_volume_step_done, call);
 	if (r < 0)
 		api_reject_call(call, "failed", "%s",
-			   *volumes_helper_error(api->volumes) ? volumes_helper_error(api->volumes)
-							  : strerror(-r));
+				*volumes_helper_error(api->volumes)
+					? volumes_helper_error(api->volumes)
+					: strerror(-r));
 }

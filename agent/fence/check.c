@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Periodic checks of the devices of all other nodes: one level at a time, and none while an order
- * is carried out. Nothing is switched, but for this node's own way to its storage. */
+/*
+ * Periodic checks of the fence devices of all other nodes, one level at a time and never during a
+ * fence request. Nothing is switched, except that this node restores its own storage access.
+ */
 #include "agent/fence/internal.h"
 
 #include "util/clock.h"
@@ -10,13 +12,13 @@
 #include <stdio.h>
 #include <string.h>
 
-#define FIRST_CHECK_US (2 * USEC_PER_SEC)    /* after the start, or another configuration */
-#define TARGET_STAGGER_US (500 * USEC_PER_MSEC) /* first ones of two targets */
-#define RESTART_CHECK_US (5 * USEC_PER_SEC)    /* after one that could not begin, or was ended */
+#define FIRST_CHECK_US	  (2 * USEC_PER_SEC)	/* after start-up or a reload */
+#define TARGET_STAGGER_US (500 * USEC_PER_MSEC) /* between the first checks of two targets */
+#define RESTART_CHECK_US  (5 * USEC_PER_SEC) /* after a check that could not start or was aborted */
 
 #define RETRY_US USEC_PER_SEC /* doubles, while a running node cannot be fenced fully */
 
-/* Spread, so that nodes that were started together do not ask one device at once. */
+/* Adds jitter, so that nodes that started together do not query a device at the same time. */
 static uint64_t add_jitter(struct fencing *fencing, uint64_t us)
 {
 	fencing->jitter = fencing->jitter * 1664525U + 1013904223U;
@@ -43,7 +45,7 @@ int fence_check_reschedule_all(struct fencing *fencing)
 	return 0;
 }
 
-/* ---- running ---- */
+/* ---- running checks ---- */
 
 static void start_device_check(struct fencing *fencing, uint8_t target, uint8_t level, ha_time now)
 {
@@ -91,7 +93,7 @@ static void update_peer_state(struct fencing *fencing, uint8_t node, ha_time now
 	memset(target->first_off, 0, sizeof target->first_off);
 }
 
-/* What goes on also while a process runs. */
+/* Runs the timers that also apply while a job is running. */
 static void run_verification_timers(struct fencing *fencing, ha_time now)
 {
 	if (ha_time_reached(fencing->peers_at, now)) {
@@ -114,7 +116,7 @@ void fencing_run_timers(struct fencing *fencing, ha_time now)
 {
 	run_verification_timers(fencing, now);
 	if (fencing->jobs)
-		return; /* its end is followed by another look */
+		return; /* this runs again when the job ends */
 	for (uint8_t t = 0; t < fencing->ctx->config->n_nodes; t++) {
 		if (fencing->probe_at[t].us && ha_time_reached(fencing->probe_at[t], now))
 			fence_repeat_power_probe(fencing, t);
@@ -185,7 +187,7 @@ void fencing_on_lease_regained(struct fencing *fencing)
 		fencing->check_at[ctx->self] = clock_boottime();
 }
 
-/* Rule X14: only the first failure is said, and its end. */
+/* Logs only the first failure and the recovery (X14). */
 static void log_storage_access_change(struct fencing *fencing, const struct fence_job *job)
 {
 	struct event event = context_make_event(fencing->ctx, EVENT_FENCE_ON);
@@ -205,12 +207,13 @@ void fence_check_on_job_end(struct fencing *fencing, struct fence_job *job)
 	ha_time now = clock_boottime();
 	bool is_self = job->target == fencing->ctx->self;
 
-	if (job->stale) { /* it was ended for something else: no result */
+	if (job->stale) { /* aborted, so there is no result */
 		if (job->target < fencing->ctx->config->n_nodes &&
 		    fencing->check_at[job->target].us == HA_TIME_NEVER.us &&
 		    fencing->ctx->config->nodes[job->target].n_fence_levels > 0)
 			fencing->check_at[job->target] = ha_time_add(
-				now, fencing->targets[job->target].check_again ? 0 : RESTART_CHECK_US);
+				now,
+				fencing->targets[job->target].check_again ? 0 : RESTART_CHECK_US);
 		return;
 	}
 	if (is_self && !job->end.ok) {

@@ -8,7 +8,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#define NODE_STAGGER_US (200 * USEC_PER_MSEC) /* between two nodes that check a newly heard one */
+/* between the checks of a newly reachable target by two nodes */
+#define NODE_STAGGER_US (200 * USEC_PER_MSEC)
 
 /* ---- the table ---- */
 
@@ -40,15 +41,15 @@ static void copy_previous_device_state(const struct fencing *fencing, struct fen
 }
 
 static void fill_device_table(const struct config *config, const struct fencing *fencing,
-		 struct fence_device *devices)
+			      struct fence_device *devices)
 {
 	size_t n = 0;
 
 	for (uint8_t t = 0; t < config->n_nodes; t++)
 		for (uint8_t l = 0; l < config->nodes[t].n_fence_levels; l++) {
 			struct fence_outlet outlets[FENCE_LEVEL_DEVICES_MAX];
-			uint8_t n_outlets =
-				config_list_fence_outlets(config, &config->nodes[t].fence[l], outlets);
+			uint8_t n_outlets = config_list_fence_outlets(
+				config, &config->nodes[t].fence[l], outlets);
 
 			for (uint8_t i = 0; i < n_outlets; i++) {
 				struct fence_device *d = &devices[n++];
@@ -98,7 +99,7 @@ struct fence_device *fence_device_at(const struct fencing *fencing, uint8_t targ
 /* ---- results ---- */
 
 enum fence_verification fence_level_verification(const struct fencing *fencing, uint8_t target,
-					  uint8_t level)
+						 uint8_t level)
 {
 	return fence_evidence_grade(&fencing->targets[target].levels[level].evidence);
 }
@@ -113,7 +114,7 @@ uint8_t fence_unverified_levels(const struct fencing *fencing, uint8_t target)
 	return (uint8_t)mask;
 }
 
-/* The device's steps in this run: error if one is not ok, or if there is none. */
+/* A device is in error if one of its steps in this job failed, or if it has none. */
 static void evaluate_device_steps(const struct fence_job *job, struct fence_device *d)
 {
 	bool seen = false, ok = true;
@@ -133,8 +134,8 @@ static void evaluate_device_steps(const struct fence_job *job, struct fence_devi
 	}
 	if (!seen)
 		(void)snprintf(d->text, sizeof d->text, "%s", job->end.text);
-	d->state =
-		seen && ok && (job->end.ok || !job->aborted) ? FENCE_DEVICE_NORMAL : FENCE_DEVICE_ERROR;
+	d->state = seen && ok && (job->end.ok || !job->aborted) ? FENCE_DEVICE_NORMAL
+								: FENCE_DEVICE_ERROR;
 	d->checked_wall_us = job->wall_us;
 }
 
@@ -146,9 +147,12 @@ void fence_devices_update_from_job(struct fencing *fencing, const struct fence_j
 			evaluate_device_steps(job, &fencing->devices[i]);
 }
 
-/* ERROR if any device of the level is; else UNKNOWN if any has not been checked. */
+/*
+ * Returns ERROR if any device of the level is in error, otherwise UNKNOWN if any has not been
+ * checked.
+ */
 static enum fence_device_state level_device_state(const struct fencing *fencing, uint8_t target,
-					   uint8_t level)
+						  uint8_t level)
 {
 	enum fence_device_state state = FENCE_DEVICE_NORMAL;
 
@@ -162,7 +166,10 @@ static enum fence_device_state level_device_state(const struct fencing *fencing,
 	return state;
 }
 
-/* A level counts if it answers and is trusted. One that may still come to that is not an error. */
+/*
+ * A level is usable if it responds and is trusted. A level that may still become trusted is not an
+ * error.
+ */
 enum fence_check fence_check_result(const struct fencing *fencing, uint8_t target)
 {
 	enum fence_check check = FENCE_CHECK_ERROR;
@@ -177,7 +184,8 @@ enum fence_check fence_check_result(const struct fencing *fencing, uint8_t targe
 			continue;
 		if (!fence_verification_is_trusted(grade))
 			check = FENCE_CHECK_UNKNOWN;
-		else if (state == FENCE_DEVICE_UNKNOWN) /* after a hot restart the core remembers */
+		/* after a hot restart, the core still has the last result */
+		else if (state == FENCE_DEVICE_UNKNOWN)
 			return info.local.check;
 		else
 			return l == 0 ? FENCE_CHECK_NORMAL : FENCE_CHECK_DEGRADED;
@@ -186,7 +194,7 @@ enum fence_check fence_check_result(const struct fencing *fencing, uint8_t targe
 }
 
 static const char *format_first_device_error(const struct fencing *fencing, uint8_t target,
-				 char text[EVENT_TEXT_SIZE])
+					     char text[EVENT_TEXT_SIZE])
 {
 	text[0] = '\0';
 	for (size_t i = 0; i < fencing->n_devices; i++) {
@@ -214,7 +222,7 @@ void fence_post_check_result(struct fencing *fencing, uint8_t target)
 	fencing->ctx->post_event(fencing->ctx, &event);
 }
 
-/* ---- requests for a check or a report ---- */
+/* ---- scheduling checks and reports ---- */
 
 static bool is_being_checked(const struct fencing *fencing, uint8_t target)
 {
@@ -224,13 +232,15 @@ static bool is_being_checked(const struct fencing *fencing, uint8_t target)
 	return false;
 }
 
-/* Nodes take turns, because a BMC has few sessions. */
+/* The nodes check one after another, because a BMC allows few sessions. */
 void fence_schedule_early_check(struct fencing *fencing, uint8_t target)
 {
 	uint8_t self = fencing->ctx->self;
-	ha_time at = ha_time_add(clock_boottime(), (self > target ? self - 1U : self) * NODE_STAGGER_US);
+	ha_time at =
+		ha_time_add(clock_boottime(), (self > target ? self - 1U : self) * NODE_STAGGER_US);
 
-	if (target == self || !fencing->targets[target].n_levels || !fencing->peers[target].reachable)
+	if (target == self || !fencing->targets[target].n_levels ||
+	    !fencing->peers[target].reachable)
 		return;
 	fencing->targets[target].retry_us = 0;
 	if (is_being_checked(fencing, target))

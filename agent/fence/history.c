@@ -1,17 +1,17 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What was done, and how long it took. */
+/* The history of fence operations and their durations. */
 #include "agent/fence/internal.h"
 
 #include <stdio.h>
 #include <string.h>
 
 static const char *const kind_names[] = {
-	[FENCE_JOB_CORE] = "cluster",	   [FENCE_JOB_MANUAL] = "operator",
-	[FENCE_JOB_SELF] = "final action", [FENCE_JOB_CHECK] = "check",
-	[FENCE_JOB_POWER_PROBE] = "cluster",	   [FENCE_JOB_POWER_TEST] = "operator",
+	[FENCE_JOB_CORE] = "cluster",	     [FENCE_JOB_MANUAL] = "operator",
+	[FENCE_JOB_SELF] = "final action",   [FENCE_JOB_CHECK] = "check",
+	[FENCE_JOB_POWER_PROBE] = "cluster", [FENCE_JOB_POWER_TEST] = "operator",
 };
 
-/* How long each device took to be off: its order and its readings. */
+/* Records how long each device took to power off, including its status readings. */
 static void record_power_off_times(struct fencing *fencing, const struct fence_job *job)
 {
 	for (size_t i = 0; i < fencing->n_devices; i++) {
@@ -80,7 +80,7 @@ const struct fence_record *fencing_get_history_record(const struct fencing *fenc
 
 void fence_job_add_step(struct fence_job *job, const struct fence_step *step)
 {
-	if (job->n_steps == FENCE_JOB_STEPS_MAX) /* many readings: the newest in the place of one */
+	if (job->n_steps == FENCE_JOB_STEPS_MAX) /* the list is full: overwrite the last step */
 		job->n_steps--;
 	job->steps[job->n_steps++] = *step;
 	if (job->request.step)

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The process `holdfastd --fence`, seen from the agent: it is given the configuration in force in
- * memory, as its standard input, and its lines are read as they come. It is no program of its own:
- * the one that runs is in memory, so a broken disk or an upgrade does not keep it from fencing. */
+/*
+ * Runs `holdfastd --fence` for one job. The process gets the active configuration in a memory file
+ * on its standard input, and its output is parsed line by line. It is the daemon's own executable,
+ * which is in memory, so neither a broken disk nor an upgrade can prevent fencing.
+ */
 #include "agent/fence/internal.h"
 
 #include "include/resource.h"
@@ -15,11 +17,12 @@
 #include <string.h>
 #include <sys/epoll.h>
 
-#define TIMEOUT_MARGIN_US     (2 * USEC_PER_SEC)	  /* for the process to say that its time is over */
-#define HEARTBEAT_POLL_US    (20 * USEC_PER_MSEC) /* between looks for a heartbeat after a reading */
-#define READS_MAX 20			  /* more than a pipe holds */
+#define TIMEOUT_MARGIN_US (2 * USEC_PER_SEC) /* lets the process report its own timeout */
+/* between checks for a heartbeat after a reading */
+#define HEARTBEAT_POLL_US (20 * USEC_PER_MSEC)
+#define READS_MAX	  20 /* per iteration; more than a pipe holds */
 
-/* ---- lines ---- */
+/* ---- output ---- */
 
 static void parse_output_line(struct fence_job *job)
 {
@@ -55,7 +58,7 @@ static void split_output_into_lines(struct fence_job *job, const char *data, siz
 	}
 }
 
-/* False: there is nothing more to come. */
+/* Returns false at the end of the output. */
 static bool read_job_output(struct fence_job *job)
 {
 	char data[4096];
@@ -92,7 +95,7 @@ static int on_job_output(sd_event_source *source, int fd, uint32_t, void *userda
 	return 0;
 }
 
-/* ---- life ---- */
+/* ---- life cycle ---- */
 
 static int create_output_pipe(struct fencing *fencing, struct fence_job *job, int *ret_output)
 {
@@ -128,16 +131,17 @@ static int spawn_fence_process(struct fencing *fencing, struct fence_job *job)
 			level,
 			(char *)(uintptr_t)fence_op_to_string(job->action),
 			NULL};
-	struct proc_program program = {
-		.name = "fence",
-		.argv = argv,
-		.timeout_us = TIMEOUT_MARGIN_US + fence_op_timeout_us(fencing->ctx->config, job->target,
-							   job->level, job->action)};
+	struct proc_program program = {.name = "fence",
+				       .argv = argv,
+				       .timeout_us = TIMEOUT_MARGIN_US +
+						     fence_op_timeout_us(fencing->ctx->config,
+									 job->target, job->level,
+									 job->action)};
 	int r;
 
 	(void)snprintf(level, sizeof level, "%u", job->level + 1U);
-	memory =
-		file_create_memfd("holdfast-config", fencing->ctx->config_text, strlen(fencing->ctx->config_text));
+	memory = file_create_memfd("holdfast-config", fencing->ctx->config_text,
+				   strlen(fencing->ctx->config_text));
 	if (memory < 0)
 		return memory;
 	r = create_output_pipe(fencing, job, &output);
@@ -204,7 +208,7 @@ bool fence_job_any_non_check(const struct fencing *fencing)
 	return false;
 }
 
-/* Completes the job's `end` by how its process ended: a success needs its word and a good exit. */
+/* Completes the job's `end`. Success requires both a success line and a clean exit. */
 static void apply_exit_status(struct fence_job *job, const struct proc_result *how)
 {
 	struct fence_end *end = &job->end;
@@ -225,7 +229,7 @@ static void apply_exit_status(struct fence_job *job, const struct proc_result *h
 			       how->text[0] ? how->text : "no result");
 }
 
-/* False: the job still waits. Otherwise it is freed. */
+/* Returns false if the job must keep waiting. Otherwise it is freed. */
 static bool try_complete_job(struct fencing *fencing, struct fence_job *job, ha_time now)
 {
 	if (fence_verify_must_wait(fencing, job, now)) {
@@ -243,8 +247,9 @@ void fence_job_complete_finished(struct fencing *fencing, ha_time now)
 	struct fence_job *job = fencing->jobs;
 
 	fencing->settle_at = HA_TIME_NEVER;
-	while (job) /* the end of a job may change the list */
-		job = job->finished.us && try_complete_job(fencing, job, now) ? fencing->jobs : job->next;
+	while (job) /* completing a job may change the list */
+		job = job->finished.us && try_complete_job(fencing, job, now) ? fencing->jobs
+									      : job->next;
 }
 
 static void on_fence_process_exit(uint32_t number, const struct proc_result *end, void *userdata)
@@ -254,7 +259,7 @@ static void on_fence_process_exit(uint32_t number, const struct proc_result *end
 
 	while (job->number != number || job->finished.us)
 		job = job->next;
-	(void)read_job_output(job); /* all that it wrote is there; more than this is no answer */
+	(void)read_job_output(job); /* the process has exited, so the pipe holds all its output */
 	apply_exit_status(job, end);
 	job->finished = clock_boottime();
 	job->result = resource_result_from_exit(end);

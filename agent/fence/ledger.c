@@ -6,9 +6,9 @@
 
 #include <errno.h>
 
-#define LEDGER_MAGIC "HFfence1"
-#define LEDGER_BYTES ((FENCE_LEDGER_SIZE - 2) / 2)
-#define REPORT_HEADER_SIZE  10 /* bytes before the part that the digest covers */
+#define LEDGER_MAGIC	   "HFfence1"
+#define LEDGER_BYTES	   ((FENCE_LEDGER_SIZE - 2) / 2)
+#define REPORT_HEADER_SIZE 10 /* bytes before the part that the digest covers */
 
 /* ---- fingerprints ---- */
 
@@ -39,14 +39,15 @@ uint64_t fence_level_fingerprint(const struct config *config, uint8_t target, ui
 
 		hash = hash_text(hash_text(hash, device->agent), outlets[i].plug);
 		hash = hash64_u64(hash64_u64(hash, device->cuts), device->check_identity);
-		hash = hash_unordered_strings(hash_unordered_strings(hash, device->parameters), device->secrets);
+		hash = hash_unordered_strings(hash_unordered_strings(hash, device->parameters),
+					      device->secrets);
 	}
 	return hash;
 }
 
 /* ---- the ledger ---- */
 
-/* A count that is too large makes a reader bad, and counts as 0. */
+/* If `n` exceeds `max`, marks the codec as failed and returns 0. */
 static size_t check_count_limit(struct codec *c, size_t n, size_t max)
 {
 	codec_validate(c, n <= max);
@@ -66,10 +67,11 @@ static void serialize_evidence(struct codec *c, struct fence_evidence *evidence)
 	codec_u8(c, &evidence->test);
 	codec_validate(c, evidence->test <= FENCE_TEST_NOT_PASSED);
 	codec_u8(c, &evidence->n_devices);
-	for (size_t i = 0; i < check_count_limit(c, evidence->n_devices, FENCE_LEVEL_DEVICES_MAX); i++) {
+	for (size_t i = 0; i < check_count_limit(c, evidence->n_devices, FENCE_LEVEL_DEVICES_MAX);
+	     i++) {
 		codec_u8(c, &evidence->device[i]);
 		codec_validate(c, evidence->device[i] <= FENCE_IDENTIFIED &&
-				       evidence->device[i] != FENCE_TEST_FAILED);
+					  evidence->device[i] != FENCE_TEST_FAILED);
 	}
 }
 
@@ -84,7 +86,8 @@ static void serialize_ledger(struct codec *c, struct fence_ledger *ledger)
 		serialize_identity(c, &ledger->nodes[i].identity);
 	}
 	codec_u16(c, &ledger->n_levels);
-	for (size_t i = 0; i < check_count_limit(c, ledger->n_levels, (size_t)FENCE_LEDGER_LEVELS); i++) {
+	for (size_t i = 0; i < check_count_limit(c, ledger->n_levels, (size_t)FENCE_LEDGER_LEVELS);
+	     i++) {
 		codec_u64(c, &ledger->levels[i].fingerprint);
 		serialize_evidence(c, &ledger->levels[i].evidence);
 	}
@@ -134,7 +137,8 @@ static void serialize_finding(struct codec *c, struct fence_finding *finding)
 	codec_u8(c, &finding->verification);
 	codec_u8(c, &finding->fault);
 	codec_u8(c, &finding->controls);
-	codec_validate(c, finding->verification < FENCE_VERIFICATION_COUNT_ &&
+	codec_validate(c,
+		       finding->verification < FENCE_VERIFICATION_COUNT_ &&
 			       finding->fault <= FENCE_TEST_FAILED &&
 			       (finding->controls < NODES_MAX || finding->controls == NODE_NONE));
 }
@@ -160,7 +164,8 @@ static void serialize_report(struct codec *c, struct fence_report *report)
 	}
 }
 
-_Static_assert(REPORT_HEADER_SIZE + 34 + NODES_MAX * 3 + FENCE_REPORT_TESTS * 13 <= FENCE_REPORT_SIZE,
+_Static_assert(REPORT_HEADER_SIZE + 34 + NODES_MAX * 3 + FENCE_REPORT_TESTS * 13 <=
+		       FENCE_REPORT_SIZE,
 	       "the largest report fits");
 
 static uint64_t compute_report_digest(const uint8_t *data, size_t n)

@@ -33,11 +33,11 @@ void fence_ledger_format(const struct fence_ledger *ledger, char ret[FENCE_LEDGE
 /* -EBADMSG: `text` is damaged, and *ret is empty. */
 _must_check_ int fence_ledger_parse(const char *text, size_t n, struct fence_ledger *ret);
 
-#define FENCE_REPORT_FORMAT 3 /* first byte of the blob; 1 and 2 are event records */
+#define FENCE_REPORT_FORMAT 3 /* first byte of the message; 1 and 2 are event records */
 #define FENCE_REPORT_TESTS  64
 #define FENCE_REPORT_SIZE   1024 /* bytes of the largest report */
 
-/* What one node has found about the devices of one target. */
+/* One node's findings about the devices of one target. */
 struct fence_finding {
 	uint8_t verification; /* enum fence_verification: its first trusted level, or its fault */
 	uint8_t fault;	      /* of its first faulty level; FENCE_UNVERIFIED: there is none */

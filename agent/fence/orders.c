@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Orders to fence: of the core (one level each, it decides what follows), by hand (level by level)
- * and of final actions of this server. An order of the core goes before one by hand.
+ * Executes fence requests. The core requests one level at a time and decides what follows. Manual
+ * requests and this node's final actions try the levels in order. A request of the core preempts a
+ * manual one.
  */
 #include "agent/fence/fence.h"
 
@@ -14,12 +15,13 @@
 #include <stdio.h>
 #include <string.h>
 
-#define POWER_ON_DELAY_US	       (3 * USEC_PER_SEC)  /* after it was read off */
-#define EARLY_PROBE_INTERVAL_US (10 * USEC_PER_SEC) /* readings of one that is late again and again */
-#define PROBE_INTERVAL_US       USEC_PER_SEC	   /* readings while an order waits */
-#define POWER_ON_RETRY_US    (5 * USEC_PER_SEC)  /* after a failure to switch on; doubles */
-#define POWER_ON_ATTEMPTS       6
-#define DRAIN_TIMEOUTS 3 /* a device is assumed to queue a command for at most so many */
+#define POWER_ON_DELAY_US (3 * USEC_PER_SEC) /* after the node was found to be off */
+/* for a node whose heartbeats are repeatedly late */
+#define EARLY_PROBE_INTERVAL_US (10 * USEC_PER_SEC)
+#define PROBE_INTERVAL_US	USEC_PER_SEC	   /* between power readings during a fence delay */
+#define POWER_ON_RETRY_US	(5 * USEC_PER_SEC) /* after a failed attempt; doubles each time */
+#define POWER_ON_ATTEMPTS	6
+#define DRAIN_TIMEOUTS		3 /* a device is assumed to queue a command for at most this many timeouts */
 
 int fencing_new(struct daemon_context *ctx, struct fencing **ret)
 {
@@ -54,7 +56,7 @@ struct fencing *fencing_free(struct fencing *fencing)
 	return NULL;
 }
 
-/* The core trusts no level after its start and after a change of the configuration. */
+/* The core trusts no level after its start or after a configuration change. */
 static void republish_verification(struct fencing *fencing)
 {
 	for (uint8_t n = 0; n < fencing->ctx->config->n_nodes; n++)
@@ -80,7 +82,8 @@ void fencing_start(struct fencing *fencing, struct hb_udp *lan, struct worker_cl
 				&fencing->targets[n].levels[l].evidence;
 
 			for (uint8_t i = 0; i < evidence->n_devices; i++)
-				fence_device_at(fencing, n, l, i)->verification = evidence->device[i];
+				fence_device_at(fencing, n, l, i)->verification =
+					evidence->device[i];
 		}
 	republish_verification(fencing);
 }
@@ -111,7 +114,7 @@ static uint64_t get_target_incarnation(const struct daemon_context *ctx, uint8_t
 	return info.incarnation;
 }
 
-/* ---- switching on again (rule X7b) ---- */
+/* ---- powering on again (X7b) ---- */
 
 static void schedule_power_on(struct fencing *fencing, uint8_t target, uint8_t level, uint64_t us)
 {
@@ -120,7 +123,8 @@ static void schedule_power_on(struct fencing *fencing, uint8_t target, uint8_t l
 		ha_time_max(ha_time_add(clock_boottime(), us), fencing->targets[target].drained_at);
 }
 
-void fence_record_power_on_failure(struct fencing *fencing, uint8_t node, uint8_t level, const char *text)
+void fence_record_power_on_failure(struct fencing *fencing, uint8_t node, uint8_t level,
+				   const char *text)
 {
 	struct fence_target *target = &fencing->targets[node];
 	struct core_peer_info info;
@@ -142,10 +146,11 @@ static void handle_power_on_result(struct fencing *fencing, const struct fence_j
 }
 
 /*
- * If "off" had to be repeated, the device may have been slow rather than deaf. The last command
- * may then take as long as the first one did, and must not find the node booting.
+ * If "off" had to be repeated, the device may have been slow rather than unresponsive. The last
+ * command may then take as long as the first one did, and must not hit the node while it boots.
  */
-static void compute_queue_drain_time(struct fencing *fencing, uint8_t node, uint8_t level, ha_time last_command)
+static void compute_queue_drain_time(struct fencing *fencing, uint8_t node, uint8_t level,
+				     ha_time last_command)
 {
 	uint64_t max_us =
 		DRAIN_TIMEOUTS * config_fence_level_timeout_us(fencing->ctx->config, node, level);
@@ -173,17 +178,19 @@ static void handle_power_off_result(struct fencing *fencing, const struct fence_
 		*first = job->started;
 }
 
-/* ---- orders of the core ---- */
+/* ---- requests of the core ---- */
 
-void fence_post_result_to_core(struct daemon_context *ctx, uint32_t operation, uint8_t result, const char *text)
+void fence_post_result_to_core(struct daemon_context *ctx, uint32_t operation, uint8_t result,
+			       const char *text)
 {
-	ctx->post_event(ctx,
-		   &(struct core_event){
-			   .type = CORE_EVENT_FENCE_DONE,
-			   .fence_done = {.operation = operation, .result = result, .text = text}});
+	ctx->post_event(ctx, &(struct core_event){.type = CORE_EVENT_FENCE_DONE,
+						  .fence_done = {.operation = operation,
+								 .result = result,
+								 .text = text}});
 }
 
-static void finish_core_request(struct fencing *fencing, const struct fence_job *job, uint8_t result)
+static void finish_core_request(struct fencing *fencing, const struct fence_job *job,
+				uint8_t result)
 {
 	if (job->end.ok)
 		result = RESOURCE_RESULT_OK;
@@ -218,7 +225,7 @@ static void start_core_request(struct fencing *fencing, const struct core_action
 		(void)snprintf(fencing->targets[job.target].on_failure, FENCE_TEXT, "%s",
 			       postponed);
 		fence_post_result_to_core(fencing->ctx, job.core_operation, RESOURCE_RESULT_FAILED,
-				  postponed);
+					  postponed);
 		return;
 	}
 	fence_check_abort_all(fencing);
@@ -233,7 +240,8 @@ static void start_core_request(struct fencing *fencing, const struct core_action
 	if (r >= 0)
 		return;
 	(void)snprintf(text, sizeof text, "cannot start a process: %s", strerror(-r));
-	fence_post_result_to_core(fencing->ctx, action->fence.operation, RESOURCE_RESULT_FAILED, text);
+	fence_post_result_to_core(fencing->ctx, action->fence.operation, RESOURCE_RESULT_FAILED,
+				  text);
 }
 
 void fencing_execute_action(struct fencing *fencing, const struct core_action *action)
@@ -252,10 +260,10 @@ void fencing_execute_action(struct fencing *fencing, const struct core_action *a
 			proc_job_abort(fencing->ctx->jobs, job->number);
 }
 
-/* ---- by hand ---- */
+/* ---- manual requests ---- */
 
-static void log_manual_request(struct daemon_context *ctx, const struct fence_job *job, enum fence_command_phase phase,
-			const struct fence_end *end)
+static void log_manual_request(struct daemon_context *ctx, const struct fence_job *job,
+			       enum fence_command_phase phase, const struct fence_end *end)
 {
 	struct event event = context_make_event(ctx, EVENT_FENCE_COMMAND);
 
@@ -278,7 +286,7 @@ static bool action_queries_all_levels(enum fence_op action)
 	return action == FENCE_OP_TEST || action == FENCE_OP_STATUS;
 }
 
-/* All levels: off only if none is on, and one is off. */
+/* The combined reading is "off" only if no level reads on and at least one reads off. */
 static uint8_t combine_power_readings(uint8_t a, uint8_t b)
 {
 	if (a == FENCE_READ_ON || b == FENCE_READ_ON)
@@ -286,7 +294,10 @@ static uint8_t combine_power_readings(uint8_t a, uint8_t b)
 	return a == FENCE_READ_OFF || b == FENCE_READ_OFF ? FENCE_READ_OFF : FENCE_READ_UNKNOWN;
 }
 
-/* Never a level that is known to be wrong, and an unverified one only if none is trusted (X16). */
+/*
+ * A level that is known to be faulty is never used, and an unverified one only if no level is
+ * trusted (X16).
+ */
 static bool may_use_level_for_off(const struct fencing *fencing, uint8_t target, uint8_t level)
 {
 	enum fence_verification grade = fence_level_verification(fencing, target, level);
@@ -296,9 +307,9 @@ static bool may_use_level_for_off(const struct fencing *fencing, uint8_t target,
 	       (grade == FENCE_UNVERIFIED && fence_unverified_levels(fencing, target) == all);
 }
 
-/* The first level from `level` on that an order may use. */
+/* Returns the first level, starting at `level`, that the request may use. */
 static uint8_t first_usable_level(const struct fencing *fencing, const struct fence_job *job,
-			    uint8_t level)
+				  uint8_t level)
 {
 	bool cuts = job->kind == FENCE_JOB_MANUAL && job->action != FENCE_OP_ON &&
 		    !action_queries_all_levels(job->action);
@@ -309,7 +320,10 @@ static uint8_t first_usable_level(const struct fencing *fencing, const struct fe
 	return level;
 }
 
-/* Goes on with the next level, if the order needs one. False: the order ends with this level. */
+/*
+ * Starts the next level if the request needs one. Returns false if the request ends with this
+ * level.
+ */
 static bool start_next_level(struct fencing *fencing, struct fence_job *job)
 {
 	struct fence_job next = {
@@ -344,16 +358,17 @@ static void finish_manual_request(struct fencing *fencing, struct fence_job *job
 	end->took_us = ha_time_since(clock_boottime(), job->began);
 	if (job->kind == FENCE_JOB_MANUAL)
 		log_manual_request(fencing->ctx, job,
-			    !end->ok			  ? COMMAND_FAILED
-			    : job->action == FENCE_OP_OFF ? COMMAND_CONFIRMED
-							  : COMMAND_DONE,
-			    end);
+				   !end->ok			 ? COMMAND_FAILED
+				   : job->action == FENCE_OP_OFF ? COMMAND_CONFIRMED
+								 : COMMAND_DONE,
+				   end);
 	if (job->request.end)
 		job->request.end(end, job->request.userdata);
 }
 
-/* Tells the core that the target was off at some time after `since`, by its first level. */
-static void post_node_fenced(struct daemon_context *ctx, uint8_t target, uint64_t incarnation, ha_time since)
+/* Tells the core that the first level found the target off at some time after `since`. */
+static void post_node_fenced(struct daemon_context *ctx, uint8_t target, uint64_t incarnation,
+			     ha_time since)
 {
 	const struct core_event event = {.type = CORE_EVENT_FENCED,
 					 .fenced = {target, incarnation, since}};
@@ -361,7 +376,10 @@ static void post_node_fenced(struct daemon_context *ctx, uint8_t target, uint64_
 	ctx->post_event(ctx, &event);
 }
 
-/* The node is to stay off (rule X12). An unverified level has switched, but proves nothing. */
+/*
+ * The node stays off after a manual request (X12). If the level is unverified, its result is no
+ * confirmation.
+ */
 static void confirm_manual_power_off(struct fencing *fencing, struct fence_job *job)
 {
 	const struct core_event event = {
@@ -369,7 +387,8 @@ static void confirm_manual_power_off(struct fencing *fencing, struct fence_job *
 		.fenced = {job->target, job->incarnation, job->began, true, job->level}};
 
 	fencing->on_at[job->target] = HA_TIME_ZERO;
-	if (!job->stale && fence_verification_is_trusted(fence_level_verification(fencing, job->target, job->level))) {
+	if (!job->stale && fence_verification_is_trusted(
+				   fence_level_verification(fencing, job->target, job->level))) {
 		fencing->ctx->post_event(fencing->ctx, &event);
 		fence_verify_record_off(fencing, job->target, job->level, job->incarnation);
 		return;
@@ -388,7 +407,8 @@ static void handle_manual_level_result(struct fencing *fencing, struct fence_job
 		confirm_manual_power_off(fencing, job);
 	if (job->action == FENCE_OP_ON && job->end.ok)
 		handle_power_on_result(fencing, job);
-	if (job->action == FENCE_OP_TEST && !job->stale) { /* the status must not contradict it */
+	/* keep the status consistent with the test */
+	if (job->action == FENCE_OP_TEST && !job->stale) {
 		fence_devices_update_from_job(fencing, job);
 		fence_schedule_early_check(fencing, job->target);
 	}
@@ -404,7 +424,8 @@ static void handle_manual_level_result(struct fencing *fencing, struct fence_job
 
 #define fail_with(why, error, ...) set_errmsg(why, FENCE_ERRMSG_SIZE, -(error), __VA_ARGS__)
 
-static int start_first_level(struct fencing *fencing, struct fence_job *job, char errmsg[FENCE_ERRMSG_SIZE])
+static int start_first_level(struct fencing *fencing, struct fence_job *job,
+			     char errmsg[FENCE_ERRMSG_SIZE])
 {
 	ha_time now = clock_boottime();
 	int r;
@@ -417,8 +438,9 @@ static int start_first_level(struct fencing *fencing, struct fence_job *job, cha
 	return r < 0 ? fail_with(errmsg, -r, "cannot start a process: %s", strerror(-r)) : 0;
 }
 
-int fencing_start_manual_request(struct fencing *fencing, const struct fence_manual_request *request,
-		  char errmsg[FENCE_ERRMSG_SIZE])
+int fencing_start_manual_request(struct fencing *fencing,
+				 const struct fence_manual_request *request,
+				 char errmsg[FENCE_ERRMSG_SIZE])
 {
 	const char *name = config_node_name(fencing->ctx->config, request->target);
 	struct fence_job job = {.kind = FENCE_JOB_MANUAL,
@@ -431,10 +453,11 @@ int fencing_start_manual_request(struct fencing *fencing, const struct fence_man
 		return fail_with(errmsg, EINVAL, "there is no such node or command");
 	if (request->target == fencing->ctx->self &&
 	    (!action_queries_all_levels(request->action) || request->power_test))
-		return fail_with(errmsg, EINVAL,
-			      "%s is this node. Run the command on another node, or use 'holdfast "
-			      "server shutdown' or 'reboot'",
-			      name);
+		return fail_with(
+			errmsg, EINVAL,
+			"%s is this node. Run the command on another node, or use 'holdfast "
+			"server shutdown' or 'reboot'",
+			name);
 	if (fencing->ctx->config->nodes[request->target].n_fence_levels == 0)
 		return fail_with(errmsg, ENODEV, "no fencing device is configured for %s", name);
 	if (fence_job_find_by_target(fencing, request->target) ||
@@ -476,7 +499,8 @@ bool fencing_detach_client(struct fencing *fencing, const void *userdata)
 }
 
 int fencing_fence_local_node(struct fencing *fencing, enum fence_op action,
-		 void (*done)(const struct fence_end *end, void *userdata), void *userdata)
+			     void (*done)(const struct fence_end *end, void *userdata),
+			     void *userdata)
 {
 	const struct daemon_context *ctx = fencing->ctx;
 	struct fence_job job = {.kind = FENCE_JOB_SELF,
@@ -490,9 +514,10 @@ int fencing_fence_local_node(struct fencing *fencing, enum fence_op action,
 	return start_first_level(fencing, &job, errmsg);
 }
 
-/* ---- while an order waits (rule X10a) ---- */
+/* ---- power probes during a fence delay (X10a) ---- */
 
-static void start_probe_or_power_on_job(struct fencing *fencing, uint8_t target, enum fence_op action, bool early)
+static void start_probe_or_power_on_job(struct fencing *fencing, uint8_t target,
+					enum fence_op action, bool early)
 {
 	const struct fence_job job = {
 		.kind = FENCE_JOB_POWER_PROBE,
@@ -520,9 +545,12 @@ static bool can_probe_power(const struct fencing *fencing, uint8_t target)
 	       !fence_power_test_is_cutting(fencing, target);
 }
 
-/* The target was read off, and is switched on again as after an order (X7b), but not at once: what
- * is taken over needs this node's processors now. */
-static void confirm_target_found_off(struct fencing *fencing, uint8_t target, uint64_t incarnation, ha_time since)
+/*
+ * The target was found to be off. It is powered on again as after a fencing (X7b), but with a
+ * delay, because the failover needs this node's CPUs now.
+ */
+static void confirm_target_found_off(struct fencing *fencing, uint8_t target, uint64_t incarnation,
+				     ha_time since)
 {
 	post_node_fenced(fencing->ctx, target, incarnation, since);
 	fence_verify_record_off(fencing, target, 0, incarnation);
@@ -546,7 +574,7 @@ void fencing_on_peer_late(struct fencing *fencing, uint8_t target)
 	start_probe_or_power_on_job(fencing, target, FENCE_OP_STATUS, true);
 }
 
-/* An early reading that said off, and began after all that was heard of the target. */
+/* Returns true if an early probe read "off" and began after the target's last heartbeat. */
 static bool early_probe_found_off(const struct fencing *fencing, uint8_t target)
 {
 	const struct fence_early *early = &fencing->early[target];
@@ -566,9 +594,9 @@ void fencing_on_fence_delayed(struct fencing *fencing, uint8_t target)
 	if (!can_probe_power(fencing, target))
 		return;
 	if (job) {
-		job->early = false; /* it counts when it ends */
+		job->early = false; /* its result now counts when it ends */
 	} else if (early_probe_found_off(fencing, target)) {
-		early->off = false; /* once: it may be on by the next time */
+		early->off = false; /* use it only once: the node may be on the next time */
 		confirm_target_found_off(fencing, target, early->incarnation, early->began);
 	} else {
 		start_probe_or_power_on_job(fencing, target, FENCE_OP_STATUS, false);
@@ -576,7 +604,7 @@ void fencing_on_fence_delayed(struct fencing *fencing, uint8_t target)
 }
 
 static void log_power_on_event(struct fencing *fencing, uint8_t target, uint8_t level, int phase,
-		   const char *text)
+			       const char *text)
 {
 	struct event event = context_make_event(fencing->ctx, EVENT_FENCE_ON);
 
@@ -587,7 +615,10 @@ static void log_power_on_event(struct fencing *fencing, uint8_t target, uint8_t 
 	fencing->ctx->log_event(fencing->ctx, &event);
 }
 
-/* Not in maintenance mode nor after an administrator's word, and not against a newer order. */
+/*
+ * A node is not powered on in maintenance mode, after an administrator has confirmed it as off, or
+ * during a newer fencing.
+ */
 static bool may_power_on(const struct fencing *fencing, uint8_t target, uint8_t level)
 {
 	const struct daemon_context *ctx = fencing->ctx;
@@ -638,17 +669,19 @@ static void handle_probe_job_result(struct fencing *fencing, const struct fence_
 		handle_power_on_result(fencing, job);
 	if (job->action != FENCE_OP_STATUS)
 		log_power_on_event(fencing, job->target, job->level,
-		       job->end.ok ? FENCE_ON_SUCCEEDED : FENCE_ON_FAILED, job->end.text);
+				   job->end.ok ? FENCE_ON_SUCCEEDED : FENCE_ON_FAILED,
+				   job->end.text);
 	else if (off && job->early)
 		fencing->early[job->target] =
 			(struct fence_early){job->began, job->incarnation, true};
 	else if (off)
 		confirm_target_found_off(fencing, job->target, job->incarnation, job->began);
-	else if (is_fencing_delayed(fencing, job->target)) /* it may have lost its power just then */
+	/* it may have lost power just after the reading */
+	else if (is_fencing_delayed(fencing, job->target))
 		fencing->probe_at[job->target] = ha_time_add(clock_boottime(), PROBE_INTERVAL_US);
 }
 
-/* ---- ends ---- */
+/* ---- job results ---- */
 
 void fence_dispatch_job_result(struct fencing *fencing, struct fence_job *job, uint8_t result)
 {

@@ -30,7 +30,10 @@ static const char *get_node_name(const struct fencing *fencing, unsigned int nod
 	return fencing->ctx->config->nodes[node].name;
 }
 
-/* The tested level in the configuration in force; -ENOENT if its settings have changed. */
+/*
+ * Returns the index of the tested level in the active configuration, or -ENOENT if its settings
+ * have changed.
+ */
 static int find_tested_level(const struct fencing *fencing)
 {
 	const struct fence_power_test *test = &fencing->power_test;
@@ -46,13 +49,14 @@ static void enter_test_phase(struct fence_power_test *test, enum power_test_phas
 {
 	test->phase = phase;
 	test->since = clock_boottime();
-	/* In the other phases a job is running, and its end leads on. */
+	/* In OFF and ON a job is running, and its end advances the test. */
 	test->due = phase == POWER_TEST_OFF || phase == POWER_TEST_ON ? HA_TIME_NEVER : test->since;
 }
 
 /* ---- results ---- */
 
-static void log_test_event(struct fencing *fencing, enum fence_command_phase phase, const char *text)
+static void log_test_event(struct fencing *fencing, enum fence_command_phase phase,
+			   const char *text)
 {
 	const struct fence_power_test *test = &fencing->power_test;
 	struct event event = context_make_event(fencing->ctx, EVENT_FENCE_COMMAND);
@@ -72,7 +76,8 @@ static void report_test_step(const struct fencing *fencing, const char *name, co
 				  .ok = true,
 				  .took_us = ha_time_since(clock_boottime(), test->since)};
 
-	(void)snprintf(step.device, sizeof step.device, "%s", get_node_name(fencing, test->request.target));
+	(void)snprintf(step.device, sizeof step.device, "%s",
+		       get_node_name(fencing, test->request.target));
 	(void)snprintf(step.step, sizeof step.step, "%s", name);
 	(void)snprintf(step.text, sizeof step.text, "%s", text);
 	if (test->request.step)
@@ -98,9 +103,10 @@ static void record_test_result(struct fencing *fencing, enum fence_test_result r
 	fence_schedule_early_check(fencing, target);
 }
 
-/* Notes the first problem. `disproved`: it shows that the level does not fence the node. */
-__attribute__((format(printf, 3, 4))) static void record_test_failure(struct fencing *fencing, bool disproved,
-						       const char *format, ...)
+/* Keeps only the first problem. `disproved`: it shows that the level does not fence the node. */
+__attribute__((format(printf, 3, 4))) static void record_test_failure(struct fencing *fencing,
+								      bool disproved,
+								      const char *format, ...)
 {
 	struct fence_power_test *test = &fencing->power_test;
 	va_list ap;
@@ -114,16 +120,19 @@ __attribute__((format(printf, 3, 4))) static void record_test_failure(struct fen
 		record_test_result(fencing, FENCE_TEST_NOT_PASSED);
 }
 
-/* Answers the order that the core gave meanwhile, when it saw the target fall silent. */
+/*
+ * Answers the fence request that the core issued when the target became unreachable during the
+ * test.
+ */
 static void answer_deferred_core_request(struct fencing *fencing, bool off)
 {
 	struct fence_power_test *test = &fencing->power_test;
 
 	if (test->deferred_operation)
 		fence_post_result_to_core(fencing->ctx, test->deferred_operation,
-				  off ? RESOURCE_RESULT_OK : RESOURCE_RESULT_FAILED,
-				  off ? "switched off by the power-cycle test"
-				      : "a power-cycle test is running");
+					  off ? RESOURCE_RESULT_OK : RESOURCE_RESULT_FAILED,
+					  off ? "switched off by the power-cycle test"
+					      : "a power-cycle test is running");
 	test->deferred_operation = 0;
 }
 
@@ -165,14 +174,15 @@ static void switch_power(struct fencing *fencing, enum fence_op action)
 		enter_test_phase(test, action == FENCE_OP_OFF ? POWER_TEST_OFF : POWER_TEST_ON);
 		return;
 	}
-	record_test_failure(fencing, false, "cannot switch node %s %s: %s", get_node_name(fencing, test->request.target),
-	     fence_op_to_string(action),
-	     level < 0 ? "the settings of its devices have changed" : strerror(-r));
+	record_test_failure(fencing, false, "cannot switch node %s %s: %s",
+			    get_node_name(fencing, test->request.target),
+			    fence_op_to_string(action),
+			    level < 0 ? "the settings of its devices have changed" : strerror(-r));
 	finish_power_test(fencing);
 }
 
-/* The cluster must be able to lose the target. */
-static int check_cluster_can_lose_target(const struct fencing *fencing, uint8_t target, char errmsg[FENCE_ERRMSG_SIZE])
+static int check_cluster_can_lose_target(const struct fencing *fencing, uint8_t target,
+					 char errmsg[FENCE_ERRMSG_SIZE])
 {
 	const struct config *config = fencing->ctx->config;
 	struct core_peer_info info;
@@ -181,15 +191,16 @@ static int check_cluster_can_lose_target(const struct fencing *fencing, uint8_t 
 	for (uint8_t n = 0; n < config->n_nodes; n++) {
 		(void)fence_peer_is_reachable(fencing, n, &info);
 		if (!config->nodes[n].removed && info.state != PEER_MEMBER)
-			return fail_with(errmsg, EBUSY,
-				      "node %s is not online. The power-cycle test needs all nodes",
-				      get_node_name(fencing, n));
+			return fail_with(
+				errmsg, EBUSY,
+				"node %s is not online. The power-cycle test needs all nodes",
+				get_node_name(fencing, n));
 	}
 	if (fence_node_runs_group(fencing, target, &group))
 		return fail_with(errmsg, EBUSY,
-			      "node %s runs group %s. Only a standby node is tested: move the "
-			      "group first",
-			      get_node_name(fencing, target), config->groups[group].name);
+				 "node %s runs group %s. Only a standby node is tested: move the "
+				 "group first",
+				 get_node_name(fencing, target), config->groups[group].name);
 	return 0;
 }
 
@@ -197,7 +208,8 @@ static void power_off_once_ledger_saved(struct fencing *fencing, ha_time now)
 {
 	struct fence_power_test *test = &fencing->power_test;
 	struct core_peer_info info;
-	char errmsg[FENCE_ERRMSG_SIZE] = "cannot write to the state directory; nothing was switched";
+	char errmsg[FENCE_ERRMSG_SIZE] =
+		"cannot write to the state directory; nothing was switched";
 	bool saved = fence_verify_is_saved(fencing);
 
 	if (!saved && ha_time_since(now, test->since) < SAVE_US)
@@ -214,7 +226,9 @@ static void power_off_once_ledger_saved(struct fencing *fencing, ha_time now)
 	switch_power(fencing, FENCE_OP_OFF);
 }
 
-/* The node has sent a heartbeat since the devices read off, and has not restarted. */
+/*
+ * Returns true if the node has sent a heartbeat since the devices read off, and has not restarted.
+ */
 static bool node_survived_power_off(const struct fencing *fencing, uint8_t node)
 {
 	const struct fence_power_test *test = &fencing->power_test;
@@ -225,7 +239,7 @@ static bool node_survived_power_off(const struct fencing *fencing, uint8_t node)
 	       ha_time_before(test->since, info.alive_at);
 }
 
-/* Another node than the target that has not yet shown that it survived; NODE_NONE. */
+/* Returns a node other than the target that has not yet shown that it survived, or NODE_NONE. */
 static uint8_t find_unconfirmed_bystander(const struct fencing *fencing)
 {
 	const struct daemon_context *ctx = fencing->ctx;
@@ -237,7 +251,7 @@ static uint8_t find_unconfirmed_bystander(const struct fencing *fencing)
 	return NODE_NONE;
 }
 
-/* Only a level that was trusted before proves anything to the core (X16). */
+/* Only a level that was already trusted counts as a down confirmation for the core (X16). */
 static void confirm_target_went_down(struct fencing *fencing)
 {
 	const struct fence_power_test *test = &fencing->power_test;
@@ -245,7 +259,8 @@ static void confirm_target_went_down(struct fencing *fencing)
 	int level = find_tested_level(fencing);
 
 	report_test_step(fencing, "heartbeats", "stopped; all other nodes are still running");
-	if (level < 0 || !fence_verification_is_trusted(fence_level_verification(fencing, target, (uint8_t)level)))
+	if (level < 0 || !fence_verification_is_trusted(
+				 fence_level_verification(fencing, target, (uint8_t)level)))
 		return;
 	answer_deferred_core_request(fencing, true);
 	fencing->ctx->post_event(
@@ -272,13 +287,14 @@ static void watch_power_off_effect(struct fencing *fencing, ha_time now)
 	if (other != NODE_NONE)
 		lost = late || !fence_peer_is_reachable(fencing, other, &info);
 	if (lost && survived)
-		record_test_failure(fencing, true, "node %s went away instead of node %s", get_node_name(fencing, other),
-		     name);
+		record_test_failure(fencing, true, "node %s went away instead of node %s",
+				    get_node_name(fencing, other), name);
 	else if (lost && (!reachable || late))
 		record_test_failure(fencing, true, "node %s went away together with node %s",
-		     get_node_name(fencing, other), name);
+				    get_node_name(fencing, other), name);
 	else if (other == NODE_NONE && (survived || (reachable && late)))
-		record_test_failure(fencing, true, "the devices read off, but node %s is still running", name);
+		record_test_failure(fencing, true,
+				    "the devices read off, but node %s is still running", name);
 	else if (other == NODE_NONE && !reachable)
 		confirm_target_went_down(fencing);
 	else
@@ -297,11 +313,12 @@ static void wait_for_target_restart(struct fencing *fencing, ha_time now)
 	if (!reachable && ha_time_since(now, test->since) < RETURN_US)
 		return;
 	if (!reachable)
-		record_test_failure(fencing, false, "node %s was switched off and on, but has not come back",
-		     name);
+		record_test_failure(fencing, false,
+				    "node %s was switched off and on, but has not come back", name);
 	else if (info.incarnation == test->incarnations[test->request.target])
-		record_test_failure(fencing, true, "node %s did not restart: the devices cut only its network",
-		     name);
+		record_test_failure(fencing, true,
+				    "node %s did not restart: the devices cut only its network",
+				    name);
 	else
 		report_test_step(fencing, "restart", "the node has restarted and is heard again");
 	finish_power_test(fencing);
@@ -349,13 +366,14 @@ void fence_power_test_job_ended(struct fencing *fencing, const struct fence_job 
 		enter_test_phase(test, POWER_TEST_RETURNING);
 	} else if (!test->problem[0] && level_has_script_device(fencing, job)) {
 		report_test_step(fencing, "wait",
-			 "a script cannot switch the node on; do that by hand now");
+				 "a script cannot switch the node on; do that by hand now");
 		enter_test_phase(test, POWER_TEST_RETURNING);
 	} else {
 		if (!job->end.ok && !job->stale)
-			fence_record_power_on_failure(fencing, job->target, job->level, job->end.text);
+			fence_record_power_on_failure(fencing, job->target, job->level,
+						      job->end.text);
 		record_test_failure(fencing, false, "cannot switch node %s on again: %.180s",
-		     get_node_name(fencing, job->target), job->end.text);
+				    get_node_name(fencing, job->target), job->end.text);
 		finish_power_test(fencing);
 	}
 }
@@ -388,25 +406,26 @@ bool fence_power_test_defer_action(struct fencing *fencing, const struct core_ac
 }
 
 static int check_level_is_testable(const struct fencing *fencing, uint8_t target, uint8_t l,
-		       char errmsg[FENCE_ERRMSG_SIZE])
+				   char errmsg[FENCE_ERRMSG_SIZE])
 {
 	const struct fence_evidence *evidence;
 	bool any_trusted = false;
 
 	if (l >= fencing->targets[target].n_levels)
 		return fail_with(errmsg, EINVAL, "node %s has no fencing level %u",
-			      get_node_name(fencing, target), l + 1U);
+				 get_node_name(fencing, target), l + 1U);
 	if (config_storage_fence_levels(fencing->ctx->config, target) & 1U << l)
 		return fail_with(errmsg, EINVAL, "level %u of node %s cuts off storage, not power",
-			      l + 1U, get_node_name(fencing, target));
+				 l + 1U, get_node_name(fencing, target));
 	evidence = &fencing->targets[target].levels[l].evidence;
 	for (uint8_t i = 0; i < evidence->n_devices; i++)
 		any_trusted = any_trusted || fence_verification_is_trusted(evidence->device[i]);
 	if (!any_trusted || fence_evidence_grade(evidence) == FENCE_WRONG_MACHINE)
-		return fail_with(errmsg, EINVAL,
-			      "level %u of node %s is not verified, and could switch off another "
-			      "machine. Check: holdfast fence test %s",
-			      l + 1U, get_node_name(fencing, target), get_node_name(fencing, target));
+		return fail_with(
+			errmsg, EINVAL,
+			"level %u of node %s is not verified, and could switch off another "
+			"machine. Check: holdfast fence test %s",
+			l + 1U, get_node_name(fencing, target), get_node_name(fencing, target));
 	return 0;
 }
 
@@ -419,7 +438,7 @@ int fence_power_test_begin(struct fencing *fencing, const struct fence_manual_re
 
 	if (r >= 0 && test->phase != POWER_TEST_NONE)
 		r = fail_with(errmsg, EBUSY, "the power-cycle test of node %s is still running",
-			   get_node_name(fencing, test->request.target));
+			      get_node_name(fencing, test->request.target));
 	if (r >= 0)
 		r = check_cluster_can_lose_target(fencing, request->target, errmsg);
 	if (r < 0)

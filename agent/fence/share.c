@@ -26,7 +26,8 @@ static struct fence_finding get_local_finding(const struct fencing *fencing, uin
 	for (uint8_t l = 0; l < fencing->targets[target].n_levels; l++) {
 		enum fence_verification grade = fence_level_verification(fencing, target, l);
 
-		if (fence_verification_is_trusted(grade) && finding.verification == FENCE_UNVERIFIED)
+		if (fence_verification_is_trusted(grade) &&
+		    finding.verification == FENCE_UNVERIFIED)
 			finding.verification = (uint8_t)grade;
 		if (fence_verification_is_faulty(grade) && finding.fault == FENCE_UNVERIFIED) {
 			finding.fault = (uint8_t)grade;
@@ -39,7 +40,7 @@ static struct fence_finding get_local_finding(const struct fencing *fencing, uin
 }
 
 static void add_tests_to_report(const struct fencing *fencing, enum fence_test_result result,
-		      struct fence_report *report)
+				struct fence_report *report)
 {
 	for (uint8_t n = 0; n < NODES_MAX; n++)
 		for (uint8_t l = 0; l < fencing->targets[n].n_levels; l++) {
@@ -75,7 +76,8 @@ static void send_report(struct fencing *fencing, uint8_t node, struct fence_repo
 
 	report->wants_reply = fencing->peers[node].acknowledged != report->digest;
 	report->acknowledges = fencing->peers[node].report.digest;
-	hb_udp_send_event_msg(fencing->lan, node, data, fence_report_encode(report, data), clock_boottime());
+	hb_udp_send_event_msg(fencing->lan, node, data, fence_report_encode(report, data),
+			      clock_boottime());
 }
 
 void fence_share_send_reports(struct fencing *fencing, ha_time now)
@@ -97,12 +99,12 @@ void fence_share_send_reports(struct fencing *fencing, ha_time now)
 
 /* ---- receiving ---- */
 
-static void apply_reported_test(struct fencing *fencing, uint8_t from, const struct fence_report_test *test)
+static void apply_reported_test(struct fencing *fencing, uint8_t from,
+				const struct fence_report_test *test)
 {
 	char text[EVENT_TEXT_SIZE];
 
-	(void)snprintf(text, sizeof text, "reported by %s",
-		       fencing->ctx->config->nodes[from].name);
+	(void)snprintf(text, sizeof text, "reported by %s", fencing->ctx->config->nodes[from].name);
 	for (uint8_t n = 0; n < NODES_MAX; n++)
 		for (uint8_t l = 0; l < fencing->targets[n].n_levels; l++) {
 			struct fence_level *level = &fencing->targets[n].levels[l];
@@ -124,7 +126,8 @@ void fence_share_apply_peer_tests(struct fencing *fencing, uint8_t from)
 		apply_reported_test(fencing, from, &report->tests[i]);
 }
 
-static void update_peer_identity(struct fencing *fencing, uint8_t from, const struct fence_identity *identity)
+static void update_peer_identity(struct fencing *fencing, uint8_t from,
+				 const struct fence_identity *identity)
 {
 	if (memcmp(identity, &fencing->identities[from], sizeof *identity) == 0)
 		return;
@@ -154,15 +157,15 @@ bool fencing_receive_report(struct fencing *fencing, uint8_t from, const void *d
 	if (peer->report.wants_reply)
 		send_report(fencing, from, &report);
 	if (peer->acknowledged != report.digest)
-		fencing->share_at = ha_time_min(fencing->share_at,
-						ha_time_add(clock_boottime(), FENCE_RESEND_FIRST_US));
+		fencing->share_at = ha_time_min(
+			fencing->share_at, ha_time_add(clock_boottime(), FENCE_RESEND_FIRST_US));
 	return true;
 }
 
-/* ---- what is shown ---- */
+/* ---- status ---- */
 
 static void format_finding_fault(const struct config *config, uint8_t target,
-		     const struct fence_finding *finding, char ret[FENCE_TEXT])
+				 const struct fence_finding *finding, char ret[FENCE_TEXT])
 {
 	const char *name = config->nodes[target].name;
 	const char *other = config_node_name(config, finding->controls);
@@ -178,9 +181,9 @@ static void format_finding_fault(const struct config *config, uint8_t target,
 			       "a real fencing or the power-cycle test of node %s failed", name);
 }
 
-/* False: `by` is not asked about `target`, or has not reported on it. */
+/* Returns false if `by` is the target itself, or has not reported on it. */
 static bool get_finding_of_node(const struct fencing *fencing, uint8_t by, uint8_t target,
-		       struct fence_finding *ret)
+				struct fence_finding *ret)
 {
 	const struct fence_peer *peer = &fencing->peers[by];
 
@@ -205,7 +208,8 @@ void fencing_get_summary(const struct fencing *fencing, uint8_t target, struct f
 	memcpy(ret->on_failure, local->on_failure, sizeof ret->on_failure);
 	/* This node's own text comes first, because it names the device. */
 	for (uint8_t l = 0; target != fencing->ctx->self && l < local->n_levels; l++)
-		if (!ret->fault[0] && fence_verification_is_faulty(fence_level_verification(fencing, target, l)))
+		if (!ret->fault[0] &&
+		    fence_verification_is_faulty(fence_level_verification(fencing, target, l)))
 			memcpy(ret->fault, local->levels[l].fault, sizeof ret->fault);
 	for (uint8_t by = 0; by < fencing->ctx->config->n_nodes; by++) {
 		if (!get_finding_of_node(fencing, by, target, &finding))

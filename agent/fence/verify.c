@@ -22,12 +22,14 @@
 #define IDENTITY_WAIT_US (2 * USEC_PER_SEC)	  /* an older version never sends its identity */
 #define SAVE_LIMIT_US	 (30 * USEC_PER_SEC)
 #define SAVE_RETRY_US	 (10 * USEC_PER_SEC)
-#define SURVIVAL_US	 (2 * USEC_PER_SEC) /* beyond the detection time; a BMC may be early */
+/* added to the detection time, because a BMC may report "off" early */
+#define SURVIVAL_US	 (2 * USEC_PER_SEC)
 #define SURVIVAL_POLL_US (500 * USEC_PER_MSEC)
 
-/* ---- questions ---- */
+/* ---- queries ---- */
 
-bool fence_peer_is_reachable(const struct fencing *fencing, uint8_t node, struct core_peer_info *ret)
+bool fence_peer_is_reachable(const struct fencing *fencing, uint8_t node,
+			     struct core_peer_info *ret)
 {
 	core_get_peer_info(fencing->ctx->core, node, clock_boottime(), ret);
 	if (ret->state == PEER_LEFT || ret->state == PEER_QUARANTINED)
@@ -86,7 +88,9 @@ static void import_level(const struct config *config, const struct fence_ledger 
 	ret->announced = (uint8_t)fence_evidence_grade(&ret->evidence);
 }
 
-/* Levels and nodes that the ledger does not know with these very settings start anew (X20). */
+/*
+ * Levels and nodes that are not in the ledger with exactly these settings start unverified (X20).
+ */
 static void import_ledger(struct fencing *fencing, const struct fence_ledger *ledger)
 {
 	const struct config *config = fencing->ctx->config;
@@ -115,7 +119,10 @@ void fence_verify_rebuild(struct fencing *fencing)
 	import_ledger(fencing, &ledger);
 }
 
-/* While a power-cycle test runs, the file says that it failed: it may switch off this node. */
+/*
+ * While a power-cycle test runs, the file records it as failed, because the test may switch off
+ * this node.
+ */
 static void format_ledger(const struct fencing *fencing, char ret[FENCE_LEDGER_SIZE])
 {
 	const struct fence_power_test *test = &fencing->power_test;
@@ -156,7 +163,8 @@ void fence_verify_load(struct fencing *fencing)
 		log_warning("cannot read %s: %s. Fence devices are verified again", path,
 			    strerror(-r));
 	import_ledger(fencing, &ledger);
-	fencing->identities[fencing->ctx->self] = fence_identity_read_dmi(dmi ? dmi : DMI_DIRECTORY);
+	fencing->identities[fencing->ctx->self] =
+		fence_identity_read_dmi(dmi ? dmi : DMI_DIRECTORY);
 	fencing->saved_hash = r >= 0 ? hash64(HASH64_INIT, text, n) : 0;
 }
 
@@ -181,7 +189,8 @@ bool fence_verify_is_saved(const struct fencing *fencing)
 {
 	char text[FENCE_LEDGER_SIZE];
 
-	return !fencing->saving_hash && format_and_hash_ledger(fencing, text) == fencing->saved_hash;
+	return !fencing->saving_hash &&
+	       format_and_hash_ledger(fencing, text) == fencing->saved_hash;
 }
 
 void fence_verify_save(struct fencing *fencing)
@@ -189,12 +198,12 @@ void fence_verify_save(struct fencing *fencing)
 	char text[FENCE_LEDGER_SIZE];
 	uint64_t hash = format_and_hash_ledger(fencing, text);
 	const struct worker_job job = {.queue = WORKER_QUEUE_DISK,
-				      .limit_us = SAVE_LIMIT_US,
-				      .args = {"fence", fencing->ctx->config->state_directory},
-				      .text = text,
-				      .n = strlen(text),
-				      .done = on_ledger_saved,
-				      .userdata = fencing};
+				       .limit_us = SAVE_LIMIT_US,
+				       .args = {"fence", fencing->ctx->config->state_directory},
+				       .text = text,
+				       .n = strlen(text),
+				       .done = on_ledger_saved,
+				       .userdata = fencing};
 	int r;
 
 	fencing->save_at = HA_TIME_NEVER;
@@ -210,7 +219,8 @@ void fence_verify_save(struct fencing *fencing)
 
 /* ---- changes ---- */
 
-static void log_verification_change(struct fencing *fencing, uint8_t target, uint8_t l, const char *text)
+static void log_verification_change(struct fencing *fencing, uint8_t target, uint8_t l,
+				    const char *text)
 {
 	struct fence_level *level = &fencing->targets[target].levels[l];
 	struct event event = context_make_event(fencing->ctx, EVENT_FENCE_VERIFICATION);
@@ -223,11 +233,13 @@ static void log_verification_change(struct fencing *fencing, uint8_t target, uin
 	fencing->ctx->log_event(fencing->ctx, &event);
 }
 
-void fence_verify_on_evidence_change(struct fencing *fencing, uint8_t target, uint8_t l, const char *text)
+void fence_verify_on_evidence_change(struct fencing *fencing, uint8_t target, uint8_t l,
+				     const char *text)
 {
 	fencing->save_at = ha_time_min(fencing->save_at, clock_boottime());
 	fence_schedule_report(fencing);
-	if (fencing->targets[target].levels[l].announced == fence_level_verification(fencing, target, l))
+	if (fencing->targets[target].levels[l].announced ==
+	    fence_level_verification(fencing, target, l))
 		return;
 	log_verification_change(fencing, target, l, text);
 	fence_post_check_result(fencing, target);
@@ -236,7 +248,7 @@ void fence_verify_on_evidence_change(struct fencing *fencing, uint8_t target, ui
 /* ---- nodes that survive their fencing (rule X21) ---- */
 
 void fence_verify_record_off(struct fencing *fencing, uint8_t target, uint8_t l,
-			    uint64_t incarnation)
+			     uint64_t incarnation)
 {
 	struct fence_level *level = &fencing->targets[target].levels[l];
 
@@ -292,8 +304,8 @@ void fence_verify_record_step(struct fence_job *job, const struct fence_step *st
 }
 
 /*
- * Only a run in which every device answered, and no agent was refused, can establish trust. That
- * all outlets read "off" counts against the level also if a later step has failed.
+ * Only a job in which every device responded, and no fence agent was rejected, can establish trust.
+ * If all outlets read "off", that counts against the level even if a later step has failed.
  */
 static bool has_usable_readings(const struct fencing *fencing, const struct fence_job *job)
 {
@@ -322,7 +334,8 @@ static bool target_was_alive_after_job(const struct fencing *fencing, const stru
 	       ha_time_before(job->finished, info.alive_at);
 }
 
-static bool is_waiting_for_identity(const struct fencing *fencing, const struct fence_job *job, ha_time now)
+static bool is_waiting_for_identity(const struct fencing *fencing, const struct fence_job *job,
+				    ha_time now)
 {
 	const struct fence_peer *peer = &fencing->peers[job->target];
 
@@ -344,7 +357,8 @@ bool fence_verify_must_wait(const struct fencing *fencing, const struct fence_jo
 		return false;
 	core_get_cluster_info(fencing->ctx->core, now, &cluster);
 	return ha_time_since(now, job->finished) < 2 * cluster.timeout_us + IDENTITY_WAIT_US &&
-	       (!target_was_alive_after_job(fencing, job) || is_waiting_for_identity(fencing, job, now));
+	       (!target_was_alive_after_job(fencing, job) ||
+		is_waiting_for_identity(fencing, job, now));
 }
 
 /* A node that runs no group may really be cut off from its storage (X17). */
@@ -356,7 +370,8 @@ static bool is_off_reading_plausible(const struct fencing *fencing, const struct
 	for (size_t i = 0; i < FENCE_LEVEL_DEVICES_MAX; i++)
 		off = off || job->observed[i].power == FENCE_READ_OFF;
 	return off &&
-	       (config_storage_fence_levels(fencing->ctx->config, job->target) & 1U << job->level) &&
+	       (config_storage_fence_levels(fencing->ctx->config, job->target) &
+		1U << job->level) &&
 	       !fence_node_runs_group(fencing, job->target, &group);
 }
 
@@ -377,7 +392,7 @@ static void adjust_storage_readings(const struct fencing *fencing, struct fence_
 	const struct config *config = fencing->ctx->config;
 	struct fence_outlet outlets[FENCE_LEVEL_DEVICES_MAX];
 	uint8_t n = config_list_fence_outlets(config, &config->nodes[job->target].fence[job->level],
-					 outlets);
+					      outlets);
 	bool on = false, off = false;
 
 	for (uint8_t i = 0; job->end.ok && i < n; i++) {
@@ -392,16 +407,16 @@ static void adjust_storage_readings(const struct fencing *fencing, struct fence_
 			*power = FENCE_READ_ON;
 		}
 	}
-	/* Access to the storage is no second power supply. */
+	/* Storage access is not a second power supply. */
 	for (uint8_t i = 0; off && !on && i < n; i++)
 		if (outlets[i].device->cuts == FENCE_CUTS_STORAGE &&
 		    job->observed[i].power == FENCE_READ_ON)
 			job->observed[i].power = FENCE_READ_UNKNOWN;
 }
 
-/* Why a device is not trusted, or what else is to be said about it; "" if there is nothing. */
-static void describe_device_verification(const struct fencing *fencing, const struct fence_job *job, uint8_t i,
-		     uint8_t controls, char ret[FENCE_TEXT])
+/* Formats why a device is not trusted, or another remark about it; "" if there is none. */
+static void describe_device_verification(const struct fencing *fencing, const struct fence_job *job,
+					 uint8_t i, uint8_t controls, char ret[FENCE_TEXT])
 {
 	const struct config *config = fencing->ctx->config;
 	const struct fence_level *level = &fencing->targets[job->target].levels[job->level];
@@ -420,7 +435,8 @@ static void describe_device_verification(const struct fencing *fencing, const st
 			ret, FENCE_TEXT,
 			"controls another machine (%.80s), not node %s. Correct its address, "
 			"or see check_identity",
-			*job->observed[i].machine ? job->observed[i].machine : "now unidentified", name);
+			*job->observed[i].machine ? job->observed[i].machine : "now unidentified",
+			name);
 	else if (grade == FENCE_TEST_FAILED)
 		(void)snprintf(ret, FENCE_TEXT,
 			       "a real fencing or the power-cycle test of node %s failed. Correct "
@@ -439,12 +455,14 @@ static void describe_device_verification(const struct fencing *fencing, const st
 		(void)snprintf(ret, FENCE_TEXT,
 			       "not verified: it has not yet read on while node %s was running",
 			       name);
-	else if (off && target_was_alive_after_job(fencing, job) && !is_off_reading_plausible(fencing, job))
+	else if (off && target_was_alive_after_job(fencing, job) &&
+		 !is_off_reading_plausible(fencing, job))
 		(void)snprintf(ret, FENCE_TEXT, "off; node %s runs on another power supply", name);
 }
 
 /* Adds the step "verify" for one device, which is shown like those of the process. */
-static bool add_verify_step(struct fencing *fencing, struct fence_job *job, uint8_t i, uint8_t controls)
+static bool add_verify_step(struct fencing *fencing, struct fence_job *job, uint8_t i,
+			    uint8_t controls)
 {
 	const struct fence_evidence *evidence =
 		&fencing->targets[job->target].levels[job->level].evidence;
@@ -453,9 +471,10 @@ static bool add_verify_step(struct fencing *fencing, struct fence_job *job, uint
 	struct fence_step step = {.level = job->level, .outlet = i, .step = "verify"};
 
 	/* A check does not count a device as failed only because its node has not yet run. */
-	step.ok = fence_verification_is_trusted(grade) ||
-		  (job->action == FENCE_OP_CHECK && grade == FENCE_UNVERIFIED) ||
-		  (grade != FENCE_TEST_FAILED && fence_verification_is_trusted(evidence->device[i]));
+	step.ok =
+		fence_verification_is_trusted(grade) ||
+		(job->action == FENCE_OP_CHECK && grade == FENCE_UNVERIFIED) ||
+		(grade != FENCE_TEST_FAILED && fence_verification_is_trusted(evidence->device[i]));
 	memcpy(step.device, device->device, sizeof step.device);
 	memcpy(step.plug, device->plug, sizeof step.plug);
 	if (grade == FENCE_TEST_FAILED || fence_verification_is_trusted(grade) ||
@@ -490,7 +509,8 @@ void fence_verify_evaluate_job(struct fencing *fencing, struct fence_job *job)
 			level->controls = controls[i];
 	}
 	fence_evidence_add_check(&level->evidence, readings,
-			   target_was_alive_after_job(fencing, job) && !is_off_reading_plausible(fencing, job));
+				 target_was_alive_after_job(fencing, job) &&
+					 !is_off_reading_plausible(fencing, job));
 	for (uint8_t i = 0; i < level->evidence.n_devices; i++) {
 		fence_device_at(fencing, job->target, job->level, i)->verification =
 			level->evidence.device[i];

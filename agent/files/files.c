@@ -16,9 +16,9 @@
 #include <string.h>
 #include <sysexits.h>
 
-#define JOBS_MAX   8 /* of one lane */
-#define REPLY_MAX (1024 * 1024 + 4096)
-#define CHECK_TIMEOUT_US   (30 * USEC_PER_SEC)
+#define JOBS_MAX	 8 /* per queue */
+#define REPLY_MAX	 (1024 * 1024 + 4096)
+#define CHECK_TIMEOUT_US (30 * USEC_PER_SEC)
 
 struct queued_job {
 	char *args[WORKER_ARGS_MAX + 1];
@@ -30,9 +30,9 @@ struct queued_job {
 
 struct job_queue {
 	struct worker_client *files;
-	struct queued_job job[JOBS_MAX]; /* the first one runs */
+	struct queued_job job[JOBS_MAX]; /* the first one is running */
 	unsigned int n;
-	uint32_t running; /* 0: none */
+	uint32_t running; /* ID of the running process; 0: none */
 };
 
 struct worker_client {
@@ -80,8 +80,10 @@ static int spawn_first_job(struct job_queue *queue)
 	char *argv[WORKER_ARGS_MAX + 2] = {(char[]){"files"}};
 	struct worker_client *files = queue->files;
 	const struct queued_job *first = &queue->job[0];
-	struct proc_program program = {
-		.name = "files", .argv = argv, .input = first->memfd, .timeout_us = first->limit_us};
+	struct proc_program program = {.name = "files",
+				       .argv = argv,
+				       .input = first->memfd,
+				       .timeout_us = first->limit_us};
 	int r;
 
 	for (size_t i = 0; first->args[i]; i++)
@@ -92,7 +94,7 @@ static int spawn_first_job(struct job_queue *queue)
 	return r;
 }
 
-/* Takes the first one out and tells what came of it. */
+/* Removes the first job from the queue and calls its callback. */
 static void complete_first_job(struct job_queue *queue, bool ok, const char *reply, size_t n)
 {
 	struct queued_job job = queue->job[0];
@@ -157,7 +159,7 @@ int worker_submit_job(struct worker_client *files, const struct worker_job *job)
 	return r;
 }
 
-/* ---- ends ---- */
+/* ---- completion ---- */
 
 static void read_reply_and_complete(struct job_queue *queue, const struct proc_result *end)
 {
@@ -170,7 +172,8 @@ static void read_reply_and_complete(struct job_queue *queue, const struct proc_r
 	if (lseek(memory, 0, SEEK_SET) < 0 || file_read_all(memory, REPLY_MAX, &reply, &n) < 0)
 		complete_first_job(queue, false, "no memory", 9);
 	else if (ok || (n > 0 && end->outcome == PROC_EXITED && !end->aborted))
-		complete_first_job(queue, ok, reply, n); /* a failed one wrote down why */
+		/* a failed job has written its error message */
+		complete_first_job(queue, ok, reply, n);
 	else
 		complete_first_job(queue, false, text, strlen(text));
 }
@@ -192,7 +195,7 @@ static void on_worker_job_exit(uint32_t job, const struct proc_result *end, void
 	}
 }
 
-/* ---- at the start ---- */
+/* ---- start-up ---- */
 
 int worker_check_config_sync(const char *name, const char *text, struct config_report *report)
 {
@@ -203,7 +206,8 @@ int worker_check_config_sync(const char *name, const char *text, struct config_r
 		.input = input,
 		.timeout_us = CHECK_TIMEOUT_US,
 		.dies_with_parent = true};
-	struct proc_output output = {.inherit_stderr = true, .data = lines, .size = sizeof lines - 1};
+	struct proc_output output = {
+		.inherit_stderr = true, .data = lines, .size = sizeof lines - 1};
 	struct proc_watch check;
 	int r = input < 0 ? input : program_find_executable(ADMIN_PROGRAM, path);
 
@@ -235,7 +239,7 @@ int worker_parse_config_hash(const char *text, uint64_t *ret)
 	return 0;
 }
 
-/* The word behind `key` on the next line. */
+/* Parses the next line, which must be `key` followed by a value, and advances *text. */
 static int parse_key_value_line(const char **text, const char *key, char *ret, size_t size)
 {
 	size_t n = strcspn(*text, "\n"), k = strlen(key);

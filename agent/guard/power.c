@@ -19,11 +19,14 @@
 
 #define LOGIND_TIMEOUT_US (10 * USEC_PER_SEC)
 #define SYNC_US		  (10 * USEC_PER_SEC)
-/* The pause until a failed action is tried again; twice as long after each failure. */
+/* Delay before a failed action is retried. It doubles after each failure. */
 #define RETRY_MIN_US (10 * USEC_PER_SEC)
 #define RETRY_MAX_US (300 * USEC_PER_SEC)
 
-/* For `holdfastd --power`; NULL: it takes more than this machine's system to do it. */
+/*
+ * Returns the argument for `holdfastd --power`, or NULL if the operating system alone cannot
+ * execute the action.
+ */
 static const char *power_tool_argument(enum final_action action)
 {
 	switch (action) {
@@ -32,7 +35,7 @@ static const char *power_tool_argument(enum final_action action)
 	case FINAL_REBOOT:
 		return "reboot";
 	case FINAL_PANIC:
-	case FINAL_WATCHDOG_PANIC: /* the watchdog besides, if there is one */
+	case FINAL_WATCHDOG_PANIC: /* in addition to the watchdog, if there is one */
 		return "panic";
 	case FINAL_NONE:
 	case FINAL_CONTINUE:
@@ -51,10 +54,10 @@ static const char *power_tool_argument(enum final_action action)
 	}
 }
 
-/* ---- the agent's side ---- */
+/* ---- the daemon's side ---- */
 
-static struct event make_power_event(struct daemon_context *ctx, const struct core_action *action, enum event_id id,
-			     const char *text)
+static struct event make_power_event(struct daemon_context *ctx, const struct core_action *action,
+				     enum event_id id, const char *text)
 {
 	struct event event = context_make_event(ctx, id);
 	uint16_t resource = action->power.resource;
@@ -68,15 +71,18 @@ static struct event make_power_event(struct daemon_context *ctx, const struct co
 	return event;
 }
 
-static void log_power_event(struct daemon_context *ctx, const struct core_action *action, enum event_id id,
-		const char *text)
+static void log_power_event(struct daemon_context *ctx, const struct core_action *action,
+			    enum event_id id, const char *text)
 {
 	struct event event = make_power_event(ctx, action, id, text);
 
 	ctx->log_event(ctx, &event);
 }
 
-/* The node is leaving for the last power action, or has left, and has not come back since. */
+/*
+ * Returns true if the node is leaving or has left because of the last power action, and has not
+ * rejoined since.
+ */
 static bool is_power_action_still_due(const struct power *power)
 {
 	struct core_self_info self;
@@ -110,8 +116,10 @@ static void on_power_program_exit(uint32_t, const struct proc_result *end, void 
 		schedule_power_retry(userdata, end->text);
 }
 
-/* Runs the power action, again later if it fails. Nobody else would finish it: all others take this
- * node for switched off in good order. */
+/*
+ * A failed action is retried, because no other node would complete it: they all assume that this
+ * node has shut down gracefully.
+ */
 static void spawn_power_program(struct power *power)
 {
 	const struct daemon_context *ctx = power->ctx;
@@ -119,7 +127,7 @@ static void spawn_power_program(struct power *power)
 	char *argument;
 	int r;
 
-	if (!name) /* only a stand-in is told these */
+	if (!name) /* only a power_command gets these actions */
 		name = final_action_to_string(power->program_action.power.action);
 	argument = (char *)(uintptr_t)name;
 	char *with_command[] = {ctx->config->power_command, argument, NULL};
@@ -136,7 +144,10 @@ static void spawn_power_program(struct power *power)
 		schedule_power_retry(power, strerror(-r));
 }
 
-/* Rule W5, by the agent's own watchdog. True: no process is needed for it. */
+/*
+ * Executes a final action with the daemon's watchdog (W5). Returns true if no process is needed in
+ * addition.
+ */
 static bool execute_by_watchdog(struct power *power, const struct core_action *action)
 {
 	if (action->power.action == FINAL_WATCHDOG_PANIC)
@@ -152,14 +163,15 @@ static bool execute_by_watchdog(struct power *power, const struct core_action *a
 	return true;
 }
 
-static void log_action_impossible(struct daemon_context *ctx, const struct core_action *action, const char *reason)
+static void log_action_impossible(struct daemon_context *ctx, const struct core_action *action,
+				  const char *reason)
 {
 	log_power_event(ctx, action, EVENT_FINAL_IMPOSSIBLE, reason);
 	log_err("cannot take the final action %s: %s", final_action_to_string(action->power.action),
 		reason);
 }
 
-/* Nobody may be left to hear of a success. */
+/* After a success, this node may no longer be running to see it. */
 static void on_self_fencing_done(const struct fence_end *end, void *userdata)
 {
 	struct power *power = userdata;
@@ -172,7 +184,7 @@ static void on_self_fencing_done(const struct fence_end *end, void *userdata)
 		log_action_impossible(power->ctx, &power->device_action, text);
 }
 
-/* Rule W5, by the first of this node's own levels that can. */
+/* Executes a final action with the first of this node's fencing levels that supports it (W5). */
 static void execute_by_fence_devices(struct power *power, const struct core_action *action)
 {
 	static const enum fence_op verbs[] = {
@@ -188,10 +200,12 @@ static void execute_by_fence_devices(struct power *power, const struct core_acti
 		log_action_impossible(power->ctx, action, "no fencing device is configured");
 		return;
 	}
-	log_power_event(power->ctx, action, EVENT_POWER_ACTION, "by the fencing devices of the node");
+	log_power_event(power->ctx, action, EVENT_POWER_ACTION,
+			"by the fencing devices of the node");
 	power->ctx->publish_events(power->ctx);
 	power->device_action = *action;
-	r = fencing_fence_local_node(power->fencing, verbs[action->power.action], on_self_fencing_done, power);
+	r = fencing_fence_local_node(power->fencing, verbs[action->power.action],
+				     on_self_fencing_done, power);
 	if (r >= 0)
 		return;
 	(void)snprintf(text, sizeof text, "cannot start a process: %s", strerror(-r));
@@ -211,7 +225,7 @@ void power_execute_action(struct power *power, const struct core_action *action)
 
 	if (!command && execute_by_watchdog(power, action))
 		return;
-	/* a stand-in is told everything: it stands for the devices too */
+	/* A power_command gets all actions, including those for the fence devices. */
 	if (!command && action_needs_fence_devices(action->power.action)) {
 		execute_by_fence_devices(power, action);
 		return;
@@ -273,7 +287,10 @@ static int sync_file_systems(int, char **)
 	return 0;
 }
 
-/* Another process syncs: that never ends while a volume is frozen, or a disk hangs. */
+/*
+ * A child process does the sync, because it hangs while a volume is frozen or a disk does not
+ * respond.
+ */
 static int reboot_via_syscall(const char *name, int command)
 {
 	char *argv[] = {(char[]){"sync"}, NULL};

@@ -3,10 +3,10 @@
 #define HF_AGENT_GUARD_POWER_H
 
 /*
- * Power off, reboot and panic of this machine, in a process of its own: `holdfastd --power ACTION`.
- * It asks logind over the system bus (org.freedesktop.login1(5)) and, if that does not answer
- * within its time, the kernel (reboot(2)); a panic goes through /proc/sysrq-trigger. With
- * agent.power_command that program is run instead.
+ * Powers off, reboots or panics this machine, in a separate process: `holdfastd --power ACTION`. It
+ * calls logind over the system bus (org.freedesktop.login1(5)), and falls back to reboot(2) if
+ * logind does not respond in time. A panic uses /proc/sysrq-trigger. If agent.power_command is set,
+ * that program is run instead.
  */
 
 #include "agent/fence/fence.h"
@@ -16,22 +16,23 @@ struct power {
 	struct daemon_context *ctx;
 	struct daemon_watchdog *watchdog;
 	struct fencing *fencing;
-	struct core_action device_action; /* a final action by this server's own devices, under way */
-	/* the last one that took a program; it is tried again until it succeeds */
+	/* the final action that this node's fence devices are executing */
+	struct core_action device_action;
+	/* The last action that needed a program. It is retried until it succeeds. */
 	struct core_action program_action;
-	uint64_t incarnation;	  /* incarnation that was to end by it */
-	ha_time retry_at; /* ZERO: not to be */
+	uint64_t incarnation; /* the incarnation that it should end */
+	ha_time retry_at;     /* ZERO: no retry */
 	uint64_t pause_us;
 };
 
-/* CORE_ACTION_POWER: records what is done, or that it cannot be done, and why. */
+/* Executes CORE_ACTION_POWER. Logs an event for the action, or for why it is impossible. */
 void power_execute_action(struct power *power, const struct core_action *action);
 
-/* When one that failed is tried again, unless the node takes part again by then. */
+/* Returns when a failed action is retried, unless the node has rejoined the cluster by then. */
 ha_time power_deadline(const struct power *power);
 void power_retry_if_due(struct power *power, ha_time now);
 
-/* `holdfastd --power ACTION`; argv[0] is "--power". The exit code. */
+/* `holdfastd --power ACTION`; argv[0] is "--power". Returns the exit code. */
 int power_main(int argc, char **argv);
 
 #endif

@@ -15,15 +15,15 @@
 #include <systemd/sd-daemon.h>
 #include <time.h>
 
-/* Where the descriptor is, for the program that this process executes in its place. */
+/* Passes the descriptor's number across exec(). */
 #define WATCHDOG_FD_VARIABLE "HOLDFAST_WATCHDOG_FD"
-/* Its name among those that the service manager keeps for the next agent. */
-#define FD_NAME "watchdog"
+/* The descriptor's name in the service manager's file descriptor store. */
+#define FD_NAME	     "watchdog"
 #define BOOT_WAIT_US (60 * USEC_PER_SEC)
 
-/* ---- one that a former agent left open ---- */
+/* ---- adopting the previous daemon's watchdog ---- */
 
-/* Of descriptors that the service manager kept: ours, the others are closed. */
+/* Returns our descriptor from the service manager's store, or -1. Closes all others. */
 static int get_fd_from_systemd_store(void)
 {
 	char **names = NULL;
@@ -54,7 +54,7 @@ static int find_inherited_watchdog_fd(void)
 	if (fd < 0)
 		return kept;
 	if (kept >= 0)
-		(void)close(kept); /* the same */
+		(void)close(kept); /* a duplicate of the same device */
 	return fd;
 }
 
@@ -77,8 +77,8 @@ static struct watchdog_times get_configured_timeouts(const struct config *config
 	return (struct watchdog_times){
 		.timeout_s = (unsigned int)(config->watchdog.timeout_us / USEC_PER_SEC),
 		.max_s = config_waits_for_watchdogs(config)
-				  ? (unsigned int)(margin_us / USEC_PER_SEC)
-				  : 0,
+				 ? (unsigned int)(margin_us / USEC_PER_SEC)
+				 : 0,
 	};
 }
 
@@ -91,40 +91,46 @@ static void log_watchdog_armed(struct daemon_watchdog *watchdog, bool taken_over
 	(void)snprintf(text, sizeof text, "%.30s, %.24s%s%s", device ? device : "a former device",
 		       w->identity, taken_over ? ", taken over" : "",
 		       w->nowayout ? ", nowayout" : "");
-	context_log_event(watchdog->ctx, EVENT_WATCHDOG_ARMED, w->timeout_s * USEC_PER_SEC, 0, text);
+	context_log_event(watchdog->ctx, EVENT_WATCHDOG_ARMED, w->timeout_s * USEC_PER_SEC, 0,
+			  text);
 	if (strcmp(w->identity, "Software Watchdog") == 0)
 		watchdog->ctx->warn(watchdog->ctx,
-				"the watchdog is softdog, a part of the kernel. It cannot "
-				"reset this node if the kernel hangs");
+				    "the watchdog is softdog, a part of the kernel. It cannot "
+				    "reset this node if the kernel hangs");
 	if (w->nowayout || !w->has_magic_close)
 		watchdog->ctx->warn(watchdog->ctx,
-				"the watchdog cannot be switched off: it resets this node when "
-				"holdfastd is "
-				"stopped for longer than %u s",
-				w->timeout_s);
+				    "the watchdog cannot be switched off: it resets this node when "
+				    "holdfastd is "
+				    "stopped for longer than %u s",
+				    w->timeout_s);
 }
 
-static int arm_watchdog(struct daemon_watchdog *watchdog, const struct watchdog *device, bool taken_over)
+static int arm_watchdog(struct daemon_watchdog *watchdog, const struct watchdog *device,
+			bool taken_over)
 {
 	const struct config *config = watchdog->ctx->config;
 	const struct watchdog_times times = get_configured_timeouts(config);
 	struct watchdog_policy *policy = calloc(1, sizeof *policy);
 
 	if (!policy)
-		return -ENOMEM; /* before anything is told: it ticks on */
+		return -ENOMEM; /* the device is untouched and keeps counting down */
 	watchdog_policy_init(policy, device, &times, clock_boottime);
 	policy->unwanted = !config->watchdog.device;
 	if (policy->unwanted)
 		policy->timeout_s = device->timeout_s;
 	watchdog->policy = policy;
-	/* The kernel feeds a device once more when the last descriptor of it is closed without a
-	 * good-bye: kept open it is reset in time, whatever becomes of this process. */
-	notify_service_manager_fd(watchdog->notify, "FDSTORE=1\nFDNAME=" FD_NAME "\nFDPOLL=0", device->fd);
+	/*
+	 * The kernel feeds a device once more when its last descriptor is closed without the magic
+	 * close. Keeping it open in the store ensures a timely reset, whatever happens to this
+	 * process.
+	 */
+	notify_service_manager_fd(watchdog->notify, "FDSTORE=1\nFDNAME=" FD_NAME "\nFDPOLL=0",
+				  device->fd);
 	log_watchdog_armed(watchdog, taken_over);
 	return 0;
 }
 
-/* While the system boots its driver may still be loaded (rule W1). */
+/* While the system boots, the driver may not be loaded yet (W1). */
 static void wait_for_device(const char *device)
 {
 	const struct timespec pause = {.tv_nsec = 100000000};
@@ -137,7 +143,8 @@ static void wait_for_device(const char *device)
 	}
 }
 
-static void report_open_failure(struct daemon_watchdog *watchdog, int r, char error[EVENT_TEXT_SIZE])
+static void report_open_failure(struct daemon_watchdog *watchdog, int r,
+				char error[EVENT_TEXT_SIZE])
 {
 	const char *device = watchdog->ctx->config->watchdog.device;
 	char holder[48];
@@ -174,25 +181,27 @@ int watchdog_start(struct daemon_watchdog *watchdog)
 	if (!config->watchdog.device)
 		return 0;
 	wait_for_device(config->watchdog.device);
-	r = watchdog_open(&watchdog_io_kernel, config->watchdog.device, get_configured_timeouts(config), &device,
-			  error);
+	r = watchdog_open(&watchdog_io_kernel, config->watchdog.device,
+			  get_configured_timeouts(config), &device, error);
 	if (r >= 0)
 		return arm_watchdog(watchdog, &device, false);
 	report_open_failure(watchdog, r, error);
 	return fail_if_watchdog_required(watchdog, r);
 }
 
-/* ---- while it runs ---- */
+/* ---- feeding ---- */
 
 static void log_watchdog_change(struct daemon_watchdog *watchdog, enum watchdog_change change)
 {
 	const struct watchdog_policy *g = watchdog->policy;
 
 	if (change != WATCHDOG_UNCHANGED)
-		(void)snprintf(watchdog->error, sizeof watchdog->error, "%s", g->armed ? g->error : "");
+		(void)snprintf(watchdog->error, sizeof watchdog->error, "%s",
+			       g->armed ? g->error : "");
 	switch (change) {
 	case WATCHDOG_EXPIRING:
-		context_log_event(watchdog->ctx, EVENT_WATCHDOG_SILENT, watchdog_policy_time_left_us(g, clock_boottime()), 0, "");
+		context_log_event(watchdog->ctx, EVENT_WATCHDOG_SILENT,
+				  watchdog_policy_time_left_us(g, clock_boottime()), 0, "");
 		break;
 	case WATCHDOG_FED_AGAIN:
 		log_notice("all groups have stopped: the watchdog will not reset this node");
@@ -206,7 +215,7 @@ static void log_watchdog_change(struct daemon_watchdog *watchdog, enum watchdog_
 	case WATCHDOG_DISARMED:
 		notify_service_manager(watchdog->notify, "FDSTOREREMOVE=1\nFDNAME=" FD_NAME);
 		context_log_event(watchdog->ctx, EVENT_WATCHDOG_CLOSED, 0, 0,
-			 "it was removed from the configuration");
+				  "it was removed from the configuration");
 		break;
 	case WATCHDOG_UNCHANGED:
 	default:
@@ -232,12 +241,14 @@ ha_time watchdog_deadline(const struct daemon_watchdog *watchdog)
 	return watchdog->policy ? watchdog_policy_deadline(watchdog->policy) : HA_TIME_NEVER;
 }
 
-void watchdog_get_status(const struct daemon_watchdog *watchdog, ha_time now, struct watchdog_status *ret)
+void watchdog_get_status(const struct daemon_watchdog *watchdog, ha_time now,
+			 struct watchdog_status *ret)
 {
 	const struct watchdog_policy *g = watchdog->policy;
 
-	*ret = (struct watchdog_status){
-		.device = watchdog->ctx->config->watchdog.device, .identity = "", .error = watchdog->error};
+	*ret = (struct watchdog_status){.device = watchdog->ctx->config->watchdog.device,
+					.identity = "",
+					.error = watchdog->error};
 	if (!g || !g->armed)
 		return;
 	ret->identity = g->device.identity;
@@ -263,7 +274,7 @@ void watchdog_trigger_panic(struct daemon_watchdog *watchdog)
 		log_debug("the watchdog cannot cause a panic before its reset");
 }
 
-/* ---- end ---- */
+/* ---- shutdown ---- */
 
 void watchdog_shutdown(struct daemon_watchdog *watchdog, bool graceful)
 {
@@ -291,7 +302,8 @@ void watchdog_keep_across_exec(struct daemon_watchdog *watchdog)
 	if (!watchdog->policy || !watchdog->policy->armed)
 		return;
 	(void)snprintf(number, sizeof number, "%d", watchdog->policy->device.fd);
-	if (fcntl(watchdog->policy->device.fd, F_SETFD, 0) < 0 || setenv(WATCHDOG_FD_VARIABLE, number, 1) < 0)
+	if (fcntl(watchdog->policy->device.fd, F_SETFD, 0) < 0 ||
+	    setenv(WATCHDOG_FD_VARIABLE, number, 1) < 0)
 		log_err("cannot hand the watchdog over: %s", strerror(errno));
 	free(watchdog->policy);
 	watchdog->policy = NULL;

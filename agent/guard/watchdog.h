@@ -3,9 +3,9 @@
 #define HF_AGENT_GUARD_WATCHDOG_H
 
 /*
- * The agent's own watchdog, agent.watchdog of the configuration (docs/fencing.md, W1 to W5):
- * util/watchdog.c is the device, watchdog_guard.c when it is fed, this is what joins them to the
- * agent.
+ * The daemon's watchdog, configured as agent.watchdog (docs/fencing.md, W1 to W5). This module
+ * connects the device (util/watchdog.c) and the feeding policy (agent/guard/watchdog_guard.c) to
+ * the daemon.
  */
 
 #include "agent/host.h"
@@ -14,43 +14,49 @@
 
 #include "util/time.h"
 
-/* The agent's own. */
 struct daemon_watchdog {
 	struct daemon_context *ctx;
-	struct notify *notify;	     /* the service manager keeps the device for the next agent */
-	struct watchdog_policy *policy;	     /* NULL: none is open */
-	char error[EVENT_TEXT_SIZE]; /* why it may not reset this node in time; "" if it will */
+	struct notify *notify; /* the service manager keeps the device open for the next daemon */
+	struct watchdog_policy *policy; /* NULL: no device is open */
+	char error[EVENT_TEXT_SIZE];	/* why it may not reset this node in time; "": no problem */
 };
 
 struct watchdog_status {
 	const char *device;   /* NULL: none is configured */
-	const char *identity; /* what its driver calls itself; "": it is not open */
-	uint64_t timeout_us;  /* that it really took */
-	uint64_t fed_us;      /* since it was last fed */
-	bool armed;	      /* open, and counting */
-	bool expiring;	      /* not fed: this server will be reset */
+	const char *identity; /* the driver's name; "": not open */
+	uint64_t timeout_us;  /* the timeout that the device has accepted */
+	uint64_t fed_us;      /* time since it was last fed */
+	bool armed;	      /* open and counting down */
+	bool expiring;	      /* no longer fed: this node will be reset */
 	bool nowayout;	      /* it cannot be disarmed */
-	const char *error;    /* why it is not armed, or cannot be fed; "" */
+	const char *error;    /* why it is not armed or cannot be fed, or "" */
 };
-/* Strings are the agent's, until it changes something. */
-void watchdog_get_status(const struct daemon_watchdog *watchdog, ha_time now, struct watchdog_status *ret);
+/* The strings in *ret are borrowed, and valid until the watchdog or the configuration changes. */
+void watchdog_get_status(const struct daemon_watchdog *watchdog, ha_time now,
+			 struct watchdog_status *ret);
 
 /*
- * W1: opens the watchdog, or takes over one that the former agent left ticking. Everything is said
- * there. -errno only if something here must not run without one.
+ * Opens the watchdog, or adopts one that the previous daemon left armed (W1). Errors are logged.
+ * Returns -errno only if a group requires a watchdog.
  */
 _must_check_ int watchdog_start(struct daemon_watchdog *watchdog);
-/* W2, at the end of a turn. `progress`: the core was stepped, and nothing is overdue. */
+/*
+ * Feeds the watchdog if that is allowed (W2). Call this at the end of each iteration. `progress`:
+ * the core was stepped, and nothing is overdue.
+ */
 void watchdog_feed_if_allowed(struct daemon_watchdog *watchdog, bool progress);
 ha_time watchdog_deadline(const struct daemon_watchdog *watchdog);
-/* The agent ends. W4: only if it has left `in_order`, and holds nothing, is it disarmed. */
+/*
+ * Call this when the daemon exits. Disarms the watchdog only if the exit is `graceful` and the node
+ * runs nothing (W4).
+ */
 void watchdog_shutdown(struct daemon_watchdog *watchdog, bool graceful);
-/* This process is about to execute itself again: the device stays open. */
+/* Keeps the device open while this process executes itself again. */
 void watchdog_keep_across_exec(struct daemon_watchdog *watchdog);
 
-/* The final action watchdog-reset (W5). False: no watchdog is armed. */
+/* Executes the final action watchdog-reset (W5). Returns false if no watchdog is armed. */
 _must_check_ bool watchdog_trigger_reset(struct daemon_watchdog *watchdog);
-/* The watchdog will not be fed again either; the caller panics too. */
+/* Stops feeding the watchdog for good, as a backup for the panic that the caller triggers. */
 void watchdog_trigger_panic(struct daemon_watchdog *watchdog);
 
 #endif

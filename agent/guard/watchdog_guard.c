@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#define SHORTEST_MAX_S 8 /* a device that takes no less keeps the time that it has */
+#define SHORTEST_MAX_S 8 /* a device that accepts no timeout up to this keeps its current one */
 /* One late reading proves nothing: an emulated device stops while its virtual machine is paused. */
 #define LATE_READINGS_MAX 3
 
@@ -24,7 +24,7 @@ static void record_feeding(struct watchdog_policy *g, ha_time now)
 }
 
 void watchdog_policy_init(struct watchdog_policy *policy, const struct watchdog *device,
-		const struct watchdog_times *times, ha_time (*clock)(void))
+			  const struct watchdog_times *times, ha_time (*clock)(void))
 {
 	*policy = (struct watchdog_policy){
 		.device = *device,
@@ -35,7 +35,8 @@ void watchdog_policy_init(struct watchdog_policy *policy, const struct watchdog 
 	};
 	record_feeding(policy, clock());
 	if (device->requested_s != times->timeout_s)
-		policy->next_at = policy->fed_at; /* it is given its time as soon as it may be */
+		/* set the configured timeout as soon as feeding is allowed */
+		policy->next_at = policy->fed_at;
 }
 
 uint64_t watchdog_policy_since_fed_us(const struct watchdog_policy *policy, ha_time now)
@@ -50,19 +51,27 @@ uint64_t watchdog_policy_time_left_us(const struct watchdog_policy *policy, ha_t
 	return elapsed < device_timeout_us(policy) ? device_timeout_us(policy) - elapsed : 0;
 }
 
-/* A device that was taken over may have another timeout: setting it feeds too, so only now. */
+/*
+ * An adopted device may have another timeout. Setting the timeout also feeds it, so that is done
+ * only here.
+ */
 static int feed_device(struct watchdog_policy *g)
 {
-	int r = g->device.requested_s == g->timeout_s ? watchdog_feed(&g->device)
-						   : watchdog_set_timeout(&g->device, g->timeout_s);
+	int r = g->device.requested_s == g->timeout_s
+			? watchdog_feed(&g->device)
+			: watchdog_set_timeout(&g->device, g->timeout_s);
 
 	if (r >= 0 && g->max_s && g->device.timeout_s > g->max_s)
 		return -ERANGE;
 	return r;
 }
 
-/* To the shortest time of at least `least_s` that the device takes and that is sooner than now. */
-static void shorten_device_timeout(struct watchdog_policy *g, unsigned int min_s, unsigned int max_s, uint64_t left_us)
+/*
+ * Sets the shortest timeout from `min_s` on that the device accepts, unless that would delay the
+ * reset.
+ */
+static void shorten_device_timeout(struct watchdog_policy *g, unsigned int min_s,
+				   unsigned int max_s, uint64_t left_us)
 {
 	unsigned int before = g->device.timeout_s;
 
@@ -77,8 +86,8 @@ static void shorten_device_timeout(struct watchdog_policy *g, unsigned int min_s
 }
 
 /*
- * This agent was not run between the look at the clock and the feeding, and has prolonged what it
- * had no right to: the device is given what was left, as near as it counts.
+ * The daemon was descheduled between reading the clock and feeding, and has extended the countdown
+ * without a lease. Restores the remaining time as closely as the device allows.
  */
 static void undo_late_feeding(struct watchdog_policy *g, uint64_t left_us)
 {
@@ -121,7 +130,8 @@ static enum watchdog_change record_feed_failure(struct watchdog_policy *g, int r
 	return logged ? WATCHDOG_UNCHANGED : WATCHDOG_FAILING;
 }
 
-static enum watchdog_change feed_and_recheck_lease(struct watchdog_policy *g, const struct watchdog_input *input)
+static enum watchdog_change feed_and_recheck_lease(struct watchdog_policy *g,
+						   const struct watchdog_input *input)
 {
 	bool failed = g->failure < 0;
 	uint64_t left_us;
@@ -151,7 +161,8 @@ static enum watchdog_change feed_and_recheck_lease(struct watchdog_policy *g, co
 	return failed ? WATCHDOG_RECOVERED : WATCHDOG_UNCHANGED;
 }
 
-enum watchdog_change watchdog_policy_update(struct watchdog_policy *policy, const struct watchdog_input *input)
+enum watchdog_change watchdog_policy_update(struct watchdog_policy *policy,
+					    const struct watchdog_input *input)
 {
 	ha_time now = policy->clock();
 
@@ -163,8 +174,10 @@ enum watchdog_change watchdog_policy_update(struct watchdog_policy *policy, cons
 		policy->expiring = true;
 		return WATCHDOG_EXPIRING;
 	}
-	/* A lease ends the silence too: one begins only when everything is OFFLINE (L8), which may
-	 * be over before anybody looks here. */
+	/*
+	 * A new lease also resumes feeding: it begins only when all groups are OFFLINE (L8), and
+	 * that state may have passed before this function runs.
+	 */
 	if (!input->progress)
 		return WATCHDOG_UNCHANGED;
 	if (policy->unwanted && input->all_offline) {
@@ -176,14 +189,18 @@ enum watchdog_change watchdog_policy_update(struct watchdog_policy *policy, cons
 
 		policy->expiring = false;
 		change = feed_and_recheck_lease(policy, input);
-		return change == WATCHDOG_FAILING || change == WATCHDOG_EXPIRING ? change : WATCHDOG_FED_AGAIN;
+		return change == WATCHDOG_FAILING || change == WATCHDOG_EXPIRING
+			       ? change
+			       : WATCHDOG_FED_AGAIN;
 	}
-	return ha_time_reached(policy->next_at, now) ? feed_and_recheck_lease(policy, input) : WATCHDOG_UNCHANGED;
+	return ha_time_reached(policy->next_at, now) ? feed_and_recheck_lease(policy, input)
+						     : WATCHDOG_UNCHANGED;
 }
 
 ha_time watchdog_policy_deadline(const struct watchdog_policy *policy)
 {
-	return !policy->armed || policy->final || policy->expiring ? HA_TIME_NEVER : policy->next_at;
+	return !policy->armed || policy->final || policy->expiring ? HA_TIME_NEVER
+								   : policy->next_at;
 }
 
 void watchdog_policy_force_reset(struct watchdog_policy *policy)
@@ -191,7 +208,8 @@ void watchdog_policy_force_reset(struct watchdog_policy *policy)
 	if (!policy->armed)
 		return;
 	policy->final = true;
-	shorten_device_timeout(policy, 1, SHORTEST_MAX_S, watchdog_policy_time_left_us(policy, policy->clock()));
+	shorten_device_timeout(policy, 1, SHORTEST_MAX_S,
+			       watchdog_policy_time_left_us(policy, policy->clock()));
 }
 
 static bool select_panic_governor(struct watchdog_policy *g)
@@ -210,8 +228,9 @@ bool watchdog_policy_force_panic(struct watchdog_policy *policy)
 	if (!policy->armed)
 		return false;
 	policy->final = true;
-	/* two seconds at least: one of them is for the panic */
-	shorten_device_timeout(policy, 2, SHORTEST_MAX_S, watchdog_policy_time_left_us(policy, policy->clock()));
+	/* At least two seconds, one of which is for the panic. */
+	shorten_device_timeout(policy, 2, SHORTEST_MAX_S,
+			       watchdog_policy_time_left_us(policy, policy->clock()));
 	return (policy->device.options & WDIOF_PRETIMEOUT) && policy->device.timeout_s >= 2 &&
 	       select_panic_governor(policy) &&
 	       policy->device.io->ioctl(policy->device.fd, WDIOC_SETPRETIMEOUT, &before_s) >= 0;

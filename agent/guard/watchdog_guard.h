@@ -3,11 +3,12 @@
 #define HF_AGENT_GUARD_WATCHDOG_GUARD_H
 
 /*
- * When the agent's own watchdog is fed (rules W2 to W4), over a device that may be a test's.
+ * Decides when the daemon's watchdog is fed (W2 to W4). Tests can substitute the device and the
+ * clock.
  *
- *   armed --lease over, something not OFFLINE--> silent --new lease, or all OFFLINE--> armed
- *     |                                            |
- *     +------------ guard_reset() ----------------+--> over: never again
+ *   armed    --lease expired, a group is not OFFLINE-->  expiring
+ *   expiring --new lease, or all groups OFFLINE------->  armed
+ *   either   --guard_reset()-------------------------->  final: never fed again
  */
 
 #include "util/watchdog.h"
@@ -15,19 +16,19 @@
 #include "util/time.h"
 
 struct watchdog_input {
-	bool progress; /* the core was stepped since the last look, and nothing is overdue */
-	bool all_offline;    /* every group here is OFFLINE */
+	bool progress;	  /* the core was stepped since the last call, and nothing is overdue */
+	bool all_offline; /* every local group is OFFLINE */
 	ha_time lease_until;
 };
 
-/* What has changed and is to be said. */
+/* A state change that the caller should log. */
 enum watchdog_change {
 	WATCHDOG_UNCHANGED,
-	WATCHDOG_EXPIRING,	/* not fed any more */
-	WATCHDOG_FED_AGAIN,	/* fed again */
-	WATCHDOG_FAILING,	/* the device does not take it: `error` */
-	WATCHDOG_RECOVERED,	/* it does again */
-	WATCHDOG_DISARMED, /* it was taken over and nobody wants it: closed in good order */
+	WATCHDOG_EXPIRING, /* no longer fed */
+	WATCHDOG_FED_AGAIN,
+	WATCHDOG_FAILING,   /* feeding fails; see `error` */
+	WATCHDOG_RECOVERED, /* feeding works again */
+	WATCHDOG_DISARMED,  /* adopted but no longer configured, so it was closed cleanly */
 };
 
 struct watchdog_policy {
@@ -37,29 +38,33 @@ struct watchdog_policy {
 	bool expiring;
 	bool final;
 	bool unwanted;
-	unsigned int timeout_s, max_s; /* wanted */
+	unsigned int timeout_s, max_s; /* as configured */
 	ha_time fed_at, next_at;
-	int failure;		    /* of the last feeding: -errno */
+	int failure;		    /* -errno of the last feeding, or 0 */
 	unsigned int late_readings; /* consecutive readings of a countdown that is too slow (W6) */
 	char error[WATCHDOG_ERRMSG_SIZE];
 };
 
-/* An open device, which counts from now on. */
+/* Takes over an open device, whose countdown starts now. */
 void watchdog_policy_init(struct watchdog_policy *policy, const struct watchdog *device,
-		const struct watchdog_times *times, ha_time (*clock)(void));
-enum watchdog_change watchdog_policy_update(struct watchdog_policy *policy, const struct watchdog_input *input);
-/* When guard_serve() is to be called at the latest. */
+			  const struct watchdog_times *times, ha_time (*clock)(void));
+enum watchdog_change watchdog_policy_update(struct watchdog_policy *policy,
+					    const struct watchdog_input *input);
+/* Returns the latest time for the next call of watchdog_policy_update(). */
 ha_time watchdog_policy_deadline(const struct watchdog_policy *policy);
-/* Since it was last fed, and until it resets the machine if it is not. */
+/* Return the time since the last feeding, and the time until the reset, in microseconds. */
 uint64_t watchdog_policy_since_fed_us(const struct watchdog_policy *policy, ha_time now);
 uint64_t watchdog_policy_time_left_us(const struct watchdog_policy *policy, ha_time now);
 
-/* W5: never fed again, with the shortest time that the device takes. */
+/* Stops feeding for good, and sets the shortest timeout that the device accepts (W5). */
 void watchdog_policy_force_reset(struct watchdog_policy *policy);
-/* The same; and if the device can, the kernel panics a second before. False: it cannot. */
+/*
+ * Like watchdog_policy_force_reset(), and makes the kernel panic one second before the reset.
+ * Returns false if the device cannot do that.
+ */
 bool watchdog_policy_force_panic(struct watchdog_policy *policy);
 
-/* W4: the device is told to stop. The caller knows that this is the end, in good order. */
+/* Disarms the device. Call this only for a graceful exit (W4). */
 void watchdog_policy_disarm(struct watchdog_policy *policy);
 
 #endif

@@ -12,11 +12,12 @@
 #include <sys/wait.h>
 
 /* Changes come in bursts, and an interface made for a guest joins its bridge a moment later. */
-#define SETTLE_US	(50 * USEC_PER_MSEC)
-#define DEFER_US	(2 * USEC_PER_SEC) /* for new container ports (K13a) */
-#define AWAIT_US	(50 * USEC_PER_MSEC)
-#define MISSED_REPORTS_MAX	60 /* without a report; counted, since a frozen node stops both processes */
-#define MESSAGES_MAX 64
+#define SETTLE_US (50 * USEC_PER_MSEC)
+#define DEFER_US  (2 * USEC_PER_SEC) /* for new container ports (K13a) */
+#define AWAIT_US  (50 * USEC_PER_MSEC)
+/* checks without a report; a count, because a frozen node stops both processes */
+#define MISSED_REPORTS_MAX 60
+#define MESSAGES_MAX	   64
 
 struct attach_request {
 	uint32_t number;
@@ -28,11 +29,11 @@ struct attach_request {
 enum message_kind { MESSAGE_CHANGE, MESSAGE_PROBLEM, MESSAGE_SUMMARY };
 
 struct summary {
-	uint32_t request; /* the newest one that has been carried out */
+	uint32_t request; /* number of the newest completed request */
 	unsigned int interfaces;
 	bool attached; /* programs were added somewhere */
 	unsigned int n;
-	int links[ATTACHER_LINKS_MAX]; /* that carry the programs */
+	int links[ATTACHER_LINKS_MAX]; /* the interfaces that have the programs */
 };
 
 struct message {
@@ -82,7 +83,7 @@ static void attach_and_report(int fd, struct hb_bpf *programs, uint32_t request)
 	int r = hb_bpf_recheck_interfaces(programs, error);
 
 	if (r < 0) {
-		/* -EINTR: interfaces changed during the dump, and netlink will tell of that */
+		/* -EINTR: interfaces changed during the dump; netlink will report that */
 		if (r != -EINTR)
 			log_warning("%s", error[0] ? error : strerror(-r));
 		return;
@@ -115,8 +116,9 @@ static void run_attacher_child(int fd, void *userdata)
 	if (a->restarted) /* the previous child has consumed notifications */
 		(void)!hb_bpf_attach_all(a->programs, (char[HB_ERROR_SIZE]){0});
 	for (;;) {
-		struct pollfd fds[] = {{.fd = fd, .events = POLLIN},
-				       {.fd = hb_bpf_notification_fd(a->programs), .events = POLLIN}};
+		struct pollfd fds[] = {
+			{.fd = fd, .events = POLLIN},
+			{.fd = hb_bpf_notification_fd(a->programs), .events = POLLIN}};
 
 		(void)poll(fds, 2, ha_time_poll_timeout_ms(due, clock_boottime()));
 		if (fds[1].revents && hb_bpf_read_iface_changes(a->programs))
@@ -126,8 +128,8 @@ static void run_attacher_child(int fd, void *userdata)
 		else if (!ha_time_reached(due, clock_boottime()))
 			continue;
 		due = HA_TIME_NEVER;
-		hb_bpf_defer_container_ports(a->programs,
-				&(struct hb_bpf_deferral){DEFER_US, request.links, request.n});
+		hb_bpf_defer_container_ports(
+			a->programs, &(struct hb_bpf_deferral){DEFER_US, request.links, request.n});
 		attach_and_report(fd, a->programs, request.number);
 	}
 }
@@ -161,7 +163,8 @@ static void log_attachment_change(struct daemon_context *ctx, const struct hb_bp
 	if (change->moved_first)
 		context_log_event(ctx, EVENT_KERNEL_FIRST, 0, 0, change->interface);
 	else if (change->error < 0)
-		context_log_event(ctx, EVENT_KERNEL_INTERFACE, (uint64_t)-change->error, 0, change->text);
+		context_log_event(ctx, EVENT_KERNEL_INTERFACE, (uint64_t)-change->error, 0,
+				  change->text);
 	else
 		context_log_event(ctx, EVENT_KERNEL_INTERFACE_OK, 0, 0, change->interface);
 }
@@ -187,8 +190,9 @@ static void receive_child_messages(struct attacher *a)
 
 		if (n < 0 && errno == EAGAIN)
 			return;
-		if (n != sizeof message || (message.kind == MESSAGE_PROBLEM &&
-					    append_attach_problem(&a->arriving, &message.problem) < 0)) {
+		if (n != sizeof message ||
+		    (message.kind == MESSAGE_PROBLEM &&
+		     append_attach_problem(&a->arriving, &message.problem) < 0)) {
 			log_warning("lost contact with holdfast-attach; starting it again");
 			stop_child(a);
 			return;
@@ -226,7 +230,8 @@ static void start_child(struct attacher *a)
 	a->pid = r < 0 ? 0 : r;
 	a->missed_reports = 0;
 	if (r >= 0)
-		r = sd_event_add_io(a->ctx->event, &a->source, a->fd, EPOLLIN, on_child_readable, a);
+		r = sd_event_add_io(a->ctx->event, &a->source, a->fd, EPOLLIN, on_child_readable,
+				    a);
 	if (r >= 0)
 		return;
 	log_warning("cannot start holdfast-attach: %s. New interfaces get no eBPF lease filter",
@@ -268,8 +273,9 @@ static bool send_attach_request(struct attacher *a, const int *links, unsigned i
 	struct attach_request request = {.number = ++a->n_requests, .n = n};
 
 	memcpy(request.links, links, n * sizeof *links);
-	return a->fd >= 0 && send(a->fd, &request, offsetof(struct attach_request, links) + n * sizeof *links,
-				  MSG_NOSIGNAL) > 0;
+	return a->fd >= 0 &&
+	       send(a->fd, &request, offsetof(struct attach_request, links) + n * sizeof *links,
+		    MSG_NOSIGNAL) > 0;
 }
 
 void attacher_request_check(struct attacher *a, const int *links, unsigned int n)
@@ -303,7 +309,8 @@ bool attacher_wait_for_interface(struct attacher *a, int link)
 		return true;
 	if (!send_attach_request(a, &link, 1))
 		return false;
-	while (a->fd >= 0 && a->summary.request != a->n_requests && !is_interface_reported(a, link)) {
+	while (a->fd >= 0 && a->summary.request != a->n_requests &&
+	       !is_interface_reported(a, link)) {
 		struct pollfd readable = {.fd = a->fd, .events = POLLIN};
 
 		if (ha_time_reached(limit, clock_boottime()))

@@ -15,8 +15,11 @@
 
 struct attacher;
 
-/* After hb_kernel_attach(), whose result is the first report. `programs` must outlive the attacher.
- * NULL: out of memory. If the child cannot be started, attacher_check() tries again. */
+/*
+ * After hb_bpf_attach_all(), whose result is the first report. `programs` must outlive the
+ * attacher. NULL: out of memory. If the child cannot be started, attacher_request_check() tries
+ * again.
+ */
 struct attacher *attacher_new(struct daemon_context *ctx, struct hb_bpf *programs);
 /* Ends the child and waits for it. The programs stay attached. Accepts and returns NULL. */
 struct attacher *attacher_free(struct attacher *attacher);
@@ -24,13 +27,16 @@ struct attacher *attacher_free(struct attacher *attacher);
 /* To be called once a second. Has the child check these `n` interfaces and some others, and
  * replaces a child that has died or hangs. Does not block. */
 void attacher_request_check(struct attacher *attacher, const int *links, unsigned int n);
-/* Whether the child has dealt with this interface; attacher_problem() has the result. Waits up to
- * 50 ms if the last report does not list the interface, as when it has just been created. */
+/*
+ * Returns whether the child has processed this interface; attacher_get_problem() has the result.
+ * Waits up to 50 ms if the last report does not list the interface, for example because it is new.
+ */
 bool attacher_wait_for_interface(struct attacher *attacher, int link);
 
-/* As hb_kernel_interfaces() and hb_kernel_problem(), from the last report. The result of
- * attacher_problem() is NULL after the last problem, and valid until the next report. */
+/* As hb_bpf_count_attached() and hb_bpf_get_attach_problem(), from the last report. The result of
+ * attacher_get_problem() is NULL after the last problem, and valid until the next report. */
 unsigned int attacher_interface_count(const struct attacher *attacher);
-const struct hb_bpf_problem *attacher_get_problem(const struct attacher *attacher, unsigned int nth);
+const struct hb_bpf_problem *attacher_get_problem(const struct attacher *attacher,
+						  unsigned int nth);
 
 #endif

@@ -11,22 +11,28 @@
 #include <stdio.h>
 #include <string.h>
 
-#define LOOKUPS_MAX 8 /* each takes a look at all neighbours */
+#define LOOKUPS_MAX 8 /* each lookup scans the neighbour table */
 
-static const struct net_fip_config *get_resource_fip(const struct address_conflicts *c, uint16_t resource)
+static const struct net_fip_config *get_resource_fip(const struct address_conflicts *c,
+						     uint16_t resource)
 {
 	return c->ctx->config->resources[resource].fip;
 }
 
-static const char *format_fip_address(const struct net_fip_config *fip, char buf[static INET6_ADDRSTRLEN])
+static const char *format_fip_address(const struct net_fip_config *fip,
+				      char buf[static INET6_ADDRSTRLEN])
 {
 	return inet_ntop(fip->family, &fip->address, buf, INET6_ADDRSTRLEN) ? buf : "?";
 }
 
 /* ---- on this node ---- */
 
-/* The group of this resource is served by another node, and nothing is to be left alone here. */
-static bool group_runs_on_other_node(const struct address_conflicts *c, uint16_t resource, ha_time now)
+/*
+ * Returns true if the resource's group is online on another node, and the cluster is not in
+ * maintenance mode.
+ */
+static bool group_runs_on_other_node(const struct address_conflicts *c, uint16_t resource,
+				     ha_time now)
 {
 	uint16_t group = c->ctx->config->resources[resource].group;
 	struct core_cluster_info cluster;
@@ -41,12 +47,15 @@ static bool group_runs_on_other_node(const struct address_conflicts *c, uint16_t
 	       info.current != c->ctx->self && info.desired.owner == info.current;
 }
 
-/* Rule K17: mutes a floating IP that another program keeps putting back here while its group runs
- * elsewhere: each time would tell the whole network. */
+/*
+ * Blocks a floating IP that another program keeps assigning here while its group runs elsewhere,
+ * because each assignment would be announced to the whole network (K17).
+ */
 static void update_fip_muting(struct address_conflicts *c, uint16_t i, ha_time now)
 {
 	const struct net_fip_config *fip = get_resource_fip(c, i);
-	bool want = net_is_address_contended(c->net, fip, now) && group_runs_on_other_node(c, i, now);
+	bool want =
+		net_is_address_contended(c->net, fip, now) && group_runs_on_other_node(c, i, now);
 
 	if (!want && c->muted[i])
 		datapath_unmute_fip(c->bpf, fip);
@@ -61,28 +70,32 @@ void conflicts_scan_local(struct address_conflicts *c)
 	c->n_lookups = 0;
 	for (uint16_t i = 0; i < c->ctx->config->n_resources; i++) {
 		const struct net_fip_config *fip = get_resource_fip(c, i);
-		bool here = fip && net_find_local_dup(c->net, fip, now, interface) == NET_LOCAL_DUP_REMOVABLE;
+		bool here = fip && net_find_local_dup(c->net, fip, now, interface) ==
+					   NET_LOCAL_DUP_REMOVABLE;
 
 		if (fip)
 			update_fip_muting(c, i, now);
-		/* Again while it is there: it may have been removed and put back since. */
+		/* Report it on every scan: it may have been removed and assigned again. */
 		if (!here && !c->reported[i])
 			continue;
 		c->reported[i] = here;
 		if (here)
-			(void)snprintf(text, sizeof text, "%s is on %.32s", format_fip_address(fip, ip),
-				       interface);
-		c->ctx->post_event(c->ctx, &(struct core_event){
-					       .type = CORE_EVENT_UNMANAGED,
-					       .unmanaged = {i, here ? UNMANAGED_RUNNING : UNMANAGED_NONE,
-							 here ? text : NULL}});
+			(void)snprintf(text, sizeof text, "%s is on %.32s",
+				       format_fip_address(fip, ip), interface);
+		c->ctx->post_event(
+			c->ctx, &(struct core_event){
+					.type = CORE_EVENT_UNMANAGED,
+					.unmanaged = {i, here ? UNMANAGED_RUNNING : UNMANAGED_NONE,
+						      here ? text : NULL}});
 	}
 }
 
 /* ---- on the network ---- */
 
-/* Of "all" and of the interface the higher value counts; 0: it answers for any address of this
- * node. What cannot be read is no reason to complain. */
+/*
+ * With arp_ignore 0, an interface answers ARP for any local address. The kernel uses the higher
+ * value of "all" and the interface. An unreadable setting is not reported as a problem.
+ */
 static bool is_arp_ignore_off(const char *interface)
 {
 	char path[64 + IF_NAMESIZE], value[2] = "";
@@ -98,8 +111,12 @@ static bool is_arp_ignore_off(const char *interface)
 	return value[0] == '0';
 }
 
-/* An address on loopback is asked for where the floating IP would be (IPv4 only). */
-static bool answers_arp_for_loopback_fip(const struct address_conflicts *c, const struct net_fip_config *fip)
+/*
+ * Returns true if an address on loopback is answered on the interface where the floating IP would
+ * be (IPv4 only).
+ */
+static bool answers_arp_for_loopback_fip(const struct address_conflicts *c,
+					 const struct net_fip_config *fip)
 {
 	char name[IF_NAMESIZE];
 	struct net_fip_location place;
@@ -109,7 +126,8 @@ static bool answers_arp_for_loopback_fip(const struct address_conflicts *c, cons
 	       is_arp_ignore_off(name);
 }
 
-bool conflicts_has_duplicate(const struct address_conflicts *c, uint16_t resource, bool group_stopped)
+bool conflicts_has_duplicate(const struct address_conflicts *c, uint16_t resource,
+			     bool group_stopped)
 {
 	const struct net_fip_config *fip = get_resource_fip(c, resource);
 	char interface[NET_IFNAME_MAX];
@@ -130,24 +148,27 @@ bool conflicts_has_duplicate(const struct address_conflicts *c, uint16_t resourc
 	}
 }
 
-/* ---- starts that failed since another host had the address ---- */
+/* ---- starts that failed because another host had the address ---- */
 
-#define PROBE_OPERATION_BIT     0x40000000u /* of the operation: the core leaves it free */
-#define PROBE_WAIT_US (200 * USEC_PER_MSEC)
-/* A rival that comes and goes is left to the core, which tries ever more rarely (rule G20). */
+/* the core never sets this bit in an operation number */
+#define PROBE_OPERATION_BIT 0x40000000u
+#define PROBE_WAIT_US	    (200 * USEC_PER_MSEC)
+/* A duplicate that comes and goes is left to the core, which retries with backoff (G20). */
 #define FREED_HOLDOFF_US (300 * USEC_PER_SEC)
 
 void conflicts_probe_failed_group(struct address_conflicts *c, uint16_t group, bool failed)
 {
-	const struct core_action action = {.type = CORE_ACTION_PROBE_ADDRESS,
-					   .address_probe = {.operation = PROBE_OPERATION_BIT | group,
-						   .group = group,
-						   .wait_us = PROBE_WAIT_US,
-						   .all = true}};
+	const struct core_action action = {
+		.type = CORE_ACTION_PROBE_ADDRESS,
+		.address_probe = {.operation = PROBE_OPERATION_BIT | group,
+				  .group = group,
+				  .wait_us = PROBE_WAIT_US,
+				  .all = true}};
 
 	if (!failed)
 		c->in_use[group] = false;
-	else if (!config_has_arbiter(c->ctx->config)) /* there the core asks (rule A5) */
+	/* with an arbiter, the core probes itself (A5) */
+	else if (!config_has_arbiter(c->ctx->config))
 		resources_probe_addresses(c->resources, &action);
 }
 
@@ -158,7 +179,8 @@ bool conflicts_on_probe_result(struct address_conflicts *c, const struct core_ev
 	struct core_group_info info;
 	bool gone;
 
-	if (event->type != CORE_EVENT_ADDRESS_PROBED || !(event->asked.operation & PROBE_OPERATION_BIT))
+	if (event->type != CORE_EVENT_ADDRESS_PROBED ||
+	    !(event->asked.operation & PROBE_OPERATION_BIT))
 		return false;
 	if (group >= c->ctx->config->n_groups || event->asked.result == ADDRESS_PROBE_UNCONFIRMED)
 		return true;
@@ -167,18 +189,19 @@ bool conflicts_on_probe_result(struct address_conflicts *c, const struct core_ev
 		return true;
 	gone = c->in_use[group] && event->asked.result == ADDRESS_PROBE_NO_REPLY;
 	c->in_use[group] = event->asked.result == ADDRESS_PROBE_REPLIED;
-	if (!gone || (c->freed_at[group].us && ha_time_since(now, c->freed_at[group]) < FREED_HOLDOFF_US))
+	if (!gone ||
+	    (c->freed_at[group].us && ha_time_since(now, c->freed_at[group]) < FREED_HOLDOFF_US))
 		return true;
 	c->freed_at[group] = now;
 	c->ctx->post_event(c->ctx,
-		      &(struct core_event){.type = CORE_EVENT_PREREQ,
-					   .prereq = {.group = group,
-							.prereq = PREREQ_OK,
-							.text = "its floating IP is free"}});
+			   &(struct core_event){.type = CORE_EVENT_PREREQ,
+						.prereq = {.group = group,
+							   .prereq = PREREQ_OK,
+							   .text = "its floating IP is free"}});
 	return true;
 }
 
-/* ---- in words ---- */
+/* ---- descriptions ---- */
 
 struct node_search {
 	const struct config *config;
@@ -196,8 +219,9 @@ static bool match_node_address(const struct sockaddr_storage *address, void *use
 	return s->name;
 }
 
-static void describe_remote_duplicate(struct address_conflicts *c, const char *ip, const struct net_remote_dup *remote,
-			  char ret[static EVENT_TEXT_SIZE])
+static void describe_remote_duplicate(struct address_conflicts *c, const char *ip,
+				      const struct net_remote_dup *remote,
+				      char ret[static EVENT_TEXT_SIZE])
 {
 	struct node_search s = {.config = c->ctx->config};
 
@@ -207,17 +231,19 @@ static void describe_remote_duplicate(struct address_conflicts *c, const char *i
 		       s.name ? " (node " : "", s.name ? s.name : "", s.name ? ")" : "");
 }
 
-static void describe_fip_conflict(struct address_conflicts *c, uint16_t resource, char ret[static EVENT_TEXT_SIZE])
+static void describe_fip_conflict(struct address_conflicts *c, uint16_t resource,
+				  char ret[static EVENT_TEXT_SIZE])
 {
 	static const struct {
-		const char *between, *behind; /* address and interface */
+		const char *between, *behind; /* text after the address, and after the interface */
 	} phrases[] = {
 		[NET_LOCAL_DUP_NONE] = {"", ""},
 		[NET_LOCAL_DUP_NOARP] = {" on ", " answers ARP. Run: sysctl "
-					     "net.ipv4.conf.all.arp_ignore=1"},
+						 "net.ipv4.conf.all.arp_ignore=1"},
 		[NET_LOCAL_DUP_REMOVABLE] = {" is on ", ", but Holdfast did not put it there"},
 		[NET_LOCAL_DUP_RECURRING] = {" on ", ": another program keeps adding it"},
-		[NET_LOCAL_DUP_SOLE_ADDRESS] = {" is the only address of ", ", so it is not removed"},
+		[NET_LOCAL_DUP_SOLE_ADDRESS] = {" is the only address of ",
+						", so it is not removed"},
 	};
 	const struct net_fip_config *fip = get_resource_fip(c, resource);
 	char interface[NET_IFNAME_MAX], buf[INET6_ADDRSTRLEN];
@@ -236,7 +262,8 @@ static void describe_fip_conflict(struct address_conflicts *c, uint16_t resource
 			       c->muted[resource] ? ". It is blocked" : "");
 }
 
-void conflicts_describe_group(struct address_conflicts *c, uint16_t group, char ret[static EVENT_TEXT_SIZE])
+void conflicts_describe_group(struct address_conflicts *c, uint16_t group,
+			      char ret[static EVENT_TEXT_SIZE])
 {
 	for (uint16_t i = 0; i < c->ctx->config->n_resources; i++) {
 		const struct resource_config *r = &c->ctx->config->resources[i];
@@ -254,5 +281,5 @@ void conflicts_reload(struct address_conflicts *c)
 	memset(c->muted, 0, sizeof c->muted);
 	memset(c->in_use, 0, sizeof c->in_use);
 	memset(c->freed_at, 0, sizeof c->freed_at);
-	datapath_unmute_fip(c->bpf, NULL); /* those that are to be will be again */
+	datapath_unmute_fip(c->bpf, NULL); /* the next scan mutes them again if necessary */
 }

@@ -2,8 +2,10 @@
 #ifndef HF_AGENT_MACHINE_CONFLICT_H
 #define HF_AGENT_MACHINE_CONFLICT_H
 
-/* Who else has a floating IP of the configuration: something on this node that is no agent, or
- * another host of its network (rule G24). */
+/*
+ * Detects duplicates of configured floating IPs: assigned on this node by another program, or used
+ * by another host on the network (G24).
+ */
 
 #include "agent/host.h"
 #include "agent/machine/kernel.h"
@@ -15,27 +17,36 @@ struct address_conflicts {
 	struct net *net;
 	struct bpf_datapath *bpf;
 	bool muted[RESOURCES_MAX];
-	bool reported[RESOURCES_MAX]; /* the core was told that the address is here */
-	/* by group: it failed here, and somebody else has a floating IP of it */
-	struct resources *resources; /* who ask for it */
+	bool reported[RESOURCES_MAX]; /* the core was told that the address is assigned here */
+	struct resources *resources;  /* sends the probes for conflicts_probe_failed_group() */
 	bool in_use[GROUPS_MAX];
-	ha_time freed_at[GROUPS_MAX]; /* when the other user had gone; ZERO: never */
-	unsigned int n_lookups;	   /* hosts that were looked for, in this look */
+	/* by group, like `in_use`: when the other host released the address; ZERO: never */
+	ha_time freed_at[GROUPS_MAX];
+	unsigned int n_lookups; /* host name lookups in this scan */
 };
 
-/* Tells the core of addresses that are here though no agent has put them there. */
+/* Reports addresses to the core that are assigned here, but not by Holdfast. */
 void conflicts_scan_local(struct address_conflicts *conflicts);
-/* Whether others use a floating IP. `theirs`: its group is stopped, so they may have it here. */
-bool conflicts_has_duplicate(const struct address_conflicts *conflicts, uint16_t resource, bool group_stopped);
-/* Who has floating IPs of a group, and where. */
+/*
+ * Returns true if the floating IP has a duplicate. `group_stopped`: other programs may then assign
+ * it on this node.
+ */
+bool conflicts_has_duplicate(const struct address_conflicts *conflicts, uint16_t resource,
+			     bool group_stopped);
+/* Describes the first duplicate of a floating IP of the group. */
 void conflicts_describe_group(struct address_conflicts *conflicts, uint16_t group,
-		       char ret[static EVENT_TEXT_SIZE]);
-/* While a group is down that has failed here: asks who else has its floating IPs, and tells the
- * core when the last one has gone. `failed`: the group is such a one now. */
+			      char ret[static EVENT_TEXT_SIZE]);
+/*
+ * While a group is down after failing here (`failed`), probes for other hosts that use its floating
+ * IPs, and tells the core when the last one has gone.
+ */
 void conflicts_probe_failed_group(struct address_conflicts *conflicts, uint16_t group, bool failed);
-/* Takes the answer to a question of conflicts_await(). False: `event` is none. */
+/*
+ * Handles the result of a probe from conflicts_probe_failed_group(). Returns false for any other
+ * event.
+ */
 bool conflicts_on_probe_result(struct address_conflicts *conflicts, const struct core_event *event);
-/* Resources have other numbers now. */
+/* Resets the state after a configuration change, because resource indexes have changed. */
 void conflicts_reload(struct address_conflicts *conflicts);
 
 #endif

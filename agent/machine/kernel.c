@@ -12,8 +12,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#define BPF_FS_DIRECTORY "/sys/fs/bpf/"
-#define CHECK_INTERVAL_US	   USEC_PER_SEC
+#define BPF_FS_DIRECTORY  "/sys/fs/bpf/"
+#define CHECK_INTERVAL_US USEC_PER_SEC
 
 /* ---- start and end ---- */
 
@@ -29,7 +29,7 @@ int datapath_detach_all(void)
 	return r;
 }
 
-/* `incarnation`, `number`: of a lease to go on with; 0. */
+/* `incarnation` and `number` identify a lease to continue, or are 0. */
 static int load_bpf_programs(struct bpf_datapath *k, uint64_t incarnation, uint64_t number)
 {
 	_cleanup_free_ struct hb_bpf_config *kernel = calloc(1, sizeof *kernel);
@@ -60,7 +60,9 @@ static int load_bpf_programs(struct bpf_datapath *k, uint64_t incarnation, uint6
 	return r;
 }
 
-/* Others are in the way at the only interface: the programs still do what they can there. */
+/*
+ * Other programs occupy the hook of the only interface. Ours still work there as far as they can.
+ */
 static bool is_tolerable_attach_error(int r)
 {
 	return r >= 0 || r == -ENOTUNIQ || r == -EBUSY || r == -EEXIST;
@@ -101,7 +103,8 @@ int datapath_start(struct bpf_datapath *k)
 	return r < 0 ? r : 0;
 }
 
-int datapath_resume_lease(struct bpf_datapath *k, uint64_t incarnation, ha_time until, uint64_t number)
+int datapath_resume_lease(struct bpf_datapath *k, uint64_t incarnation, ha_time until,
+			  uint64_t number)
 {
 	char error[HB_ERROR_SIZE] = "";
 	int r;
@@ -128,22 +131,24 @@ int datapath_resume_lease(struct bpf_datapath *k, uint64_t incarnation, ha_time 
 void datapath_log_start_result(struct bpf_datapath *k)
 {
 	if (k->programs)
-		context_log_event(k->ctx, EVENT_KERNEL_PATH, attacher_interface_count(k->attacher), 0, "");
+		context_log_event(k->ctx, EVENT_KERNEL_PATH, attacher_interface_count(k->attacher),
+				  0, "");
 	if (!k->load_error)
 		return;
 	log_warning("no kernel support: %s. If holdfastd hangs, floating IPs are not protected",
 		    k->problem);
-	context_log_event(k->ctx, EVENT_KERNEL_UNAVAILABLE, (uint64_t)-k->load_error, 0, k->problem);
+	context_log_event(k->ctx, EVENT_KERNEL_UNAVAILABLE, (uint64_t)-k->load_error, 0,
+			  k->problem);
 }
 
 void datapath_stop(struct bpf_datapath *k)
 {
-	datapath_unmute_fip(k, NULL); /* a person may need one of them now */
-	/* rule K16: nobody is to wait for a lease that nobody is to go on with */
+	datapath_unmute_fip(k, NULL); /* an administrator may need one of the addresses now */
+	/* End the lease, so that no peer waits for a hot restart that will not come (K16). */
 	if (k->programs && k->lease_until.us)
 		hb_bpf_set_lease(k->programs, k->lease_number + 1, HA_TIME_ZERO, 0, 0);
 	k->attacher = attacher_free(k->attacher);
-	k->programs = hb_bpf_free(k->programs); /* what is attached stays: rule K10 */
+	k->programs = hb_bpf_free(k->programs); /* attached programs stay attached (K10) */
 }
 
 void datapath_release_units(struct bpf_datapath *k)
@@ -174,7 +179,10 @@ ha_time datapath_deadline(const struct bpf_datapath *k)
 	return k->programs ? k->check_at : HA_TIME_NEVER;
 }
 
-/* Where floating IPs are, or would go to, is checked each time: tcx tells nobody of changes. */
+/*
+ * The interfaces that have or would get floating IPs are checked every time, because tcx sends no
+ * notification of changes.
+ */
 void datapath_check_attachments(struct bpf_datapath *k, ha_time now)
 {
 	int links[RESOURCES_MAX];
@@ -220,7 +228,8 @@ bool datapath_poll_lease_update(struct bpf_datapath *k, ha_time now, struct core
 
 int datapath_wakeup_fd(const struct bpf_datapath *k)
 {
-	return k->programs && core_is_offload_idle(k->ctx->core) ? hb_bpf_wakeup_fd(k->programs) : -1;
+	return k->programs && core_is_offload_idle(k->ctx->core) ? hb_bpf_wakeup_fd(k->programs)
+								 : -1;
 }
 
 void datapath_ack_wakeup(struct bpf_datapath *k)
@@ -234,8 +243,8 @@ bool datapath_set_lease(struct bpf_datapath *k, const struct core_action *action
 	k->lease_number = action->lease.number;
 	if (!k->programs)
 		return false;
-	hb_bpf_set_lease(k->programs, action->lease.number, action->lease.until, action->lease.epoch,
-			action->lease.installed);
+	hb_bpf_set_lease(k->programs, action->lease.number, action->lease.until,
+			 action->lease.epoch, action->lease.installed);
 	return !attacher_get_problem(k->attacher, 0);
 }
 
@@ -254,8 +263,10 @@ void datapath_on_heartbeat_sent(struct bpf_datapath *k, const struct heartbeat *
 {
 	if (!k->programs)
 		return;
-	/* A life begins for peers when it tells of itself: then it is on disk (rule P1). It is the
-	 * first one, or that after `server stop` and `server start`. */
+	/*
+	 * For the peers, an incarnation begins with its first heartbeat; it is on disk by then
+	 * (P1). That happens at start-up, and after `server stop` and `server start`.
+	 */
 	if (k->incarnation != v->header.incarnation) {
 		k->incarnation = v->header.incarnation;
 		hb_bpf_set_incarnation(k->programs, v->header.incarnation);
@@ -279,11 +290,13 @@ void datapath_protect_fips(struct bpf_datapath *k, struct net_guard_request *lis
 
 	for (size_t i = 0; i < n; i++) {
 		const struct net_fip_config *fip = list[i].config;
-		int r = k->programs ? hb_bpf_protect_address(k->programs, fip->family, &fip->address)
-				    : 0;
+		int r = k->programs
+				? hb_bpf_protect_address(k->programs, fip->family, &fip->address)
+				: 0;
 
 		if (i == 0 || list[i].link != list[i - 1].link)
-			enforced = k->programs && attacher_wait_for_interface(k->attacher, list[i].link) &&
+			enforced = k->programs &&
+				   attacher_wait_for_interface(k->attacher, list[i].link) &&
 				   datapath_enforces_interface(k, list[i].link, errmsg);
 		list[i].result = r < 0 ? r : enforced;
 	}
@@ -311,7 +324,8 @@ bool datapath_mute_fip(struct bpf_datapath *k, const struct net_fip_config *fip)
 void datapath_unmute_fip(struct bpf_datapath *k, const struct net_fip_config *fip)
 {
 	if (k->programs)
-		hb_bpf_unmute_address(k->programs, fip ? fip->family : 0, fip ? &fip->address : NULL);
+		hb_bpf_unmute_address(k->programs, fip ? fip->family : 0,
+				      fip ? &fip->address : NULL);
 }
 
 static bool address_may_be_served(int family, const void *ip, void *resources)
@@ -321,18 +335,21 @@ static bool address_may_be_served(int family, const void *ip, void *resources)
 
 void datapath_prune_retired_fips(struct bpf_datapath *k, struct resources *resources)
 {
-	k->retains = k->programs && hb_bpf_prune_addresses_except(k->programs, address_may_be_served, resources) > 0;
+	k->retains = k->programs && hb_bpf_prune_addresses_except(
+					    k->programs, address_may_be_served, resources) > 0;
 }
 
 bool datapath_enforces_fip(const struct bpf_datapath *k, const struct net_fip_config *fip,
-		     char errmsg[HB_PROBLEM_SIZE])
+			   char errmsg[HB_PROBLEM_SIZE])
 {
 	struct net_fip_location place;
 
-	return datapath_enforces_interface(k, net_fip_locate(k->net, fip, &place) < 0 ? 0 : place.link, errmsg);
+	return datapath_enforces_interface(
+		k, net_fip_locate(k->net, fip, &place) < 0 ? 0 : place.link, errmsg);
 }
 
-bool datapath_enforces_interface(const struct bpf_datapath *k, int link, char errmsg[HB_PROBLEM_SIZE])
+bool datapath_enforces_interface(const struct bpf_datapath *k, int link,
+				 char errmsg[HB_PROBLEM_SIZE])
 {
 	const struct hb_bpf_problem *problem;
 
@@ -361,12 +378,14 @@ bool datapath_enforces_group(const struct bpf_datapath *k, uint16_t group)
 	return true;
 }
 
-/* ---- units under lease ---- */
+/* ---- lease filter for systemd units ---- */
 
-int datapath_pin_unit_filter(const struct bpf_datapath *k, char ret[static PATH_MAX], char errmsg[HB_ERROR_SIZE])
+int datapath_pin_unit_filter(const struct bpf_datapath *k, char ret[static PATH_MAX],
+			     char errmsg[HB_ERROR_SIZE])
 {
-	/* one for each agent of this machine; such a file system allows no dots in names */
-	int n = snprintf(ret, PATH_MAX, "%s%s", BPF_FS_DIRECTORY, k->ctx->config->run_directory + 1);
+	/* One name per daemon on this machine. bpffs allows no dots in names. */
+	int n = snprintf(ret, PATH_MAX, "%s%s", BPF_FS_DIRECTORY,
+			 k->ctx->config->run_directory + 1);
 
 	if (!k->programs || n < 0 || n >= PATH_MAX) {
 		(void)snprintf(errmsg, HB_ERROR_SIZE, "%s",
@@ -379,7 +398,8 @@ int datapath_pin_unit_filter(const struct bpf_datapath *k, char ret[static PATH_
 	return hb_bpf_pin_unit_filter(k->programs, ret, errmsg);
 }
 
-bool datapath_enforces_process(const struct bpf_datapath *k, pid_t process, char errmsg[HB_ERROR_SIZE])
+bool datapath_enforces_process(const struct bpf_datapath *k, pid_t process,
+			       char errmsg[HB_ERROR_SIZE])
 {
 	_cleanup_close_ int cgroup = proc_open_cgroup(process);
 	int r = !k->programs ? -EOPNOTSUPP
@@ -387,7 +407,8 @@ bool datapath_enforces_process(const struct bpf_datapath *k, pid_t process, char
 			     : hb_bpf_is_cgroup_filtered(k->programs, cgroup);
 
 	if (r < 0)
-		(void)snprintf(errmsg, HB_ERROR_SIZE, "cannot look at its cgroup: %s", strerror(-r));
+		(void)snprintf(errmsg, HB_ERROR_SIZE, "cannot look at its cgroup: %s",
+			       strerror(-r));
 	else if (r == 0)
 		(void)snprintf(errmsg, HB_ERROR_SIZE,
 			       "the kernel would not stop its traffic without quorum");

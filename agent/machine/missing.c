@@ -11,20 +11,24 @@
 #include <stdio.h>
 #include <string.h>
 
-#define SCAN_INTERVAL_US	 (60 * USEC_PER_SEC)
-#define SPACE_INTERVAL_US	 (10 * USEC_PER_SEC) /* if there are disks that may fill up */
-#define RESCAN_INTERVAL_US	 (5 * USEC_PER_SEC)  /* while something is missing */
-#define SCAN_TIMEOUT_US (20 * USEC_PER_SEC)
+#define SCAN_INTERVAL_US   (60 * USEC_PER_SEC)
+#define SPACE_INTERVAL_US  (10 * USEC_PER_SEC) /* if there are disks that may fill up */
+#define RESCAN_INTERVAL_US (5 * USEC_PER_SEC)  /* while something is missing */
+#define SCAN_TIMEOUT_US	   (20 * USEC_PER_SEC)
 
 static void print_resource_needs(const struct resource_config *r, uint16_t i, FILE *out)
 {
 	char need[RESOURCE_PREREQ_SIZE];
 
-	for (unsigned int k = 0; r->type->get_prerequisite && r->type->get_prerequisite(r, k, need); k++)
+	for (unsigned int k = 0; r->type->get_prerequisite && r->type->get_prerequisite(r, k, need);
+	     k++)
 		(void)fprintf(out, "%u %s\n", i, need);
 }
 
-/* What another resource of the group may bring, with a file system say, is not missed. */
+/*
+ * Resources with dependencies are skipped, because a dependency such as a file system may provide
+ * their needs.
+ */
 static char *build_scan_request(struct prereq_scan *m)
 {
 	const struct config *config = m->ctx->config;
@@ -38,9 +42,11 @@ static char *build_scan_request(struct prereq_scan *m)
 		const char *mounted = config_get_mount_point(&config->resources[i]);
 
 		if (mounted)
-			m->scan_at = ha_time_min(m->scan_at, ha_time_add(clock_boottime(), SPACE_INTERVAL_US));
-		m->space_checked[i] = mounted && core_get_resource_state(m->ctx->core, i, m->ctx->self) ==
-						RESOURCE_ONLINE;
+			m->scan_at = ha_time_min(m->scan_at,
+						 ha_time_add(clock_boottime(), SPACE_INTERVAL_US));
+		m->space_checked[i] =
+			mounted &&
+			core_get_resource_state(m->ctx->core, i, m->ctx->self) == RESOURCE_ONLINE;
 		if (m->space_checked[i])
 			(void)fprintf(out, "%u room %s\n", i, mounted);
 		else if (config->resources[i].n_deps == 0)
@@ -70,7 +76,7 @@ static void on_scan_reply(void *userdata, bool ok, const char *reply, size_t n)
 
 	m->in_progress = false;
 	if (m->hash != m->ctx->config->hash)
-		return; /* resources have other numbers now */
+		return; /* resource indexes have changed */
 	if (!text) {
 		log_debug("cannot look for programs that groups need: %s", reply);
 		return;
@@ -85,10 +91,10 @@ static void on_scan_reply(void *userdata, bool ok, const char *reply, size_t n)
 void prereq_scan_start_if_due(struct prereq_scan *m, ha_time now)
 {
 	struct worker_job job = {.queue = WORKER_QUEUE_DISK,
-				.limit_us = SCAN_TIMEOUT_US,
-				.args = {"missing"},
-				.done = on_scan_reply,
-				.userdata = m};
+				 .limit_us = SCAN_TIMEOUT_US,
+				 .args = {"missing"},
+				 .done = on_scan_reply,
+				 .userdata = m};
 	_cleanup_free_ char *request = NULL;
 
 	if (m->in_progress || !ha_time_reached(m->scan_at, now))
@@ -100,7 +106,8 @@ void prereq_scan_start_if_due(struct prereq_scan *m, ha_time now)
 	job.text = request;
 	job.n = strlen(request);
 	m->hash = m->ctx->config->hash;
-	m->in_progress = worker_submit_job(m->files, &job) >= 0; /* else it is tried again at look_at */
+	/* on failure, retried at scan_at */
+	m->in_progress = worker_submit_job(m->files, &job) >= 0;
 }
 
 const char *prereq_scan_get_message(const struct prereq_scan *m, uint16_t resource, bool runs)

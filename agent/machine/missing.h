@@ -3,12 +3,12 @@
 #define HF_AGENT_MACHINE_MISSING_H
 
 /*
- * What groups need on this node and is not here (rule G16): programs, OCF agents, systemd units,
- * devices; and where a group runs, room on the file systems that it has mounted. Looked for by a
- * process of its own, for disks and systemd may let one wait.
+ * Finds missing prerequisites of groups on this node (G16): programs, OCF agents, systemd units,
+ * devices, and free space on the file systems of running groups. A worker process does the scan,
+ * because disks and systemd may block.
  *
- *   question: a line each, NUMBER "program" PATH, "device" PATH, "room" PATH or "unit" NAME
- *   answer:   NUMBER SENTENCE for each that is missing; what cannot be told is left out
+ *   request: lines of NUMBER "program" PATH, "device" PATH, "room" PATH or "unit" NAME
+ *   reply:   NUMBER MESSAGE for each missing item; undecidable items are left out
  */
 
 #include "agent/host.h"
@@ -17,19 +17,23 @@ struct prereq_scan {
 	struct daemon_context *ctx;
 	struct worker_client *files;
 	char text[RESOURCES_MAX][EVENT_TEXT_SIZE]; /* by resource; "": nothing is missing */
-	bool space_checked[RESOURCES_MAX];		   /* it runs, and was asked about for that */
-	uint64_t hash;				   /* of the configuration that was asked about */
-	bool in_progress;				   /* the answer is to come */
+	/* the resource is running, so its free space was checked */
+	bool space_checked[RESOURCES_MAX];
+	uint64_t hash;	  /* of the configuration that the scan is for */
+	bool in_progress; /* a reply is outstanding */
 	ha_time scan_at;
 };
 
-/* Asks now and then. */
+/* Starts a scan if one is due. */
 void prereq_scan_start_if_due(struct prereq_scan *missing, ha_time now);
-/* What is missing for a resource that does not run here, or room for one that does, as a sentence;
- * NULL: nothing, as far as is known. */
-const char *prereq_scan_get_message(const struct prereq_scan *missing, uint16_t resource, bool runs);
+/*
+ * Returns a message about a missing prerequisite of a stopped resource, or about missing space for
+ * a running one. Returns NULL if none is known.
+ */
+const char *prereq_scan_get_message(const struct prereq_scan *missing, uint16_t resource,
+				    bool runs);
 
-/* In the other process. */
+/* Runs the scan in the worker process. */
 void prereq_scan_run(const char *request, FILE *reply);
 
 #endif

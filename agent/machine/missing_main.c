@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The other side of missing.c: a process of its own, which may wait. */
+/*
+ * The worker's side of agent/machine/missing.c: checks for programs, devices, units and free space.
+ * It may block.
+ */
 #include "agent/machine/missing.h"
 
 #include <errno.h>
@@ -8,8 +11,8 @@
 #include <sys/statvfs.h>
 #include <systemd/sd-bus.h>
 
-#define FREE_SPACE_MIN   (1 << 20) /* bytes */
-#define SYSTEMD_BUS_NAME	     "org.freedesktop.systemd1"
+#define FREE_SPACE_MIN	 (1 << 20) /* bytes */
+#define SYSTEMD_BUS_NAME "org.freedesktop.systemd1"
 #define SYSTEMD_BUS_PATH "/org/freedesktop/systemd1"
 
 static void check_program_executable(const char *number, const char *path, FILE *reply)
@@ -25,7 +28,9 @@ static void check_device_exists(const char *number, const char *path, FILE *repl
 		(void)fprintf(reply, "%s %s: there is no such device\n", number, path);
 }
 
-/* Counts the room of ordinary users: what only root may use is no room for a database. */
+/*
+ * Counts only the space available to ordinary users, because a database cannot use root's reserve.
+ */
 static void check_free_space(const char *number, const char *path, FILE *reply)
 {
 	struct statvfs fs;
@@ -34,10 +39,14 @@ static void check_free_space(const char *number, const char *path, FILE *reply)
 		return;
 	if (fs.f_bavail * fs.f_frsize < FREE_SPACE_MIN || (fs.f_files > 0 && fs.f_favail == 0))
 		(void)fprintf(reply, "%s no %s left on %s\n", number,
-			      fs.f_bavail * fs.f_frsize < FREE_SPACE_MIN ? "space" : "inodes", path);
+			      fs.f_bavail * fs.f_frsize < FREE_SPACE_MIN ? "space" : "inodes",
+			      path);
 }
 
-/* "not-found", "masked", "loaded", ...; allocated; NULL: systemd does not tell. */
+/*
+ * Returns "not-found", "masked", "loaded" and so on, or NULL if systemd does not respond. The
+ * caller frees it.
+ */
 static char *get_unit_load_state(sd_bus *bus, const char *unit)
 {
 	_cleanup_(sd_bus_message_unrefp) sd_bus_message *reply = NULL;
@@ -45,11 +54,11 @@ static char *get_unit_load_state(sd_bus *bus, const char *unit)
 	char *state = NULL;
 
 	if (!bus ||
-	    sd_bus_call_method(bus, SYSTEMD_BUS_NAME, SYSTEMD_BUS_PATH, SYSTEMD_BUS_NAME ".Manager", "LoadUnit", NULL,
-			       &reply, "s", unit) < 0 ||
+	    sd_bus_call_method(bus, SYSTEMD_BUS_NAME, SYSTEMD_BUS_PATH, SYSTEMD_BUS_NAME ".Manager",
+			       "LoadUnit", NULL, &reply, "s", unit) < 0 ||
 	    sd_bus_message_read(reply, "o", &path) < 0 ||
-	    sd_bus_get_property_string(bus, SYSTEMD_BUS_NAME, path, SYSTEMD_BUS_NAME ".Unit", "LoadState", NULL,
-				       &state) < 0)
+	    sd_bus_get_property_string(bus, SYSTEMD_BUS_NAME, path, SYSTEMD_BUS_NAME ".Unit",
+				       "LoadState", NULL, &state) < 0)
 		return NULL;
 	return state;
 }

@@ -37,7 +37,7 @@ void network_init(struct network *network, struct daemon_context *ctx, struct ne
  * have missed the announcements, or may have been served by the other node of a pair (rule A8).
  */
 static bool describe_restored_connectivity(const struct network *network, const struct event *event,
-			    char ret[EVENT_TEXT_SIZE])
+					   char ret[EVENT_TEXT_SIZE])
 {
 	const struct config *config = network->ctx->config;
 	const char *node = event->node < config->n_nodes ? config->nodes[event->node].name : "?";
@@ -79,14 +79,15 @@ void network_report_gateways(struct network *network)
 
 	while (net_pop_recovered_gateway(network->net, &gateway)) {
 		(void)snprintf(text, sizeof text, "%s on %s", gateway.address, gateway.interface);
-		context_log_event(network->ctx, EVENT_GATEWAY_RECOVERED, gateway.unanswered_us, 0, text);
+		context_log_event(network->ctx, EVENT_GATEWAY_RECOVERED, gateway.unanswered_us, 0,
+				  text);
 	}
 }
 
 /* ---- problems of this node ---- */
 
 /* Keeps the first finding of each kind. */
-#define RECORD_PROBLEM(found, kind, ...)                                                             \
+#define RECORD_PROBLEM(found, kind, ...)                                                   \
 	do {                                                                               \
 		if (!(found)->text[kind][0])                                               \
 			(void)snprintf((found)->text[kind], EVENT_TEXT_SIZE, __VA_ARGS__); \
@@ -99,27 +100,28 @@ static void check_bonds(const struct net *net, int interface, struct network_pro
 	if (!net_find_degraded_bond(net, interface, &bond))
 		return;
 	if (bond.working < bond.ports)
-		RECORD_PROBLEM(found, NETWORK_BOND_PORT_FAILED, "port %s of bond %s is down (%u of %u work)",
-		     bond.failed_port, bond.name, bond.working, bond.ports);
+		RECORD_PROBLEM(found, NETWORK_BOND_PORT_FAILED,
+			       "port %s of bond %s is down (%u of %u work)", bond.failed_port,
+			       bond.name, bond.working, bond.ports);
 	else
 		RECORD_PROBLEM(found, NETWORK_BOND_SINGLE_PORT, "bond %s has %s port", bond.name,
-		     bond.ports ? "only one" : "no");
+			       bond.ports ? "only one" : "no");
 }
 
 /* A lost carrier is not reported here: the cause is elsewhere, and the link is shown down. */
 static void check_link_interface_up(struct network *network, uint8_t link, int interface,
-		       struct network_problems *found)
+				    struct network_problems *found)
 {
 	char *name = network->link_interfaces[link];
 
 	if (net_interface_is_up(network->net, interface, name) || !name[0])
 		return;
 	if (interface || net_describe_link_fault(network->net, name))
-		RECORD_PROBLEM(found, NETWORK_INTERFACE_DOWN, "interface %s of link %u was taken down", name,
-		     link + 1U);
+		RECORD_PROBLEM(found, NETWORK_INTERFACE_DOWN,
+			       "interface %s of link %u was taken down", name, link + 1U);
 	else
-		RECORD_PROBLEM(found, NETWORK_INTERFACE_DOWN, "the address of link %u was removed from %s",
-		     link + 1U, name);
+		RECORD_PROBLEM(found, NETWORK_INTERFACE_DOWN,
+			       "the address of link %u was removed from %s", link + 1U, name);
 }
 
 static void check_heartbeat_links(struct network *network, struct network_problems *found)
@@ -139,8 +141,8 @@ static void check_heartbeat_links(struct network *network, struct network_proble
 			if (net_find_shared_device(network->net, interfaces[i], interfaces[k],
 						   device))
 				RECORD_PROBLEM(found, NETWORK_SHARED_DEVICE,
-				     "heartbeat links %u and %u share device %s", i + 1U, k + 1U,
-				     device);
+					       "heartbeat links %u and %u share device %s", i + 1U,
+					       k + 1U, device);
 	}
 }
 
@@ -180,15 +182,16 @@ void network_check_problems(struct network *network)
 	check_client_interfaces(network, &found);
 	if (net_find_unresponsive_gateway(network->net, clock_boottime(), &gateway))
 		RECORD_PROBLEM(&found, NETWORK_GATEWAY_SILENT, "gateway %s on %s does not answer",
-		     gateway.address, gateway.interface);
+			       gateway.address, gateway.interface);
 	for (unsigned int kind = 0; kind < NETWORK_PROBLEM_COUNT_; kind++) {
 		char *before = network->reported.text[kind];
 		const char *now = found.text[kind];
 
 		if (strcmp(before, now) == 0)
 			continue;
-		context_log_event(network->ctx, now[0] ? EVENT_NETWORK_PROBLEM : EVENT_NETWORK_RESTORED,
-			 kind, 0, now[0] ? now : before);
+		context_log_event(network->ctx,
+				  now[0] ? EVENT_NETWORK_PROBLEM : EVENT_NETWORK_RESTORED, kind, 0,
+				  now[0] ? now : before);
 		memcpy(before, now, EVENT_TEXT_SIZE);
 	}
 }

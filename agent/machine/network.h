@@ -32,7 +32,7 @@ void network_report_gateways(struct network *network);
 void network_check_problems(struct network *network);
 /* Called with the events of all nodes, in their order. */
 void network_apply_event(struct network *network, const struct event *event);
-/* Does that with the stored events, when the daemon starts. */
+/* Replays the stored events when the daemon starts. */
 void network_replay_events(struct network *network, struct store *store);
 
 #endif

@@ -11,31 +11,36 @@
 #include <stdio.h>
 #include <string.h>
 
-#define SETTLE_US (20 * USEC_PER_MSEC) /* word of changes comes in swarms */
-/* How long a link has to be back before a group comes for it: its own may be back, too. Twice as
- * long each time that it is lost again so soon, up to REFUSED_US. */
-#define LINK_HOLD_MIN_US	   (300 * USEC_PER_MSEC)
-#define FLAP_WINDOW_US   (60 * USEC_PER_SEC)
+#define SETTLE_US (20 * USEC_PER_MSEC) /* notifications come in bursts */
+/*
+ * How long a link must be up again before a group moves here, because the link of its current node
+ * may return too. The time doubles whenever the link is lost again within FLAP_WINDOW_US, up to
+ * LINK_HOLD_MAX_US.
+ */
+#define LINK_HOLD_MIN_US (300 * USEC_PER_MSEC)
+#define FLAP_WINDOW_US	 (60 * USEC_PER_SEC)
 #define LINK_HOLD_MAX_US (300 * USEC_PER_SEC)
 
 struct finding {
 	enum unmet_prereq obstacle;
-	uint64_t lost_us, outage_us; /* where the group runs: as in struct reach */
+	/* on the group's node: the current and the just-ended outage */
+	uint64_t lost_us, outage_us;
 	char text[EVENT_TEXT_SIZE];
-	uint32_t wait_checksum; /* a checksum of the text, if an instance waits: that is told again */
+	/* of the text if a clone instance waits, so that a new text is reported */
+	uint32_t wait_checksum;
 };
 
 static void record_finding(struct finding *finding, enum unmet_prereq obstacle, const char *text)
 {
 	if (obstacle <= finding->obstacle)
-		return; /* the worst one is told */
+		return; /* only the most severe one is reported */
 	finding->obstacle = obstacle;
 	(void)snprintf(finding->text, sizeof finding->text, "%.*s", EVENT_TEXT_SIZE - 1, text);
 }
 
-/* A link leads to the floating IP, or none is asked for. */
+/* Returns true if a link leads to the floating IP, or if link monitoring is off. */
 static bool fip_has_link(const struct prereqs *o, const struct net_fip_config *fip,
-		      const struct net_fip_location *place)
+			 const struct net_fip_location *place)
 {
 	if (!fip->link_timeout_us)
 		return true;
@@ -45,8 +50,9 @@ static bool fip_has_link(const struct prereqs *o, const struct net_fip_config *f
 	return !fip->uplinks && net_interface_has_carrier(o->net, place->interface);
 }
 
-static void describe_link_loss(const struct fip_reachability *reach, const struct resource_config *r,
-			  const struct net_fip_location *place, char text[EVENT_TEXT_SIZE])
+static void describe_link_loss(const struct fip_reachability *reach,
+			       const struct resource_config *r,
+			       const struct net_fip_location *place, char text[EVENT_TEXT_SIZE])
 {
 	char *const interface_only[] = {(char *)place->interface, NULL};
 	char *const *uplinks = r->fip->uplinks ? r->fip->uplinks : interface_only;
@@ -63,15 +69,18 @@ static void describe_link_loss(const struct fip_reachability *reach, const struc
 			      uplinks[i]);
 }
 
-/* A link_timeout of 0 is about links only: an address that is away for a moment moves nothing. */
+/*
+ * A link_timeout of 0 disables only link monitoring. An address that is briefly missing still moves
+ * no group.
+ */
 static uint64_t link_loss_grace_us(const struct net_fip_config *fip)
 {
 	return fip->link_timeout_us ? fip->link_timeout_us : LINK_HOLD_MIN_US;
 }
 
 /*
- * What would move a group has to last first: a loss where it runs, a return elsewhere. What lets it
- * stay counts at once.
+ * A change that would move a group must last for some time: a loss on its current node, or a
+ * recovery on another node. A change that lets it stay counts at once.
  */
 static bool is_fip_unreachable(struct prereqs *o, uint16_t i, bool here, ha_time now)
 {
@@ -100,10 +109,13 @@ static void record_reachability_change(struct fip_reachability *reach, bool lost
 	reach->since = now;
 }
 
-/* An address that others keep removing, or the kernel refuses, until its group has to go, counts as
- * unreached for long after the group has gone, too. */
-static void update_fip_reachability(struct fip_reachability *reach, const struct net_fip_config *fip, bool linked,
-		       int error, ha_time now)
+/*
+ * If other programs keep removing an address, or the kernel rejects it, until its group must move,
+ * the address counts as unreachable here for a long time afterwards.
+ */
+static void update_fip_reachability(struct fip_reachability *reach,
+				    const struct net_fip_config *fip, bool linked, int error,
+				    ha_time now)
 {
 	bool refused = error < 0 && error != -ENODEV && error != -ENETDOWN;
 
@@ -113,8 +125,12 @@ static void update_fip_reachability(struct fip_reachability *reach, const struct
 		reach->hold_us = LINK_HOLD_MAX_US;
 }
 
-/* What clients have missed where the group runs, also if it was too short to move it. */
-static void record_outage_duration(struct fip_reachability *reach, bool here, ha_time now, struct finding *finding)
+/*
+ * Records the outage that clients saw on the group's node, even if it was too short to move the
+ * group.
+ */
+static void record_outage_duration(struct fip_reachability *reach, bool here, ha_time now,
+				   struct finding *finding)
 {
 	uint64_t lost_us = reach->lost && reach->since.us ? ha_time_since(now, reach->since) : 0;
 
@@ -125,7 +141,10 @@ static void record_outage_duration(struct fip_reachability *reach, bool here, ha
 	reach->outage_us = 0;
 }
 
-/* Nothing else ends its addresses in time, and nobody has accepted that. */
+/*
+ * Returns true if only the BPF lease filter blocks the group's addresses in time, and the
+ * split-brain risk was not accepted.
+ */
 static bool group_relies_on_lease_filter(const struct config *config, uint16_t group)
 {
 	return config_group_needs_bpf(config, group) &&
@@ -133,9 +152,9 @@ static bool group_relies_on_lease_filter(const struct config *config, uint16_t g
 	       !config_is_group_unenforced(config, group) && !config_watchdog_enforces(config);
 }
 
-/* `here`: its group runs here, or is about to. */
+/* `here`: the resource's group runs here, or is about to. */
 static void check_fip_prereqs(struct prereqs *o, uint16_t i, bool here, ha_time now,
-			    struct finding *finding)
+			      struct finding *finding)
 {
 	const struct daemon_context *ctx = o->ctx;
 	const struct resource_config *r = &ctx->config->resources[i];
@@ -143,13 +162,14 @@ static void check_fip_prereqs(struct prereqs *o, uint16_t i, bool here, ha_time 
 	struct net_fip_location place;
 	int error = net_fip_locate(o->net, r->fip, &place);
 
-	/* What it depends on may bring the interface. */
+	/* A dependency may create the interface. */
 	if (error < 0 && r->n_deps > 0 &&
 	    core_get_resource_state(ctx->core, i, ctx->self) != RESOURCE_ONLINE)
 		return;
 	if (error < 0 && !here)
 		record_finding(finding, PREREQ_MISSING, place.text);
-	update_fip_reachability(&o->reach[i], r->fip, error >= 0 && fip_has_link(o, r->fip, &place), error, now);
+	update_fip_reachability(&o->reach[i], r->fip, error >= 0 && fip_has_link(o, r->fip, &place),
+				error, now);
 	record_outage_duration(&o->reach[i], here, now, finding);
 	if (is_fip_unreachable(o, i, here, now)) {
 		describe_link_loss(&o->reach[i], r, &place, text);
@@ -170,8 +190,9 @@ static bool may_run_here(const struct daemon_context *ctx, const struct group_co
 	return false;
 }
 
-/* Rule G44: the instance of a resource that runs on all nodes does not run here. */
-static void record_instance_not_running(const struct prereqs *o, uint16_t i, struct finding *finding)
+/* The local instance of a clone is not running (G44). */
+static void record_instance_not_running(const struct prereqs *o, uint16_t i,
+					struct finding *finding)
 {
 	char text[EVENT_TEXT_SIZE];
 
@@ -181,7 +202,7 @@ static void record_instance_not_running(const struct prereqs *o, uint16_t i, str
 	record_finding(finding, PREREQ_MISSING, text);
 }
 
-/* Rule G48: the instance here must not be promoted yet. */
+/* The local instance must not be promoted yet (G48). */
 static void record_instance_waiting(const struct prereqs *o, uint16_t i, struct finding *finding)
 {
 	char text[2 * EVENT_TEXT_SIZE];
@@ -211,9 +232,10 @@ static void check_group_prereqs(struct prereqs *o, uint16_t g, ha_time now)
 
 	core_get_group_info(o->ctx->core, g, now, &info);
 	conflicts_probe_failed_group(&o->conflicts, g,
-			info.desired.target_state == TARGET_ONLINE && info.state != GROUP_ONLINE &&
-				(node_mask_has(info.failed_on, o->ctx->self) ||
-				 info.current == o->ctx->self));
+				     info.desired.target_state == TARGET_ONLINE &&
+					     info.state != GROUP_ONLINE &&
+					     (node_mask_has(info.failed_on, o->ctx->self) ||
+					      info.current == o->ctx->self));
 	for (uint16_t i = 0; i < o->ctx->config->n_resources; i++) {
 		const struct resource_config *r = &o->ctx->config->resources[i];
 
@@ -221,19 +243,21 @@ static void check_group_prereqs(struct prereqs *o, uint16_t g, ha_time now)
 
 		if (r->group != g)
 			continue;
-		if (r->fip && conflicts_has_duplicate(&o->conflicts, i, info.desired.target_state == TARGET_OFFLINE))
+		if (r->fip && conflicts_has_duplicate(&o->conflicts, i,
+						      info.desired.target_state == TARGET_OFFLINE))
 			record_finding(&finding, PREREQ_ADDRESS_CONFLICT, "");
 		if (!listed)
 			continue;
 		if (r->fip)
 			check_fip_prereqs(o, i, here, now, &finding);
 		else if (path_monitor_resource_blocker(&o->storage, i, here))
-			record_finding(&finding, PREREQ_MISSING, path_monitor_resource_blocker(&o->storage, i, here));
+			record_finding(&finding, PREREQ_MISSING,
+				       path_monitor_resource_blocker(&o->storage, i, here));
 		else if (!here && resources_clone_failure_reason(o->conflicts.resources, i))
 			record_instance_not_running(o, i, &finding);
 		else if (prereq_scan_get_message(&o->scan, i, here))
 			record_finding(&finding, here ? PREREQ_DISK_FULL : PREREQ_MISSING,
-			     prereq_scan_get_message(&o->scan, i, here));
+				       prereq_scan_get_message(&o->scan, i, here));
 		if (!here && resources_clone_wait_reason(o->conflicts.resources, i)) {
 			record_instance_waiting(o, i, &finding);
 			finding.wait_checksum = crc32c(0, finding.text, strlen(finding.text));
@@ -242,11 +266,12 @@ static void check_group_prereqs(struct prereqs *o, uint16_t g, ha_time now)
 	if (listed)
 		check_watchdog_prereq(o, g, &finding);
 	bool outage_ended = finding.obstacle == PREREQ_OK && !finding.lost_us && finding.outage_us;
-	if (finding.obstacle == info.local_unmet_prereq && !outage_ended && finding.wait_checksum == o->wait_checksum[g] &&
+	if (finding.obstacle == info.local_unmet_prereq && !outage_ended &&
+	    finding.wait_checksum == o->wait_checksum[g] &&
 	    (o->reported || finding.obstacle == PREREQ_OK))
 		return;
 	if (info.unmet_prereq[o->ctx->self] == PREREQ_DISK_IN_USE)
-		return; /* worse than all others, and known to the core by itself (rule G30) */
+		return; /* more severe than all others, and the core detects it itself (G30) */
 	o->wait_checksum[g] = finding.wait_checksum;
 	uint64_t unreached_us = outage_ended ? finding.outage_us : 0;
 	if (finding.obstacle == PREREQ_NO_LINK)
@@ -254,11 +279,11 @@ static void check_group_prereqs(struct prereqs *o, uint16_t g, ha_time now)
 	if (finding.obstacle == PREREQ_ADDRESS_CONFLICT)
 		conflicts_describe_group(&o->conflicts, g, finding.text);
 	o->ctx->post_event(o->ctx,
-		      &(struct core_event){.type = CORE_EVENT_PREREQ,
-					   .prereq = {.group = g,
-							.prereq = (uint8_t)finding.obstacle,
-							.unreachable_us = unreached_us,
-							.text = finding.text}});
+			   &(struct core_event){.type = CORE_EVENT_PREREQ,
+						.prereq = {.group = g,
+							   .prereq = (uint8_t)finding.obstacle,
+							   .unreachable_us = unreached_us,
+							   .text = finding.text}});
 }
 
 void prereq_check_all(struct prereqs *o)

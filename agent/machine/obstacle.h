@@ -2,7 +2,7 @@
 #ifndef HF_AGENT_MACHINE_OBSTACLE_H
 #define HF_AGENT_MACHINE_OBSTACLE_H
 
-/* What stands in the way of groups on this node, before they are needed here (rule G16). */
+/* Detects unmet prerequisites of groups on this node before the groups need to run here (G16). */
 
 #include "agent/machine/conflict.h"
 #include "agent/machine/kernel.h"
@@ -11,12 +11,12 @@
 #include "include/board.h"
 #include "include/store.h"
 
-/* Whether clients reach a floating IP here, or would. */
+/* Tracks whether clients can reach a floating IP on this node, or could if it were here. */
 struct fip_reachability {
 	bool lost;
-	ha_time since;	  /* it is so; zero: since before this agent looked */
-	uint64_t outage_us; /* it was lost for so long until just now */
-	uint64_t hold_us; /* back again, it has to last for so long before a group comes for it */
+	ha_time since;	    /* time of the last change; zero: before this daemon first checked */
+	uint64_t outage_us; /* duration of an outage that has just ended */
+	uint64_t hold_us;   /* how long it must be reachable again before a group may move here */
 };
 
 struct prereqs {
@@ -27,21 +27,25 @@ struct prereqs {
 	struct prereq_scan scan;
 	struct path_monitor storage;
 	struct address_conflicts conflicts;
-	bool reported;			   /* ours, since groups have their present numbers */
+	bool reported; /* the results were reported since the last configuration change */
 	struct fip_reachability reach[RESOURCES_MAX]; /* by resource */
-	uint32_t wait_checksum[GROUPS_MAX]; /* a checksum of what its instances wait for, as it was told */
-	ha_time check_at;	   /* again, before the next housekeeping */
+	/* of the last reported reason why the group's clone instances wait */
+	uint32_t wait_checksum[GROUPS_MAX];
+	ha_time check_at; /* next check, if before the next housekeeping */
 	struct prereq_message messages[PREREQ_MESSAGES_MAX];
 };
 
-/* Looks at every group that may run here, in memory only, and tells the core what has changed. */
+/* Checks every group that may run here, without I/O, and reports changes to the core. */
 void prereq_check_all(struct prereqs *obstacles);
-/* Interfaces or their links are others: to be looked at soon. */
+/* Schedules a check, because interfaces or their links have changed. */
 void prereq_schedule_check(struct prereqs *obstacles, ha_time now);
 
-/* What nodes say of theirs comes with their events; at the start, with those that are kept. */
+/*
+ * Stores the message of any node's event about a prerequisite. At start-up, prereq_replay_events()
+ * does that for the stored events.
+ */
 void prereq_apply_event(struct prereqs *obstacles, const struct event *event);
-/* Groups and resources have other numbers now. */
+/* Resets the state for a configuration change, because group and resource indexes change. */
 void prereq_reset_for_reload(struct prereqs *obstacles);
 void prereq_replay_events(struct prereqs *obstacles, struct store *store);
 

@@ -1,16 +1,20 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What nodes said of obstacles and failures, to be shown and told to who asks for what they bar. */
+/*
+ * Stores the nodes' messages about unmet prerequisites and failures, for the status and for replies
+ * to commands that they block.
+ */
 #include "agent/machine/obstacle.h"
 
 #include <string.h>
 
-/* OBSTACLE_WORDS_MAX: there is none. */
+/* Returns PREREQ_MESSAGES_MAX if there is none. */
 static size_t find_prereq_message(const struct prereqs *o, uint16_t group, uint8_t node)
 {
 	size_t i = 0;
 
 	while (i < PREREQ_MESSAGES_MAX &&
-	       !(o->messages[i].text[0] && o->messages[i].group == group && o->messages[i].node == node))
+	       !(o->messages[i].text[0] && o->messages[i].group == group &&
+		 o->messages[i].node == node))
 		i++;
 	return i;
 }

@@ -9,7 +9,10 @@
 #include <string.h>
 #include <sys/stat.h>
 
-/* The directories are made by the unit or the package; a lone run makes the last one itself. */
+/*
+ * The unit or the package normally creates the directories. A daemon that is started by hand
+ * creates the last component itself.
+ */
 static int make_directory(const char *path, mode_t mode)
 {
 	if (mkdir(path, mode) < 0 && errno != EEXIST) {
@@ -21,7 +24,10 @@ static int make_directory(const char *path, mode_t mode)
 	return 0;
 }
 
-/* What cannot be looked at fails where it is used, with a better word. */
+/*
+ * Only unsafe permissions are fatal here. A path that cannot be inspected fails later, where it is
+ * used, with a better message.
+ */
 static int fail_if_path_unsafe(int r, const char *label, const char *errmsg)
 {
 	if (r != -EINVAL)
@@ -41,8 +47,11 @@ static int check_file_permissions(const char *label, const char *path)
 {
 	char real[PATH_MAX], errmsg[SECRET_ERRMSG_SIZE];
 
-	/* A relative one is of a person who tries something. */
-	return path[0] == '/' ? fail_if_path_unsafe(secret_check_path_perms(path, false, real, errmsg), label, errmsg) : 0;
+	/* A relative path means that an administrator is experimenting. */
+	return path[0] == '/'
+		       ? fail_if_path_unsafe(secret_check_path_perms(path, false, real, errmsg),
+					     label, errmsg)
+		       : 0;
 }
 
 static int check_socket_directory(const char *path)

@@ -2,12 +2,15 @@
 #ifndef HF_AGENT_MACHINE_PLACES_H
 #define HF_AGENT_MACHINE_PLACES_H
 
-/* The files and folders that the agent trusts as root's. */
+/* Checks that only root can modify the files and directories that the daemon trusts. */
 
 #include "include/config.h"
 
-/* Makes the folders of state and sockets if only they are missing. -EPERM: others than root could
- * change what the agent believes, or what runs as root; the log has the command that mends it. */
+/*
+ * Creates the state and run directories if only their last component is missing. Returns -EPERM if
+ * other users could change the daemon's files or the programs that it runs as root; the log then
+ * has the command that fixes it.
+ */
 _must_check_ int path_perms_check_all(const struct config *config, const char *config_path);
 
 #endif

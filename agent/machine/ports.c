@@ -26,7 +26,10 @@ static bool is_port_in_use(const struct port_conflicts *ports, uint8_t link)
 	return !stats.open && stats.error == -EADDRINUSE;
 }
 
-/* A name can be chosen, being root cannot. One that root hides could be an agent. */
+/*
+ * Any user can choose a process name, so the owner must be root. A root process that we cannot see
+ * could be a daemon.
+ */
 static bool holder_may_be_holdfastd(const struct port_holder *holder)
 {
 	return holder->uid == 0 && (holder->pid == 0 || strcmp(holder->name, "holdfastd") == 0);
@@ -62,7 +65,7 @@ void port_conflict_log(struct port_conflicts *ports)
 	for (uint8_t k = 0; k < ports->ctx->config->n_links; k++)
 		if (ports->in_use & 1U << k)
 			context_log_event(ports->ctx, EVENT_PORT_HELD, ports->ctx->config->port, k,
-				 ports->holder);
+					  ports->holder);
 }
 
 void port_conflict_recheck(struct port_conflicts *ports)

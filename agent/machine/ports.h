@@ -2,7 +2,7 @@
 #ifndef HF_AGENT_MACHINE_PORTS_H
 #define HF_AGENT_MACHINE_PORTS_H
 
-/* The UDP port of heartbeats, where somebody else holds it: it is said who, and tried again. */
+/* Reports when another process uses the UDP heartbeat port, and when the port becomes free. */
 
 #include "agent/host.h"
 #include "include/hb.h"
@@ -10,15 +10,18 @@
 struct port_conflicts {
 	struct daemon_context *ctx;
 	const struct hb_udp *lan;
-	uint8_t in_use; /* bit k: another process has the port of link k */
+	uint8_t in_use; /* bit k: another process uses the port of link k */
 	char holder[EVENT_TEXT_SIZE];
 };
 
-/* After the sockets of the links were opened. -EADDRINUSE: another agent runs on this node. */
+/*
+ * Call this after opening the heartbeat sockets. Returns -EADDRINUSE if another daemon is running
+ * on this node.
+ */
 _must_check_ int port_conflict_detect(struct port_conflicts *ports);
-/* Events for what ports_check() found. */
+/* Logs events for the conflicts that port_conflict_detect() found. */
 void port_conflict_log(struct port_conflicts *ports);
-/* Called now and then: says which held ports this agent has got since. */
+/* Called periodically. Logs an event for each port that has become free. */
 void port_conflict_recheck(struct port_conflicts *ports);
 
 #endif

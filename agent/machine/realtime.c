@@ -12,7 +12,7 @@
 
 int realtime_enable_scheduling(void)
 {
-	/* RLIMIT_RTTIME is left alone: its signal would kill an agent that is merely busy. */
+	/* RLIMIT_RTTIME is not set, because its signal would kill a daemon that is merely busy. */
 	struct sched_param param = {.sched_priority = REALTIME_PRIORITY};
 
 	if (sched_setscheduler(0, SCHED_RR | SCHED_RESET_ON_FORK, &param) < 0)
@@ -36,7 +36,7 @@ static __attribute__((noinline)) void prefault_stack(void)
 		page[i] = 0;
 }
 
-/* Is this line of /proc/self/maps code that a failover runs through? */
+/* Returns whether this line of /proc/self/maps is code that a failover executes. */
 static int is_failover_code_mapping(const char *line, uintptr_t *ret_start, uintptr_t *ret_end)
 {
 	static const char *const names[] = {"/holdfastd", "/libnl-", "/libc.so", "/libnettle"};
@@ -58,7 +58,7 @@ static int is_failover_code_mapping(const char *line, uintptr_t *ret_start, uint
 	return 0;
 }
 
-/* Code of a rare path is not in memory until it first runs; then a slow disk would delay it. */
+/* Rarely used code is not in memory until it first runs, when a slow disk would delay it. */
 static void prefault_failover_code(void)
 {
 	FILE *maps = fopen("/proc/self/maps", "re");
@@ -75,7 +75,7 @@ static void prefault_failover_code(void)
 
 int realtime_lock_memory(void)
 {
-	/* On fault: what is never used, most of the libraries, need not be kept in RAM. */
+	/* MCL_ONFAULT: unused pages, such as most of the libraries, need not be in RAM. */
 	if (mlockall(MCL_CURRENT | MCL_FUTURE | MCL_ONFAULT) < 0)
 		return -errno;
 	prefault_stack();

@@ -2,18 +2,21 @@
 #ifndef HF_AGENT_MACHINE_REALTIME_H
 #define HF_AGENT_MACHINE_REALTIME_H
 
-/* Protection of the loop from a busy machine: scheduling class and memory that stays in RAM. */
+/* Protects the event loop from a busy machine, with real-time scheduling and locked memory. */
 
 #include "util/cleanup.h"
 
 /* Above all normal processes, below the kernel's own real-time threads. */
 #define REALTIME_PRIORITY 10
 
-/* SCHED_RR for this process; what it starts later begins as normal processes. -errno. */
+/* Sets SCHED_RR for this process. Its children get normal scheduling. Returns 0 or -errno. */
 _must_check_ int realtime_enable_scheduling(void);
-/* Back to normal scheduling and unlocked memory, for what is executed in this process's place. */
+/* Restores normal scheduling and unlocks memory, before exec(). */
 void realtime_disable(void);
-/* Locks every page that is or will be in use, and brings in those that a failover needs. -errno. */
+/*
+ * Locks all current and future pages, and preloads those that a failover needs. Returns 0 or
+ * -errno.
+ */
 _must_check_ int realtime_lock_memory(void);
 
 #endif

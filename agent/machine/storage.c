@@ -29,7 +29,7 @@ static bool on_path_report(void *userdata)
 
 	if (n <= 0)
 		return n < 0 && (errno == EAGAIN || errno == EINTR);
-	if (!s->configured) /* the resources have other numbers now */
+	if (!s->configured) /* resource indexes have changed */
 		return true;
 	text[n] = '\0';
 	path_report_parse(text, &s->report);
@@ -50,14 +50,14 @@ void path_monitor_init(struct path_monitor *s, struct daemon_context *ctx, ha_ti
 	s->ctx = ctx;
 	s->check_at = check_at;
 	s->process = (struct supervised_helper){.ctx = ctx,
-					.name = "paths",
-					.pause_first_us = 100 * USEC_PER_MSEC,
-					.pause_max_us = 5 * USEC_PER_SEC,
-					.userdata = s,
-					.on_starting = on_helper_starting,
-					.on_message = on_path_report,
-					.on_exited = on_helper_exited,
-					.fd = -1};
+						.name = "paths",
+						.pause_first_us = 100 * USEC_PER_MSEC,
+						.pause_max_us = 5 * USEC_PER_SEC,
+						.userdata = s,
+						.on_starting = on_helper_starting,
+						.on_message = on_path_report,
+						.on_exited = on_helper_exited,
+						.fd = -1};
 }
 
 void path_monitor_destroy(struct path_monitor *s)
@@ -73,7 +73,7 @@ void path_monitor_reload(struct path_monitor *s)
 }
 
 static bool append_disk_argument(char **argv, size_t *n, unsigned int number, const char *flags,
-			 const char *device)
+				 const char *device)
 {
 	if (asprintf(&argv[*n], "%u:%s:%s", number, flags, device) < 0) {
 		argv[*n] = NULL;
@@ -83,7 +83,7 @@ static bool append_disk_argument(char **argv, size_t *n, unsigned int number, co
 	return true;
 }
 
-/* -ENOMEM. *ret is NULL if this node has no shared disks. */
+/* Returns 0 or -ENOMEM. *ret is NULL if this node has no shared disks. */
 static int build_helper_argv(const struct daemon_context *ctx, char ***ret)
 {
 	static const char *const flags[2][2] = {{"", "r"}, {"l", "lr"}};
@@ -104,10 +104,11 @@ static int build_helper_argv(const struct daemon_context *ctx, char ***ret)
 		if (memchr(group->nodes, ctx->self, group->n_nodes) && r->type->shared_disk &&
 		    r->type->shared_disk(r, &disk))
 			ok = append_disk_argument(argv, &n, i, flags[disk.lvm][disk.reservation],
-					  disk.device);
+						  disk.device);
 	}
 	if (ok && config->quorum_disk.device)
-		ok = append_disk_argument(argv, &n, STORAGE_QUORUM_TARGET, "", config->quorum_disk.device);
+		ok = append_disk_argument(argv, &n, STORAGE_QUORUM_TARGET, "",
+					  config->quorum_disk.device);
 	*ret = ok && n > 2 ? argv : exec_env_free(argv);
 	return ok ? 0 : -ENOMEM;
 }
@@ -139,7 +140,10 @@ static void reconfigure_helper(struct path_monitor *s, ha_time now)
 	s->report_at = now;
 }
 
-/* Returns whether the process has been silent for too long. Nothing is known of the paths then. */
+/*
+ * Returns true if the process has not reported for too long. The state of the paths is then
+ * unknown.
+ */
 static bool supervise_helper(struct path_monitor *s, ha_time now)
 {
 	bool stale = ha_time_since(now, s->report_at) >= STALE_US;
@@ -163,26 +167,32 @@ static bool is_resource_active_here(const struct path_monitor *s, uint16_t resou
 	return core_get_resource_state(s->ctx->core, resource, s->ctx->self) != RESOURCE_OFFLINE;
 }
 
-/* A resource that it depends on may provide the disk, for example by an iSCSI login. */
+/* A dependency may provide the disk, for example by an iSCSI login. */
 static bool is_disk_expected(const struct path_monitor *s, uint16_t resource)
 {
-	return s->ctx->config->resources[resource].n_deps == 0 || is_resource_active_here(s, resource);
+	return s->ctx->config->resources[resource].n_deps == 0 ||
+	       is_resource_active_here(s, resource);
 }
 
-const char *path_monitor_resource_blocker(const struct path_monitor *s, uint16_t resource, bool here)
+const char *path_monitor_resource_blocker(const struct path_monitor *s, uint16_t resource,
+					  bool here)
 {
 	const struct storage_target *target = &s->report.targets[resource];
 
 	if (!s->configured || !is_disk_expected(s, resource))
 		return NULL;
 	if (here)
-		return target->access && is_resource_active_here(s, resource) ? target->no_path : NULL;
+		return target->access && is_resource_active_here(s, resource) ? target->no_path
+									      : NULL;
 	if (*target->no_path)
 		return target->no_path;
 	return target->blocked ? target->problem : NULL;
 }
 
-/* Rule E21. */
+/*
+ * Tells the core when a group loses or regains access to its disks, and pauses its checks meanwhile
+ * (E21).
+ */
 static void report_group_storage_access(struct path_monitor *s, uint16_t group, ha_time now)
 {
 	struct core_event event = {.type = CORE_EVENT_STORAGE, .storage = {.group = group}};
@@ -200,7 +210,8 @@ static void report_group_storage_access(struct path_monitor *s, uint16_t group, 
 			s->used_since[i] = HA_TIME_ZERO;
 		else if (!s->used_since[i].us)
 			s->used_since[i] = now;
-		if (!target->access || !is_resource_active_here(s, i) || event.storage.access == STORAGE_LOST)
+		if (!target->access || !is_resource_active_here(s, i) ||
+		    event.storage.access == STORAGE_LOST)
 			continue;
 		used_us = ha_time_since(now, s->used_since[i]);
 		event.storage.access = target->access;
@@ -255,7 +266,7 @@ static void log_changed_disk_paths(struct path_monitor *s)
 	memcpy(s->announced, now, sizeof s->announced);
 }
 
-/* The first problem that is not already shown as an obstacle of a group. */
+/* Returns the first problem that is not already shown as an unmet prerequisite of a group. */
 static const char *find_unreported_problem(const struct path_monitor *s)
 {
 	for (uint16_t i = 0; i < s->ctx->config->n_resources; i++) {
@@ -275,7 +286,7 @@ static void log_storage_problem_change(struct path_monitor *s, const char *probl
 	if (strcmp(problem, s->announced_problem) == 0)
 		return;
 	context_log_event(s->ctx, *problem ? EVENT_STORAGE_PROBLEM : EVENT_STORAGE_RESTORED, 0, 0,
-		 *problem ? problem : s->announced_problem);
+			  *problem ? problem : s->announced_problem);
 	(void)snprintf(s->announced_problem, sizeof s->announced_problem, "%s", problem);
 }
 
@@ -293,8 +304,8 @@ void path_monitor_update(struct path_monitor *s, ha_time now)
 	if (!stale)
 		log_changed_disk_paths(s);
 	log_storage_problem_change(s, stale ? "the paths to its disks are unknown: " DISK_PROGRAM
-				    " does not respond"
-				  : find_unreported_problem(s));
+					      " does not respond"
+					    : find_unreported_problem(s));
 	for (uint16_t g = 0; g < s->ctx->config->n_groups; g++)
 		report_group_storage_access(s, g, now);
 }
@@ -315,7 +326,10 @@ void path_monitor_on_local_event(struct path_monitor *s, const struct event *eve
 
 /* ---- events of all nodes ---- */
 
-/* An unused entry, or for a disk with failed paths the entry of one without. NULL: none is left. */
+/*
+ * Returns an unused entry. A disk with failed paths may replace a healthy one. Returns NULL if none
+ * is left.
+ */
 static struct disk_paths *find_free_disk_slot(struct node_storage *node, bool failed)
 {
 	struct disk_paths *healthy = NULL;

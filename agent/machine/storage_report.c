@@ -18,7 +18,8 @@ static bool parse_disk_line(char *rest, struct disk_paths *ret)
 {
 	uint64_t id, working, total;
 
-	if (!parse_number_field(&rest, UINT32_MAX, &id) || !parse_number_field(&rest, UINT8_MAX, &working) ||
+	if (!parse_number_field(&rest, UINT32_MAX, &id) ||
+	    !parse_number_field(&rest, UINT8_MAX, &working) ||
 	    !parse_number_field(&rest, UINT8_MAX, &total) || total == 0 || working > total)
 		return false;
 	*ret = (struct disk_paths){
@@ -63,7 +64,8 @@ void path_report_parse(char *text, struct storage_report *ret)
 			continue;
 		if (strcmp(kind, "disk") != 0)
 			parse_target_line(kind, line, ret);
-		else if (n_disks < DISK_PATHS_DISKS_MAX && parse_disk_line(line, &ret->disks[n_disks]))
+		else if (n_disks < DISK_PATHS_DISKS_MAX &&
+			 parse_disk_line(line, &ret->disks[n_disks]))
 			n_disks++;
 	}
 }

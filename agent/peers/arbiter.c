@@ -16,18 +16,18 @@
  * unanswered ping is therefore repeated early only if the regular rate is below the limit of
  * ARBITER_PING_GAP_US, and only while a reply can still save the lease.
  */
-#define PINGS_PER_TIMEOUT    6  /* regular pings */
+#define PINGS_PER_TIMEOUT   6  /* regular pings */
 #define RETRIES_PER_TIMEOUT 60 /* repeated pings in a timeout, at most */
-#define RETRY_TIMEOUTS_MAX 2  /* without a reply, after which pings are no longer repeated */
-#define PING_SLOTS      64 /* a reply to an older ping is of no use */
+#define RETRY_TIMEOUTS_MAX  2  /* without a reply, after which pings are no longer repeated */
+#define PING_SLOTS	    64 /* a reply to an older ping is of no use */
 #define UNREACHABLE_MISSES  15 /* regular pings without a reply, after which an event is logged */
-#define LOSS_WINDOW    50 /* regular pings over which the loss is measured */
-#define PACKETS_MAX    64 /* read in one turn */
+#define LOSS_WINDOW	    50 /* regular pings over which the loss is measured */
+#define PACKETS_MAX	    64 /* per iteration */
 
-/* Rule A21: when the next hop of a silent arbiter is resolved again. */
+/* When the next hop of an unreachable arbiter is resolved again (A21). */
 #define RESOLVE_AFTER	    2 /* pings without a reply */
 #define RESOLVE_GAP_US	    (200 * USEC_PER_MSEC)
-#define RESOLVE_FAST_US	    (10 * USEC_PER_SEC) /* of silence; then the slow gap applies */
+#define RESOLVE_FAST_US	    (10 * USEC_PER_SEC) /* without a reply; then the slow gap applies */
 #define RESOLVE_SLOW_GAP_US USEC_PER_SEC
 
 struct arbiter {
@@ -36,10 +36,10 @@ struct arbiter {
 		uint64_t cookie; /* 0: answered, or none */
 		ha_time at;
 		uint64_t number; /* among the regular pings, from 1; 0: a repeated ping */
-	} pings[PING_SLOTS];	 /* a ring, by `asked` */
+	} pings[PING_SLOTS];	 /* a ring buffer, indexed by n_pings */
 	ha_time ping_at, regular_at, resolve_at;
-	ha_time sent;	 /* the newest ping */
-	ha_time reached; /* when the newest question was sent that was answered */
+	ha_time sent;	 /* send time of the newest ping */
+	ha_time reached; /* send time of the newest answered ping */
 	uint64_t since_wall_us, rtt_us, n_pings, n_replies;
 	uint64_t unanswered; /* pings since the last reply, repeated ones included */
 	uint64_t regular;    /* regular pings so far */
@@ -58,7 +58,7 @@ struct arbiters {
 	uint16_t id;
 	size_t n;
 	struct arbiter all[CONFIG_ARBITERS_MAX];
-	ha_time reported_at; /* of which question the core knows that it was answered */
+	ha_time reported_at; /* send time of the newest answered ping that the core knows of */
 	/* The newest control ping (rule A5); `cookie` is 0 if none is outstanding. */
 	struct {
 		uint64_t cookie;
@@ -75,7 +75,7 @@ static uint64_t ping_timeout_us(const struct arbiters *a)
 	return config->timing.timeout_us > least ? config->timing.timeout_us : least;
 }
 
-/* ---- what is known of them ---- */
+/* ---- state ---- */
 
 static void set_arbiter_state(struct arbiters *a, struct arbiter *arbiter, enum arbiter_state state)
 {
@@ -87,8 +87,9 @@ static void set_arbiter_state(struct arbiters *a, struct arbiter *arbiter, enum 
 		(void)snprintf(text, sizeof text, "%s%s", arbiter->address,
 			       arbiter->is_local ? " is an address of the node itself" : "");
 		context_log_event(a->ctx,
-			 state == ARBITER_UNREACHABLE ? EVENT_ARBITER_SILENT : EVENT_ARBITER_ANSWERS,
-			 !config_has_arbiter(a->ctx->config), 0, text);
+				  state == ARBITER_UNREACHABLE ? EVENT_ARBITER_SILENT
+							       : EVENT_ARBITER_ANSWERS,
+				  !config_has_arbiter(a->ctx->config), 0, text);
 	}
 	arbiter->state = state;
 	arbiter->missing = 0; /* an outage that is over does not count as loss */
@@ -131,7 +132,7 @@ bool arbiters_get_info(const struct arbiters *arbiters, size_t i, struct arbiter
 	return true;
 }
 
-/* ---- answers ---- */
+/* ---- replies ---- */
 
 /* Rule A20: every ping is scheduled here, so that none can exceed the rate limit. */
 static void schedule_next_ping(struct arbiter *arbiter, ha_time at)
@@ -139,7 +140,7 @@ static void schedule_next_ping(struct arbiter *arbiter, ha_time at)
 	arbiter->ping_at = ha_time_max(at, ha_time_add(arbiter->sent, ARBITER_PING_GAP_US));
 }
 
-/* When the question was sent; ZERO: there is none that this answers. */
+/* Returns when the matching ping was sent, or ZERO if there is none. */
 static ha_time match_ping_reply(struct arbiters *a, struct arbiter *arbiter, uint64_t cookie)
 {
 	for (size_t i = 0; i < PING_SLOTS; i++) {
@@ -188,14 +189,14 @@ static int on_icmp_readable(sd_event_source *source, int, uint32_t, void *userda
 	if (!ha_time_before(a->reported_at, newest) && !operation)
 		return 0;
 	a->reported_at = newest;
-	a->ctx->post_event(a->ctx,
-		      &(struct core_event){.type = CORE_EVENT_ARBITER,
+	a->ctx->post_event(a->ctx, &(struct core_event){
+					   .type = CORE_EVENT_ARBITER,
 					   .arbiter = {newest, least_loss_percent(a), operation}});
 	a->ctx->run_iteration(a->ctx);
 	return 0;
 }
 
-/* ---- questions ---- */
+/* ---- pings ---- */
 
 static int open_icmp_socket(struct arbiters *a, bool v6)
 {
@@ -211,7 +212,7 @@ static int open_icmp_socket(struct arbiters *a, bool v6)
 	if (r >= 0)
 		return sd_event_source_set_priority(a->sources[v6], AGENT_PRIORITY_HEARTBEAT);
 	(void)close(s->fd);
-	s->fd = -1; /* nobody would hear the answers */
+	s->fd = -1; /* replies could not be received */
 	return r;
 }
 
@@ -226,7 +227,7 @@ static struct net_fip_config arbiter_address(const struct arbiter *arbiter)
 	return config;
 }
 
-/* An arbiter whose address this node has itself would answer whatever is cut off. */
+/* An arbiter address that this node has itself would reply even if the node were isolated. */
 static bool is_local_address(const struct arbiters *a, const struct arbiter *arbiter)
 {
 	struct net_fip_config address = arbiter_address(arbiter);
@@ -249,7 +250,7 @@ static void reresolve_next_hop(struct arbiters *a, struct arbiter *arbiter, ha_t
 	(void)!net_resolve_next_hop(a->net, &address); /* the pings show whether it has helped */
 }
 
-/* Counts a regular question, as opposed to a repeated one; returns whether this is one. */
+/* Returns true, and counts the ping, if a regular ping is due rather than a repeated one. */
 static bool count_regular_ping(struct arbiters *a, struct arbiter *arbiter, ha_time now)
 {
 	if (!ha_time_reached(arbiter->regular_at, now))
@@ -262,13 +263,14 @@ static bool count_regular_ping(struct arbiters *a, struct arbiter *arbiter, ha_t
 	return true;
 }
 
-/* When to ask next, if there is no answer until then. */
+/* Returns when to ping next if no reply arrives. */
 static ha_time next_retry_time(const struct arbiters *a, const struct arbiter *arbiter, ha_time now)
 {
 	if (ha_time_since(now, arbiter->reached) > RETRY_TIMEOUTS_MAX * ping_timeout_us(a))
 		return arbiter->regular_at;
-	return ha_time_min(arbiter->regular_at,
-			   ha_time_add(now, ping_timeout_us(a) / RETRIES_PER_TIMEOUT + 2 * arbiter->rtt_us));
+	return ha_time_min(
+		arbiter->regular_at,
+		ha_time_add(now, ping_timeout_us(a) / RETRIES_PER_TIMEOUT + 2 * arbiter->rtt_us));
 }
 
 static void send_ping(struct arbiters *a, struct arbiter *arbiter, ha_time now)
@@ -295,11 +297,15 @@ static void send_ping(struct arbiters *a, struct arbiter *arbiter, ha_time now)
 	reresolve_next_hop(a, arbiter, now);
 	arbiter->unanswered++;
 	if (echo_send_request(&a->sockets[v6], &arbiter->to, &echo) < 0)
-		arbiter->pings[slot].cookie = 0; /* no route, for example: that is silence */
+		arbiter->pings[slot].cookie = 0; /* for example no route; counts as a lost ping */
 }
 
-/* Lower is better. One that has just fallen silent has lost few pings yet. */
-static unsigned int arbiter_penalty(const struct arbiters *a, const struct arbiter *arbiter, ha_time now)
+/*
+ * Lower is better. An arbiter that has just become unreachable has little measured loss yet, so it
+ * gets an extra penalty.
+ */
+static unsigned int arbiter_penalty(const struct arbiters *a, const struct arbiter *arbiter,
+				    ha_time now)
 {
 	return ping_loss_percent(arbiter) +
 	       (ha_time_since(now, arbiter->reached) < ping_timeout_us(a) ? 0 : 200);
@@ -358,7 +364,7 @@ void arbiters_reload(struct arbiters *a)
 		struct arbiter *arbiter = &a->all[a->n++];
 
 		(void)snprintf(arbiter->address, sizeof arbiter->address, "%s", *address);
-		(void)!address_parse(*address, &arbiter->to); /* it was checked */
+		(void)!address_parse(*address, &arbiter->to); /* validated with the configuration */
 		arbiter->since_wall_us = clock_wall_us();
 		for (size_t i = 0; i < n_old; i++)
 			if (strcmp(old[i].address, *address) == 0)

@@ -49,9 +49,9 @@ static void fill_proxy_settings(const struct daemon_context *ctx, struct proxy_s
 	}
 }
 
-/* The key that signs comes first: a node that does not have it yet is offered the other one. */
+/* The signing key comes first. A node that does not have it yet is offered the other one. */
 static void derive_proxy_secrets(struct proxy_settings *s, const char *cluster,
-			 const struct hb_keys *keys)
+				 const struct hb_keys *keys)
 {
 	for (uint8_t i = 0; i < keys->n; i++)
 		proxy_derive_secret(keys->key[i], keys->id[i], cluster, &s->secret[i]);
@@ -82,7 +82,8 @@ static void on_proxy_exited(void *userdata, uint64_t pause_us, const char *errms
 	context_log_event(p->ctx, EVENT_CHANNEL_ENDED, pause_us, 0, errmsg);
 }
 
-int proxy_client_new(struct daemon_context *ctx, const struct hb_keys *keys, struct proxy_client **ret)
+int proxy_client_new(struct daemon_context *ctx, const struct hb_keys *keys,
+		     struct proxy_client **ret)
 {
 	struct proxy_client *p = calloc(1, sizeof *p);
 	int r;
@@ -92,43 +93,46 @@ int proxy_client_new(struct daemon_context *ctx, const struct hb_keys *keys, str
 	p->ctx = ctx;
 	p->argv[0] = p->program;
 	p->process = (struct supervised_helper){.ctx = ctx,
-					.name = "channel",
-					.argv = p->argv,
-					.pause_first_us = PAUSE_FIRST_US,
-					.pause_max_us = PAUSE_MAX_US,
-					.userdata = p,
-					.on_starting = on_proxy_starting,
-					.on_exited = on_proxy_exited,
-					.fd = -1};
+						.name = "channel",
+						.argv = p->argv,
+						.pause_first_us = PAUSE_FIRST_US,
+						.pause_max_us = PAUSE_MAX_US,
+						.userdata = p,
+						.on_starting = on_proxy_starting,
+						.on_exited = on_proxy_exited,
+						.fd = -1};
 	*ret = p;
 	r = program_find_executable(PROXY_PROGRAM, p->program);
 	if (r < 0) {
 		log_warning("cannot find " PROXY_PROGRAM ": no commands to and from other nodes");
 		ctx->warn(ctx, PROXY_PROGRAM " is not installed: no commands to and from "
-						 "other nodes");
+					     "other nodes");
 		return 0;
 	}
 	fill_proxy_settings(ctx, &p->settings);
 	derive_proxy_secrets(&p->settings, ctx->config->cluster_name, keys);
-	return 0; /* the loop starts it, when the agent's own socket is there */
+	return 0; /* the loop starts it once the daemon's socket exists */
 }
 
 struct proxy_client *proxy_client_free(struct proxy_client *p)
 {
 	if (!p)
 		return NULL;
-	supervise_close_socket(&p->process); /* it ends by that */
+	supervise_close_socket(&p->process); /* this makes it exit */
 	explicit_bzero(p, sizeof *p);
 	free(p);
 	return NULL;
 }
 
-/* The process takes the settings over, or ends where it cannot; without a process they are for the
- * next one. */
+/*
+ * The proxy applies the settings, or exits if it cannot. If it is not running, the next one gets
+ * them.
+ */
 static void resend_proxy_settings(struct proxy_client *p)
 {
 	if (p->process.fd >= 0 && send_proxy_settings(p) < 0)
-		supervise_close_socket(&p->process); /* it does not read: the end of its input ends it */
+		/* it is not reading; end of input makes it exit */
+		supervise_close_socket(&p->process);
 }
 
 void proxy_client_set_keys(struct proxy_client *p, const struct hb_keys *keys)
@@ -139,7 +143,7 @@ void proxy_client_set_keys(struct proxy_client *p, const struct hb_keys *keys)
 	resend_proxy_settings(p);
 }
 
-/* Most configurations change none of the channel's settings: then the process is not told. */
+/* Most configuration changes do not affect the proxy's settings, and nothing is sent then. */
 void proxy_client_reload(struct proxy_client *p)
 {
 	uint64_t old_hash = hash64(HASH64_INIT, &p->settings, sizeof p->settings);

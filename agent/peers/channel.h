@@ -2,21 +2,26 @@
 #ifndef HF_AGENT_PEERS_CHANNEL_H
 #define HF_AGENT_PEERS_CHANNEL_H
 
-/* The agent's hold on its channel process (include/channel.h): starts it, tells it its settings,
- * and starts it again when it has ended. */
+/*
+ * Supervises the TLS proxy between nodes (include/channel.h): starts it, sends it its settings, and
+ * restarts it when it exits.
+ */
 
 #include "agent/host.h"
 #include "include/hb.h"
 
 struct proxy_client;
 
-/* Derives from `keys` and starts the process. Without its program the agent runs on alone. */
+/*
+ * Derives the proxy's secrets from `keys`. If the proxy is not installed, the daemon runs without
+ * it. Returns 0 or -ENOMEM.
+ */
 _must_check_ int proxy_client_new(struct daemon_context *ctx, const struct hb_keys *keys,
-			     struct proxy_client **ret);
+				  struct proxy_client **ret);
 struct proxy_client *proxy_client_free(struct proxy_client *process);
-/* The key file was read again. */
+/* Call this after the key file was reloaded. */
 void proxy_client_set_keys(struct proxy_client *process, const struct hb_keys *keys);
-/* host->config is another one now. */
+/* Call this after a configuration change. */
 void proxy_client_reload(struct proxy_client *process);
 
 ha_time proxy_client_deadline(const struct proxy_client *process);

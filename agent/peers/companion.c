@@ -9,13 +9,13 @@
 #include <sys/epoll.h>
 #include <sys/socket.h>
 
-#define BACKOFF_RESET_US (60 * USEC_PER_SEC) /* the next pause is the first one again */
+#define BACKOFF_RESET_US (60 * USEC_PER_SEC) /* a run this long resets the backoff */
 
 static int on_helper_readable(sd_event_source *source, int, uint32_t, void *userdata)
 {
 	const struct supervised_helper *c = userdata;
 
-	if (!c->on_message(c->userdata)) /* how it has ended is told by its job */
+	if (!c->on_message(c->userdata)) /* on_helper_exit() reports how it exited */
 		(void)sd_event_source_set_enabled(source, SD_EVENT_OFF);
 	return 0;
 }
@@ -34,7 +34,7 @@ void supervise_terminate_helper(struct supervised_helper *c)
 		proc_job_abort(c->ctx->jobs, c->job);
 }
 
-/* *ret_theirs is to be closed once the process has its own. */
+/* The caller closes *ret_theirs once the process has started. */
 static int open_helper_socket(struct supervised_helper *c, int *ret_theirs)
 {
 	int fds[2], r = 0;
@@ -44,13 +44,13 @@ static int open_helper_socket(struct supervised_helper *c, int *ret_theirs)
 	c->fd = fds[0];
 	*ret_theirs = fds[1];
 	if (c->on_message)
-		r = sd_event_add_io(c->ctx->event, &c->source, c->fd, EPOLLIN, on_helper_readable, c);
+		r = sd_event_add_io(c->ctx->event, &c->source, c->fd, EPOLLIN, on_helper_readable,
+				    c);
 	if (r >= 0 && c->on_message)
 		r = sd_event_source_set_priority(c->source, AGENT_PRIORITY_STORE);
 	return r < 0 ? r : c->on_starting(c->userdata);
 }
 
-/* From a failure to the next start. */
 static void schedule_restart_with_backoff(struct supervised_helper *c, const char *errmsg)
 {
 	ha_time now = clock_boottime();
@@ -77,7 +77,10 @@ static void on_helper_exit(uint32_t job, const struct proc_result *end, void *us
 static int spawn_helper(struct supervised_helper *c)
 {
 	_cleanup_close_ int theirs = -1;
-	/* Some fork for each connection: each child would look up all functions anew. */
+	/*
+	 * Some helpers fork for each connection. With lazy binding, each child would resolve all
+	 * symbols again.
+	 */
 	char *env[] = {(char[]){"PATH=/usr/sbin:/usr/bin:/sbin:/bin"}, (char[]){"LD_BIND_NOW=1"},
 		       NULL};
 	struct proc_program program = {.name = c->name, .argv = c->argv, .env = env};

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 #include "agent/peers/copy_link.h"
 
-#define LINK_SETTLE_US	 (500 * USEC_PER_MSEC) /* nodes that have just met hear each other on one first */
-#define FAILBACK_US	 (30 * USEC_PER_SEC)   /* a better link has worked for so long */
-#define CONNECT_TIMEOUT_US	 (10 * USEC_PER_SEC)   /* DRBD needs some seconds */
-#define AVOID_US (3600 * USEC_PER_SEC)
+/* nodes that have just met see each other on one link first */
+#define LINK_SETTLE_US (500 * USEC_PER_MSEC)
+/* a better link must work this long before it is used */
+#define FAILBACK_US	   (30 * USEC_PER_SEC)
+#define CONNECT_TIMEOUT_US (10 * USEC_PER_SEC) /* DRBD needs some seconds */
+#define AVOID_US	   (3600 * USEC_PER_SEC)
 
 static bool link_mask_has(uint8_t mask, uint8_t link)
 {
@@ -19,8 +21,9 @@ static void update_working_links(struct link_selection *l, uint8_t working, ha_t
 	l->working = working;
 }
 
-/* The best of these; the present one if there is none. */
-static uint8_t best_link_in_mask(const struct link_selection *l, const struct link_select_input *f, uint8_t mask)
+/* Returns the current link if the mask has none. */
+static uint8_t best_link_in_mask(const struct link_selection *l, const struct link_select_input *f,
+				 uint8_t mask)
 {
 	for (uint8_t i = 0; i < f->n; i++)
 		if (link_mask_has(mask, f->links[i]))
@@ -28,7 +31,6 @@ static uint8_t best_link_in_mask(const struct link_selection *l, const struct li
 	return l->link;
 }
 
-/* Of those that work: the one after the present one. */
 static uint8_t next_working_link(const struct link_selection *l, const struct link_select_input *f)
 {
 	uint8_t at = 0;
@@ -41,7 +43,8 @@ static uint8_t next_working_link(const struct link_selection *l, const struct li
 	return l->link;
 }
 
-static uint8_t reevaluate_link(struct link_selection *l, const struct link_select_input *f, ha_time now)
+static uint8_t reevaluate_link(struct link_selection *l, const struct link_select_input *f,
+			       ha_time now)
 {
 	uint64_t timeout_us = CONNECT_TIMEOUT_US * (f->is_leader ? f->n + 1U : 1U);
 	uint8_t good = f->working & (uint8_t)~l->avoided, best;
@@ -61,7 +64,7 @@ static uint8_t reevaluate_link(struct link_selection *l, const struct link_selec
 	return ha_time_since(now, l->working_since[best]) >= FAILBACK_US ? best : l->link;
 }
 
-/* Nothing tells where the other node is: mostly on the best link that is heard. */
+/* The peer's choice is unknown. It is usually the best link on which we receive heartbeats. */
 static uint8_t guess_peer_link(const struct link_selection *l, const struct link_select_input *f)
 {
 	return f->receiving ? best_link_in_mask(l, f, f->receiving) : l->preferred;
@@ -82,14 +85,18 @@ bool link_select_update(struct link_selection *l, const struct link_select_input
 		l->tried_at = now;
 	update_working_links(l, f->working, now);
 	if (first || l->preferred != f->links[0]) {
-		/* what a person has changed counts at once, unless only the present one works */
+		/* A configuration change applies at once, unless only the current link works. */
 		l->preferred = f->links[0];
 		l->avoided = 0;
 		if (link_mask_has(f->working, l->preferred) || !link_mask_has(f->working, l->link))
 			l->link = l->preferred;
-		/* DRBD may be connected still: a cut would make writes wait for this agent */
+		/*
+		 * DRBD may still be connected, and disconnecting would make writes wait for this
+		 * daemon.
+		 */
 		if (first)
-			l->link = f->previous && f->previous <= f->n ? f->previous - 1 : guess_peer_link(l, f);
+			l->link = f->previous && f->previous <= f->n ? f->previous - 1
+								     : guess_peer_link(l, f);
 		l->inherited = first && f->previous && l->link != l->preferred;
 	} else if (l->inherited && f->disconnected) {
 		l->inherited = false;

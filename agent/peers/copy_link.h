@@ -3,38 +3,38 @@
 #define HF_AGENT_PEERS_COPY_LINK_H
 
 /*
- * By which link the two copies of a volume are connected (docs/volumes.md, U9b). Both nodes choose
- * for themselves, and nothing depends on it but how soon they meet: each sees the same heartbeats,
- * and if they disagree all the same, one stays where it is while the other one goes through all
- * links. Pure.
+ * Selects the link that connects the two replicas of a volume (docs/volumes.md, U9b). Each node
+ * chooses independently, which affects only how soon they connect. Both see the same heartbeats; if
+ * they still disagree, one stays on its link while the other tries all links in turn. Pure.
  */
 
 #include "include/cluster.h"
 
 struct link_selection {
 	bool chosen;
-	bool inherited;	      /* `link` is that of the last agent, and not the best one */
-	uint8_t link, preferred; /* from 0; `wished` was the best one by the configuration */
+	bool inherited; /* `link` is the previous daemon's choice, not the best link */
+	/* 0-based; `preferred` is the best one according to the configuration */
+	uint8_t link, preferred;
 	uint8_t working;
 	ha_time working_since[LINKS_MAX];
-	uint8_t avoided; /* bit k: no connection came about there, though heartbeats pass */
+	uint8_t avoided; /* bit k: connecting failed on link k although heartbeats pass */
 	ha_time avoided_at, tried_at;
 };
 
 struct link_select_input {
-	uint8_t links[LINKS_MAX], n; /* config_copy_links() */
-	uint8_t working;		     /* bit k: each node hears the other one by link k */
-	uint8_t receiving;		     /* this one does; the other one may not have said so yet */
-	uint64_t silence_us;	     /* since it has said anything */
-	bool late;	/* on all links: they go down one after the other, and none has failed */
-	uint8_t previous; /* the link that the last agent had chosen, from 1; 0: not known */
+	uint8_t links[LINKS_MAX], n; /* config_rank_replica_links() */
+	uint8_t working;	     /* bit k: heartbeats pass in both directions on link k */
+	uint8_t receiving;	     /* bit k: this node receives heartbeats on link k */
+	uint64_t silence_us;	     /* time since the peer's last heartbeat */
+	bool late;	  /* heartbeats are late on all links, so no single link has failed */
+	uint8_t previous; /* the previous daemon's link, 1-based; 0: unknown */
 	bool connected;
-	bool disconnected; /* known not to be connected */
-	bool should_connect; /* it may be connected, and the other copy is there */
-	bool is_leader; /* of the two nodes this one stays where it is */
+	bool disconnected;   /* known not to be connected */
+	bool should_connect; /* connecting is allowed, and the other replica is present */
+	bool is_leader;	     /* this is the node that stays on its link */
 };
 
-/* Sets `l->link`. True: to another one than before. */
+/* Sets `l->link`. Returns true if it has changed. */
 bool link_select_update(struct link_selection *l, const struct link_select_input *f, ha_time now);
 
 #endif

@@ -11,8 +11,12 @@
 
 #define STATE_FILE_MAX 4096
 
-/* The place of a volume, or that of one that is gone: there are as many as volumes. */
-static size_t find_or_add_volume_slot(struct replica_links *links, const struct daemon_context *ctx, uint32_t id)
+/*
+ * Returns the volume's slot, reusing that of a removed volume if necessary. There is a slot for
+ * every volume.
+ */
+static size_t find_or_add_volume_slot(struct replica_links *links, const struct daemon_context *ctx,
+				      uint32_t id)
 {
 	size_t slot = 0;
 
@@ -28,23 +32,25 @@ static size_t find_or_add_volume_slot(struct replica_links *links, const struct 
 	return slot;
 }
 
-uint8_t replica_links_get(struct replica_links *links, const struct daemon_context *ctx, uint32_t id)
+uint8_t replica_links_get(struct replica_links *links, const struct daemon_context *ctx,
+			  uint32_t id)
 {
 	return links->volume[find_or_add_volume_slot(links, ctx, id)].choice.link;
 }
 
-void replica_links_allow_connect(struct replica_links *links, const struct daemon_context *ctx, uint32_t id, bool may_connect)
+void replica_links_allow_connect(struct replica_links *links, const struct daemon_context *ctx,
+				 uint32_t id, bool may_connect)
 {
 	links->volume[find_or_add_volume_slot(links, ctx, id)].may_connect = may_connect;
 }
 
-/* The copy says that it is there, so nothing but the link keeps it from being connected. */
+/* In these states the replica is present, so only the link can prevent a connection. */
 static bool replica_can_connect(uint8_t state)
 {
 	return state == REPLICA_CONSISTENT || state == REPLICA_OUTDATED || state == REPLICA_PARTIAL;
 }
 
-/* The link that an agent has told last since this node was booted, from 1; 0: none. */
+/* Returns the last link that a daemon selected since this node booted, 1-based, or 0. */
 static uint8_t read_previous_link(const struct daemon_context *ctx, uint32_t id)
 {
 	static const char key[] = "\nlink=";
@@ -54,29 +60,31 @@ static uint8_t read_previous_link(const struct daemon_context *ctx, uint32_t id)
 	uint8_t link;
 	size_t n;
 
-	(void)snprintf(path, sizeof path, "%s/" VOLUME_RUN_SUBDIR "/%" PRIu32 VOLUME_SETTINGS_SUFFIX,
+	(void)snprintf(path, sizeof path,
+		       "%s/" VOLUME_RUN_SUBDIR "/%" PRIu32 VOLUME_SETTINGS_SUFFIX,
 		       ctx->config->run_directory, id);
 	if (file_load(path, STATE_FILE_MAX, &text, &n, NULL) < 0)
 		return 0;
 	line = strstr(text, key);
 	link = line ? (uint8_t)strtoul(line + strlen(key), NULL, 10) : 0;
-	explicit_bzero(text, n); /* it has the secret of the link */
+	explicit_bzero(text, n); /* the file contains the link's secret */
 	return link;
 }
 
-bool replica_links_select(struct replica_links *links, const struct daemon_context *ctx, uint8_t index,
-		       const struct volume_report *report)
+bool replica_links_select(struct replica_links *links, const struct daemon_context *ctx,
+			  uint8_t index, const struct volume_report *report)
 {
 	const struct volume_config *volume = &ctx->config->volumes[index];
 	size_t i = find_or_add_volume_slot(links, ctx, volume->id);
 	struct link_select_input input = {.connected = report && report->connected,
-					.is_leader = volume->nodes[0] == ctx->self};
+					  .is_leader = volume->nodes[0] == ctx->self};
 	uint8_t self = ctx->self, other = volume->nodes[input.is_leader];
 	struct core_volume_info info;
 	struct core_peer_info peer;
 
 	input.n = config_rank_replica_links(ctx->config, volume, input.links);
-	input.disconnected = report && report->replica_state != REPLICA_UNKNOWN && !report->connected;
+	input.disconnected =
+		report && report->replica_state != REPLICA_UNKNOWN && !report->connected;
 	if (!links->volume[i].choice.chosen)
 		input.previous = read_previous_link(ctx, volume->id);
 	if (ctx->core) {
@@ -86,8 +94,9 @@ bool replica_links_select(struct replica_links *links, const struct daemon_conte
 		input.silence_us = peer.silence_us;
 		input.late = peer.silence_us > 2 * ctx->config->timing.interval_us;
 		core_get_volume_info(ctx->core, index, &info);
-		input.should_connect = links->volume[i].may_connect && replica_can_connect(info.on[self].replica_state) &&
-			      replica_can_connect(info.on[other].replica_state);
+		input.should_connect = links->volume[i].may_connect &&
+				       replica_can_connect(info.on[self].replica_state) &&
+				       replica_can_connect(info.on[other].replica_state);
 	}
 	return link_select_update(&links->volume[i].choice, &input, clock_boottime());
 }

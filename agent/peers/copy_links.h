@@ -2,8 +2,10 @@
 #ifndef HF_AGENT_PEERS_COPY_LINKS_H
 #define HF_AGENT_PEERS_COPY_LINKS_H
 
-/* The link between the copies of each volume that has a copy here: what copy_link.h decides by, and
- * what it decided. */
+/*
+ * Keeps the selected replication link of each local volume, and collects the input for
+ * agent/peers/copy_link.h.
+ */
 
 #include "agent/host.h"
 #include "agent/peers/copy_link.h"
@@ -11,18 +13,20 @@
 
 struct replica_links {
 	struct {
-		uint32_t id; /* 0: free */
-		bool may_connect;    /* it may be connected (struct copy_clearance) */
+		uint32_t id;	  /* 0: the slot is free */
+		bool may_connect; /* from struct replica_directive */
 		struct link_selection choice;
 	} volume[VOLUMES_MAX];
 	ha_time checked_at;
 };
 
-/* The link that is chosen for volume `id`, from 0. */
-uint8_t replica_links_get(struct replica_links *links, const struct daemon_context *ctx, uint32_t id);
-void replica_links_allow_connect(struct replica_links *links, const struct daemon_context *ctx, uint32_t id, bool may_connect);
-/* `report`: of the copy here; NULL: none. True: it is another link than before. */
-bool replica_links_select(struct replica_links *links, const struct daemon_context *ctx, uint8_t index,
-		       const struct volume_report *report);
+/* Returns the selected link of volume `id`, 0-based. */
+uint8_t replica_links_get(struct replica_links *links, const struct daemon_context *ctx,
+			  uint32_t id);
+void replica_links_allow_connect(struct replica_links *links, const struct daemon_context *ctx,
+				 uint32_t id, bool may_connect);
+/* `report` is that of the local replica, or NULL. Returns true if the link has changed. */
+bool replica_links_select(struct replica_links *links, const struct daemon_context *ctx,
+			  uint8_t index, const struct volume_report *report);
 
 #endif

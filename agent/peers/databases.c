@@ -15,24 +15,24 @@
 
 #define CONNECT_US (20 * USEC_PER_MSEC)
 
-/* Of the clearance, what changes by itself. */
+/* The fields of the directive that change at run time. */
 struct directive_state {
 	uint32_t chosen, change;
-	uint8_t working_links; /* bit by link */
+	uint8_t working_links; /* one bit per link */
 	bool peer_present, follow, stale, maybe_stale, standalone;
 	uint8_t padding[2];
 };
 
 struct pg_replica {
 	struct databases *client;
-	uint32_t id; /* 0: this place is free */
-	int fd;	     /* with its keeper; -1: none */
+	uint32_t id; /* 0: the slot is free */
+	int fd;	     /* socket to its supervisor; -1: none */
 	sd_event_source *source;
 	ha_time connect_at;
-	struct postgres_report report;	 /* COPY_UNKNOWN: nothing yet */
-	struct replica_directive directive; /* of the core */
+	struct postgres_report report;	    /* REPLICA_UNKNOWN: no report yet */
+	struct replica_directive directive; /* from the core */
 	struct directive_state last_sent;
-	bool needs_resend; /* all of it is to be told again */
+	bool needs_resend; /* the whole directive must be sent again */
 };
 
 struct databases {
@@ -41,27 +41,30 @@ struct databases {
 	struct pg_replica replicas[VOLUMES_MAX];
 };
 
-/* ---- which there are ---- */
+/* ---- lookups ---- */
 
-static const uint8_t *database_nodes(const struct config *config, const struct database_config *database)
+static const uint8_t *database_nodes(const struct config *config,
+				     const struct database_config *database)
 {
 	return config->groups[config->resources[database->resource].group].nodes;
 }
 
-static bool has_local_replica(const struct daemon_context *ctx, const struct database_config *database)
+static bool has_local_replica(const struct daemon_context *ctx,
+			      const struct database_config *database)
 {
 	return memchr(database_nodes(ctx->config, database), ctx->self, VOLUME_REPLICAS);
 }
 
-/* The other node of a database that has a copy here. */
-static uint8_t other_replica_node(const struct daemon_context *ctx, const struct database_config *database)
+/* The database must have a replica on this node. */
+static uint8_t other_replica_node(const struct daemon_context *ctx,
+				  const struct database_config *database)
 {
 	const uint8_t *nodes = database_nodes(ctx->config, database);
 
 	return nodes[nodes[0] == ctx->self];
 }
 
-/* NULL: it is gone, or has no copy here any more. */
+/* Returns NULL if the database was removed or no longer has a replica here. */
 static const struct database_config *find_database_config(const struct pg_replica *replica)
 {
 	const struct daemon_context *ctx = replica->client->ctx;
@@ -81,9 +84,12 @@ static struct pg_replica *find_replica_by_id(const struct databases *d, uint32_t
 	return NULL;
 }
 
-/* ---- from the keeper ---- */
+/* ---- from the supervisor ---- */
 
-/* There is no link that would have to be cut first (rule U21): each clearance is carried out. */
+/*
+ * Each directive is reported as executed at once, because there is no link that must be cut first
+ * (U21).
+ */
 static void post_replica_state(const struct pg_replica *replica)
 {
 	const struct database_config *database = find_database_config(replica);
@@ -92,28 +98,29 @@ static void post_replica_state(const struct pg_replica *replica)
 	uint8_t other = other_replica_node(ctx, database);
 	bool in_sync = r->in_sync && strcmp(r->peer, ctx->config->nodes[other].name) == 0;
 
-	ctx->post_event(ctx,
-		   &(struct core_event){
-			   .type = CORE_EVENT_VOLUME,
-			   .volume = {.volume = config_database_volume_index(ctx->config, database),
-				      .state = r->replica_state,
-				      .percent = r->percent,
-				      .frozen = r->frozen,
-				      .ahead = r->ahead,
-				      .site_may_use = true,
-				      .seq = r->change,
-				      .applied_directive = replica->directive.number,
-				      .in_sync = in_sync ? node_bit(other) : 0,
-				      .promoted = r->promoted ? node_bit(ctx->self) : 0,
-				      .wall_s = clock_wall_us() / USEC_PER_SEC}});
+	ctx->post_event(ctx, &(struct core_event){
+				     .type = CORE_EVENT_VOLUME,
+				     .volume = {.volume = config_database_volume_index(ctx->config,
+										       database),
+						.state = r->replica_state,
+						.percent = r->percent,
+						.frozen = r->frozen,
+						.ahead = r->ahead,
+						.site_may_use = true,
+						.seq = r->change,
+						.applied_directive = replica->directive.number,
+						.in_sync = in_sync ? node_bit(other) : 0,
+						.promoted = r->promoted ? node_bit(ctx->self) : 0,
+						.wall_s = clock_wall_us() / USEC_PER_SEC}});
 }
 
-static void handle_supervisor_report(struct pg_replica *replica, const struct postgres_report *report)
+static void handle_supervisor_report(struct pg_replica *replica,
+				     const struct postgres_report *report)
 {
 	struct postgres_report last = replica->report;
 	struct daemon_context *ctx = replica->client->ctx;
-	struct event event =
-		context_make_event(ctx, *report->problem ? EVENT_DATABASE_PROBLEM : EVENT_DATABASE_WORKS);
+	struct event event = context_make_event(ctx, *report->problem ? EVENT_DATABASE_PROBLEM
+								      : EVENT_DATABASE_WORKS);
 
 	replica->report = *report;
 	if (last.replica_state != report->replica_state || last.change != report->change ||
@@ -135,7 +142,7 @@ static void disconnect_supervisor(struct pg_replica *replica)
 		(void)close(TAKE_FD(replica->fd));
 }
 
-/* A server ends with its keeper; its data stay what they were. */
+/* If the supervisor exits, its server has stopped too, but the state of its data is unchanged. */
 static int on_supervisor_message(sd_event_source *, int, uint32_t, void *userdata)
 {
 	struct pg_replica *replica = userdata;
@@ -156,10 +163,11 @@ static int on_supervisor_message(sd_event_source *, int, uint32_t, void *userdat
 	return 0;
 }
 
-/* ---- to the keeper ---- */
+/* ---- to the supervisor ---- */
 
-static struct directive_state compute_directive_state(const struct pg_replica *replica, const struct database_config *database,
-			  ha_time now)
+static struct directive_state compute_directive_state(const struct pg_replica *replica,
+						      const struct database_config *database,
+						      ha_time now)
 {
 	const struct daemon_context *ctx = replica->client->ctx;
 	uint8_t other = other_replica_node(ctx, database);
@@ -170,21 +178,23 @@ static struct directive_state compute_directive_state(const struct pg_replica *r
 
 	core_get_self_info(ctx->core, now, &self);
 	core_get_volume_info(ctx->core, config_database_volume_index(ctx->config, database), &info);
-	known = self.view.epoch && info.desired.version.epoch == self.view.epoch && !info.maybe_stale;
-	if (!known) /* what goes on is left as it is, and nothing is overwritten */
-		return (struct directive_state){.working_links = replica->last_sent.working_links,
-				     .chosen = replica->last_sent.chosen,
-				     .peer_present = !self.view.epoch ||
-					      node_mask_has(self.view.members, other),
-				     .follow = replica->last_sent.follow && !info.maybe_stale &&
-					       replica->report.behind_bytes >= 0,
-				     .maybe_stale = self.view.epoch && info.maybe_stale &&
-					      node_mask_has(self.view.members, other)};
+	known = self.view.epoch && info.desired.version.epoch == self.view.epoch &&
+		!info.maybe_stale;
+	if (!known) /* keep the current state, and overwrite no data */
+		return (struct directive_state){
+			.working_links = replica->last_sent.working_links,
+			.chosen = replica->last_sent.chosen,
+			.peer_present = !self.view.epoch || node_mask_has(self.view.members, other),
+			.follow = replica->last_sent.follow && !info.maybe_stale &&
+				  replica->report.behind_bytes >= 0,
+			.maybe_stale = self.view.epoch && info.maybe_stale &&
+				       node_mask_has(self.view.members, other)};
 	return (struct directive_state){
 		.working_links = core_get_working_links(ctx->core, ctx->self, other) &
-			 core_get_working_links(ctx->core, other, ctx->self),
+				 core_get_working_links(ctx->core, other, ctx->self),
 		.peer_present = node_mask_has(self.view.members, other),
-		.follow = node_mask_has(self.view.members, other) && info.desired.last_owner == other,
+		.follow =
+			node_mask_has(self.view.members, other) && info.desired.last_owner == other,
 		.stale = !node_mask_has(info.desired.up_to_date, ctx->self),
 		.chosen = by->number ? 1U | (uint32_t)hash64_u64(hash64_u64(by->node, by->number),
 								 by->incarnation)
@@ -193,25 +203,26 @@ static struct directive_state compute_directive_state(const struct pg_replica *r
 		.change = replica->directive.resume_io ? replica->directive.report_seq : 0};
 }
 
-/* Links that work come first, of these the ones that clients do not use (rule U9b). */
-static void fill_replication_addresses(const struct daemon_context *ctx, uint8_t other, uint8_t working_links,
-			  struct postgres_directive *ret)
+/* Working links come first, and among them those that clients do not use (U9b). */
+static void fill_replication_addresses(const struct daemon_context *ctx, uint8_t other,
+				       uint8_t working_links, struct postgres_directive *ret)
 {
 	const struct config *config = ctx->config;
 	uint8_t links[LINKS_MAX], n = 0;
-	uint8_t all = config_rank_replica_links(config, &(struct volume_config){.nodes = {other}}, links);
+	uint8_t all =
+		config_rank_replica_links(config, &(struct volume_config){.nodes = {other}}, links);
 
 	for (int works = 1; works >= 0; works--)
 		for (uint8_t i = 0; i < all; i++)
 			if ((working_links >> links[i] & 1) == works)
 				address_format(&config->nodes[other].link[links[i]],
-					     ret->peer_addresses[n++]);
+					       ret->peer_addresses[n++]);
 	for (uint8_t i = 0; i < config->n_links; i++)
 		address_format(&config->nodes[ctx->self].link[i], ret->local_addresses[i]);
 }
 
 static void send_directive(struct pg_replica *replica, const struct database_config *database,
-			const struct directive_state *state)
+			   const struct directive_state *state)
 {
 	const struct databases *d = replica->client;
 	uint8_t other = other_replica_node(d->ctx, database), digest[DIGEST_BYTES];
@@ -227,14 +238,17 @@ static void send_directive(struct pg_replica *replica, const struct database_con
 
 	memcpy(directive.peer, d->ctx->config->nodes[other].name, sizeof directive.peer);
 	fill_replication_addresses(d->ctx, other, state->working_links, &directive);
-	digest_hmac(d->secret.bytes, sizeof d->secret.bytes, &replica->id, sizeof replica->id, digest);
+	digest_hmac(d->secret.bytes, sizeof d->secret.bytes, &replica->id, sizeof replica->id,
+		    digest);
 	hex_encode(digest, POSTGRES_SECRET_SIZE / 2, directive.secret);
-	replica->needs_resend = postgres_send_message(replica->fd, postgres_directive_to_json(&directive)) < 0;
+	replica->needs_resend =
+		postgres_send_message(replica->fd, postgres_directive_to_json(&directive)) < 0;
 	replica->last_sent = *state;
 	explicit_bzero(directive.secret, sizeof directive.secret);
 }
 
-static void connect_to_supervisor(struct pg_replica *replica, const struct database_config *database, ha_time now)
+static void connect_to_supervisor(struct pg_replica *replica,
+				  const struct database_config *database, ha_time now)
 {
 	const struct daemon_context *ctx = replica->client->ctx;
 	int fd;
@@ -243,25 +257,32 @@ static void connect_to_supervisor(struct pg_replica *replica, const struct datab
 		return;
 	replica->connect_at = now;
 	fd = postgres_connect_supervisor(ctx->config->run_directory,
-			      ctx->config->resources[database->resource].name);
+					 ctx->config->resources[database->resource].name);
 	replica->fd = fd < 0 ? -1 : fd;
 	replica->needs_resend = true;
-	if (fd >= 0 &&
-	    (sd_event_add_io(ctx->event, &replica->source, fd, EPOLLIN, on_supervisor_message, replica) < 0 ||
-	     sd_event_source_set_priority(replica->source, AGENT_PRIORITY_STORE) < 0))
+	if (fd >= 0 && (sd_event_add_io(ctx->event, &replica->source, fd, EPOLLIN,
+					on_supervisor_message, replica) < 0 ||
+			sd_event_source_set_priority(replica->source, AGENT_PRIORITY_STORE) < 0))
 		disconnect_supervisor(replica);
 }
 
-/* People restore backups while the group is stopped: the next keeper says what is there then. */
-static void reset_stopped_replica_state(struct pg_replica *replica, const struct database_config *database, ha_time now)
+/*
+ * Administrators restore backups while the group is stopped, so the data is unknown until the next
+ * supervisor reports.
+ */
+static void reset_stopped_replica_state(struct pg_replica *replica,
+					const struct database_config *database, ha_time now)
 {
 	const struct daemon_context *ctx = replica->client->ctx;
 	struct core_volume_info volume;
 	struct core_group_info group;
 
-	core_get_group_info(ctx->core, ctx->config->resources[database->resource].group, now, &group);
-	core_get_volume_info(ctx->core, config_database_volume_index(ctx->config, database), &volume);
-	if (group.desired.target_state != TARGET_OFFLINE || !node_mask_has(volume.up_to_date, ctx->self))
+	core_get_group_info(ctx->core, ctx->config->resources[database->resource].group, now,
+			    &group);
+	core_get_volume_info(ctx->core, config_database_volume_index(ctx->config, database),
+			     &volume);
+	if (group.desired.target_state != TARGET_OFFLINE ||
+	    !node_mask_has(volume.up_to_date, ctx->self))
 		return;
 	replica->report.replica_state = REPLICA_UNKNOWN;
 	post_replica_state(replica);
@@ -271,12 +292,14 @@ void databases_update_supervisors(struct databases *d, ha_time now)
 {
 	for (size_t i = 0; d->ctx->config->n_databases && d->ctx->core && i < VOLUMES_MAX; i++) {
 		struct pg_replica *replica = &d->replicas[i];
-		const struct database_config *database = replica->id ? find_database_config(replica) : NULL;
+		const struct database_config *database =
+			replica->id ? find_database_config(replica) : NULL;
 		struct directive_state state;
 
 		if (database && replica->fd < 0)
 			connect_to_supervisor(replica, database, now);
-		if (database && replica->fd < 0 && replica->report.replica_state == REPLICA_CONSISTENT)
+		if (database && replica->fd < 0 &&
+		    replica->report.replica_state == REPLICA_CONSISTENT)
 			reset_stopped_replica_state(replica, database, now);
 		if (!database || replica->fd < 0)
 			continue;
@@ -289,8 +312,8 @@ void databases_update_supervisors(struct databases *d, ha_time now)
 void databases_apply_directive(struct databases *d, const struct core_action *action)
 {
 	const struct config *config = d->ctx->config;
-	struct pg_replica *replica =
-		find_replica_by_id(d, config->databases[action->volume.volume - config->n_volumes].id);
+	struct pg_replica *replica = find_replica_by_id(
+		d, config->databases[action->volume.volume - config->n_volumes].id);
 
 	if (!replica)
 		return;
@@ -357,5 +380,6 @@ const struct postgres_report *databases_get_report(const struct databases *d, ui
 {
 	const struct pg_replica *replica = find_replica_by_id(d, id);
 
-	return replica && replica->report.replica_state != REPLICA_UNKNOWN ? &replica->report : NULL;
+	return replica && replica->report.replica_state != REPLICA_UNKNOWN ? &replica->report
+									   : NULL;
 }

@@ -3,8 +3,8 @@
 #define HF_AGENT_PEERS_DATABASES_H
 
 /*
- * This node's copies of databases (docs/postgres.md), seen from the agent: their keepers are told
- * what the core knows and allows, and what they report goes to the core. Nothing here waits.
+ * The daemon's side of the local PostgreSQL replicas (docs/postgres.md). It sends the core's state
+ * and directives to their supervisors, and posts their reports to the core. Nothing here blocks.
  */
 
 #include "agent/host.h"
@@ -15,17 +15,17 @@ struct databases;
 _must_check_ int databases_new(struct daemon_context *ctx, const struct hb_keys *keys,
 			       struct databases **ret);
 struct databases *databases_free(struct databases *databases);
-/* The key file was read again. */
+/* Call this after the key file was reloaded. */
 void databases_set_keys(struct databases *databases, const struct hb_keys *keys);
-/* host->config is another one now. */
+/* Call this after a configuration change. */
 void databases_reload(struct databases *databases);
 
-/* CORE_ACTION_VOLUME, of what is a database. */
+/* Executes CORE_ACTION_VOLUME for a database. */
 void databases_apply_directive(struct databases *databases, const struct core_action *action);
-/* After steps of the core: finds keepers that have begun, and tells them what has changed. */
+/* Call this after stepping the core. Connects to new supervisors and sends them any changes. */
 void databases_update_supervisors(struct databases *databases, ha_time now);
 
-/* What the keeper here has said last, by the id of the database; NULL: nothing. */
+/* Returns the last report of the local supervisor of database `id`, or NULL. */
 const struct postgres_report *databases_get_report(const struct databases *databases, uint32_t id);
 
 #endif

@@ -13,7 +13,7 @@
 #include <string.h>
 #include <sys/socket.h>
 
-/* While this node runs alone, its groups depend on the next answer. */
+/* Short, because the groups depend on the next reply while this node runs without its peer. */
 #define PAUSE_FIRST_US (50 * USEC_PER_MSEC)
 #define PAUSE_MAX_US   USEC_PER_SEC
 
@@ -24,10 +24,13 @@ struct qdisk_client {
 	char program[PATH_MAX]; /* "": it is not installed */
 	char *arguments[N_ARGUMENTS + 1];
 	struct supervised_helper process;
-	uint32_t cycle; /* not answered yet; 0: none */
+	uint32_t cycle; /* the outstanding I/O cycle; 0: none */
 	char problem[QDISK_TEXT_SIZE];
-	struct durable_state persisted; /* here */
-	/* the newest message, which the core is shown, and what it says of another node */
+	struct durable_state persisted; /* as on the local disk */
+	/*
+	 * The newest message, and the peer state decoded from it. Events for the core point into
+	 * both.
+	 */
 	struct {
 		struct qdisk_reply reply;
 		uint8_t state[STATE_SLOT_BYTES];
@@ -36,7 +39,7 @@ struct qdisk_client {
 	uint8_t task[sizeof(struct qdisk_task) + STATE_SLOT_BYTES];
 };
 
-/* ---- answers ---- */
+/* ---- replies ---- */
 
 static void set_last_error(struct qdisk_client *l, const char *errmsg)
 {
@@ -58,12 +61,14 @@ static void fail_io_cycle(struct qdisk_client *l, int result, const char *errmsg
 static void complete_io_cycle(struct qdisk_client *l)
 {
 	const struct qdisk_reply *reply = &l->message.reply;
-	const struct core_event event = {
-		.type = CORE_EVENT_DISK,
-		.disk = {.round = l->cycle, .slots = reply->heartbeats, .poison_pill = reply->pill}};
+	const struct core_event event = {.type = CORE_EVENT_DISK,
+					 .disk = {.round = l->cycle,
+						  .slots = reply->heartbeats,
+						  .poison_pill = reply->pill}};
 
 	if (reply->result < 0) {
-		fail_io_cycle(l, reply->result, reply->text[0] ? reply->text : strerror(-reply->result));
+		fail_io_cycle(l, reply->result,
+			      reply->text[0] ? reply->text : strerror(-reply->result));
 		return;
 	}
 	l->problem[0] = '\0';
@@ -71,7 +76,10 @@ static void complete_io_cycle(struct qdisk_client *l)
 	l->ctx->post_event(l->ctx, &event);
 }
 
-/* Who cannot read what another node has decided must not go on without it (rule B12). */
+/*
+ * A node that cannot read another node's decisions must not continue without them, so the cycle
+ * fails (B12).
+ */
 static void post_peer_state(struct qdisk_client *l)
 {
 	const struct core_event event = {.type = CORE_EVENT_DISK_RECORDS,
@@ -99,7 +107,7 @@ static bool on_helper_message(void *userdata)
 		return n < 0 && (errno == EAGAIN || errno == EINTR);
 	reply->text[sizeof reply->text - 1] = '\0';
 	if (n < (ssize_t)sizeof *reply || !l->cycle || reply->cycle != l->cycle)
-		return true; /* of a round that has failed already */
+		return true; /* for a cycle that has already failed */
 	if (reply->kind == QDISK_REPLY_RECORDS && n == sizeof l->message)
 		post_peer_state(l);
 	else if (reply->kind == QDISK_REPLY_DONE)
@@ -108,7 +116,7 @@ static bool on_helper_message(void *userdata)
 	return true;
 }
 
-/* ---- rounds ---- */
+/* ---- I/O cycles ---- */
 
 /* Returns how many bytes of `task` are used. */
 static size_t build_io_task(struct qdisk_client *l, const struct core_action *a)
@@ -140,7 +148,8 @@ void qdisk_client_start_cycle(struct qdisk_client *l, const struct core_action *
 	qdisk_client_start_if_due(l, clock_boottime());
 	l->cycle = action->disk.round;
 	if (l->process.fd < 0) {
-		fail_io_cycle(l, -ENOTCONN, l->problem[0] ? l->problem : "its process does not run");
+		fail_io_cycle(l, -ENOTCONN,
+			      l->problem[0] ? l->problem : "its process does not run");
 		return;
 	}
 	n = build_io_task(l, action);
@@ -166,7 +175,8 @@ static void on_helper_exited(void *userdata, uint64_t pause_us, const char *errm
 	struct qdisk_client *l = userdata;
 	char text[QDISK_TEXT_SIZE];
 
-	if (pause_us < PAUSE_MAX_US) /* then the status says it, and the journal is not filled */
+	/* later exits appear only in the status, to avoid flooding the journal */
+	if (pause_us < PAUSE_MAX_US)
 		log_warning("the process that uses the quorum disk has ended (%s). Starting it "
 			    "again",
 			    errmsg);
@@ -195,7 +205,7 @@ const char *qdisk_client_last_error(const struct qdisk_client *l)
 
 /* ---- life cycle ---- */
 
-/* NULL: no memory. */
+/* Returns NULL if out of memory. */
 static char *format_key_value(const char *name, const char *value)
 {
 	char *ret;
@@ -203,7 +213,7 @@ static char *format_key_value(const char *name, const char *value)
 	return asprintf(&ret, "%s=%s", name, value) < 0 ? NULL : ret;
 }
 
-/* None of it changes while the agent runs. */
+/* None of the arguments changes while the daemon runs. */
 static int build_helper_argv(struct qdisk_client *l)
 {
 	const struct config *config = l->ctx->config;
@@ -238,15 +248,15 @@ int qdisk_client_new(struct daemon_context *ctx, struct qdisk_client **ret)
 		return -ENOMEM;
 	l->ctx = ctx;
 	l->process = (struct supervised_helper){.ctx = ctx,
-					.name = "disk",
-					.argv = l->arguments,
-					.pause_first_us = PAUSE_FIRST_US,
-					.pause_max_us = PAUSE_MAX_US,
-					.userdata = l,
-					.on_starting = on_helper_starting,
-					.on_message = on_helper_message,
-					.on_exited = on_helper_exited,
-					.fd = -1};
+						.name = "disk",
+						.argv = l->arguments,
+						.pause_first_us = PAUSE_FIRST_US,
+						.pause_max_us = PAUSE_MAX_US,
+						.userdata = l,
+						.on_starting = on_helper_starting,
+						.on_message = on_helper_message,
+						.on_exited = on_helper_exited,
+						.fd = -1};
 	*ret = l;
 	if (program_find_executable(DISK_PROGRAM, l->program) < 0)
 		(void)snprintf(l->problem, sizeof l->problem, DISK_PROGRAM " is not installed");

@@ -23,14 +23,15 @@ struct etcd_client_process {
 	uint64_t writer;
 	char *argv[2];
 	struct supervised_helper process;
-	uint32_t cycle; /* not answered yet; 0: none */
+	uint32_t cycle; /* the outstanding cycle; 0: none */
 	ha_time sent;
 	struct etcd_reply reply; /* the newest */
-	etcd_client_done_fn *done;	 /* of who switches failover; NULL: nobody does */
+	/* callback of a pending etcd_client_set_failover_off(); NULL: none */
+	etcd_client_done_fn *done;
 	void *userdata;
 };
 
-/* ---- what is asked, and answered ---- */
+/* ---- requests and replies ---- */
 
 static void post_site_record(struct etcd_client_process *l, const struct etcd_reply *reply)
 {
@@ -91,22 +92,23 @@ static bool on_helper_message(void *userdata)
 void etcd_client_start_cycle(struct etcd_client_process *l, const struct core_action *action)
 {
 	const struct etcd_round request = {.kind = ETCD_ROUND,
-					 .round = action->site.round,
-					 .write = action->site.write,
-					 .record = action->site.record};
+					   .round = action->site.round,
+					   .write = action->site.write,
+					   .record = action->site.record};
 
 	etcd_client_run_timers(l, clock_boottime());
 	l->cycle = request.round;
 	l->sent = clock_boottime();
 	if (l->process.fd < 0)
 		fail_etcd_cycle(l, -ENOTCONN,
-			   *l->reply.text ? l->reply.text
-					  : "the process that asks it does not run");
+				*l->reply.text ? l->reply.text
+					       : "the process that asks it does not run");
 	else if (send(l->process.fd, &request, sizeof request, MSG_DONTWAIT | MSG_NOSIGNAL) < 0)
 		fail_etcd_cycle(l, -errno, strerror(errno));
 }
 
-int etcd_client_set_failover_off(struct etcd_client_process *l, bool off, etcd_client_done_fn *done, void *userdata)
+int etcd_client_set_failover_off(struct etcd_client_process *l, bool off, etcd_client_done_fn *done,
+				 void *userdata)
 {
 	const struct etcd_round request = {.kind = ETCD_FAILOVER, .off = off};
 
@@ -132,7 +134,8 @@ static int send_current_settings(const struct etcd_client_process *l)
 {
 	struct etcd_settings settings = {.writer = l->writer};
 
-	site_client_derive_etcd_secret(l->sites, config_get_paired_site(l->ctx->config), settings.secret);
+	site_client_derive_etcd_secret(l->sites, config_get_paired_site(l->ctx->config),
+				       settings.secret);
 	return etcd_send_settings(l->process.fd, l->ctx->config, &settings);
 }
 
@@ -158,7 +161,7 @@ static bool is_etcd_needed(const struct etcd_client_process *l)
 	return l->ctx->config->site.etcd && config_get_paired_site(l->ctx->config);
 }
 
-/* One that hangs beyond its own limits is as good as none: the core is told, and asks again. */
+/* If the process hangs beyond its own timeouts, the cycle fails and the core starts another one. */
 static ha_time cycle_timeout_at(const struct etcd_client_process *l)
 {
 	return l->cycle ? ha_time_add(l->sent, l->ctx->config->site.lease_us) : HA_TIME_NEVER;
@@ -166,8 +169,9 @@ static ha_time cycle_timeout_at(const struct etcd_client_process *l)
 
 ha_time etcd_client_deadline(const struct etcd_client_process *l)
 {
-	return is_etcd_needed(l) ? ha_time_min(supervise_next_start_time(&l->process), cycle_timeout_at(l))
-			    : HA_TIME_NEVER;
+	return is_etcd_needed(l)
+		       ? ha_time_min(supervise_next_start_time(&l->process), cycle_timeout_at(l))
+		       : HA_TIME_NEVER;
 }
 
 void etcd_client_run_timers(struct etcd_client_process *l, ha_time now)
@@ -184,7 +188,8 @@ void etcd_client_reload(struct etcd_client_process *l)
 		supervise_close_socket(&l->process);
 }
 
-int etcd_client_process_new(struct daemon_context *ctx, const struct site_client *sites, struct etcd_client_process **ret)
+int etcd_client_process_new(struct daemon_context *ctx, const struct site_client *sites,
+			    struct etcd_client_process **ret)
 {
 	struct etcd_client_process *l = calloc(1, sizeof *l);
 
@@ -194,20 +199,20 @@ int etcd_client_process_new(struct daemon_context *ctx, const struct site_client
 		free(l);
 		return -EIO;
 	}
-	l->writer >>= 2; /* JSON has no larger integers */
+	l->writer >>= 2; /* must fit into a JSON integer */
 	l->ctx = ctx;
 	l->sites = sites;
 	l->argv[0] = l->program;
 	l->process = (struct supervised_helper){.ctx = ctx,
-					.name = "etcd",
-					.argv = l->argv,
-					.pause_first_us = PAUSE_FIRST_US,
-					.pause_max_us = PAUSE_MAX_US,
-					.userdata = l,
-					.on_starting = on_helper_starting,
-					.on_message = on_helper_message,
-					.on_exited = on_helper_exited,
-					.fd = -1};
+						.name = "etcd",
+						.argv = l->argv,
+						.pause_first_us = PAUSE_FIRST_US,
+						.pause_max_us = PAUSE_MAX_US,
+						.userdata = l,
+						.on_starting = on_helper_starting,
+						.on_message = on_helper_message,
+						.on_exited = on_helper_exited,
+						.fd = -1};
 	*ret = l;
 	if (program_find_executable(ETCD_PROGRAM, l->program) < 0 && ctx->config->site.etcd)
 		ctx->warn(ctx, ETCD_PROGRAM " is not installed: this site can never be active");

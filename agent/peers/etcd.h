@@ -2,8 +2,10 @@
 #ifndef HF_AGENT_PEERS_ETCD_H
 #define HF_AGENT_PEERS_ETCD_H
 
-/* The agent's hold on the process that asks etcd which site is active (include/etcd.h). It runs
- * where the configuration has an etcd, and another site is paired. */
+/*
+ * Supervises the process that asks etcd which site is active (include/etcd.h). It runs if etcd is
+ * configured and another site is paired.
+ */
 
 #include "agent/host.h"
 #include "include/etcd.h"
@@ -11,30 +13,39 @@
 struct etcd_client_process;
 struct site_client;
 
-_must_check_ int etcd_client_process_new(struct daemon_context *ctx, const struct site_client *sites,
-			       struct etcd_client_process **ret);
+_must_check_ int etcd_client_process_new(struct daemon_context *ctx,
+					 const struct site_client *sites,
+					 struct etcd_client_process **ret);
 struct etcd_client_process *etcd_client_process_free(struct etcd_client_process *link);
-/* host->config is another one now, or the key of the cluster. */
+/* Call this after the configuration or the cluster key has changed. */
 void etcd_client_reload(struct etcd_client_process *link);
 ha_time etcd_client_deadline(const struct etcd_client_process *link);
 void etcd_client_run_timers(struct etcd_client_process *link, ha_time now);
 
-/* In holdfast-work (agent/files_main.c), for it waits: one round that writes nothing. */
+/*
+ * Tests etcd with one read-only cycle. It blocks, so it runs in holdfast-work (agent/files_main.c).
+ */
 bool etcd_is_reachable(const struct config *config, char errmsg[static ETCD_TEXT_SIZE]);
-/* `settings` has `writer` and `secret`; the rest is filled in, and all is wiped afterwards. */
+/*
+ * The caller sets `writer` and `secret` in `settings`. This fills in the rest, sends it and wipes
+ * it. Returns 0 or -errno.
+ */
 _must_check_ int etcd_send_settings(int fd, const struct config *config,
 				    struct etcd_settings *settings);
 
-/* CORE_ACTION_SITE. */
+/* Executes CORE_ACTION_SITE. */
 void etcd_client_start_cycle(struct etcd_client_process *link, const struct core_action *action);
 
-/* What was heard last; `text`: what is wrong, or "". */
+/* Returns the last reply. Its `text` describes the problem, or is "". */
 const struct etcd_reply *etcd_client_last_reply(const struct etcd_client_process *link);
 
-/* Switches failover by itself off, or on again, at both sites (rule Z8). The callback comes once:
- * `problem` NULL: done. -EBUSY: another one is under way; -ENOTCONN: the process does not run. */
+/*
+ * etcd_client_set_failover_off() disables or enables automatic failover at both sites (Z8). It
+ * calls `done` once, with `problem` NULL on success. Returns -EBUSY if such a change is in
+ * progress, or -ENOTCONN if the process is not running.
+ */
 typedef void etcd_client_done_fn(void *userdata, const char *problem);
-_must_check_ int etcd_client_set_failover_off(struct etcd_client_process *link, bool off, etcd_client_done_fn *done,
-				   void *userdata);
+_must_check_ int etcd_client_set_failover_off(struct etcd_client_process *link, bool off,
+					      etcd_client_done_fn *done, void *userdata);
 
 #endif

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What holdfast-etcd is told first, by the agent and by who tries a configuration. */
+/*
+ * Builds the first message to holdfast-etcd, for the daemon and for the test of a new
+ * configuration.
+ */
 #include "agent/peers/etcd.h"
 
 #include <errno.h>
@@ -7,7 +10,7 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#define CYCLES_PER_LEASE 5 /* while a lease lasts, as in core/site.c */
+#define CYCLES_PER_LEASE 5 /* as in core/site.c */
 
 static void copy_string_or_empty(char *to, size_t size, const char *from)
 {

@@ -23,7 +23,8 @@ void event_filter_record(struct event_filter *filter, const struct event *event,
 		filter->last[event->node] = number;
 }
 
-bool event_filter_is_local_only(const struct event_filter *filter, const struct event_record *record, uint64_t incarnation)
+bool event_filter_is_local_only(const struct event_filter *filter,
+				const struct event_record *record, uint64_t incarnation)
 {
 	const struct event *event = &record->event;
 

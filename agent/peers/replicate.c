@@ -4,23 +4,25 @@
 #include <errno.h>
 #include <string.h>
 
-#define FORMAT_PLAIN	     1
-#define FORMAT_PACKED	     2 /* the same, but of a run of zeros only the first and its length */
-#define RECORDS_HEADER_BYTES   12
-#define NUMBER_MAX	     (UINT64_MAX / 2)
-#define STUCK_PERIODS	     3
+#define FORMAT_PLAIN		1
+#define FORMAT_PACKED		2 /* with run-length encoding of zeros */
+#define RECORDS_HEADER_BYTES	12
+#define NUMBER_MAX		(UINT64_MAX / 2)
+#define STUCK_PERIODS		3
 #define RECORDS_PER_MESSAGE_MAX 16
-#define SYNC_MESSAGE_MAX	     (RECORDS_HEADER_BYTES + RECORDS_PER_MESSAGE_MAX * EVENT_RECORD_BYTES)
+#define SYNC_MESSAGE_MAX	(RECORDS_HEADER_BYTES + RECORDS_PER_MESSAGE_MAX * EVENT_RECORD_BYTES)
 
 enum sync_message_kind { SYNC_GOSSIP = 1, SYNC_RECORDS = 2 };
 
 struct sync_message {
-	uint8_t kind; /* enum blob_kind */
-	uint8_t n;    /* of `has` or `record` */
-	/* gossip: the newest number known of each origin */
+	uint8_t kind; /* enum sync_message_kind */
+	uint8_t n;    /* number of entries in `has` or `record` */
+	/* Gossip: the newest known number of each origin. */
 	uint64_t has[NODES_MAX];
-	/* records: of one origin, with ascending numbers above `after`; the sender knows of none in
-	 * between */
+	/*
+	 * Records: all from one origin, with ascending numbers above `after`. The sender knows of
+	 * none in between.
+	 */
 	uint8_t origin;
 	uint64_t after;
 	struct event_record record[RECORDS_PER_MESSAGE_MAX];
@@ -28,28 +30,28 @@ struct sync_message {
 
 struct sync_peer {
 	bool reachable;
-	bool has_gossiped;		  /* it has gossiped */
-	bool behind;		  /* something may be left to send */
-	bool packs;		  /* its newest blob was packed; an older version takes none */
-	ha_time sent_at;	  /* last records */
-	unsigned int unconfirmed; /* blobs since it last told of progress */
-	unsigned int unacked_received;	  /* blobs of records from it since our last gossip to it */
-	uint64_t has[NODES_MAX];  /* by its newest gossip */
-	uint64_t had[NODES_MAX];  /* `has` one gossip period ago */
-	uint64_t sent[NODES_MAX]; /* at least `has`; falls back to it when blobs were lost */
-	uint8_t stuck[NODES_MAX]; /* periods in which it lacked records and got none */
+	bool has_gossiped;
+	bool behind;		  /* records may remain to be sent */
+	bool packs;		  /* its newest message was packed; older versions cannot unpack */
+	ha_time sent_at;	  /* when records were last sent */
+	unsigned int unconfirmed; /* messages sent since it last reported progress */
+	unsigned int unacked_received; /* record messages received since our last gossip to it */
+	uint64_t has[NODES_MAX];       /* according to its newest gossip */
+	uint64_t had[NODES_MAX];       /* `has` one gossip period ago */
+	uint64_t sent[NODES_MAX];      /* at least `has`; reset to it when messages were lost */
+	uint8_t stuck[NODES_MAX];      /* periods in which it lacked records and received none */
 };
 
 struct event_sync {
 	struct event_sync_config config;
-	ha_time gossip_at; /* next one to everybody */
-	ha_time send_at;   /* next turn of records; HA_TIME_NEVER: nothing to send */
-	ha_time next_batch_at;   /* not before */
-	ha_time reply_at;  /* gossip early to these, because much came, or they are new */
+	ha_time gossip_at;     /* next gossip to all peers */
+	ha_time send_at;       /* next batch of records; HA_TIME_NEVER: nothing to send */
+	ha_time next_batch_at; /* earliest time of the next batch */
+	ha_time reply_at; /* early gossip to `reply_to`: peers that are new or have sent much */
 	node_mask reply_to;
 	uint32_t gossips;
 	uint64_t local_floor; /* the highest number of ours that a peer has */
-	uint8_t first;	    /* origin that goes first in the next turn, so that none starves */
+	uint8_t first;	      /* origin that goes first in the next batch, so that none starves */
 	struct sync_peer peers[NODES_MAX];
 };
 
@@ -57,7 +59,8 @@ int event_sync_new(const struct event_sync_config *config, ha_time now, struct e
 {
 	struct event_sync *re;
 
-	if (config->n_nodes == 0 || config->n_nodes > NODES_MAX || config->message_max > SYNC_MESSAGE_MAX ||
+	if (config->n_nodes == 0 || config->n_nodes > NODES_MAX ||
+	    config->message_max > SYNC_MESSAGE_MAX ||
 	    config->message_max < 2 * (RECORDS_HEADER_BYTES + EVENT_RECORD_BYTES))
 		return -EINVAL;
 	re = calloc(1, sizeof *re);
@@ -98,11 +101,11 @@ void event_sync_on_local_event(struct event_sync *re, ha_time now)
 void event_sync_set_peer_reachable(struct event_sync *re, uint8_t peer, bool reachable)
 {
 	if (reachable && !re->peers[peer].reachable)
-		schedule_gossip_reply(re, peer, HA_TIME_ZERO); /* tell it what we have */
+		schedule_gossip_reply(re, peer, HA_TIME_ZERO); /* tell it which records we have */
 	re->peers[peer].reachable = reachable;
 }
 
-/* ---- blobs ---- */
+/* ---- message encoding ---- */
 
 static void serialize_gossip(struct codec *c, struct sync_message *b)
 {
@@ -126,9 +129,9 @@ static void serialize_records(struct codec *c, struct sync_message *b)
 	for (uint8_t i = 0; !c->failed && i < b->n; i++) {
 		codec_event_record(c, &b->record[i]);
 		codec_validate(c, b->record[i].event.origin == b->origin &&
-				       b->record[i].local_us >= 0 &&
-				       b->record[i].origin_number > last &&
-				       b->record[i].origin_number <= NUMBER_MAX);
+					  b->record[i].local_us >= 0 &&
+					  b->record[i].origin_number > last &&
+					  b->record[i].origin_number <= NUMBER_MAX);
 		last = b->record[i].origin_number;
 	}
 }
@@ -145,7 +148,7 @@ static void serialize_sync_message(struct codec *c, struct sync_message *b)
 	codec_validate(c, codec_bytes_left(c) == 0);
 }
 
-/* Most of a record is zeros. The length of a run follows its only zero. */
+/* Most of a record is zeros. A run of zeros is written as one zero and its length. */
 static void compress_zero_runs(struct codec *w, const uint8_t *data, size_t n)
 {
 	for (size_t i = 0; i < n;) {
@@ -182,7 +185,8 @@ static size_t packed_record_size(const struct event_record *record)
 	return (size_t)(w.at - out);
 }
 
-static void send_sync_message(struct event_sync *re, uint8_t peer, struct sync_message *b, uint8_t format)
+static void send_sync_message(struct event_sync *re, uint8_t peer, struct sync_message *b,
+			      uint8_t format)
 {
 	uint8_t plain[SYNC_MESSAGE_MAX], out[SYNC_MESSAGE_MAX];
 	struct codec p = codec_writer(plain, sizeof plain), w = codec_writer(out, sizeof out);
@@ -196,7 +200,8 @@ static void send_sync_message(struct event_sync *re, uint8_t peer, struct sync_m
 	re->config.send(re->config.userdata, peer, out, (size_t)(w.at - out));
 }
 
-static bool parse_sync_message(const void *data, size_t n, struct sync_message *ret, bool *ret_packed)
+static bool parse_sync_message(const void *data, size_t n, struct sync_message *ret,
+			       bool *ret_packed)
 {
 	uint8_t plain[SYNC_MESSAGE_MAX] = {0};
 	struct codec r = codec_reader(data, n), w = codec_writer(plain, sizeof plain);
@@ -215,7 +220,7 @@ static bool parse_sync_message(const void *data, size_t n, struct sync_message *
 
 /* ---- receiving ---- */
 
-/* What was sent just now may still be on its way; what was sent before was lost. */
+/* Recently sent messages may still be in transit. Older unconfirmed ones were lost. */
 static void rewind_after_lost_messages(struct sync_peer *p, ha_time now)
 {
 	if (ha_time_since(now, p->sent_at) < EVENT_SYNC_CONFIRM_US)
@@ -224,7 +229,8 @@ static void rewind_after_lost_messages(struct sync_peer *p, ha_time now)
 	p->unconfirmed = 0;
 }
 
-static void receive_gossip(struct event_sync *re, uint8_t peer, const struct sync_message *b, ha_time now)
+static void receive_gossip(struct event_sync *re, uint8_t peer, const struct sync_message *b,
+			   ha_time now)
 {
 	struct sync_peer *p = &re->peers[peer];
 
@@ -245,17 +251,23 @@ static void receive_gossip(struct event_sync *re, uint8_t peer, const struct syn
 	schedule_record_batch(re, now);
 }
 
-static void receive_records(struct event_sync *re, uint8_t peer, const struct sync_message *b, ha_time now)
+static void receive_records(struct event_sync *re, uint8_t peer, const struct sync_message *b,
+			    ha_time now)
 {
 	const struct event_sync_storage *storage = &re->config.storage;
 	uint64_t newest = storage->newest(re->config.userdata, b->origin);
 
-	/* the sender waits for our word; a few blobs are confirmed by the next gossip to all */
+	/*
+	 * The sender waits for our confirmation. For only a few messages, the next regular gossip
+	 * is soon enough.
+	 */
 	if (++re->peers[peer].unacked_received >= EVENT_SYNC_BURST)
 		schedule_gossip_reply(re, peer, ha_time_add(now, EVENT_SYNC_PACE_US));
-	/* Our own story is told by us. What we forgot (a lost event file) is not taken back, or
-	 * numbers would be used twice. A gap means that an earlier blob was lost: the sender
-	 * learns from our gossip. */
+	/*
+	 * Our own events are never accepted from peers, even after the loss of the event file,
+	 * because numbers would be used twice. A gap means that an earlier message was lost; the
+	 * sender learns that from our gossip.
+	 */
 	if (b->origin == re->config.self || b->after > newest)
 		return;
 	for (uint8_t i = 0; i < b->n; i++)
@@ -292,17 +304,19 @@ static void send_gossip(struct event_sync *re, uint8_t peer)
 		b.has[origin] = re->config.storage.newest(re->config.userdata, origin);
 	if (!re->peers[peer].packs)
 		send_sync_message(re, peer, &b, FORMAT_PLAIN);
-	send_sync_message(re, peer, &b, FORMAT_PACKED); /* so it learns that we take them */
+	/* so that the peer learns that we accept packed messages */
+	send_sync_message(re, peer, &b, FORMAT_PACKED);
 }
 
-/* One blob of the records of `origin` that `peer` lacks. False: it lacks none. */
+/* Sends one message with records of `origin` that `peer` lacks. Returns false if it lacks none. */
 static bool send_missing_records(struct event_sync *re, uint8_t peer, uint8_t origin, ha_time now)
 {
 	const struct event_sync_storage *storage = &re->config.storage;
 	uint64_t *sent = &re->peers[peer].sent[origin];
 	struct sync_message b = {.kind = SYNC_RECORDS, .origin = origin, .after = *sent};
 	bool packs = re->peers[peer].packs;
-	size_t space = re->config.message_max - 2 * RECORDS_HEADER_BYTES; /* packed it may be longer */
+	/* packing may enlarge the header */
+	size_t space = re->config.message_max - 2 * RECORDS_HEADER_BYTES;
 	const struct event_record *record;
 
 	while (b.n < RECORDS_PER_MESSAGE_MAX &&
@@ -325,9 +339,12 @@ static bool send_missing_records(struct event_sync *re, uint8_t peer, uint8_t or
 	return true;
 }
 
-/* Each node sends its own story. That of an origin which is silent, or which the peer gets
- * nothing from, is told by everybody who has it; the receiver takes each record once. */
-static bool should_forward_origin(const struct event_sync *re, const struct sync_peer *peer, uint8_t origin)
+/*
+ * Each node sends its own events. If an origin is unreachable, or the peer gets nothing from it,
+ * every node that has its events forwards them. The receiver stores each record once.
+ */
+static bool should_forward_origin(const struct event_sync *re, const struct sync_peer *peer,
+				  uint8_t origin)
 {
 	return origin == re->config.self || !re->peers[origin].reachable ||
 	       peer->stuck[origin] >= STUCK_PERIODS;
@@ -349,7 +366,7 @@ static bool send_batch_to_peer(struct event_sync *re, uint8_t peer, ha_time now)
 			n_messages++;
 		}
 		if (p->unconfirmed >= EVENT_SYNC_WINDOW)
-			return false; /* goes on when it says what it has */
+			return false; /* continues after the peer's next gossip */
 		if (n_messages == EVENT_SYNC_BURST)
 			return true;
 	}
@@ -363,7 +380,8 @@ static void send_batches_to_peers(struct event_sync *re, ha_time now)
 	for (uint8_t p = 0; p < re->config.n_nodes; p++) {
 		struct sync_peer *peer = &re->peers[p];
 
-		if (p == re->config.self || !peer->reachable || !peer->has_gossiped || !peer->behind)
+		if (p == re->config.self || !peer->reachable || !peer->has_gossiped ||
+		    !peer->behind)
 			continue;
 		peer->behind = send_batch_to_peer(re, p, now);
 		more = more || peer->behind;
@@ -374,7 +392,10 @@ static void send_batches_to_peers(struct event_sync *re, ha_time now)
 	re->next_batch_at = ha_time_add(now, re->config.n_nodes * EVENT_SYNC_PER_NODE_US);
 }
 
-/* Each node gossips to each: of many nodes more rarely, since what comes between is confirmed. */
+/*
+ * Every node gossips to every other, so large clusters gossip less often. Records in between are
+ * confirmed separately.
+ */
 static uint64_t gossip_period_us(const struct event_sync *re)
 {
 	return EVENT_SYNC_GOSSIP_US * (1 + re->config.n_nodes / EVENT_SYNC_GOSSIP_NODES);

@@ -24,9 +24,9 @@ struct site_client {
 	char program[PATH_MAX]; /* "": it is not installed */
 	char *argv[2];
 	struct hb_keys keys;
-	struct site_key pairing_key;		    /* uuid "": none */
-	uint32_t volumes[SITE_VOLUMES_MAX]; /* ids of those that are copied from here or to here,
-						* each at its place; 0: free */
+	struct site_key pairing_key; /* uuid "": none */
+	/* IDs of the replicated volumes, in stable slots; 0: free */
+	uint32_t volumes[SITE_VOLUMES_MAX];
 	struct site_transfer_stats reports[SITE_VOLUMES_MAX];
 	struct supervised_helper process;
 };
@@ -34,7 +34,7 @@ struct site_client {
 /* ---- secrets ---- */
 
 int site_client_encrypt_secret(const struct site_client *p, const uint8_t secret[SITE_SECRET_BYTES],
-	       char ret[SITE_ENCRYPTED_SIZE])
+			       char ret[SITE_ENCRYPTED_SIZE])
 {
 	uint8_t random[16];
 
@@ -44,13 +44,14 @@ int site_client_encrypt_secret(const struct site_client *p, const uint8_t secret
 	return 0;
 }
 
-int site_client_decrypt_secret(const struct site_client *p, const char *encrypted, uint8_t ret[SITE_SECRET_BYTES])
+int site_client_decrypt_secret(const struct site_client *p, const char *encrypted,
+			       uint8_t ret[SITE_SECRET_BYTES])
 {
 	return encrypted ? site_decrypt_secret(&p->keys, encrypted, ret) : -EINVAL;
 }
 
 void site_client_derive_drbd_secret(const struct site_client *p, const struct site_config *site,
-			 const char *uuid, char ret[SITE_VOLUME_SECRET])
+				    const char *uuid, char ret[SITE_VOLUME_SECRET])
 {
 	const char *const labels[] = {"volume", uuid, NULL};
 	uint8_t secret[SITE_SECRET_BYTES], derived[SITE_SECRET_BYTES];
@@ -65,7 +66,7 @@ void site_client_derive_drbd_secret(const struct site_client *p, const struct si
 }
 
 void site_client_derive_etcd_secret(const struct site_client *p, const struct site_config *site,
-			 uint8_t ret[SITE_SECRET_BYTES])
+				    uint8_t ret[SITE_SECRET_BYTES])
 {
 	static const char *const labels[] = {"record", NULL};
 	uint8_t secret[SITE_SECRET_BYTES];
@@ -78,7 +79,7 @@ void site_client_derive_etcd_secret(const struct site_client *p, const struct si
 
 /* ---- settings ---- */
 
-/* The addresses of the site, as far as they can be parsed. */
+/* Addresses that cannot be parsed are skipped. */
 static void fill_site_addresses(const struct site_config *site, struct site_link *link)
 {
 	char text[SITE_ENDPOINT_SIZE];
@@ -92,7 +93,7 @@ static void fill_site_addresses(const struct site_config *site, struct site_link
 }
 
 static bool fill_site_settings(const struct site_client *p, const struct site_config *site,
-		      struct site_link *link)
+			       struct site_link *link)
 {
 	const struct config *config = p->ctx->config;
 	struct site_key key;
@@ -126,8 +127,8 @@ static void fill_pairing_settings(const struct site_key *key, struct site_link *
 		link->n_addresses = 1;
 }
 
-static void fill_volume_settings(const struct config *config, uint32_t id, const struct site_settings *s,
-			struct site_volume *ret)
+static void fill_volume_settings(const struct config *config, uint32_t id,
+				 const struct site_settings *s, struct site_volume *ret)
 {
 	int volume = id ? config_find_volume_by_id(config, id) : -1;
 	const struct pair_config *pair =
@@ -146,7 +147,10 @@ static void fill_volume_settings(const struct config *config, uint32_t id, const
 	}
 }
 
-/* Any address of this node: what others use may be a floating IP, or be translated on its way. */
+/*
+ * The proxy listens on all addresses, because the one that other sites use may be a floating IP or
+ * be translated by NAT.
+ */
 static struct sockaddr_storage listen_address(const struct config *config)
 {
 	struct sockaddr_storage ret = {.ss_family = AF_INET};
@@ -206,7 +210,8 @@ static bool on_proxy_report(void *userdata)
 
 /* ---- life cycle ---- */
 
-int site_client_new(struct daemon_context *ctx, const struct hb_keys *keys, struct site_client **ret)
+int site_client_new(struct daemon_context *ctx, const struct hb_keys *keys,
+		    struct site_client **ret)
 {
 	struct site_client *p = calloc(1, sizeof *p);
 
@@ -216,15 +221,15 @@ int site_client_new(struct daemon_context *ctx, const struct hb_keys *keys, stru
 	p->keys = *keys;
 	p->argv[0] = p->program;
 	p->process = (struct supervised_helper){.ctx = ctx,
-					.name = "site",
-					.argv = p->argv,
-					.pause_first_us = PAUSE_FIRST_US,
-					.pause_max_us = PAUSE_MAX_US,
-					.userdata = p,
-					.on_starting = on_proxy_starting,
-					.on_message = on_proxy_report,
-					.on_exited = on_proxy_exited,
-					.fd = -1};
+						.name = "site",
+						.argv = p->argv,
+						.pause_first_us = PAUSE_FIRST_US,
+						.pause_max_us = PAUSE_MAX_US,
+						.userdata = p,
+						.on_starting = on_proxy_starting,
+						.on_message = on_proxy_report,
+						.on_exited = on_proxy_exited,
+						.fd = -1};
 	*ret = p;
 	if (program_find_executable(SITE_PROGRAM, p->program) < 0 && ctx->config->site.address)
 		ctx->warn(ctx, SITE_PROGRAM " is not installed: no connection to other sites");
@@ -235,13 +240,13 @@ struct site_client *site_client_free(struct site_client *p)
 {
 	if (!p)
 		return NULL;
-	supervise_close_socket(&p->process); /* it ends by that */
+	supervise_close_socket(&p->process); /* this makes it exit */
 	explicit_bzero(p, sizeof *p);
 	free(p);
 	return NULL;
 }
 
-/* The process takes the settings over; where it does not read, the end of its input ends it. */
+/* If the proxy is not reading, closing its input makes it exit. */
 static void resend_proxy_settings(struct site_client *p)
 {
 	if (p->process.fd >= 0 && (!p->ctx->config->site.address || send_proxy_settings(p) < 0))
@@ -301,7 +306,8 @@ void site_client_set_volumes(struct site_client *p, const uint32_t *ids, size_t 
 		resend_proxy_settings(p);
 }
 
-const struct site_transfer_stats *site_client_get_volume_report(const struct site_client *p, uint32_t id)
+const struct site_transfer_stats *site_client_get_volume_report(const struct site_client *p,
+								uint32_t id)
 {
 	for (size_t i = 0; i < SITE_VOLUMES_MAX; i++)
 		if (id && p->reports[i].id == id && p->volumes[i] == id)
@@ -311,7 +317,8 @@ const struct site_transfer_stats *site_client_get_volume_report(const struct sit
 
 ha_time site_client_deadline(const struct site_client *p)
 {
-	return p->ctx->config->site.address ? supervise_next_start_time(&p->process) : HA_TIME_NEVER;
+	return p->ctx->config->site.address ? supervise_next_start_time(&p->process)
+					    : HA_TIME_NEVER;
 }
 
 void site_client_start_if_due(struct site_client *p, ha_time now)

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The agent stands between the core and `holdfast-volume watch`, "the program" here. It tells the
- * program the settings of each copy on this node, the core's clearances, and orders. It takes the
- * program's reports to the core, makes events of them, and keeps them for the status.
+ * Connects the core with the helper `holdfast-volume watch`. The daemon sends the helper the
+ * settings of each local replica, the core's directives, and commands. It posts the helper's
+ * reports to the core, logs events for them, and keeps them for the status.
  */
 #include "agent/peers/volumes.h"
 
@@ -22,40 +22,41 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#define PAUSE_FIRST_US (100 * USEC_PER_MSEC)
-#define PAUSE_MAX_US   (10 * USEC_PER_SEC)
-#define DISCONNECT_TIMEOUT_MS     2500
-#define PROBLEM_LOG_INTERVAL_US   (60 * USEC_PER_SEC) /* another problem of the same copy */
-#define PENDING_COMMANDS_MAX     32
-#define LINK_CHECK_INTERVAL_US       (100 * USEC_PER_MSEC)
-#define RELEASE_GRACE_US      (5 * USEC_PER_SEC) /* for a clearance that may still come */
+#define PAUSE_FIRST_US	      (100 * USEC_PER_MSEC)
+#define PAUSE_MAX_US	      (10 * USEC_PER_SEC)
+#define DISCONNECT_TIMEOUT_MS 2500
+/* between events for different problems of one replica */
+#define PROBLEM_LOG_INTERVAL_US (60 * USEC_PER_SEC)
+#define PENDING_COMMANDS_MAX	32
+#define LINK_CHECK_INTERVAL_US	(100 * USEC_PER_MSEC)
+#define RELEASE_GRACE_US	(5 * USEC_PER_SEC) /* for a directive that may still arrive */
 
 struct snapshots {
 	uint8_t n;
 	struct volume_snapshot all[VOLUME_SNAPSHOTS_MAX];
 };
 
-/* What is known of the copy of one volume here. */
+/* The state of one local replica. */
 struct volume_replica {
-	struct volume_report report; /* id 0: nothing */
+	struct volume_report report; /* id 0: no report */
 	struct snapshots snapshots;
-	char logged_problem[VOLUME_PROBLEM_SIZE]; /* the problem that the last event has told; "": none */
+	char logged_problem[VOLUME_PROBLEM_SIZE]; /* the problem in the last event; "": none */
 	ha_time logged_at;
-	ha_time frozen_at; /* writes wait since then; HA_TIME_ZERO: they do not */
+	ha_time frozen_at; /* since when writes are suspended; HA_TIME_ZERO: they are not */
 };
 
-/* This site's end of a volume that may be paired with one at another site. */
+/* The local end of a volume that may be paired with one at another site. */
 struct pair_endpoint {
-	uint32_t id;			  /* of the volume; 0: free */
-	bool wanted;			  /* this site is to have it in use */
-	bool reported_serving;			  /* so the core was told that it has */
-	bool sent;			  /* `pair` */
-	struct volume_pair pair;	  /* as it is to be */
-	struct volume_pair_report report; /* id 0: nothing was said */
+	uint32_t id;			  /* of the volume; 0: the slot is free */
+	bool wanted;			  /* this site should use the volume */
+	bool reported_serving;		  /* the core was told that this site serves it */
+	bool sent;			  /* `pair` was sent to the helper */
+	struct volume_pair pair;	  /* the desired state */
+	struct volume_pair_report report; /* id 0: no report */
 };
 
 struct pending_volume_command {
-	uint32_t number; /* 0: free */
+	uint32_t number; /* 0: the slot is free */
 	struct volume_command command;
 	volumes_done_fn *done;
 	void *userdata;
@@ -63,21 +64,22 @@ struct pending_volume_command {
 
 struct volumes {
 	struct daemon_context *ctx;
-	struct proxy_secret secret; /* of the links between copies */
-	char program[PATH_MAX];	      /* "": there has been nothing to do, or it is not installed */
+	struct proxy_secret secret; /* for the links between replicas */
+	char program[PATH_MAX];	    /* "": not needed so far, or not installed */
 	char directory_arg[PATH_MAX + 16];
 	char *argv[4];
 	struct supervised_helper process;
 	char problem[VOLUME_PROBLEM_SIZE];
 	struct volume_replica replicas[VOLUMES_MAX];
 	struct replica_links links;
-	ha_time check_links_until; /* at the links, also if nothing else wakes the agent */
+	/* links are checked until then, even if nothing else wakes the daemon */
+	ha_time check_links_until;
 	struct pair_endpoint endpoints[VOLUMES_MAX];
 	uint32_t last_command;
 	struct pending_volume_command commands[PENDING_COMMANDS_MAX];
 };
 
-/* Any message of the program. */
+/* Any message from the helper. */
 union message {
 	uint8_t kind;
 	struct volume_report report;
@@ -86,10 +88,11 @@ union message {
 	struct volume_pair_report pair;
 };
 
-/* ---- the copies on this node ---- */
+/* ---- local replicas ---- */
 
-/* The place of this node's copy among the volume's copies; -1: there is none. */
-static int local_replica_position(const struct daemon_context *ctx, const struct volume_config *volume)
+/* Returns this node's index among the volume's replicas, or -1. */
+static int local_replica_position(const struct daemon_context *ctx,
+				  const struct volume_config *volume)
 {
 	for (uint8_t i = 0; i < volume->n_nodes; i++)
 		if (volume->nodes[i] == ctx->self)
@@ -97,7 +100,7 @@ static int local_replica_position(const struct daemon_context *ctx, const struct
 	return -1;
 }
 
-/* This node has a copy, or is to have one, or had one that is not removed yet. */
+/* Also true for a replica that is being created, or has not been removed yet. */
 static bool has_local_replica(const struct daemon_context *ctx, const struct volume_config *volume)
 {
 	return config_get_replica_role(ctx->config, volume, ctx->self) != CONFIG_REPLICA_NONE;
@@ -119,7 +122,6 @@ static int find_local_volume_index(const struct volumes *v, uint32_t id)
 	return i >= 0 && has_local_replica(v->ctx, &v->ctx->config->volumes[i]) ? i : -1;
 }
 
-/* The place of what is known of a copy, or a free one. */
 static struct volume_replica *find_replica_or_free_slot(struct volumes *v, uint32_t id)
 {
 	struct volume_replica *slot = NULL;
@@ -133,9 +135,9 @@ static struct volume_replica *find_replica_or_free_slot(struct volumes *v, uint3
 	return slot;
 }
 
-/* ---- their ends towards other sites ---- */
+/* ---- endpoints of site replication ---- */
 
-/* The end of volume `id`; NULL: there is none. `add`: then a blank one is made. */
+/* Returns the endpoint of volume `id`, or NULL. With `add`, a missing one is created. */
 static struct pair_endpoint *find_pair_endpoint(struct volumes *v, uint32_t id, bool add)
 {
 	struct pair_endpoint *slot = NULL;
@@ -152,29 +154,32 @@ static struct pair_endpoint *find_pair_endpoint(struct volumes *v, uint32_t id, 
 	return slot;
 }
 
-/* The program was told just this last. */
-static bool is_pair_already_sent(const struct pair_endpoint *endpoint, const struct volume_pair *pair)
+static bool is_pair_already_sent(const struct pair_endpoint *endpoint,
+				 const struct volume_pair *pair)
 {
 	/* NOLINTNEXTLINE(bugprone-suspicious-memory-comparison): it is cleared as a whole */
 	return endpoint->sent && memcmp(&endpoint->pair, pair, sizeof *pair) == 0;
 }
 
-/* Forgets the ends of volumes that have no copy here any more. The program does so too, and has to
- * be told anew if one comes back. */
+/*
+ * Drops the endpoints of volumes that no longer have a replica here. The helper does the same, so
+ * one that returns must be sent again.
+ */
 static void drop_obsolete_endpoints(struct volumes *v)
 {
 	const struct config *config = v->ctx->config;
 
 	for (size_t i = 0; i < VOLUMES_MAX; i++) {
-		int k = v->endpoints[i].id ? config_find_volume_by_id(config, v->endpoints[i].id) : -1;
+		int k = v->endpoints[i].id ? config_find_volume_by_id(config, v->endpoints[i].id)
+					   : -1;
 
-		if (k < 0 ||
-		    config_get_replica_role(config, &config->volumes[k], v->ctx->self) != CONFIG_REPLICA_ACTIVE)
+		if (k < 0 || config_get_replica_role(config, &config->volumes[k], v->ctx->self) !=
+				     CONFIG_REPLICA_ACTIVE)
 			v->endpoints[i] = (struct pair_endpoint){0};
 	}
 }
 
-/* The program begins anew: it is told again, and what the last one said is over. */
+/* A restarted helper needs all endpoints again, and the old reports are void. */
 static void reset_endpoints(struct volumes *v)
 {
 	for (size_t i = 0; i < VOLUMES_MAX; i++) {
@@ -183,7 +188,9 @@ static void reset_endpoints(struct volumes *v)
 	}
 }
 
-/* Programs of this site may use the volume, as far as the core is concerned (rule Y5). */
+/*
+ * Returns the value reported to the core for whether services at this site may use the volume (Y5).
+ */
 static bool site_may_use_volume(struct volumes *v, uint8_t volume)
 {
 	const struct volume_config *config = &v->ctx->config->volumes[volume];
@@ -197,21 +204,25 @@ static bool site_may_use_volume(struct volumes *v, uint8_t volume)
 		return endpoint->wanted;
 	if (endpoint->report.id)
 		return endpoint->report.up && endpoint->report.serves;
-	/* what runs goes on while the program that knows begins anew */
+	/* Running services continue while the helper restarts. */
 	core_get_volume_info(v->ctx->core, volume, &info);
 	return !info.at_other_site;
 }
 
-/* ---- settings for the program ---- */
+/* ---- settings for the helper ---- */
 
-/* own_place(), but a copy that comes has the place of the one that it replaces, and one that
- * has gone the place of the one that replaced it. */
-static int effective_replica_position(const struct daemon_context *ctx, const struct volume_config *volume)
+/*
+ * Like local_replica_position(), but during a move, the incoming and the outgoing replica each have
+ * the position of their counterpart.
+ */
+static int effective_replica_position(const struct daemon_context *ctx,
+				      const struct volume_config *volume)
 {
 	int position = local_replica_position(ctx, volume);
 
 	for (int i = 0; position < 0 && i < volume->n_nodes; i++)
-		if (config_get_replica_role(ctx->config, volume, ctx->self) == CONFIG_REPLICA_INCOMING
+		if (config_get_replica_role(ctx->config, volume, ctx->self) ==
+				    CONFIG_REPLICA_INCOMING
 			    ? strcmp(ctx->config->nodes[volume->nodes[i]].name, volume->from) == 0
 			    : volume->to && strcmp(ctx->config->nodes[volume->nodes[i]].name,
 						   volume->to) == 0)
@@ -219,23 +230,27 @@ static int effective_replica_position(const struct daemon_context *ctx, const st
 	return position < 0 ? 0 : position;
 }
 
-static uint8_t desired_replica_state(const struct daemon_context *ctx, const struct volume_config *volume)
+static uint8_t desired_replica_state(const struct daemon_context *ctx,
+				     const struct volume_config *volume)
 {
-	bool goes = config_get_replica_role(ctx->config, volume, ctx->self) == CONFIG_REPLICA_OUTGOING;
+	bool goes =
+		config_get_replica_role(ctx->config, volume, ctx->self) == CONFIG_REPLICA_OUTGOING;
 
 	if (volume->purged_s || (goes && !volume->to))
 		return VOLUME_PURGED;
 	return volume->deleted_s || goes ? VOLUME_KEPT : VOLUME_IN_USE;
 }
 
-static void fill_replica_address(const struct node_config *node, uint8_t link, struct volume_settings *s, int i)
+static void fill_replica_address(const struct node_config *node, uint8_t link,
+				 struct volume_settings *s, int i)
 {
 	memcpy(s->replica[i].name, node->name, NAME_SIZE);
 	s->replica[i].address = node->link[link];
 }
 
-/* Letters and digits that only the nodes of this cluster know. */
-static void fill_link_secret(const struct proxy_secret *secret, uint32_t id, struct volume_settings *s)
+/* Derives a hexadecimal secret that only the nodes of this cluster know. */
+static void fill_link_secret(const struct proxy_secret *secret, uint32_t id,
+			     struct volume_settings *s)
 {
 	uint8_t digest[DIGEST_BYTES];
 
@@ -244,7 +259,7 @@ static void fill_link_secret(const struct proxy_secret *secret, uint32_t id, str
 		(void)snprintf(s->secret + 2 * i, 3, "%02x", digest[i]);
 }
 
-/* All but `index` and `n`. */
+/* Fills in all fields except `index` and `n`. */
 static void build_replica_settings(struct volumes *v, uint8_t index, struct volume_settings *ret)
 {
 	const struct daemon_context *ctx = v->ctx;
@@ -301,7 +316,7 @@ static int send_all_replica_settings(struct volumes *v)
 			continue;
 		if (local_replica_position(v->ctx, &config->volumes[i]) >= 0)
 			(void)replica_links_select(&v->links, v->ctx, i,
-						volumes_get_report(v, config->volumes[i].id));
+						   volumes_get_report(v, config->volumes[i].id));
 		build_replica_settings(v, i, &s);
 		s.index = index++;
 		s.n = n;
@@ -311,9 +326,9 @@ static int send_all_replica_settings(struct volumes *v)
 	return r;
 }
 
-/* ---- what the program says ---- */
+/* ---- reports from the helper ---- */
 
-/* Tells the core of a report, but not of a copy that comes or goes: it knows none (rule U17). */
+/* The core does not know replicas that are moving in or out, so those are not reported (U17). */
 static void post_replica_state(struct volumes *v, uint8_t index, const struct volume_report *r)
 {
 	const struct volume_config *volume = &v->ctx->config->volumes[index];
@@ -343,14 +358,17 @@ static void post_replica_state(struct volumes *v, uint8_t index, const struct vo
 		endpoint->reported_serving = serves;
 }
 
-/* An event is due when a copy begins to have a problem, and when that ends: at once. For one that
- * follows another: a while after the last event. */
+/*
+ * The start and the end of a problem are logged at once. A problem that replaces another one is
+ * rate-limited.
+ */
 static ha_time problem_event_due_at(const struct volume_replica *replica)
 {
 	if (strcmp(replica->report.problem, replica->logged_problem) == 0)
 		return HA_TIME_NEVER;
-	return *replica->report.problem && *replica->logged_problem ? ha_time_add(replica->logged_at, PROBLEM_LOG_INTERVAL_US)
-						    : HA_TIME_ZERO;
+	return *replica->report.problem && *replica->logged_problem
+		       ? ha_time_add(replica->logged_at, PROBLEM_LOG_INTERVAL_US)
+		       : HA_TIME_ZERO;
 }
 
 static void log_replica_problem(struct volumes *v, struct volume_replica *replica, ha_time now)
@@ -365,20 +383,23 @@ static void log_replica_problem(struct volumes *v, struct volume_replica *replic
 	index = find_local_volume_index(v, replica->report.id);
 	if (index >= 0)
 		context_log_event(v->ctx, *problem ? EVENT_VOLUME_PROBLEM : EVENT_VOLUME_WORKS,
-			 (uint64_t)index, 0, problem);
+				  (uint64_t)index, 0, problem);
 }
 
-/* That a volume has grown is told by the node that has it in use, or by each if none has. */
+/* Growth is logged by the node that has the volume promoted, or by every node if none has. */
 static void log_volume_growth(struct daemon_context *ctx, uint8_t index, uint64_t before,
-		     const struct volume_report *r)
+			      const struct volume_report *r)
 {
 	if (before && r->bytes > before && (r->promoted || !r->peer_promoted))
 		context_log_event(ctx, EVENT_VOLUME_GROWN, index, r->bytes, "");
 }
 
-/* Both nodes notice a split; the one with the first copy says it. One that looks for the first time
- * has said it before. */
-static void log_split_brain_change(struct daemon_context *ctx, uint8_t index, uint8_t before, uint8_t now)
+/*
+ * Both nodes notice a split brain; the one with the first replica logs it. A split in the very
+ * first report has been logged before.
+ */
+static void log_split_brain_change(struct daemon_context *ctx, uint8_t index, uint8_t before,
+				   uint8_t now)
 {
 	if (before == now || before == REPLICA_UNKNOWN || now == REPLICA_UNKNOWN ||
 	    local_replica_position(ctx, &ctx->config->volumes[index]) != 0)
@@ -392,18 +413,20 @@ static void log_split_brain_change(struct daemon_context *ctx, uint8_t index, ui
 static void handle_replica_report(struct volumes *v, struct volume_report *report)
 {
 	int index = find_local_volume_index(v, report->id);
-	struct volume_replica *replica = report->id ? find_replica_or_free_slot(v, report->id) : NULL;
+	struct volume_replica *replica =
+		report->id ? find_replica_or_free_slot(v, report->id) : NULL;
 
 	report->problem[sizeof report->problem - 1] = '\0';
 	if (index < 0 || !replica || report->replica_state >= REPLICA_STATE_COUNT_)
-		return; /* it was configured a moment ago */
-	/* a copy that comes or goes is not one of the volume's */
+		return; /* the volume was configured until a moment ago */
+	/* A replica that is moving in or out does not count. */
 	if (local_replica_position(v->ctx, &v->ctx->config->volumes[index]) >= 0) {
 		log_volume_growth(v->ctx, (uint8_t)index, replica->report.bytes, report);
-		log_split_brain_change(v->ctx, (uint8_t)index, replica->report.replica_state, report->replica_state);
+		log_split_brain_change(v->ctx, (uint8_t)index, replica->report.replica_state,
+				       report->replica_state);
 	}
 	replica->report = *report;
-	if (report->replica_state != REPLICA_UNKNOWN) /* else only the problem counts */
+	if (report->replica_state != REPLICA_UNKNOWN) /* otherwise only the problem is valid */
 		post_replica_state(v, (uint8_t)index, report);
 	if (!report->promoted || !report->frozen)
 		replica->frozen_at = HA_TIME_ZERO;
@@ -412,7 +435,7 @@ static void handle_replica_report(struct volumes *v, struct volume_report *repor
 	log_replica_problem(v, replica, clock_boottime());
 }
 
-/* Tells the core again if it has changed whether this site has the volume in use. */
+/* Posts the state again if it has changed whether this site serves the volume. */
 static void repost_if_serving_changed(struct volumes *v, const struct pair_endpoint *endpoint)
 {
 	int index = find_local_volume_index(v, endpoint->id);
@@ -425,25 +448,30 @@ static void repost_if_serving_changed(struct volumes *v, const struct pair_endpo
 
 static void handle_pair_report(struct volumes *v, struct volume_pair_report *report)
 {
-	struct pair_endpoint *endpoint = report->id ? find_pair_endpoint(v, report->id, false) : NULL;
+	struct pair_endpoint *endpoint =
+		report->id ? find_pair_endpoint(v, report->id, false) : NULL;
 
 	report->problem[sizeof report->problem - 1] = '\0';
 	if (!endpoint)
 		return;
-	if (report->rolled_back && !endpoint->report.rolled_back && strcmp(endpoint->pair.rollback, VOLUME_ROLLBACK_NONE) != 0 &&
+	if (report->rolled_back && !endpoint->report.rolled_back &&
+	    strcmp(endpoint->pair.rollback, VOLUME_ROLLBACK_NONE) != 0 &&
 	    find_local_volume_index(v, report->id) >= 0)
-		context_log_event(v->ctx, EVENT_VOLUME_BACK, (uint64_t)find_local_volume_index(v, report->id), 0,
-			 endpoint->pair.rollback);
+		context_log_event(v->ctx, EVENT_VOLUME_BACK,
+				  (uint64_t)find_local_volume_index(v, report->id), 0,
+				  endpoint->pair.rollback);
 	endpoint->report = *report;
 	repost_if_serving_changed(v, endpoint);
 }
 
 static void handle_snapshot_report(struct volumes *v, struct volume_snapshot *snapshot)
 {
-	struct volume_replica *replica = snapshot->id ? find_replica_or_free_slot(v, snapshot->id) : NULL;
+	struct volume_replica *replica =
+		snapshot->id ? find_replica_or_free_slot(v, snapshot->id) : NULL;
 
 	snapshot->name[sizeof snapshot->name - 1] = '\0';
-	if (!replica || find_local_volume_index(v, snapshot->id) < 0 || snapshot->n > VOLUME_SNAPSHOTS_MAX)
+	if (!replica || find_local_volume_index(v, snapshot->id) < 0 ||
+	    snapshot->n > VOLUME_SNAPSHOTS_MAX)
 		return;
 	replica->report.id = snapshot->id;
 	replica->snapshots.n = snapshot->n;
@@ -451,9 +479,12 @@ static void handle_snapshot_report(struct volumes *v, struct volume_snapshot *sn
 		replica->snapshots.all[snapshot->index] = *snapshot;
 }
 
-/* An order was carried out. Who has given the order looks for the snapshot at once; the list comes
- * later. `bytes`: of the volume. */
-static void update_snapshot_list(struct snapshots *s, const struct volume_command *command, uint64_t bytes)
+/*
+ * Applies a completed command to the cached list. The client will look for the snapshot at once,
+ * but the helper's list arrives later. `bytes` is the volume's size.
+ */
+static void update_snapshot_list(struct snapshots *s, const struct volume_command *command,
+				 uint64_t bytes)
 {
 	struct volume_snapshot *last = &s->all[s->n % VOLUME_SNAPSHOTS_MAX];
 	uint8_t i = 0;
@@ -482,8 +513,9 @@ static void handle_command_result(struct volumes *v, struct volume_done *done)
 			continue;
 		v->commands[i] = (struct pending_volume_command){0};
 		if (done->ok && volume >= 0)
-			update_snapshot_list(&find_replica_or_free_slot(v, command.command.id)->snapshots, &command.command,
-					  v->ctx->config->volumes[volume].bytes);
+			update_snapshot_list(
+				&find_replica_or_free_slot(v, command.command.id)->snapshots,
+				&command.command, v->ctx->config->volumes[volume].bytes);
 		command.done(command.userdata, done->ok, done->problem);
 		return;
 	}
@@ -538,7 +570,7 @@ static void on_helper_exited(void *userdata, uint64_t pause_us, const char *errm
 	context_log_event(v->ctx, EVENT_VOLUMES_ENDED, pause_us, 0, errmsg);
 }
 
-/* The program is not started before there is anything for it to do. */
+/* The helper is not started until this node has a replica. */
 static void locate_helper_if_needed(struct volumes *v)
 {
 	if (v->program[0] || count_local_replicas(v->ctx) == 0)
@@ -574,21 +606,24 @@ int volumes_new(struct daemon_context *ctx, const struct hb_keys *keys, struct v
 	v->argv[1] = (char *)"watch";
 	v->argv[2] = v->directory_arg;
 	v->process = (struct supervised_helper){.ctx = ctx,
-					.name = "volumes",
-					.argv = v->argv,
-					.pause_first_us = PAUSE_FIRST_US,
-					.pause_max_us = PAUSE_MAX_US,
-					.userdata = v,
-					.on_starting = on_helper_starting,
-					.on_message = on_helper_message,
-					.on_exited = on_helper_exited,
-					.fd = -1};
+						.name = "volumes",
+						.argv = v->argv,
+						.pause_first_us = PAUSE_FIRST_US,
+						.pause_max_us = PAUSE_MAX_US,
+						.userdata = v,
+						.on_starting = on_helper_starting,
+						.on_message = on_helper_message,
+						.on_exited = on_helper_exited,
+						.fd = -1};
 	locate_helper_if_needed(v);
 	volumes_set_keys(v, keys);
 	return 0;
 }
 
-/* Waits until the program has said goodbye to the other copies, whose writes need not wait then. */
+/*
+ * Waits until the helper has disconnected from the other replicas, so that their writes need not
+ * wait for a timeout.
+ */
 static void disconnect_replicas_gracefully(const struct volumes *v)
 {
 	ha_time deadline = ha_time_add(clock_boottime(), DISCONNECT_TIMEOUT_MS * USEC_PER_MSEC);
@@ -619,15 +654,17 @@ struct volumes *volumes_free(struct volumes *v, bool left)
 	return NULL;
 }
 
-/* What is known already of a copy whose part in the volume may be another one now. */
+/* Updates the known state of a replica whose role in the volume may have changed. */
 static void refresh_replica_after_reload(struct volumes *v, uint8_t index, struct volume_report *r)
 {
 	const struct volume_config *volume = &v->ctx->config->volumes[index];
 
-	if (config_get_replica_role(v->ctx->config, volume, v->ctx->self) == CONFIG_REPLICA_OUTGOING)
-		r->replica_state = REPLICA_UNKNOWN; /* only news tell that it is removed */
+	if (config_get_replica_role(v->ctx->config, volume, v->ctx->self) ==
+	    CONFIG_REPLICA_OUTGOING)
+		r->replica_state = REPLICA_UNKNOWN; /* only a new report can confirm its removal */
 	else if (r->replica_state != REPLICA_UNKNOWN && (volume->purged_s || volume->to))
-		post_replica_state(v, index, r); /* to the core, a new name or copy is a new volume */
+		/* to the core, a new name or replica is a new volume */
+		post_replica_state(v, index, r);
 }
 
 void volumes_reload(struct volumes *v)
@@ -644,17 +681,22 @@ void volumes_reload(struct volumes *v)
 	drop_obsolete_endpoints(v);
 	locate_helper_if_needed(v);
 	if (v->process.fd >= 0 && send_all_replica_settings(v) < 0)
-		supervise_close_socket(&v->process); /* it does not read: the end of its input ends it */
-	/* for the first copy here the program is started now, and told by on_opened() */
+		/* it is not reading; end of input makes it exit */
+		supervise_close_socket(&v->process);
+	/*
+	 * For the first local replica, the helper starts now and gets its settings from
+	 * on_helper_starting().
+	 */
 	supervise_start_if_due(&v->process, clock_boottime());
 }
 
-/* ---- time ---- */
+/* ---- timers ---- */
 
 ha_time volumes_deadline(const struct volumes *v)
 {
 	bool checking = ha_time_before(v->links.checked_at, v->check_links_until);
-	ha_time due = checking ? ha_time_add(v->links.checked_at, LINK_CHECK_INTERVAL_US) : HA_TIME_NEVER;
+	ha_time due =
+		checking ? ha_time_add(v->links.checked_at, LINK_CHECK_INTERVAL_US) : HA_TIME_NEVER;
 
 	for (size_t i = 0; i < VOLUMES_MAX; i++)
 		if (v->replicas[i].report.id)
@@ -674,12 +716,16 @@ static void on_writes_released(void *, bool ok, const char *problem)
 		log_warning("writes to a volume still wait: %s", problem);
 }
 
-/* The group of the volume is to stop here, and no clearance to continue will come. */
-static bool must_release_suspended_writes(const struct volumes *v, const struct volume_replica *replica, ha_time now)
+/*
+ * Returns true if the volume's group must stop here, and no directive to resume writes will come.
+ */
+static bool must_release_suspended_writes(const struct volumes *v,
+					  const struct volume_replica *replica, ha_time now)
 {
 	int volume = find_local_volume_index(v, replica->report.id);
-	uint16_t resource =
-		volume < 0 ? UINT16_MAX : config_get_volume_resource(v->ctx->config, (uint8_t)volume);
+	uint16_t resource = volume < 0
+				    ? UINT16_MAX
+				    : config_get_volume_resource(v->ctx->config, (uint8_t)volume);
 	struct core_group_info group;
 	struct core_self_info self;
 
@@ -689,11 +735,12 @@ static bool must_release_suspended_writes(const struct volumes *v, const struct 
 	core_get_group_info(v->ctx->core, v->ctx->config->resources[resource].group, now, &group);
 	if (!self.lease_valid)
 		return true;
-	return (group.desired.owner != v->ctx->self || group.desired.target_state != TARGET_ONLINE) &&
+	return (group.desired.owner != v->ctx->self ||
+		group.desired.target_state != TARGET_ONLINE) &&
 	       ha_time_since(now, replica->frozen_at) >= RELEASE_GRACE_US;
 }
 
-/* Rule U7: while writes wait, nothing that uses the volume can be stopped. */
+/* Services that use a volume cannot be stopped while its writes are suspended (U7). */
 static void release_suspended_writes(struct volumes *v, struct volume_replica *replica, ha_time now)
 {
 	const struct volume_command command = {.type = VOLUME_ABORT_IO, .id = replica->report.id};
@@ -702,10 +749,10 @@ static void release_suspended_writes(struct volumes *v, struct volume_replica *r
 	    !must_release_suspended_writes(v, replica, now))
 		return;
 	if (volumes_send_command(v, &command, on_writes_released, v) >= 0)
-		replica->frozen_at = HA_TIME_NEVER; /* once */
+		replica->frozen_at = HA_TIME_NEVER; /* do this only once */
 }
 
-/* The link between copies has failed, or a better one works again (rule U9b). */
+/* Switches links if the one between the replicas has failed, or a better one works again (U9b). */
 static void reselect_replica_links(struct volumes *v, ha_time now)
 {
 	const struct config *config = v->ctx->config;
@@ -718,12 +765,13 @@ static void reselect_replica_links(struct volumes *v, ha_time now)
 		uint32_t id = config->volumes[i].id;
 		int position = local_replica_position(v->ctx, &config->volumes[i]);
 
-		if (position < 0 || !replica_links_select(&v->links, v->ctx, i, volumes_get_report(v, id)))
+		if (position < 0 ||
+		    !replica_links_select(&v->links, v->ctx, i, volumes_get_report(v, id)))
 			continue;
 		changed = true;
-		if (position == 0) /* both nodes choose, the first one says it */
+		if (position == 0) /* both nodes switch, but only the first one logs it */
 			context_log_event(v->ctx, EVENT_VOLUME_LINK, i,
-				 replica_links_get(&v->links, v->ctx, id) + 1U, "");
+					  replica_links_get(&v->links, v->ctx, id) + 1U, "");
 	}
 	if (changed && v->process.fd >= 0 && send_all_replica_settings(v) < 0)
 		supervise_close_socket(&v->process);
@@ -741,7 +789,7 @@ void volumes_run_timers(struct volumes *v, ha_time now)
 	}
 }
 
-/* ---- clearances, pairs and orders for the program ---- */
+/* ---- directives, pairs and commands for the helper ---- */
 
 void volumes_apply_directive(struct volumes *v, const struct core_action *action)
 {
@@ -759,7 +807,7 @@ void volumes_apply_directive(struct volumes *v, const struct core_action *action
 
 	replica_links_allow_connect(&v->links, v->ctx, volume->id, directive.link);
 	if (v->process.fd >= 0 && send_to_helper(v, &directive, sizeof directive) < 0)
-		supervise_close_socket(&v->process); /* the next one begins with the whole state */
+		supervise_close_socket(&v->process); /* the next helper gets the complete state */
 }
 
 void volumes_set_pair_state(struct volumes *v, const struct volume_pair *pair, bool wanted)
@@ -771,14 +819,15 @@ void volumes_set_pair_state(struct volumes *v, const struct volume_pair *pair, b
 	if (!is_pair_already_sent(endpoint, pair)) {
 		endpoint->pair = *pair;
 		endpoint->pair.kind = VOLUME_MESSAGE_PAIR;
-		endpoint->sent = v->process.fd >= 0 && send_to_helper(v, &endpoint->pair, sizeof endpoint->pair) >= 0;
+		endpoint->sent = v->process.fd >= 0 &&
+				 send_to_helper(v, &endpoint->pair, sizeof endpoint->pair) >= 0;
 	}
 	endpoint->wanted = wanted;
 	repost_if_serving_changed(v, endpoint);
 }
 
-int volumes_send_command(struct volumes *v, const struct volume_command *command, volumes_done_fn *done,
-		  void *userdata)
+int volumes_send_command(struct volumes *v, const struct volume_command *command,
+			 volumes_done_fn *done, void *userdata)
 {
 	struct volume_command message = *command;
 	int r;
@@ -792,7 +841,8 @@ int volumes_send_command(struct volumes *v, const struct volume_command *command
 		message.number = ++v->last_command;
 		r = send_to_helper(v, &message, sizeof message);
 		if (r >= 0)
-			v->commands[i] = (struct pending_volume_command){message.number, *command, done, userdata};
+			v->commands[i] = (struct pending_volume_command){message.number, *command,
+									 done, userdata};
 		return r;
 	}
 	return -EBUSY;
@@ -805,7 +855,7 @@ void volumes_cancel_callbacks(struct volumes *v, const void *userdata)
 			v->commands[i] = (struct pending_volume_command){0};
 }
 
-/* ---- for the status ---- */
+/* ---- status ---- */
 
 const struct volume_report *volumes_get_report(const struct volumes *v, uint32_t id)
 {

@@ -3,9 +3,9 @@
 #define HF_AGENT_PEERS_VOLUMES_H
 
 /*
- * This node's copies of replicated volumes (docs/volumes.md), seen from the agent.
- * `holdfast-volume watch` looks after them: it is told what the configuration wants and what the
- * core allows, and says what DRBD does, to the core and for the status. Nothing here waits for it.
+ * The daemon's side of the local replicas of volumes (docs/volumes.md). The helper `holdfast-volume
+ * watch` manages them. It receives the settings and the core's directives, and reports DRBD's state
+ * for the core and the status. Nothing here waits for it.
  */
 
 #include "agent/host.h"
@@ -13,45 +13,55 @@
 #include "include/volume.h"
 
 struct volumes;
-_must_check_ int volumes_new(struct daemon_context *ctx, const struct hb_keys *keys, struct volumes **ret);
-/* `left`: in good order, so that other copies know that this one goes; waits for that, but not
- * long. */
+_must_check_ int volumes_new(struct daemon_context *ctx, const struct hb_keys *keys,
+			     struct volumes **ret);
+/*
+ * `left`: the node has left gracefully. This then waits briefly until the other replicas know that
+ * this one disconnects.
+ */
 struct volumes *volumes_free(struct volumes *volumes, bool left);
-/* The key file was read again. */
+/* Call this after the key file was reloaded. */
 void volumes_set_keys(struct volumes *volumes, const struct hb_keys *keys);
-/* host->config is another one now. */
+/* Call this after a configuration change. */
 void volumes_reload(struct volumes *volumes);
 
-/* CORE_ACTION_VOLUME. */
+/* Executes CORE_ACTION_VOLUME. */
 void volumes_apply_directive(struct volumes *volumes, const struct core_action *action);
 
-/* What another site has to do with a volume that has a copy here: to be called again and again,
- * since only changes are told. `wanted`: programs of this site are to use it. */
+/*
+ * Sets the site replication of a local volume. Call this repeatedly; only changes are sent.
+ * `wanted`: services at this site should use the volume.
+ */
 void volumes_set_pair_state(struct volumes *volumes, const struct volume_pair *pair, bool wanted);
-/* How its end here stands, on the node that has it promoted; NULL: that is not known. */
+/*
+ * Returns the state of the local end of the volume's pair, on the node that has it promoted, or
+ * NULL if unknown.
+ */
 const struct volume_pair_report *volumes_get_pair_report(struct volumes *volumes, uint32_t id);
 
-/* The volume is promoted here, and has got the data of its snapshot `back` (rule U14a). */
+/* Returns true if the volume is promoted here and its snapshot `back` has been restored (U14a). */
 bool volumes_is_snapshot_restored(struct volumes *volumes, uint32_t id);
 
-/* What was said last of the copy here, by the volume's id; NULL: nothing. */
+/* Returns the last report on the local replica of volume `id`, or NULL. */
 const struct volume_report *volumes_get_report(const struct volumes *volumes, uint32_t id);
-/* Snapshot `i` of the copy here of volume `id`; NULL: there are fewer. */
+/* Returns snapshot `i` of the local replica of volume `id`, or NULL if `i` is out of range. */
 const struct volume_snapshot *volumes_get_snapshot(const struct volumes *volumes, uint32_t id,
-					       size_t i);
-/* Why nothing is known of any copy, since the program does not run; "": no such problem. */
+						   size_t i);
+/* Returns why the helper is not running, or "". */
 const char *volumes_helper_error(const struct volumes *volumes);
 
-/* `problem` is a sentence if it is not `good`. */
+/* `problem` is the error message if `ok` is false. */
 typedef void volumes_done_fn(void *userdata, bool good, const char *problem);
-/* Carries out the order at the copy here; its kind and number are filled in. -errno: it is not
- * sent, and no answer follows. */
+/*
+ * Sends a command for the local replica, filling in its kind and number. On -errno it was not sent,
+ * and `done` is not called.
+ */
 _must_check_ int volumes_send_command(struct volumes *volumes, const struct volume_command *command,
-			       volumes_done_fn *done, void *userdata);
-/* Nobody waits for these answers any more. */
+				      volumes_done_fn *done, void *userdata);
+/* Cancels the callbacks with `userdata`. */
 void volumes_cancel_callbacks(struct volumes *volumes, const void *userdata);
 
-/* A link to another node went down or came back. */
+/* Call this when a link to another node went down or came back. */
 void volumes_links_changed(struct volumes *volumes, ha_time now);
 ha_time volumes_deadline(const struct volumes *volumes);
 void volumes_run_timers(struct volumes *volumes, ha_time now);

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What stands in a trace (docs/trace.md), for writer and reader. */
+/* Encodes and decodes the entries of a trace (docs/trace.md). */
 #include "agent/trace/format.h"
 
 #include "include/store.h"
 
 #include <string.h>
 
-/* ---- the configuration of a core ---- */
+/* ---- the core's configuration ---- */
 
 static void serialize_name(struct codec *c, char name[NAME_SIZE])
 {
@@ -22,7 +22,7 @@ static void serialize_name(struct codec *c, char name[NAME_SIZE])
 	codec_bytes(c, (uint8_t *)name, n);
 }
 
-/* After a count that is over its limit nothing behind it means anything. */
+/* A count above its limit fails the codec, because nothing after it can be interpreted. */
 static uint16_t check_count_limit(struct codec *c, uint16_t n, uint16_t limit)
 {
 	c->failed = c->failed || n > limit;
@@ -62,13 +62,27 @@ static void serialize_config_header(struct codec *c, struct core_config *config)
 static void serialize_config_numbers(struct codec *c, struct core_config *config)
 {
 	uint64_t *us[] = {
-		&config->config_hash,	     &config->safety_hash,	 &config->objects_hash,
-		&config->config_generation,  &config->interval_us,	 &config->timeout_us,
-		&config->lease_us,	     &config->lease_margin_us,	 &config->startup_wait_us,
-		&config->request_timeout_us, &config->flap_window_us,	 &config->quarantine_us,
-		&config->quarantine_max_us,  &config->failure_expiry_us, &config->stall_timeout_us,
-		&config->disk_timeout_us,    &config->site_lease_us,	 &config->site_margin_us,
-		&config->site_failover_us,   &config->site_wait_us,	 &config->offload_interval_us,
+		&config->config_hash,
+		&config->safety_hash,
+		&config->objects_hash,
+		&config->config_generation,
+		&config->interval_us,
+		&config->timeout_us,
+		&config->lease_us,
+		&config->lease_margin_us,
+		&config->startup_wait_us,
+		&config->request_timeout_us,
+		&config->flap_window_us,
+		&config->quarantine_us,
+		&config->quarantine_max_us,
+		&config->failure_expiry_us,
+		&config->stall_timeout_us,
+		&config->disk_timeout_us,
+		&config->site_lease_us,
+		&config->site_margin_us,
+		&config->site_failover_us,
+		&config->site_wait_us,
+		&config->offload_interval_us,
 	};
 
 	for (size_t i = 0; i < sizeof us / sizeof us[0]; i++)
@@ -175,7 +189,7 @@ static void serialize_volume_config(struct codec *c, struct core_volume_config *
 }
 
 void trace_serialize_config(struct codec *c, struct core_config *config, bool *orphans,
-		       struct hb_limits *ret_limits)
+			    struct hb_limits *ret_limits)
 {
 	serialize_config_header(c, config);
 	if (c->failed)
@@ -205,7 +219,7 @@ void trace_serialize_config(struct codec *c, struct core_config *config, bool *o
 
 /* ---- events and the durable state ---- */
 
-/* As in the state file, but for the zeros at its end. */
+/* The same encoding as in the state file, without the trailing zeros. */
 void trace_serialize_durable_state(struct codec *c, struct durable_state *durable)
 {
 	uint8_t payload[STATE_PAYLOAD_BYTES] = {0};
@@ -230,12 +244,13 @@ void trace_serialize_durable_state(struct codec *c, struct durable_state *durabl
 	codec_bytes(c, payload, n);
 }
 
-/* ---- how a field is written or read ---- */
+/* ---- field serializers ---- */
 
-typedef void field_serializer_fn(struct codec *c, struct trace_scratch *scratch, struct core_event *event,
-			void *field);
+typedef void field_serializer_fn(struct codec *c, struct trace_scratch *scratch,
+				 struct core_event *event, void *field);
 
-static void serialize_bool(struct codec *c, struct trace_scratch *, struct core_event *, void *field)
+static void serialize_bool(struct codec *c, struct trace_scratch *, struct core_event *,
+			   void *field)
 {
 	codec_bool(c, field);
 }
@@ -260,14 +275,15 @@ static void serialize_u64(struct codec *c, struct trace_scratch *, struct core_e
 	codec_u64(c, field);
 }
 
-static void serialize_time(struct codec *c, struct trace_scratch *, struct core_event *, void *field)
+static void serialize_time(struct codec *c, struct trace_scratch *, struct core_event *,
+			   void *field)
 {
 	codec_u64(c, &((ha_time *)field)->us);
 }
 
-/* One a node. */
-static void serialize_node_times(struct codec *c, struct trace_scratch *scratch, struct core_event *,
-		       void *field)
+/* One time per node. */
+static void serialize_node_times(struct codec *c, struct trace_scratch *scratch,
+				 struct core_event *, void *field)
 {
 	ha_time *times = field;
 
@@ -275,7 +291,8 @@ static void serialize_node_times(struct codec *c, struct trace_scratch *scratch,
 		codec_u64(c, &times[n].us);
 }
 
-static void serialize_mac_list(struct codec *c, struct trace_scratch *, struct core_event *, void *field)
+static void serialize_mac_list(struct codec *c, struct trace_scratch *, struct core_event *,
+			       void *field)
 {
 	struct mac_list *list = field;
 
@@ -285,7 +302,8 @@ static void serialize_mac_list(struct codec *c, struct trace_scratch *, struct c
 		codec_bytes(c, list->mac[i], MAC_LIST_BYTES);
 }
 
-static void serialize_probe_times(struct codec *c, struct trace_scratch *, struct core_event *, void *field)
+static void serialize_probe_times(struct codec *c, struct trace_scratch *, struct core_event *,
+				  void *field)
 {
 	ha_time *times = field;
 
@@ -294,7 +312,7 @@ static void serialize_probe_times(struct codec *c, struct trace_scratch *, struc
 }
 
 static void serialize_text(struct codec *c, struct trace_scratch *scratch, struct core_event *,
-		      void *field)
+			   void *field)
 {
 	const char **text = field;
 	uint8_t n = !c->is_reader && *text ? (uint8_t)strnlen(*text, UINT8_MAX) : 0;
@@ -309,9 +327,11 @@ static void serialize_text(struct codec *c, struct trace_scratch *scratch, struc
 	*text = scratch->text;
 }
 
-/* The vector ends the entry: a heartbeat's body does not tell its length. */
-static void serialize_heartbeat(struct codec *c, struct trace_scratch *scratch, struct core_event *event,
-			void *)
+/*
+ * The heartbeat must be the last field of the entry, because its body does not encode its length.
+ */
+static void serialize_heartbeat(struct codec *c, struct trace_scratch *scratch,
+				struct core_event *event, void *)
 {
 	struct hb_cursor cursor = {0};
 	size_t n;
@@ -319,11 +339,11 @@ static void serialize_heartbeat(struct codec *c, struct trace_scratch *scratch, 
 	if (c->is_reader) {
 		event->heartbeat.heartbeat = &scratch->vector;
 		codec_validate(c, hb_wire_body_decode(c->at, codec_bytes_left(c), &scratch->limits,
-						   &scratch->rows, &scratch->vector));
+						      &scratch->rows, &scratch->vector));
 		n = codec_bytes_left(c);
 	} else {
-		n = hb_wire_body_encode(event->heartbeat.heartbeat, &scratch->limits, &cursor, c->at,
-					codec_bytes_left(c));
+		n = hb_wire_body_encode(event->heartbeat.heartbeat, &scratch->limits, &cursor,
+					c->at, codec_bytes_left(c));
 		c->failed = c->failed || n == 0;
 	}
 	(void)codec_advance(c, n);
@@ -348,11 +368,12 @@ static void serialize_disk_heartbeat(struct codec *c, struct qdisk_heartbeat *be
 	codec_bits_end(c, &flags);
 }
 
-/* One a node. After a round that failed nothing is known of them. */
-static void serialize_disk_heartbeats(struct codec *c, struct trace_scratch *scratch, struct core_event *event,
-		       void *)
+/* One per node. After a failed I/O cycle there are none. */
+static void serialize_disk_heartbeats(struct codec *c, struct trace_scratch *scratch,
+				      struct core_event *event, void *)
 {
-	struct qdisk_heartbeat *beats = c->is_reader ? scratch->beats : codec_unconst(event->disk.slots);
+	struct qdisk_heartbeat *beats =
+		c->is_reader ? scratch->beats : codec_unconst(event->disk.slots);
 
 	for (uint8_t n = 0; n < scratch->limits.n_nodes && event->disk.result >= 0; n++)
 		serialize_disk_heartbeat(c, &beats[n]);
@@ -360,18 +381,18 @@ static void serialize_disk_heartbeats(struct codec *c, struct trace_scratch *scr
 		event->disk.slots = beats;
 }
 
-/* The rows end the entry. */
-static void serialize_disk_records(struct codec *c, struct trace_scratch *scratch, struct core_event *event,
-		      void *)
+/* The records must be the last field of the entry. */
+static void serialize_disk_records(struct codec *c, struct trace_scratch *scratch,
+				   struct core_event *event, void *)
 {
 	if (c->is_reader)
 		event->disk_records.state = &scratch->durable;
 	trace_serialize_durable_state(c, codec_unconst(event->disk_records.state));
 }
 
-/* ---- what each event has ---- */
+/* ---- the fields of each event ---- */
 
-/* Its type in C tells how a field is written. */
+/* Selects the serializer by the field's C type. */
 #define SERIALIZER_FOR(field) \
 	_Generic(((struct core_event *)NULL)->field,      \
 		 bool: serialize_bool,                         \
@@ -386,8 +407,8 @@ static void serialize_disk_records(struct codec *c, struct trace_scratch *scratc
 		 const struct heartbeat *: serialize_heartbeat,      \
 		 const struct qdisk_heartbeat *: serialize_disk_heartbeats,    \
 		 const struct durable_state *: serialize_disk_records)
-#define TRACED_FIELD(type, field)                                                              \
-	{                                                                             \
+#define TRACED_FIELD(type, field)                                                            \
+	{                                                                                    \
 		CORE_EVENT_##type, offsetof(struct core_event, field), SERIALIZER_FOR(field) \
 	}
 

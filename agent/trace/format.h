@@ -2,19 +2,23 @@
 #ifndef HF_AGENT_TRACE_FORMAT_H
 #define HF_AGENT_TRACE_FORMAT_H
 
-/* What writer and reader of traces share: each entry is described once (util/codec.h), as in
- * docs/trace.md. */
+/*
+ * The trace format (docs/trace.md). Writer and reader share one description of each entry
+ * (util/codec.h).
+ */
 
 #include "agent/trace/trace.h"
 #include "util/codec.h"
 
-#define TRACE_MAGIC	 "HFtraceL"
-#define TRACE_HEADER_BYTES 5	      /* kind, length of the body */
-#define TRACE_ENTRY_MAX	 (160 * 1024) /* the largest configuration needs 110 KiB */
+#define TRACE_MAGIC	   "HFtraceL"
+#define TRACE_HEADER_BYTES 5		/* kind, length of the body */
+#define TRACE_ENTRY_MAX	   (160 * 1024) /* the largest configuration needs 110 KiB */
 
 enum trace_kind { TRACE_KIND_CONFIG = 1, TRACE_KIND_DURABLE, TRACE_KIND_EVENT, TRACE_KIND_SENT };
 
-/* What an event needs to be understood, and where a reader puts what it points to. */
+/*
+ * Context for encoding and decoding events, and storage for the data that decoded events point to.
+ */
 struct trace_scratch {
 	struct hb_limits limits; /* of the newest configuration */
 	struct heartbeat_records rows;
@@ -24,11 +28,12 @@ struct trace_scratch {
 	struct durable_state durable; /* of another node, on the quorum disk */
 };
 
-/* With the leftovers, one a resource. Sets the limits. */
+/* Encodes or decodes a configuration and `orphans`, one flag per resource. Sets *ret_limits. */
 void trace_serialize_config(struct codec *c, struct core_config *config, bool *orphans,
-		       struct hb_limits *ret_limits);
+			    struct hb_limits *ret_limits);
 void trace_serialize_durable_state(struct codec *c, struct durable_state *durable);
-/* The type of an event, and all that belongs to it. */
-void trace_serialize_event(struct codec *c, struct trace_scratch *scratch, struct core_event *event);
+/* Encodes or decodes an event's type and all its fields. */
+void trace_serialize_event(struct codec *c, struct trace_scratch *scratch,
+			   struct core_event *event);
 
 #endif

@@ -16,7 +16,7 @@ struct trace {
 	uint8_t entry[TRACE_ENTRY_MAX];
 };
 
-/* An entry that begins with a time; write_entry() ends it. */
+/* Starts an entry with a timestamp. write_trace_entry() completes it. */
 static struct codec begin_trace_entry(struct trace *trace, ha_time now)
 {
 	struct codec w = codec_writer(trace->entry, sizeof trace->entry);
@@ -43,12 +43,12 @@ static void write_trace_entry(struct trace *trace, enum trace_kind kind, const s
 }
 
 static void write_config_entry(struct trace *trace, ha_time now, const struct core_config *config,
-			 const bool *orphans)
+			       const bool *orphans)
 {
 	struct codec w = begin_trace_entry(trace, now);
 
 	trace_serialize_config(&w, codec_unconst(config), codec_unconst(orphans),
-			  &trace->scratch.limits);
+			       &trace->scratch.limits);
 	write_trace_entry(trace, TRACE_KIND_CONFIG, &w);
 }
 

@@ -3,9 +3,9 @@
 #define HF_AGENT_TRACE_TRACE_H
 
 /*
- * A recording of all that a core was given: configuration, what was on disk, and every event with
- * its time. The simulator replays it, so a failure in the field becomes a test. The format is
- * in docs/trace.md.
+ * Records all inputs of the core: its configuration, the state on disk, and every event with its
+ * time. The simulator replays a trace, so a failure in production becomes a test. docs/trace.md
+ * describes the format.
  */
 
 #include "include/core.h"
@@ -22,17 +22,17 @@ struct trace_start {
 	ha_time now;
 };
 
-/* Creates the file, replacing an older one. -errno. */
+/* Creates the trace file, replacing an existing one. Returns 0 or -errno. */
 _must_check_ int trace_new(const char *path, const struct trace_start *start, struct trace **ret);
-/* After the first write error nothing more is written: that is logged once. */
+/* Records an event. The first write error is logged, and ends the recording. */
 void trace_record_event(struct trace *trace, ha_time now, const struct core_event *event);
-/* core_vector() is called, with that time. */
+/* Records a call of core_build_heartbeat() at `now`. */
 void trace_record_heartbeat_sent(struct trace *trace, ha_time now);
-/* From here on core_reconfigure() with this configuration. */
+/* Records a call of core_reconfigure() with `config`. */
 void trace_record_reconfigure(struct trace *trace, ha_time now, const struct core_config *config);
 struct trace *trace_free(struct trace *trace);
 
-/* Where an event points to its text; NULL: events of this type have none. */
+/* Returns the address of the event's text pointer, or NULL if events of this type have no text. */
 const char **trace_event_text_field(struct core_event *event);
 
 #endif

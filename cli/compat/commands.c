@@ -9,7 +9,7 @@
 #include <strings.h>
 #include <syslog.h>
 
-/* The node that a command is for: that of -h, else this one. */
+/* Returns the node given with -h, or else the local node. */
 static const char *get_target_node(struct compat *c)
 {
 	struct cli trying = cli_copy_nonfatal(&c->cli);
@@ -22,7 +22,10 @@ static const char *get_target_node(struct compat *c)
 
 /* ---- clpgrp ---- */
 
-/* Without a name: all that can be started here, or run here. */
+/*
+ * Used when no group is named: applies to all groups that can start on this node, or that run on
+ * it.
+ */
 static int change_all_groups(struct compat *c, const char *self, const char *verb)
 {
 	bool start = strcmp(verb, "start") == 0;
@@ -33,7 +36,8 @@ static int change_all_groups(struct compat *c, const char *self, const char *ver
 		const char *name = field_get_string(group, "name");
 		const char *current = field_get_string(group, "current");
 
-		if (start ? *current || !string_array_contains(field_get_array(group, "servers"), self)
+		if (start ? *current ||
+				    !string_array_contains(field_get_array(group, "servers"), self)
 			  : strcmp(current, self) != 0)
 			continue;
 		one = compat_run(c, "group", verb, name, "--wait",
@@ -55,7 +59,10 @@ static int start_stop_or_move_group(struct compat *c, const char *self, const ch
 		    : change_all_groups(c, self, "move");
 }
 
-/* The node on which it runs, as scripts compare it with their host name; nothing: on none. */
+/*
+ * Prints only the node name, which scripts compare with their host name. The line is empty if the
+ * object is not running.
+ */
 static int print_current_node(struct compat *c, const char *kind)
 {
 	const char *name = c->options.name;
@@ -63,7 +70,7 @@ static int print_current_node(struct compat *c, const char *kind)
 
 	if (!row)
 		cli_fail_exit(&c->cli, CLI_FAILED, "NoSuchObject", "there is no %.*s '%s'",
-			 (int)strlen(kind) - 1, kind, name);
+			      (int)strlen(kind) - 1, kind, name);
 	text_printf(stdout, "%s\n", field_get_string(row, "current"));
 	return CLI_OK;
 }
@@ -72,12 +79,16 @@ static int run_clpgrp(struct compat *c)
 {
 	const char *self;
 
-	if (compat_has_option(c, 's') + compat_has_option(c, 't') + (compat_has_option(c, 'm') || compat_has_option(c, 'l')) + compat_has_option(c, 'n') != 1 ||
+	if (compat_has_option(c, 's') + compat_has_option(c, 't') +
+			    (compat_has_option(c, 'm') || compat_has_option(c, 'l')) +
+			    compat_has_option(c, 'n') !=
+		    1 ||
 	    (compat_has_option(c, 'n') && !c->options.name))
 		compat_usage_error(c);
 	self = get_target_node(c);
-	return compat_has_option(c, 'n') ? print_current_node(c, "groups")
-			   : compat_report_success(start_stop_or_move_group(c, self, c->options.name));
+	return compat_has_option(c, 'n')
+		       ? print_current_node(c, "groups")
+		       : compat_report_success(start_stop_or_move_group(c, self, c->options.name));
 }
 
 /* ---- clprsc ---- */
@@ -86,7 +97,9 @@ static int run_clprsc(struct compat *c)
 {
 	const char *name = c->options.name, *self;
 
-	if (!name || compat_has_option(c, 's') + compat_has_option(c, 't') + compat_has_option(c, 'n') + compat_has_option(c, 'v') != 1)
+	if (!name || compat_has_option(c, 's') + compat_has_option(c, 't') +
+				     compat_has_option(c, 'n') + compat_has_option(c, 'v') !=
+			     1)
 		compat_usage_error(c);
 	self = get_target_node(c);
 	if (compat_has_option(c, 'n'))
@@ -99,7 +112,7 @@ static int run_clprsc(struct compat *c)
 	if (!field_find_by_name(c->status, "resources", name))
 		return print_current_node(c, "resources");
 	text_printf(stdout, "%s\n",
-		   field_get_string(field_find_by_name(c->status, "resources", name), "status"));
+		    field_get_string(field_find_by_name(c->status, "resources", name), "status"));
 	return CLI_OK;
 }
 
@@ -130,20 +143,24 @@ static int start_or_stop_service(struct compat *c, const char *title)
 	field_each (server, code == CLI_OK ? c->status : NULL, "servers")
 		if (compat_has_option(c, 'a') || field_equals(server, "name", self))
 			text_printf(stdout, "%s %s : Command succeeded.\n", title,
-				   field_get_string(server, "name"));
+				    field_get_string(server, "name"));
 	return code;
 }
 
 static int run_clpcl(struct compat *c)
 {
-	bool side = compat_has_option(c, 'I') || compat_has_option(c, 'W') || compat_has_option(c, 'A');
+	bool side =
+		compat_has_option(c, 'I') || compat_has_option(c, 'W') || compat_has_option(c, 'A');
 	int code;
 
-	if (compat_has_option(c, 's') + compat_has_option(c, 't') + compat_has_option(c, 'r') + compat_has_option(c, 'S') + compat_has_option(c, 'R') != 1)
+	if (compat_has_option(c, 's') + compat_has_option(c, 't') + compat_has_option(c, 'r') +
+		    compat_has_option(c, 'S') + compat_has_option(c, 'R') !=
+	    1)
 		compat_usage_error(c);
 	if (compat_has_option(c, 'S') || compat_has_option(c, 'R'))
-		return compat_report_success(compat_run(c, "cluster", compat_has_option(c, 'S') ? "suspend" : "resume"));
-	if (side) /* services that there are not */
+		return compat_report_success(
+			compat_run(c, "cluster", compat_has_option(c, 'S') ? "suspend" : "resume"));
+	if (side) /* Holdfast has none of these auxiliary services. */
 		return compat_report_success(CLI_OK);
 	code = compat_has_option(c, 's') ? CLI_OK : start_or_stop_service(c, "Stop");
 	return code || compat_has_option(c, 't') ? code : start_or_stop_service(c, "Start");
@@ -153,13 +170,15 @@ static int run_clpcl(struct compat *c)
 
 static int run_clpdown(struct compat *c)
 {
-	return compat_report_success(
-		compat_run(c, "server", compat_has_option(c, 'r') ? "reboot" : "shutdown", get_target_node(c), "--yes"));
+	return compat_report_success(compat_run(c, "server",
+						compat_has_option(c, 'r') ? "reboot" : "shutdown",
+						get_target_node(c), "--yes"));
 }
 
 static int run_clpstdn(struct compat *c)
 {
-	return compat_report_success(compat_run(c, "cluster", compat_has_option(c, 'r') ? "reboot" : "shutdown", "--yes"));
+	return compat_report_success(compat_run(
+		c, "cluster", compat_has_option(c, 'r') ? "reboot" : "shutdown", "--yes"));
 }
 
 /* ---- clpmonctrl ---- */
@@ -172,7 +191,7 @@ static int apply_monitor_option(struct compat *c, const char *name, const char *
 		return compat_run(c, "monitor", "fail", name, "--server", self);
 	if (compat_has_option(c, 'n'))
 		return compat_run(c, "monitor", "unfail", name, "--server", self);
-	/* The end of a pause sets the counters to 0. */
+	/* Resuming a suspended monitor resets its counters. */
 	if (compat_has_option(c, 's') || compat_has_option(c, 'c'))
 		code = compat_run(c, "monitor", "suspend", name, "--server", self);
 	if (code == CLI_OK && !compat_has_option(c, 's'))
@@ -180,7 +199,7 @@ static int apply_monitor_option(struct compat *c, const char *name, const char *
 	return code;
 }
 
-/* A script looks for "Resource", and takes the third word. */
+/* Scripts search for "Resource" and take the third word. */
 static void print_monitor_counters(const json_t *monitor, const char *self)
 {
 	const json_t *row;
@@ -198,11 +217,15 @@ static int run_clpmonctrl(struct compat *c)
 	const json_t *monitor;
 	int code = CLI_OK;
 
-	if (compat_has_option(c, 's') + compat_has_option(c, 'r') + compat_has_option(c, 'v') + compat_has_option(c, 'c') + compat_has_option(c, 'e') + compat_has_option(c, 'n') != 1)
+	if (compat_has_option(c, 's') + compat_has_option(c, 'r') + compat_has_option(c, 'v') +
+		    compat_has_option(c, 'c') + compat_has_option(c, 'e') +
+		    compat_has_option(c, 'n') !=
+	    1)
 		compat_usage_error(c);
 	self = get_target_node(c);
 	if (only && !field_find_by_name(c->status, "monitors", only))
-		cli_fail_exit(&c->cli, CLI_FAILED, "NoSuchMonitor", "there is no monitor '%s'", only);
+		cli_fail_exit(&c->cli, CLI_FAILED, "NoSuchMonitor", "there is no monitor '%s'",
+			      only);
 	field_each (monitor, c->status, "monitors") {
 		const char *name = field_get_string(monitor, "name");
 
@@ -225,8 +248,8 @@ static int run_clptoratio(struct compat *c)
 	if (compat_has_option(c, 'i'))
 		return compat_report_success(compat_run(c, "toratio", "reset"));
 	if (compat_has_option(c, 'r'))
-		return compat_report_success(
-			compat_run(c, "toratio", "set", c->options.value['r'], c->options.value['t']));
+		return compat_report_success(compat_run(c, "toratio", "set", c->options.value['r'],
+							c->options.value['t']));
 	fprintf(stdout, "present toratio : %lld\n",
 		field_get_int(call_agent(&c->cli, "RatioGet", NULL, CALL_TIMEOUT_US), "ratio"));
 	return CLI_OK;
@@ -239,21 +262,23 @@ static int run_clprexec(struct compat *c)
 	const char *script = c->options.value['S'], *group = c->options.value['F'];
 	const char *timeout = c->options.value['w'], *log = c->options.value['o'];
 
-	if (!c->cli.host || compat_has_option(c, 'S') + compat_has_option(c, 'F') + compat_has_option(c, 'N') + compat_has_option(c, 'C') != 1)
+	if (!c->cli.host || compat_has_option(c, 'S') + compat_has_option(c, 'F') +
+					    compat_has_option(c, 'N') + compat_has_option(c, 'C') !=
+				    1)
 		compat_usage_error(c);
 	if (group)
 		return compat_report_success(compat_run(c, "group", "move", group));
 	if (!script)
 		cli_fail_exit(&c->cli, CLI_FAILED, "NotSupported",
-			 "there are no monitors that wait for messages. Use a monitor of "
-			 "type script, or: holdfast monitor fail NAME");
+			      "there are no monitors that wait for messages. Use a monitor of "
+			      "type script, or: holdfast monitor fail NAME");
 	if (timeout && log)
 		return compat_report_success(
 			compat_run(c, "script", "run", script, "--timeout", timeout, "--log", log));
 	if (timeout || log)
 		return compat_report_success(compat_run(c, "script", "run", script,
-					      timeout ? "--timeout" : "--log",
-					      timeout ? timeout : log));
+							timeout ? "--timeout" : "--log",
+							timeout ? timeout : log));
 	return compat_report_success(compat_run(c, "script", "run", script));
 }
 
@@ -272,7 +297,7 @@ static int run_clplogcmd(struct compat *c)
 	return CLI_OK;
 }
 
-/* ---- all of them ---- */
+/* ---- Command table ---- */
 
 static const struct long_option stat_options[] = {{"local", 'l', false},  {"long", 'L', false},
 						  {"detail", 'D', false}, {"cl", 'C', false},
@@ -286,10 +311,10 @@ static const struct long_option cluster_options[] = {
 	{"web", 'W', false},	 {"alert", 'A', false},	 {"apito", 'T', true},	{0}};
 static const struct long_option timeout_options[] = {{"apito", 'T', true}, {0}};
 static const struct long_option clprexec_options[] = {{"script", 'S', true},
-						       {"failover", 'F', true},
-						       {"notice", 'N', true},
-						       {"clear", 'C', true},
-						       {0}};
+						      {"failover", 'F', true},
+						      {"notice", 'N', true},
+						      {"clear", 'C', true},
+						      {0}};
 static const struct long_option log_options[] = {{"syslog", 'S', false},
 						 {"alert", 'A', false},
 						 {"mail", 'M', false},

@@ -2,22 +2,24 @@
 #ifndef HF_CLI_COMPAT_H
 #define HF_CLI_COMPAT_H
 
-/* The commands of CLUSTERPRO X, made of those of holdfast(8): holdfast-compat(8). */
+/* The CLUSTERPRO X commands, implemented on top of holdfast(8). See holdfast-compat(8). */
 
 #include "cli/cli.h"
 
-/* The options of the old commands, by letter: NULL: not given; "": without an argument. Long ones
- * have capitals. */
+/*
+ * Option values indexed by letter: NULL if absent, "" if given without an argument. Long options
+ * use capital letters.
+ */
 struct compat_options {
 	const char *value[128];
-	const char *name; /* the first word that is no option; NULL: there is none */
+	const char *name; /* The first positional argument, or NULL. */
 };
 
 struct compat {
 	const char *command; /* "clpgrp" */
 	struct compat_options options;
-	struct cli cli;	      /* for questions */
-	const json_t *status; /* once the node was asked for its name */
+	struct cli cli;	      /* Used for queries to the agent. */
+	const json_t *status; /* Set once the target node's name has been looked up. */
 };
 
 struct long_option {
@@ -38,13 +40,15 @@ static inline bool compat_has_option(const struct compat *c, char letter)
 {
 	return c->options.value[(unsigned char)letter];
 }
-/* Runs a command of holdfast(8), up to the first NULL, by the node of -h if that was given. Only
- * errors are shown. Its exit status. */
+/*
+ * Runs a holdfast(8) command, given as a NULL-terminated list, on the node named with -h if any.
+ * Only errors are printed. Returns its exit status.
+ */
 int compat_run_holdfast(struct compat *c, const char *const *args);
 #define compat_run(c, ...) compat_run_holdfast((c), (const char *const[]){__VA_ARGS__, NULL})
-/* The end of most commands. */
+/* Prints the success message if `code` is 0, and returns `code`. */
 int compat_report_success(int code);
-/* A wrong command line. */
+/* Prints the usage message and exits. */
 _Noreturn void compat_usage_error(const struct compat *c);
 
 int compat_run_clpstat(struct compat *c);

@@ -41,9 +41,9 @@ void compat_usage_error(const struct compat *c)
 	_exit(CLI_FAILED);
 }
 
-/* Names may stand before and behind options, as "-s failover1 -h server1". */
+/* A name may appear before or after options, as in "-s failover1 -h server1". */
 static bool parse_compat_options(const struct compat_command *command, int argc, char **argv,
-			 struct compat_options *ret)
+				 struct compat_options *ret)
 {
 	struct option longer[24] = {{0}};
 	int letter;

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* clpstat: one block, and nothing else. Its exit status says whether it could be shown, not how the
- * cluster is. */
+/*
+ * clpstat prints a single block and nothing else. Its exit status tells whether the block could be
+ * shown, not whether the cluster is healthy.
+ */
 #include "cli/call.h"
 #include "cli/compat/compat.h"
 #include "cli/render.h"
@@ -8,9 +10,9 @@
 
 #include <string.h>
 
-/* ---- who goes on after a partition, and who can be stopped ---- */
+/* ---- Tiebreakers and fencing ---- */
 
-/* What this node reaches; of the others it does not know it. */
+/* Arbiter reachability is known only for this node. */
 static void print_tiebreaker_matrix(const struct render *render, const json_t *status)
 {
 	const json_t *arbiters = field_get_array(status, "arbiters"), *server, *arbiter;
@@ -38,9 +40,9 @@ static void print_tiebreaker_matrix(const struct render *render, const json_t *s
 		fprintf(out, "    server%zu :", server_i);
 		field_each (arbiter, status, "arbiters")
 			fprintf(out, "%*c", arbiter_i ? 5 : 3,
-				!self					? '-'
+				!self					    ? '-'
 				: field_equals(arbiter, "status", "Normal") ? 'o'
-									: 'x');
+									    : 'x');
 		if (disk)
 			fprintf(out, "%*c", json_array_size(arbiters) ? 5 : 3,
 				field_equals(server, "disk_status", "Normal") ? 'o' : 'x');
@@ -67,8 +69,10 @@ static void render_fencing_status(const struct render *render, const json_t *sta
 	print_tiebreaker_matrix(render, status);
 	fputs("\n  [forced stop]\n", render->out);
 	field_each (server, status, "servers") {
-		const json_t *row = render_find_node_fencing(status, field_get_string(server, "name"));
-		bool works = field_equals(row, "check", "Normal") || field_equals(row, "check", "Caution");
+		const json_t *row =
+			render_find_node_fencing(status, field_get_string(server, "name"));
+		bool works = field_equals(row, "check", "Normal") ||
+			     field_equals(row, "check", "Caution");
 
 		fprintf(render->out, "    server%zu :  %c\n", server_i,
 			!row	? '-'
@@ -78,9 +82,12 @@ static void render_fencing_status(const struct render *render, const json_t *sta
 	render_closing_rule(render);
 }
 
-/* ---- what scripts look for ---- */
+/* ---- Adjustments for existing scripts ---- */
 
-/* With --local groups and resources are as this node has them; `current` says who else does. */
+/*
+ * With --local, groups and resources have their status on this node; `current` still names the node
+ * that runs them.
+ */
 static void mark_remote_objects_offline(json_t *status, const char *kind)
 {
 	const char *self = field_get_string(status, "self");
@@ -92,7 +99,7 @@ static void mark_remote_objects_offline(json_t *status, const char *kind)
 						  json_string("Offline"));
 }
 
-/* "clpstat --rsc fip1 | grep IP" is to be one line with an address alone. */
+/* "clpstat --rsc fip1 | grep IP" must print one line with just the address. */
 static void add_floating_ip_addresses(struct compat *c, json_t *status)
 {
 	const json_t *reply = call_agent(&c->cli, "GetSettings",
@@ -100,7 +107,8 @@ static void add_floating_ip_addresses(struct compat *c, json_t *status)
 	const json_t *object;
 
 	field_each (object, reply, "objects") {
-		json_t *row = field_find_by_name(status, "resources", field_get_string(object, "name"));
+		json_t *row =
+			field_find_by_name(status, "resources", field_get_string(object, "name"));
 		const char *found = strstr(field_get_string(object, "text"), "address = \"");
 
 		if (!found || !field_equals(row, "type", "fip"))
@@ -124,11 +132,12 @@ static const struct view {
 	{render_heartbeat_map, 0, 'n'},
 	{render_partition_status, 0, 'p'},
 	{render_fencing_status, 0, 'f'},
-	{render_fencing_status, 0, 'F'}, /* of these there is no more to configure than to see */
+	/* The configuration view of fencing is the same as its status view. */
+	{render_fencing_status, 0, 'F'},
 	{render_config_list, RENDER_ALL, 'i'},
 	{render_config_list, RENDER_CLUSTER, 'C'},
 	{render_config_list, RENDER_SERVERS, 'S'},
-	{render_config_list, RENDER_SERVERS, 'V'}, /* there are no groups of servers */
+	{render_config_list, RENDER_SERVERS, 'V'}, /* Holdfast has no server groups. */
 	{render_config_list, RENDER_HEARTBEATS, 'H'},
 	{render_config_list, RENDER_GROUPS, 'G'},
 	{render_config_list, RENDER_RESOURCES, 'R'},
@@ -151,8 +160,9 @@ int compat_run_clpstat(struct compat *c)
 		view++;
 	if (c->options.name && !view->parts)
 		compat_usage_error(c);
-	/* A node that is not in the cluster asks one that is, but with --local. */
-	status = call_get_display_status(&c->cli, compat_has_option(c, 'l') ? NULL : cli_copy_quiet(&c->cli).err);
+	/* A node outside the cluster queries a member, unless --local is given. */
+	status = call_get_display_status(
+		&c->cli, compat_has_option(c, 'l') ? NULL : cli_copy_quiet(&c->cli).err);
 	if (view->parts & RENDER_RESOURCES)
 		add_floating_ip_addresses(c, status);
 	if (compat_has_option(c, 'l')) {

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The catalogue of events, in order of ids. A row: id, severity, name for machines, what its
- * arguments are, and message. What an event means is written in docs/man/holdfast-events.7; the
- * rest of its entry there is printed from here by tests/unit/test_event_man.c.
+ * The catalogue of events, sorted by id. Each entry has an id, a severity, a machine-readable name,
+ * descriptions of its arguments, and a message template. docs/man/holdfast-events.7 explains each
+ * event; tests/unit/test_event_man.c generates the rest of each manual entry from this table.
  */
 #include "include/event.h"
 
 /* clang-format off */
 static const struct event_info catalogue[] = {
-	/* ---- the agent, nodes, views and leases ---- */
+	/* ---- the daemon, nodes, views and leases ---- */
 	{EVENT_AGENT_STARTED, EVENT_NOTICE, "agent-started",
 	 {"incarnation", "pid; 0 if only the cluster service was started"},
 	 "{1?the cluster service|holdfastd} has started on {origin}{text}"},
@@ -257,7 +257,7 @@ static const struct event_info catalogue[] = {
 	 "saturated"},
 	{EVENT_LEASE_STARVED_END, EVENT_NOTICE, "lease-starved-end", {NULL},
 	 "the heartbeats of {origin} are no longer delayed{text}. It can run groups again"},
-	/* ---- fencing and of the watchdog (docs/fencing.md) ---- */
+	/* ---- fencing and the watchdog (docs/fencing.md) ---- */
 	{EVENT_FENCE_ORDERED, EVENT_WARNING, "fence-ordered",
 	 {"node that fences", "reason: 0 a group, 1 equal halves", "time since the last heartbeat",
 	  "members, mask"},

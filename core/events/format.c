@@ -8,14 +8,17 @@
 #include <limits.h>
 #include <string.h>
 
-#define NUMBER_DIGITS 20 /* of UINT64_MAX */
+#define NUMBER_DIGITS 20 /* digits of UINT64_MAX */
 #define TOKEN_SIZE    192
 
-/* What event_format() writes into. Once something did not fit, nothing is added any more. */
+/*
+ * The output buffer of event_format_message(). Once something has not fitted, nothing more is
+ * appended.
+ */
 struct message_buffer {
 	char *buf;
 	size_t size;
-	size_t at; /* below `size` if that is not 0 */
+	size_t at; /* less than `size`, unless that is 0 */
 	bool full;
 	const struct event *event;
 	const struct event_names *names;
@@ -31,7 +34,7 @@ static void append_bytes(struct message_buffer *out, const char *s, size_t n)
 	out->at += n;
 }
 
-/* Text that others wrote: character by character, '?' for what may not be shown. */
+/* Appends untrusted text character by character, and replaces unprintable characters with '?'. */
 static void append_sanitized_text(struct message_buffer *out, const char *s, size_t n)
 {
 	while (n > 0 && !out->full) {
@@ -67,7 +70,7 @@ static void append_duration(struct message_buffer *out, uint64_t us)
 	append_string(out, us == UINT64_MAX ? "an unknown time" : format_time_span(text, us));
 }
 
-/* In the words of the C library, and always in English. */
+/* Uses the C library's description, always in English. */
 static void append_errno_text(struct message_buffer *out, uint64_t value)
 {
 	const char *text = value <= INT_MAX ? strerrordesc_np((int)value) : NULL;
@@ -85,7 +88,8 @@ static void append_name_or_index(struct message_buffer *out, const char *name, u
 	append_padded_number(out, index, 1);
 }
 
-const char *event_resolve_object_name(const struct event_names *names, enum event_name_kind kind, uint64_t index)
+const char *event_resolve_object_name(const struct event_names *names, enum event_name_kind kind,
+				      uint64_t index)
 {
 	return names && names->name && index < UINT16_MAX
 		       ? names->name(names->userdata, kind, (uint16_t)index)
@@ -97,15 +101,18 @@ static void append_node_name(struct message_buffer *out, uint64_t node)
 	if (node >= NODES_MAX)
 		append_string(out, "no node");
 	else
-		append_name_or_index(out, event_resolve_object_name(out->names, NAMED_NODE, node), node);
+		append_name_or_index(out, event_resolve_object_name(out->names, NAMED_NODE, node),
+				     node);
 }
 
-static void append_object_name(struct message_buffer *out, enum event_name_kind kind, uint64_t index)
+static void append_object_name(struct message_buffer *out, enum event_name_kind kind,
+			       uint64_t index)
 {
 	if (index >= UINT16_MAX)
 		append_string(out, "none");
 	else
-		append_name_or_index(out, event_resolve_object_name(out->names, kind, index), index);
+		append_name_or_index(out, event_resolve_object_name(out->names, kind, index),
+				     index);
 }
 
 static void append_group_name(struct message_buffer *out, uint64_t group)
@@ -123,7 +130,7 @@ static void append_monitor_name(struct message_buffer *out, uint64_t monitor)
 	append_object_name(out, NAMED_MONITOR, monitor);
 }
 
-/* What a monitor is the reason for. */
+/* Names the monitor that caused the event, if there is one. */
 static void append_monitor_failure_reason(struct message_buffer *out, uint64_t monitor)
 {
 	if (monitor >= UINT16_MAX)
@@ -171,20 +178,25 @@ static void append_node_list(struct message_buffer *out, uint64_t mask)
 	append_string(out, " more");
 }
 
-static void append_nodes_with_verb(struct message_buffer *out, node_mask nodes, const char *one, const char *many)
+static void append_nodes_with_verb(struct message_buffer *out, node_mask nodes, const char *one,
+				   const char *many)
 {
 	append_node_list(out, nodes);
 	append_string(out, nodes & (nodes - 1) ? many : one);
 }
 
-/* "n3 has joined the cluster, which": the first argument are its nodes now. */
+/*
+ * Appends a phrase such as "n3 has joined the cluster, which". The event's first argument holds the
+ * current members.
+ */
 static void append_membership_change(struct message_buffer *out, uint64_t before)
 {
 	node_mask now = (node_mask)out->event->arg[0], gone = (node_mask)before & ~now,
 		  joined = before ? now & ~(node_mask)before : 0;
 
 	if (gone)
-		append_nodes_with_verb(out, gone, " is no longer part of ", " are no longer part of ");
+		append_nodes_with_verb(out, gone, " is no longer part of ",
+				       " are no longer part of ");
 	else if (joined)
 		append_nodes_with_verb(out, joined, " has joined ", " have joined ");
 	append_string(out, "the cluster");
@@ -207,7 +219,10 @@ static void append_event_detail(struct message_buffer *out)
 	append_sanitized_text(out, text, n);
 }
 
-/* The text is a name: who did it, or what it is about. */
+/*
+ * Appends `before` and the event's text, which names the requester or the object. Appends nothing
+ * if the text is empty.
+ */
 static void append_prefixed_event_text(struct message_buffer *out, const char *before)
 {
 	const char *text = out->event->text;
@@ -219,7 +234,7 @@ static void append_prefixed_event_text(struct message_buffer *out, const char *b
 	append_sanitized_text(out, text, n);
 }
 
-/* What a recovery acts on; without group and resource it is the node. */
+/* Without a group or a resource, the recovery target is the whole node. */
 static void append_recovery_target(struct message_buffer *out)
 {
 	if (out->event->resource != UINT16_MAX) {
@@ -235,7 +250,10 @@ static void append_recovery_target(struct message_buffer *out)
 	}
 }
 
-/* A command as it is typed: "group move web n2". `operand` is what else it names. */
+/*
+ * Appends a command as an administrator types it, such as "group move web n2". `operand` is its
+ * additional argument.
+ */
 static void append_command_line(struct message_buffer *out, uint64_t operand)
 {
 	const struct event *event = out->event;
@@ -270,8 +288,9 @@ static void append_command_line(struct message_buffer *out, uint64_t operand)
 		append_string(out, " --force");
 }
 
-/* "a|b|c": word number `value` of them, the last one for all beyond. */
-static void append_selected_alternative(struct message_buffer *out, uint64_t value, const char *words)
+/* Appends alternative number `value` from "a|b|c", or the last one if there are too few. */
+static void append_selected_alternative(struct message_buffer *out, uint64_t value,
+					const char *words)
 {
 	size_t n = strcspn(words, "|");
 
@@ -282,7 +301,7 @@ static void append_selected_alternative(struct message_buffer *out, uint64_t val
 	append_sanitized_text(out, words, n);
 }
 
-/* People count links from 1, as `status` and `config check` do. */
+/* Links are shown numbered from 1, as in `status` and `config check`. */
 static void append_link_number(struct message_buffer *out, uint64_t link)
 {
 	append_padded_number(out, link + 1, 1);
@@ -293,78 +312,89 @@ static void append_number(struct message_buffer *out, uint64_t value)
 	append_padded_number(out, value, 1);
 }
 
-/* "a.", "b": one of the words of a table. */
-static void append_table_entry(struct message_buffer *out, uint64_t value, const char *const *words, size_t n)
+/* Appends entry `value` of the table, or "unknown". */
+static void append_table_entry(struct message_buffer *out, uint64_t value, const char *const *words,
+			       size_t n)
 {
 	append_string(out, value < n && words[value] ? words[value] : "unknown");
 }
 
-#define DEFINE_TABLE_APPENDER(function, count, ...)                                 \
-	static void function(struct message_buffer *out, uint64_t value)       \
-	{                                                              \
-		static const char *const words[count] = {__VA_ARGS__}; \
-                                                                       \
-		append_table_entry(out, value, words, count);                    \
+#define DEFINE_TABLE_APPENDER(function, count, ...)                      \
+	static void function(struct message_buffer *out, uint64_t value) \
+	{                                                                \
+		static const char *const words[count] = {__VA_ARGS__};   \
+                                                                         \
+		append_table_entry(out, value, words, count);            \
 	}
-DEFINE_TABLE_APPENDER(append_down_confirmation, DOWN_COUNT_, [DOWN_UNCONFIRMED] = "it is not confirmed off",
-	 [DOWN_LEASE_EXPIRED] = "it was unreachable for so long that it has stopped them",
-	 [DOWN_FENCED] = "it is confirmed off",
-	 [DOWN_STORAGE_FENCED] = "it was fenced, and has stopped them by now",
-	 [DOWN_LEFT] = "it stopped cleanly", [DOWN_RELEASED] = "it runs none any more",
-	 [DOWN_NEVER_HOSTS] = "it never ran any",
-	 [DOWN_FIPS_BLOCKED] = "its kernel has taken its floating IPs off the network",
-	 [DOWN_BY_ARBITER] =
-		 "it was unreachable for so long that it has stopped them. An arbiter answers")
-DEFINE_TABLE_APPENDER(append_placement_cause, CAUSE_COUNT_, [CAUSE_NONE] = "none", [CAUSE_START] = "first start",
-	 [CAUSE_ADMIN] = "command", [CAUSE_FAILOVER] = "failover",
-	 [CAUSE_FAILURE] = "failure of the group", [CAUSE_LEAVE] = "stop of its node",
-	 [CAUSE_CONFLICT] = "it ran on more than one node", [CAUSE_MONITOR] = "monitor error",
-	 [CAUSE_FAILBACK] = "failback", [CAUSE_RESTART] = "restart",
-	 [CAUSE_GATE] = "error of a gate monitor",
-	 [CAUSE_COLOCATION] = "it shares its node with another group",
-	 [CAUSE_LINK] = "its node lost the link to its clients or its disk",
-	 [CAUSE_SITE] = "this site became the active one",
-	 [CAUSE_CONFIG_CHANGE] = "change of its configuration")
-DEFINE_TABLE_APPENDER(append_reply_text, REPLY_CODE_COUNT_, [REPLY_ACCEPTED] = "accepted",
-	 [REPLY_NOTHING_TO_DO] = "nothing to do", [REPLY_NO_QUORUM] = "refused, no quorum",
-	 [REPLY_BUSY] = "refused, another command about it came first",
-	 [REPLY_BAD_TARGET] = "refused, not a node that may run it",
-	 [REPLY_TARGET_DOWN] = "refused, the node is not in the cluster",
-	 [REPLY_NO_TARGET] = "refused, no other node can run it",
-	 [REPLY_OFFLINE] = "refused, the group is stopped",
-	 [REPLY_STORE_FAILED] = "not confirmed, a node cannot write its state directory",
-	 [REPLY_TIMEOUT] = "not confirmed in time",
-	 [REPLY_SUSPENDED] = "refused, the cluster is in maintenance mode",
-	 [REPLY_EXCLUDED] = "refused by an exclusion rule",
-	 [REPLY_MONITOR_ERROR] = "refused, a monitor reports an error",
-	 [REPLY_BAD_VALUE] = "refused, the value is out of range",
-	 [REPLY_NOT_READY] = "refused, a node does not have the configuration",
-	 [REPLY_TARGET_UP] = "refused, the node is reachable",
-	 [REPLY_NOT_CONFIRMED_DOWN] = "refused, a node is unreachable and not confirmed off",
-	 [REPLY_UNMET_PREREQ] = "refused, the group cannot run there",
-	 [REPLY_COLOCATION] = "refused, a group that shares its node cannot run there",
-	 [REPLY_RUNS_ELSEWHERE] = "refused, it runs on another node",
-	 [REPLY_NEEDED_FOR_QUORUM] = "refused, without it the other nodes lose quorum",
-	 [REPLY_STALE_REPLICA] = "refused, the data on that node are not complete")
-DEFINE_TABLE_APPENDER(append_skip_reason, MONITOR_SKIP_COUNT_, [SKIP_INACTIVE] = "what it watches is not running there",
-	 [SKIP_SUSPENDED] = "the cluster is in maintenance mode",
-	 [SKIP_BUSY] = "another recovery of the group is under way",
-	 [SKIP_LEAVING] = "the node is not online",
-	 [SKIP_DONE] = "its final action was already taken",
-	 [SKIP_NEW] = "the monitor is new and has not been normal yet. Check its settings")
+DEFINE_TABLE_APPENDER(
+	append_down_confirmation, DOWN_COUNT_, [DOWN_UNCONFIRMED] = "it is not confirmed off",
+	[DOWN_LEASE_EXPIRED] = "it was unreachable for so long that it has stopped them",
+	[DOWN_FENCED] = "it is confirmed off",
+	[DOWN_STORAGE_FENCED] = "it was fenced, and has stopped them by now",
+	[DOWN_LEFT] = "it stopped cleanly", [DOWN_RELEASED] = "it runs none any more",
+	[DOWN_NEVER_HOSTS] = "it never ran any",
+	[DOWN_FIPS_BLOCKED] = "its kernel has taken its floating IPs off the network",
+	[DOWN_BY_ARBITER] =
+		"it was unreachable for so long that it has stopped them. An arbiter answers")
+DEFINE_TABLE_APPENDER(append_placement_cause,
+		      CAUSE_COUNT_, [CAUSE_NONE] = "none", [CAUSE_START] = "first start",
+		      [CAUSE_ADMIN] = "command", [CAUSE_FAILOVER] = "failover",
+		      [CAUSE_FAILURE] = "failure of the group", [CAUSE_LEAVE] = "stop of its node",
+		      [CAUSE_CONFLICT] = "it ran on more than one node",
+		      [CAUSE_MONITOR] = "monitor error", [CAUSE_FAILBACK] = "failback",
+		      [CAUSE_RESTART] = "restart", [CAUSE_GATE] = "error of a gate monitor",
+		      [CAUSE_COLOCATION] = "it shares its node with another group",
+		      [CAUSE_LINK] = "its node lost the link to its clients or its disk",
+		      [CAUSE_SITE] = "this site became the active one",
+		      [CAUSE_CONFIG_CHANGE] = "change of its configuration")
+DEFINE_TABLE_APPENDER(
+	append_reply_text, REPLY_CODE_COUNT_, [REPLY_ACCEPTED] = "accepted",
+	[REPLY_NOTHING_TO_DO] = "nothing to do", [REPLY_NO_QUORUM] = "refused, no quorum",
+	[REPLY_BUSY] = "refused, another command about it came first",
+	[REPLY_BAD_TARGET] = "refused, not a node that may run it",
+	[REPLY_TARGET_DOWN] = "refused, the node is not in the cluster",
+	[REPLY_NO_TARGET] = "refused, no other node can run it",
+	[REPLY_OFFLINE] = "refused, the group is stopped",
+	[REPLY_STORE_FAILED] = "not confirmed, a node cannot write its state directory",
+	[REPLY_TIMEOUT] = "not confirmed in time",
+	[REPLY_SUSPENDED] = "refused, the cluster is in maintenance mode",
+	[REPLY_EXCLUDED] = "refused by an exclusion rule",
+	[REPLY_MONITOR_ERROR] = "refused, a monitor reports an error",
+	[REPLY_BAD_VALUE] = "refused, the value is out of range",
+	[REPLY_NOT_READY] = "refused, a node does not have the configuration",
+	[REPLY_TARGET_UP] = "refused, the node is reachable",
+	[REPLY_NOT_CONFIRMED_DOWN] = "refused, a node is unreachable and not confirmed off",
+	[REPLY_UNMET_PREREQ] = "refused, the group cannot run there",
+	[REPLY_COLOCATION] = "refused, a group that shares its node cannot run there",
+	[REPLY_RUNS_ELSEWHERE] = "refused, it runs on another node",
+	[REPLY_NEEDED_FOR_QUORUM] = "refused, without it the other nodes lose quorum",
+	[REPLY_STALE_REPLICA] = "refused, the data on that node are not complete")
+DEFINE_TABLE_APPENDER(
+	append_skip_reason,
+	MONITOR_SKIP_COUNT_, [SKIP_INACTIVE] = "what it watches is not running there",
+	[SKIP_SUSPENDED] = "the cluster is in maintenance mode",
+	[SKIP_BUSY] = "another recovery of the group is under way",
+	[SKIP_LEAVING] = "the node is not online",
+	[SKIP_DONE] = "its final action was already taken",
+	[SKIP_NEW] = "the monitor is new and has not been normal yet. Check its settings")
 
-DEFINE_TABLE_APPENDER(append_job_description, JOB_KIND_COUNT_, [JOB_NONE] = "an order", [JOB_VOLUME_CREATE] = "creating volume",
-	 [JOB_VOLUME_MODIFY] = "changing the size or settings of volume",
-	 [JOB_VOLUME_SNAPSHOT] = "changing the snapshots of volume",
-	 [JOB_VOLUME_DELETE] = "deleting volume", [JOB_VOLUME_RESTORE] = "restoring volume",
-	 [JOB_VOLUME_HEAL] = "ending the split of volume",
-	 [JOB_SITE_COMPLETE] = "pairing with site", [JOB_SITE_REMOVE] = "removing site",
-	 [JOB_PAIR_COMPLETE] = "pairing volume", [JOB_PAIR_MODIFY] = "changing the pair of volume",
-	 [JOB_PAIR_SWITCH] = "switching the sites of volume",
-	 [JOB_PAIR_REMOVE] = "ending the pair of volume",
-	 [JOB_VOLUME_MOVE] = "moving a copy of volume")
+DEFINE_TABLE_APPENDER(
+	append_job_description,
+	JOB_KIND_COUNT_, [JOB_NONE] = "an order", [JOB_VOLUME_CREATE] = "creating volume",
+	[JOB_VOLUME_MODIFY] = "changing the size or settings of volume",
+	[JOB_VOLUME_SNAPSHOT] = "changing the snapshots of volume",
+	[JOB_VOLUME_DELETE] = "deleting volume", [JOB_VOLUME_RESTORE] = "restoring volume",
+	[JOB_VOLUME_HEAL] = "ending the split of volume", [JOB_SITE_COMPLETE] = "pairing with site",
+	[JOB_SITE_REMOVE] = "removing site", [JOB_PAIR_COMPLETE] = "pairing volume",
+	[JOB_PAIR_MODIFY] = "changing the pair of volume",
+	[JOB_PAIR_SWITCH] = "switching the sites of volume",
+	[JOB_PAIR_REMOVE] = "ending the pair of volume",
+	[JOB_VOLUME_MOVE] = "moving a copy of volume")
 
-/* The whole sentence: what runs there is another matter than what could not. */
+/*
+ * Appends the whole sentence, because its wording depends on whether the group runs on the node or
+ * only could not.
+ */
 static void append_unmet_prereq(struct message_buffer *out, uint64_t value)
 {
 	static const char *const words[PREREQ_COUNT_][2] = {
@@ -385,7 +415,9 @@ static void append_unmet_prereq(struct message_buffer *out, uint64_t value)
 	append_node_name(out, out->event->node);
 }
 
-/* With the command that starts the group, where nothing else does, or that says more. */
+/*
+ * Adds the command that starts the group if only a request can, or the command that shows details.
+ */
 static void append_block_reason(struct message_buffer *out, uint64_t value)
 {
 	enum group_block block =
@@ -403,32 +435,44 @@ static void append_block_reason(struct message_buffer *out, uint64_t value)
 	append_group_name(out, out->event->group);
 }
 
-#define DEFINE_ENUM_APPENDER(function, to_string, type, count)                                        \
-	static void function(struct message_buffer *out, uint64_t value)                          \
-	{                                                                                 \
+#define DEFINE_ENUM_APPENDER(function, to_string, type, count)                               \
+	static void function(struct message_buffer *out, uint64_t value)                     \
+	{                                                                                    \
 		append_string(out, to_string(value < (count) ? (enum type)value : (count))); \
 	}
 DEFINE_ENUM_APPENDER(append_final_action, final_action_to_string, final_action, FINAL_ACTION_COUNT_)
-DEFINE_ENUM_APPENDER(append_monitor_status, monitor_status_to_string, monitor_status, MONITOR_STATUS_COUNT_)
+DEFINE_ENUM_APPENDER(append_monitor_status, monitor_status_to_string, monitor_status,
+		     MONITOR_STATUS_COUNT_)
 
-/* Argument `value` in the way that `how` says. False: there is no such way. */
+/* Appends `value` in the format that `how` names. Returns false if that format is unknown. */
 static bool append_formatted_argument(struct message_buffer *out, uint64_t value, const char *how)
 {
 	static const struct {
 		const char *how;
 		void (*put)(struct message_buffer *out, uint64_t value);
 	} formatters[] = {
-		{"", append_number},	  {"time", append_duration},
-		{"errno", append_errno_text},	  {"nodes", append_node_list},
-		{"node", append_node_name},	  {"group", append_group_name},
-		{"monitor", append_monitor_name}, {"proof", append_down_confirmation},
-		{"cause", append_placement_cause},	  {"answer", append_reply_text},
-		{"block", append_block_reason},	  {"final", append_final_action},
-		{"status", append_monitor_status},	  {"skip", append_skip_reason},
-		{"command", append_command_line}, {"obstacle", append_unmet_prereq},
-		{"link", append_link_number},	  {"volume", append_volume_name},
-		{"bytes", append_byte_size},	  {"job", append_job_description},
-		{"change", append_membership_change},	  {"found", append_monitor_failure_reason},
+		{"", append_number},
+		{"time", append_duration},
+		{"errno", append_errno_text},
+		{"nodes", append_node_list},
+		{"node", append_node_name},
+		{"group", append_group_name},
+		{"monitor", append_monitor_name},
+		{"proof", append_down_confirmation},
+		{"cause", append_placement_cause},
+		{"answer", append_reply_text},
+		{"block", append_block_reason},
+		{"final", append_final_action},
+		{"status", append_monitor_status},
+		{"skip", append_skip_reason},
+		{"command", append_command_line},
+		{"obstacle", append_unmet_prereq},
+		{"link", append_link_number},
+		{"volume", append_volume_name},
+		{"bytes", append_byte_size},
+		{"job", append_job_description},
+		{"change", append_membership_change},
+		{"found", append_monitor_failure_reason},
 	};
 
 	if (*how == '?') {
@@ -471,7 +515,10 @@ static bool expand_placeholder_name(struct message_buffer *out, const char *toke
 	return true;
 }
 
-/* Fills the placeholder at `s` and returns what comes after it; an unknown one stays as it is. */
+/*
+ * Expands the placeholder at `s`, and returns the position after it. An unknown placeholder is
+ * copied unchanged.
+ */
 static const char *expand_next_placeholder(struct message_buffer *out, const char *s)
 {
 	const char *end = strchr(s, '}');
@@ -517,7 +564,7 @@ bool event_is_about_volume(const struct event *event)
 	return event->id >= 700 && event->id < EVENT_VOLUMES_ENDED;
 }
 
-/* A wait that ends by itself is no trouble, one that needs an administrator is. */
+/* A wait that ends by itself is less severe than one that needs an administrator. */
 enum event_severity event_get_severity(const struct event *event)
 {
 	static const enum event_severity checks[FENCE_CHECK_COUNT_] = {
@@ -561,7 +608,7 @@ enum event_severity event_get_severity(const struct event *event)
 }
 
 char *event_format_message(const struct event *event, const struct event_names *names, char *buf,
-		   size_t size)
+			   size_t size)
 {
 	const struct event_info *info = event_lookup_info(event->id);
 	struct message_buffer out = {.buf = buf, .size = size, .event = event, .names = names};

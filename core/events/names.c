@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Names of enums for displays, events and machines: stable, lower case, words joined by '-'. */
+/*
+ * The names of enum values for displays, events and machine-readable output. They are stable, in
+ * lower case, and joined with '-'.
+ */
 #include "include/core.h"
 #include "include/event.h"
 
@@ -7,37 +10,44 @@
 	((size_t)(value) < sizeof(table) / sizeof *(table) ? (table)[value] : (other))
 #define NAME_OF(table, value) NAME_OR(table, value, "?")
 
-/* A function that gives the words of an enum in its order, and `other` for all beyond. */
-#define DEFINE_ENUM_TO_STRING(function, type, value, count, other, ...)                \
-	const char *function(enum type value)                          \
-	{                                                              \
-		static const char *const words[count] = {__VA_ARGS__}; \
-                                                                       \
-		return NAME_OR(words, value, other);                   \
+/*
+ * Defines a function that returns the name of an enum value from a list in enum order, or `other`
+ * for a value out of range.
+ */
+#define DEFINE_ENUM_TO_STRING(function, type, value, count, other, ...) \
+	const char *function(enum type value)                           \
+	{                                                               \
+		static const char *const words[count] = {__VA_ARGS__};  \
+                                                                        \
+		return NAME_OR(words, value, other);                    \
 	}
 
-DEFINE_ENUM_TO_STRING(event_severity_to_string, event_severity, severity, EVENT_SEVERITY_COUNT_, "unknown", "info",
-      "notice", "warning", "error")
+DEFINE_ENUM_TO_STRING(event_severity_to_string, event_severity, severity, EVENT_SEVERITY_COUNT_,
+		      "unknown", "info", "notice", "warning", "error")
 
-DEFINE_ENUM_TO_STRING(down_confirmation_to_string, down_confirmation, proof, DOWN_COUNT_, "unknown", "not-confirmed", "lease", "fenced",
-      "left", "released", "never-held", "silent", "cut-off", "dark")
+DEFINE_ENUM_TO_STRING(down_confirmation_to_string, down_confirmation, proof, DOWN_COUNT_, "unknown",
+		      "not-confirmed", "lease", "fenced", "left", "released", "never-held",
+		      "silent", "cut-off", "dark")
 
-DEFINE_ENUM_TO_STRING(placement_cause_to_string, placement_cause, cause, CAUSE_COUNT_, "unknown", "none", "start",
-      "admin", "failover", "failure", "leave", "conflict", "monitor", "failback", "restart", "gate",
-      "together", "link", "site", "change")
+DEFINE_ENUM_TO_STRING(placement_cause_to_string, placement_cause, cause, CAUSE_COUNT_, "unknown",
+		      "none", "start", "admin", "failover", "failure", "leave", "conflict",
+		      "monitor", "failback", "restart", "gate", "together", "link", "site",
+		      "change")
 
-DEFINE_ENUM_TO_STRING(peer_state_to_string, peer_state, state, PEER_STATE_COUNT_, "?", "unknown", "heard", "member",
-      "stalled", "silent", "left", "isolated", "quarantined", "mismatch")
+DEFINE_ENUM_TO_STRING(peer_state_to_string, peer_state, state, PEER_STATE_COUNT_, "?", "unknown",
+		      "heard", "member", "stalled", "silent", "left", "isolated", "quarantined",
+		      "mismatch")
 
-DEFINE_ENUM_TO_STRING(node_mode_to_string, node_mode, mode, NODE_MODE_COUNT_, "?", "unknown", "starting", "online",
-      "stopping", "stopped")
+DEFINE_ENUM_TO_STRING(node_mode_to_string, node_mode, mode, NODE_MODE_COUNT_, "?", "unknown",
+		      "starting", "online", "stopping", "stopped")
 
-DEFINE_ENUM_TO_STRING(group_state_to_string, group_state, state, GROUP_STATE_COUNT_, "?", "unknown", "offline",
-      "starting", "online", "stopping", "stop-failed")
+DEFINE_ENUM_TO_STRING(group_state_to_string, group_state, state, GROUP_STATE_COUNT_, "?", "unknown",
+		      "offline", "starting", "online", "stopping", "stop-failed")
 
-DEFINE_ENUM_TO_STRING(group_block_to_string, group_block, block, GROUP_BLOCK_COUNT_, "?", "none", "suspended",
-      "manual", "limit", "excluded", "unfit", "wait", "wait-failed", "stalled", "missing",
-      "answered", "unchecked", "halted", "data", "site", "in-use", "change")
+DEFINE_ENUM_TO_STRING(group_block_to_string, group_block, block, GROUP_BLOCK_COUNT_, "?", "none",
+		      "suspended", "manual", "limit", "excluded", "unfit", "wait", "wait-failed",
+		      "stalled", "missing", "answered", "unchecked", "halted", "data", "site",
+		      "in-use", "change")
 
 const char *group_block_description(enum group_block block)
 {
@@ -75,8 +85,8 @@ bool group_block_is_error(enum group_block block)
 	return block != GROUP_BLOCK_MANUAL && group_block_needs_start(block);
 }
 
-DEFINE_ENUM_TO_STRING(unmet_prereq_to_string, unmet_prereq, obstacle, PREREQ_COUNT_, "?", "none", "lease",
-      "route", "full", "conflict", "link", "missing", "in-use")
+DEFINE_ENUM_TO_STRING(unmet_prereq_to_string, unmet_prereq, obstacle, PREREQ_COUNT_, "?", "none",
+		      "lease", "route", "full", "conflict", "link", "missing", "in-use")
 
 const char *unmet_prereq_description(enum unmet_prereq obstacle)
 {
@@ -93,13 +103,14 @@ const char *unmet_prereq_description(enum unmet_prereq obstacle)
 	return NAME_OR(reasons, obstacle, "cannot run");
 }
 
-DEFINE_ENUM_TO_STRING(resource_state_to_string, resource_state, state, RESOURCE_STATE_COUNT_, "?", "unknown",
-      "offline", "starting", "online", "stopping", "start-failed", "stop-failed", "standby")
+DEFINE_ENUM_TO_STRING(resource_state_to_string, resource_state, state, RESOURCE_STATE_COUNT_, "?",
+		      "unknown", "offline", "starting", "online", "stopping", "start-failed",
+		      "stop-failed", "standby")
 
-DEFINE_ENUM_TO_STRING(monitor_status_to_string, monitor_status, status, MONITOR_STATUS_COUNT_, "?", "offline",
-      "normal", "caution", "error", "suspended", "unused")
+DEFINE_ENUM_TO_STRING(monitor_status_to_string, monitor_status, status, MONITOR_STATUS_COUNT_, "?",
+		      "offline", "normal", "caution", "error", "suspended", "unused")
 
-/* The words of the configuration. */
+/* Returns the names that the configuration uses. */
 const char *final_action_to_string(enum final_action action)
 {
 	static const char *const names[FINAL_ACTION_COUNT_] = {
@@ -157,19 +168,20 @@ const char *event_request_command_name(uint64_t kind)
 	return kind < REQUEST_KIND_COUNT_ && words[kind] ? words[kind] : "unknown";
 }
 
-DEFINE_ENUM_TO_STRING(reply_code_to_string, reply_code, code, REPLY_CODE_COUNT_, "?", "none", "accepted",
-      "nothing-to-do", "no-quorum", "busy", "bad-target", "target-down", "no-target", "offline",
-      "store-failed", "timeout", "suspended", "excluded", "unfit", "bad-value", "not-ready",
-      "target-up", "unproven", "obstacle", "together", "elsewhere", "needed", "old-copy")
+DEFINE_ENUM_TO_STRING(reply_code_to_string, reply_code, code, REPLY_CODE_COUNT_, "?", "none",
+		      "accepted", "nothing-to-do", "no-quorum", "busy", "bad-target", "target-down",
+		      "no-target", "offline", "store-failed", "timeout", "suspended", "excluded",
+		      "unfit", "bad-value", "not-ready", "target-up", "unproven", "obstacle",
+		      "together", "elsewhere", "needed", "old-copy")
 
-DEFINE_ENUM_TO_STRING(site_role_to_string, site_role, role, SITE_ROLE_COUNT_, "?", "passive", "taking", "active",
-      "leaving")
+DEFINE_ENUM_TO_STRING(site_role_to_string, site_role, role, SITE_ROLE_COUNT_, "?", "passive",
+		      "taking", "active", "leaving")
 
-DEFINE_ENUM_TO_STRING(replica_state_to_string, replica_state, state, REPLICA_STATE_COUNT_, "?", "unknown", "none", "whole",
-      "old", "partial", "failed", "split")
+DEFINE_ENUM_TO_STRING(replica_state_to_string, replica_state, state, REPLICA_STATE_COUNT_, "?",
+		      "unknown", "none", "whole", "old", "partial", "failed", "split")
 
-DEFINE_ENUM_TO_STRING(fence_state_to_string, fence_state, state, FENCE_STATE_COUNT_, "?", "idle", "delayed",
-      "running", "failed", "confirmed")
+DEFINE_ENUM_TO_STRING(fence_state_to_string, fence_state, state, FENCE_STATE_COUNT_, "?", "idle",
+		      "delayed", "running", "failed", "confirmed")
 
-DEFINE_ENUM_TO_STRING(fence_check_to_string, fence_check, check, FENCE_CHECK_COUNT_, "?", "none", "unknown",
-      "normal", "degraded", "error")
+DEFINE_ENUM_TO_STRING(fence_check_to_string, fence_check, check, FENCE_CHECK_COUNT_, "?", "none",
+		      "unknown", "normal", "degraded", "error")

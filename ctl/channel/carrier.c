@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * A program that strangers speak to: holdfastd starts it, with its settings on standard input, and
- * it ends with holdfastd. It listens, and starts a process for each connection.
+ * The listener of a network-facing proxy. holdfastd starts it with its settings on standard input,
+ * and it exits with holdfastd. It forks a process for each connection.
  */
 #include "ctl/channel/internal.h"
 
@@ -20,11 +20,12 @@
 #include <sys/signalfd.h>
 #include <sys/wait.h>
 
-#define NOBODY		 65534
+#define NOBODY		   65534
 #define ACCEPTS_PER_WAKEUP 32
-#define BACKLOG		 64
+#define BACKLOG		   64
 
-void proxy_log_ratelimited(struct log_ratelimit *limit, enum log_level level, const char *format, ...)
+void proxy_log_ratelimited(struct log_ratelimit *limit, enum log_level level, const char *format,
+			   ...)
 {
 	unsigned int suppressed;
 	char text[768];
@@ -41,22 +42,25 @@ void proxy_log_ratelimited(struct log_ratelimit *limit, enum log_level level, co
 		log_at_level(level, "%s", text);
 }
 
-/* ---- the door to the agent ---- */
+/* ---- Brokered connections to the agent ---- */
 
 /*
- * A process that every host can reach runs as the user nobody: who takes it over finds no file that
- * is root's, and is not root for the agent. When it knows who has come, its parent connects it with
- * the agent, once, and lowers the rights of that connection before handing it over.
+ * A process that any host can reach runs as user "nobody", so an attacker that takes it over has
+ * neither root's files nor root access to the agent. Once the peer has authenticated, the parent
+ * opens a single connection to the agent, lowers its access level and passes it to the child.
  */
 
-/* A connection with no more than that right; its first answer is that of Lower. -errno. */
+/*
+ * Connects to the agent and sends Lower, whose reply is the first message on the socket. Returns
+ * the socket or -errno.
+ */
 static int connect_agent_lowered(const struct proxy *proxy, const struct proxy_open_request *open,
-		       const char *origin)
+				 const char *origin)
 {
 	json_auto_t *call =
-		json_pack("{s:s, s:{s:s, s:s, s:I}}", "method", VARLINK_INTERFACE "Lower", "parameters",
-			  "access", varlink_access_to_string(open->access) ?: "none", "origin", origin,
-			  "uid", (json_int_t)open->uid);
+		json_pack("{s:s, s:{s:s, s:s, s:I}}", "method", VARLINK_INTERFACE "Lower",
+			  "parameters", "access", varlink_access_to_string(open->access) ?: "none",
+			  "origin", origin, "uid", (json_int_t)open->uid);
 	_cleanup_free_ char *text = call ? json_dumps(call, JSON_COMPACT) : NULL;
 	struct sockaddr_un address;
 	int r = text ? varlink_make_address(proxy->agent_socket, &address) : -ENOMEM;
@@ -64,7 +68,7 @@ static int connect_agent_lowered(const struct proxy *proxy, const struct proxy_o
 
 	if (fd < 0)
 		return fd;
-	/* A connection that was not lowered is given to nobody. */
+	/* Never hand out a connection whose access level was not lowered. */
 	if (send(fd, text, strlen(text) + 1, MSG_DONTWAIT | MSG_NOSIGNAL) !=
 	    (ssize_t)strlen(text) + 1)
 		return -EPIPE;
@@ -78,7 +82,7 @@ static void close_broker_socket(struct proxy_child *child)
 	child->broker_fd = 0;
 }
 
-/* In the parent. */
+/* Runs in the parent. */
 static void serve_agent_fd_request(const struct proxy *proxy, struct proxy_child *child)
 {
 	const struct proxy_open_request open = {.access = VARLINK_ACCESS_NONE, .uid = NOBODY};
@@ -88,12 +92,15 @@ static void serve_agent_fd_request(const struct proxy *proxy, struct proxy_child
 
 	if (n > 0 && proxy->is_origin_allowed(child->kind, origin))
 		agent = connect_agent_lowered(proxy, &open, origin);
-	if (agent >= 0) /* a failure: the child has gone */
+	if (agent >= 0) /* Sending fails only if the child has exited. */
 		(void)!file_send_with_fds(child->broker_fd, "", 1, (struct passed_fds){1, {agent}});
-	close_broker_socket(child); /* closed without a descriptor means no */
+	close_broker_socket(child); /* Closing without sending a descriptor denies the request. */
 }
 
-/* In the child, whose standard output is the door. As reach_agent(), for relay->origin. */
+/*
+ * Runs in the child, whose standard output is the broker socket. Returns the result of
+ * connect_agent_lowered() for relay->origin.
+ */
 static int request_agent_fd(const struct relay *relay)
 {
 	struct pollfd broker = {.fd = STDOUT_FILENO, .events = POLLIN};
@@ -117,8 +124,9 @@ bool relay_connect_agent(struct relay *relay, struct endpoint *end)
 	int r;
 
 	relay_set_timeout(relay, PROXY_LINE_US);
-	r = end->fd = proxy->is_origin_allowed ? request_agent_fd(relay)
-				       : connect_agent_lowered(proxy, &relay->open, relay->origin);
+	r = end->fd = proxy->is_origin_allowed
+			      ? request_agent_fd(relay)
+			      : connect_agent_lowered(proxy, &relay->open, relay->origin);
 	if (r >= 0)
 		r = relay_receive_json(relay, end, &reply);
 	error = json_string_value(json_object_get(reply, "error"));
@@ -127,15 +135,15 @@ bool relay_connect_agent(struct relay *relay, struct endpoint *end)
 		return true;
 	if (end->fd < 0 && r != -EPIPE)
 		relay_send_error(relay, "agent", "cannot reach holdfastd on %s: %s", proxy->name,
-			     strerror(-r));
+				 strerror(-r));
 	else if (r == -ETIMEDOUT)
 		relay_send_error(relay, "timeout", "holdfastd on %s does not answer", proxy->name);
 	else if (r < 0)
 		relay_send_error(relay, "agent", "holdfastd on %s closed the connection",
-			     proxy->name);
+				 proxy->name);
 	else
 		relay_send_error(relay, "agent", "holdfastd on %s refuses the connection: %s",
-			     proxy->name, dot ? dot + 1 : "it does not speak Varlink");
+				 proxy->name, dot ? dot + 1 : "it does not speak Varlink");
 	return false;
 }
 
@@ -144,12 +152,15 @@ bool relay_connect_agent(struct relay *relay, struct endpoint *end)
 static bool switch_to_nobody_user(void)
 {
 	if (getuid() != 0)
-		return true; /* nothing is root's then */
+		return true; /* There are no root privileges to drop. */
 	return setgroups(0, NULL) == 0 && setresgid(NOBODY, NOBODY, NOBODY) == 0 &&
 	       setresuid(NOBODY, NOBODY, NOBODY) == 0 && prctl(PR_SET_DUMPABLE, 0) == 0;
 }
 
-/* The child closes all that the listening process has open: others wait for those ends to close. */
+/*
+ * The child closes all descriptors inherited from the listener, because other processes wait for
+ * them to be closed.
+ */
 static void init_relay_child(int fd, int broker, pid_t parent)
 {
 	sigset_t none;
@@ -157,16 +168,19 @@ static void init_relay_child(int fd, int broker, pid_t parent)
 	(void)sigemptyset(&none);
 	(void)sigprocmask(SIG_SETMASK, &none, NULL);
 	if ((fd < 0 ? close(STDIN_FILENO) : dup2(fd, STDIN_FILENO)) < 0 ||
-	    (broker && dup2(broker, STDOUT_FILENO) < 0) || close_range(STDERR_FILENO + 1, ~0U, 0) < 0 ||
-	    (broker && !switch_to_nobody_user()) || prctl(PR_SET_PDEATHSIG, SIGKILL) < 0 ||
-	    getppid() != parent)
+	    (broker && dup2(broker, STDOUT_FILENO) < 0) ||
+	    close_range(STDERR_FILENO + 1, ~0U, 0) < 0 || (broker && !switch_to_nobody_user()) ||
+	    prctl(PR_SET_PDEATHSIG, SIGKILL) < 0 || getppid() != parent)
 		_exit(1);
 }
 
 int relay_spawn(struct proxy *proxy, int fd, const struct conn_slot *info, relay_fn *run)
 {
 	static struct relay
-		relay; /* of the child, whose queues take memory only as they are used */
+		/*
+		 * Used only by the child. Being static, its queues occupy memory only when touched.
+		 */
+		relay;
 	_cleanup_close_ int ours = fd;
 	pid_t parent = getpid(), pid;
 	int broker[2] = {0, 0}, r;
@@ -177,7 +191,8 @@ int relay_spawn(struct proxy *proxy, int fd, const struct conn_slot *info, relay
 		i++;
 	if (i == PROXY_SLOTS)
 		return -ENOSPC;
-	if (proxy->is_origin_allowed && socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, broker) < 0)
+	if (proxy->is_origin_allowed &&
+	    socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, broker) < 0)
 		return -errno;
 	slot = &proxy->shared->slot[i];
 	*slot = *info;
@@ -215,7 +230,7 @@ void relay_kill(struct proxy *proxy, struct conn_slot *slot)
 		(void)kill(child->pid, SIGKILL);
 }
 
-/* A connection that is not known to be of a node is told by its address, without the port. */
+/* A connection whose node is unknown is matched by its address, ignoring the port. */
 static bool is_handshake_from_peer(const struct conn_slot *p, const struct conn_slot *info)
 {
 	const char *colon = strrchr(info->address, ':');
@@ -242,8 +257,8 @@ void proxy_limit_handshakes(struct proxy *proxy, const struct conn_slot *info)
 	if (n < PROXY_HANDSHAKES_MAX)
 		return;
 	proxy_log_ratelimited(&proxy->shared->members, LOG_LEVEL_WARNING,
-		    "%s: %s opens too many connections without logging in", proxy->label,
-		    info->address);
+			      "%s: %s opens too many connections without logging in", proxy->label,
+			      info->address);
 	relay_kill(proxy, oldest);
 }
 
@@ -301,7 +316,7 @@ static void try_open_port(const struct proxy *proxy, struct proxy_port *port, ha
 	} else if (r != -EADDRINUSE || port_find_holder(true, &port->address, &holder) < 0) {
 		log_warning("%s: cannot listen on %s%s: %s; trying again", proxy->label, text,
 			    port->log_suffix, strerror(-r));
-	} else { /* we see whose socket is in the way, but not which process */
+	} else { /* We can see which user owns the conflicting socket, but not which process. */
 		port_describe_holder(&holder, holder_text);
 		log_err("TCP port %s is in use by %s: %s until that ends. Trying again every 2 s. "
 			"To find it: ss -ltnp",
@@ -322,8 +337,10 @@ void proxy_set_port(struct proxy *proxy, size_t port, const struct proxy_port *n
 	proxy->port[port] = *next;
 }
 
-/* Out of descriptors or memory: what waits keeps the socket readable, so without a rest the loop
- * would spin. */
+/*
+ * When descriptors or memory run out, pending connections keep the socket readable, so the port is
+ * paused to keep the loop from spinning.
+ */
 static void accept_connections(struct proxy *proxy, size_t i)
 {
 	struct proxy_port *port = &proxy->port[i];
@@ -349,8 +366,8 @@ static void accept_connections(struct proxy *proxy, size_t i)
 		return;
 	}
 	proxy_log_ratelimited(&proxy->shared->members, LOG_LEVEL_WARNING,
-		    "%s: cannot accept connections for now%s: %s", proxy->label, port->log_suffix,
-		    strerror(-r));
+			      "%s: cannot accept connections for now%s: %s", proxy->label,
+			      port->log_suffix, strerror(-r));
 	close_port(port);
 }
 
@@ -361,7 +378,7 @@ bool proxy_is_nul_terminated(const char *s, size_t size)
 	return memchr(s, '\0', size) != NULL;
 }
 
-/* -ECONNRESET: the agent has gone; else as take_news(). */
+/* Returns -ECONNRESET if the agent has exited, or else the result of apply_settings(). */
 static int receive_settings(struct proxy *proxy, int fd)
 {
 	ssize_t n = recv(fd, proxy->new_settings, proxy->settings_size, MSG_DONTWAIT | MSG_TRUNC);
@@ -370,7 +387,8 @@ static int receive_settings(struct proxy *proxy, int fd)
 
 	if (n <= 0)
 		return n < 0 && (errno == EAGAIN || errno == EINTR) ? 0 : -ECONNRESET;
-	r = n == (ssize_t)proxy->settings_size && declared_size == n ? proxy->apply_settings(proxy) : -EBADMSG;
+	r = n == (ssize_t)proxy->settings_size && declared_size == n ? proxy->apply_settings(proxy)
+								     : -EBADMSG;
 	explicit_bzero(proxy->new_settings, proxy->settings_size);
 	if (r == -EBADMSG)
 		log_err("%s: holdfastd has another version, or sent something invalid",
@@ -384,13 +402,20 @@ static int log_fatal_errno(const struct proxy *proxy)
 	return -EIO;
 }
 
-/* What is polled, by index. */
-enum { POLL_AGENT, POLL_SIGCHLD, POLL_PORTS, POLL_BROKERS = POLL_PORTS + PROXY_PORTS, POLL_COUNT = POLL_BROKERS + PROXY_SLOTS };
+/* Indexes into the poll array. */
+enum {
+	POLL_AGENT,
+	POLL_SIGCHLD,
+	POLL_PORTS,
+	POLL_BROKERS = POLL_PORTS + PROXY_PORTS,
+	POLL_COUNT = POLL_BROKERS + PROXY_SLOTS
+};
 _Static_assert(POLL_COUNT <= PROXY_FILES_MAX, "poll() takes no more");
 
 static int run_poll_iteration(struct proxy *proxy, int agent, int signals)
 {
-	struct pollfd p[POLL_COUNT] = {[POLL_AGENT] = {agent, POLLIN, 0}, [POLL_SIGCHLD] = {signals, POLLIN, 0}};
+	struct pollfd p[POLL_COUNT] = {
+		[POLL_AGENT] = {agent, POLLIN, 0}, [POLL_SIGCHLD] = {signals, POLLIN, 0}};
 	ha_time now = clock_boottime(), until;
 
 	if (ha_time_reached(proxy->timer_at, now))
@@ -411,7 +436,7 @@ static int run_poll_iteration(struct proxy *proxy, int agent, int signals)
 		p[POLL_BROKERS + i] = (struct pollfd){proxy->child[i].broker_fd ?: -1, POLLIN, 0};
 	if (poll(p, POLL_COUNT, ha_time_poll_timeout_ms(until, now)) < 0)
 		return errno == EINTR ? 0 : log_fatal_errno(proxy);
-	if (p[POLL_AGENT].revents) /* who connects from now on meets the new settings */
+	if (p[POLL_AGENT].revents) /* Apply new settings before accepting more connections. */
 		return receive_settings(proxy, agent);
 	for (size_t i = 0; i < PROXY_SLOTS; i++)
 		if (p[POLL_BROKERS + i].revents)
@@ -431,14 +456,14 @@ int proxy_run_listener(struct proxy *proxy, int settings_fd)
 
 	proxy->timer_at = HA_TIME_NEVER;
 	proxy->shared = mmap(NULL, sizeof *proxy->shared, PROT_READ | PROT_WRITE,
-			       MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+			     MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	(void)sigemptyset(&ended);
 	(void)sigaddset(&ended, SIGCHLD);
 	signals = signalfd(-1, &ended, SFD_CLOEXEC | SFD_NONBLOCK);
-	if (proxy->shared == MAP_FAILED || signals < 0 ||
-	    sigprocmask(SIG_BLOCK, &ended, NULL) < 0)
+	if (proxy->shared == MAP_FAILED || signals < 0 || sigprocmask(SIG_BLOCK, &ended, NULL) < 0)
 		r = log_fatal_errno(proxy);
 	while (r >= 0)
 		r = run_poll_iteration(proxy, settings_fd, signals);
-	return r == -ECONNRESET || r == -ESTALE ? 0 : 1; /* the agent ends, or starts another one */
+	/* The agent is exiting, or will start a new proxy. */
+	return r == -ECONNRESET || r == -ESTALE ? 0 : 1;
 }

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The channel between nodes (docs/channel.md). A local client names a node; a process dials it, and
- * one there accepts and connects with its agent. Last comes the process that listens for both.
+ * The proxy between nodes (docs/channel.md). A local client names a target node. An outbound relay
+ * connects to that node, where an inbound relay connects to the agent. The listener for both
+ * directions is at the end of this file.
  */
 #include "ctl/channel/internal.h"
 
@@ -11,7 +12,7 @@
 #include <string.h>
 
 struct node_proxy {
-	struct proxy proxy; /* its ports: those of the links, then the local socket */
+	struct proxy proxy; /* Its ports are those of the links, followed by the local socket. */
 	struct proxy_settings settings, new_settings;
 	struct varlink_groups groups;
 	struct varlink_listener clients;
@@ -40,14 +41,14 @@ static int find_target_node(const struct proxy_settings *s, const char *target)
 	return -ENOENT;
 }
 
-/* ---- from a local client to the node that he names ---- */
+/* ---- Outbound: from a local client to the target node ---- */
 
-/* -EACCES: the node does not take this key. */
+/* Returns -EACCES if the node rejects the key. */
 static int connect_via_link(struct relay *relay, uint8_t link, const struct proxy_secret *secret)
 {
 	const struct proxy_settings *s = &relay->channel->settings;
 	const struct proxy_node *server = &s->node[relay->slot->node];
-	/* From our address of the same link: it is how the peer knows us. */
+	/* Bind to our address on the same link, because the peer identifies us by it. */
 	struct sockaddr_storage from = s->node[s->self].link[link], to = server->link[link];
 	struct tls_key key = {.unknown = "it does not accept our key: are the key file and the "
 					 "names of the nodes the same on both?"};
@@ -72,8 +73,10 @@ static int connect_via_link(struct relay *relay, uint8_t link, const struct prox
 	return r;
 }
 
-/* One address after the other, with each of our keys: while a key is rotated the other side may
- * have only the former one. */
+/*
+ * Tries each address with each of our keys, because during a key rotation the peer may have only
+ * the old key.
+ */
 static bool connect_to_node(struct relay *relay, const char *name)
 {
 	const struct proxy_settings *s = &relay->channel->settings;
@@ -87,12 +90,13 @@ static bool connect_to_node(struct relay *relay, const char *name)
 			return true;
 	}
 	proxy_log_ratelimited(&relay->proxy->shared->locals, LOG_LEVEL_NOTICE,
-		    "channel: cannot reach holdfastd on %s: %s", name, relay->attempts);
-	relay_send_error(relay, "unreachable", "cannot reach holdfastd on %s: %s", name, relay->attempts);
+			      "channel: cannot reach holdfastd on %s: %s", name, relay->attempts);
+	relay_send_error(relay, "unreachable", "cannot reach holdfastd on %s: %s", name,
+			 relay->attempts);
 	return false;
 }
 
-/* The other side lets in only so many of this node. */
+/* The peer limits the connections from this node, so read-only users get only a share. */
 static bool is_reader_limit_reached(const struct relay *relay)
 {
 	unsigned int n = 0;
@@ -106,7 +110,10 @@ static bool is_reader_limit_reached(const struct relay *relay)
 	return relay->open.access == VARLINK_ACCESS_VIEW && n >= PROXY_READERS_NODE_MAX;
 }
 
-/* The name that the client says; false: it was refused, or has gone. */
+/*
+ * Reads the target that the client names. Returns false if the client was rejected or has
+ * disconnected.
+ */
 static bool read_target_name(struct relay *relay, char name[PROXY_TARGET_SIZE])
 {
 	char *line = NULL;
@@ -125,7 +132,10 @@ static bool read_target_name(struct relay *relay, char name[PROXY_TARGET_SIZE])
 	return false;
 }
 
-/* Tells the other node for whom the connection is. Its refusal is passed on as it is. */
+/*
+ * Tells the remote node which user the connection is for. An error reply is passed to the client
+ * unchanged.
+ */
 static void open_remote_session(struct relay *relay, const char *name)
 {
 	char line[PROXY_LINE_MAX], *reply = NULL;
@@ -164,7 +174,7 @@ static void run_outbound_relay(struct relay *relay)
 	node = find_target_node(&channel->settings, name);
 	if (node < 0) {
 		relay_send_error(relay, "no-such-node",
-			     "there is no node with the name or address '%s'", name);
+				 "there is no node with the name or address '%s'", name);
 		return;
 	}
 	relay->slot->node = (uint8_t)node;
@@ -172,24 +182,27 @@ static void run_outbound_relay(struct relay *relay)
 		if (relay_connect_agent(relay, &relay->remote))
 			relay_forward_until_closed(relay);
 	} else if (is_reader_limit_reached(relay)) {
-		relay_send_error(relay, "busy", "too many connections to %s by users who may only read",
-			     name);
+		relay_send_error(relay, "busy",
+				 "too many connections to %s by users who may only read", name);
 	} else if (connect_to_node(relay, get_node_name(channel, relay->slot->node))) {
 		open_remote_session(relay, get_node_name(channel, relay->slot->node));
 	}
 }
 
-/* ---- from another node to our agent, which hears nothing before the cluster key is proven ---- */
+/*
+ * ---- Inbound: nothing reaches the agent until the peer has proven that it has the cluster key
+ * ----
+ */
 
 static void log_rejected_connection(const struct relay *relay, const char *reason)
 {
 	proxy_log_ratelimited(&relay->proxy->shared->members, LOG_LEVEL_WARNING,
-		    "channel: connection of %s (%s) refused: %s",
-		    get_node_name(relay->channel, relay->slot->node), relay->slot->address, reason);
+			      "channel: connection of %s (%s) refused: %s",
+			      get_node_name(relay->channel, relay->slot->node),
+			      relay->slot->address, reason);
 }
 
-/* Why an identity is none of ours, in words. It is a stranger's text: nothing of it is shown but
- * the number of a key. */
+/* Explains why an identity is unknown. The identity is untrusted, so only its key ID is shown. */
 static void describe_unknown_identity(struct relay *relay, const char *identity, size_t size)
 {
 	static const char prefix[] = "hf1:";
@@ -215,7 +228,7 @@ static void describe_unknown_identity(struct relay *relay, const char *identity,
 }
 
 static int find_node_psk(struct relay *relay, const char *identity, size_t n,
-		    uint8_t ret[PROXY_SECRET_BYTES])
+			 uint8_t ret[PROXY_SECRET_BYTES])
 {
 	const struct node_proxy *channel = relay->channel;
 	const char *client = get_node_name(channel, relay->slot->node);
@@ -234,8 +247,10 @@ static int find_node_psk(struct relay *relay, const char *identity, size_t n,
 	return -ENOENT;
 }
 
-/* A node that has less than its kept share always gets one more; beyond it only what the kept
- * shares of all others leave. */
+/*
+ * A node below its reserved share always gets another connection. Beyond that, it may use only
+ * slots that are not reserved for other nodes.
+ */
 bool proxy_admits_node(const uint8_t open[NODES_MAX], uint8_t n_nodes, uint8_t self, uint8_t node)
 {
 	unsigned int taken = 0;
@@ -247,13 +262,17 @@ bool proxy_admits_node(const uint8_t open[NODES_MAX], uint8_t n_nodes, uint8_t s
 	for (uint8_t n = 0; n < n_nodes; n++) {
 		bool other = n != node && n != self;
 
-		taken += other && open[n] < PROXY_INBOUND_NODE_RESERVED ? PROXY_INBOUND_NODE_RESERVED
-								      : open[n];
+		taken += other && open[n] < PROXY_INBOUND_NODE_RESERVED
+				 ? PROXY_INBOUND_NODE_RESERVED
+				 : open[n];
 	}
 	return taken < PROXY_INBOUND_MAX;
 }
 
-/* The slot is marked first and counted then: of two that take the last at once neither has it. */
+/*
+ * Marks the slot before counting, so that if two processes race for the last slot, they cannot both
+ * get it.
+ */
 static bool claim_inbound_slot(const struct relay *relay)
 {
 	const struct proxy_settings *s = &relay->channel->settings;
@@ -269,16 +288,18 @@ static bool claim_inbound_slot(const struct relay *relay)
 	return proxy_admits_node(open, s->n_nodes, s->self, relay->slot->node);
 }
 
-/* The line that says for whom the connection is; false: it was refused, or nobody is there. */
+/*
+ * Reads the line that names the user. Returns false if the peer was rejected or has disconnected.
+ */
 static bool read_open_request(struct relay *relay)
 {
 	char *line = NULL;
 	ssize_t n = relay_read_line(relay, &relay->remote, '\n', &line);
 	int r = n < 0 ? (int)n : line_parse_open_request(line, (size_t)n, &relay->open);
-	const char *errmsg = r == -EMSGSIZE	    ? "its line is too long"
-			    : r == -EPROTONOSUPPORT ? "it speaks another version"
-			    : n >= 0 && r < 0	    ? "its line is not understood"
-						    : NULL;
+	const char *errmsg = r == -EMSGSIZE	     ? "its line is too long"
+			     : r == -EPROTONOSUPPORT ? "it speaks another version"
+			     : n >= 0 && r < 0	     ? "its line is not understood"
+						     : NULL;
 
 	if (errmsg) {
 		log_rejected_connection(relay, errmsg);
@@ -297,12 +318,12 @@ static void run_inbound_relay(struct relay *relay)
 {
 	relay->origin = get_node_name(relay->channel, relay->slot->node);
 	if (tcp_enable_keepalive(relay->remote.fd) < 0)
-		return; /* it has gone */
+		return; /* The peer has disconnected. */
 	if (tls_accept(relay, find_node_psk) < 0) {
 		log_rejected_connection(relay, relay->errmsg);
 	} else if (!claim_inbound_slot(relay)) {
 		relay_send_error(relay, "busy", "%s has too many connections of %s",
-			     relay->proxy->name, relay->origin);
+				 relay->proxy->name, relay->origin);
 	} else {
 		relay_set_timeout(relay, PROXY_LINE_US);
 		if (read_open_request(relay) && relay_connect_agent(relay, &relay->local))
@@ -310,11 +331,11 @@ static void run_inbound_relay(struct relay *relay)
 	}
 }
 
-/* ---- who may come in: who is not entitled is sent away before it costs anything ---- */
+/* ---- Admission: unauthorized connections are rejected before forking ---- */
 
-/* A node is known by its address on this link. */
+/* A node is identified by its address on this link. */
 static int accept_node_connection(struct proxy *proxy, size_t link, int fd,
-		       const struct sockaddr_storage *from)
+				  const struct sockaddr_storage *from)
 {
 	const struct proxy_settings *s = &((struct node_proxy *)proxy)->settings;
 	struct conn_slot info = {.kind = RELAY_ACCEPT};
@@ -326,9 +347,10 @@ static int accept_node_connection(struct proxy *proxy, size_t link, int fd,
 			return relay_spawn(proxy, fd, &info, run_inbound_relay);
 		}
 	(void)close(fd);
-	proxy_log_ratelimited(&proxy->shared->unknown_peers, LOG_LEVEL_WARNING,
-		    "channel: connection of %s refused: it is no other node's address on link %zu",
-		    info.address, link + 1);
+	proxy_log_ratelimited(
+		&proxy->shared->unknown_peers, LOG_LEVEL_WARNING,
+		"channel: connection of %s refused: it is no other node's address on link %zu",
+		info.address, link + 1);
 	return 0;
 }
 
@@ -338,7 +360,7 @@ bool proxy_admits_client(const struct client_counts *counts, const struct varlin
 		return counts->all < PROXY_CLIENTS_MAX;
 	if (peer->access == VARLINK_ACCESS_VIEW && counts->readers >= PROXY_READERS_MAX)
 		return false;
-	/* who applies a configuration has one to each node */
+	/* An administrator who applies a configuration needs a connection to every node. */
 	return (counts->same < PROXY_CLIENTS_UID_MAX || peer->access == VARLINK_ACCESS_ADMIN) &&
 	       counts->others < PROXY_CLIENTS_MAX - PROXY_CLIENTS_ROOT;
 }
@@ -374,7 +396,8 @@ static int accept_local_client(struct proxy *proxy, size_t, int fd, const struct
 	struct node_proxy *channel = (struct node_proxy *)proxy;
 	struct conn_slot info = {.kind = RELAY_DIAL, .node = NODE_NONE};
 	int r = varlink_read_peer_creds(fd, &channel->groups, &info.peer);
-	_varlink_close_timer_ struct varlink_close_timer timer = varlink_close_timer_start(r < 0 || info.peer.uid != 0);
+	_varlink_close_timer_ struct varlink_close_timer timer =
+		varlink_close_timer_start(r < 0 || info.peer.uid != 0);
 
 	if (r < 0)
 		(void)close(fd);
@@ -387,7 +410,7 @@ static int accept_local_client(struct proxy *proxy, size_t, int fd, const struct
 	return r;
 }
 
-/* On the socket file for local clients, and by TCP on each of our link addresses. */
+/* Listens on the Unix socket for local clients, and on TCP at each local link address. */
 static int open_listeners(struct node_proxy *channel)
 {
 	const struct proxy_settings *s = &channel->settings;
@@ -401,10 +424,12 @@ static int open_listeners(struct node_proxy *channel)
 			s->agent_socket, strerror(-r));
 		return -EIO;
 	}
-	channel->proxy.port[LINKS_MAX] = (struct proxy_port){
-		.accepted = accept_local_client, .address.ss_family = AF_UNIX, .fd = channel->clients.fd};
+	channel->proxy.port[LINKS_MAX] = (struct proxy_port){.accepted = accept_local_client,
+							     .address.ss_family = AF_UNIX,
+							     .fd = channel->clients.fd};
 	for (uint8_t i = 0; i < s->n_links; i++) {
-		struct proxy_port port = {.accepted = accept_node_connection, .address = s->node[s->self].link[i]};
+		struct proxy_port port = {.accepted = accept_node_connection,
+					  .address = s->node[s->self].link[i]};
 
 		address_set_port(&port.address, s->port);
 		(void)snprintf(port.log_suffix, sizeof port.log_suffix, " (link %u)", i + 1U);
@@ -421,7 +446,8 @@ static bool are_settings_valid(const struct proxy_settings *s)
 {
 	bool ok = s->n_nodes > 0 && s->n_nodes <= NODES_MAX && s->self < s->n_nodes &&
 		  s->n_links <= LINKS_MAX && s->n_secrets > 0 &&
-		  s->n_secrets <= PROXY_SECRETS_MAX && proxy_is_nul_terminated(s->cluster, NAME_SIZE) &&
+		  s->n_secrets <= PROXY_SECRETS_MAX &&
+		  proxy_is_nul_terminated(s->cluster, NAME_SIZE) &&
 		  proxy_is_nul_terminated(s->agent_socket, PROXY_PATH_SIZE);
 
 	for (size_t i = 0; ok && i < VARLINK_ACCESS_COUNT_; i++)
@@ -436,7 +462,7 @@ static bool are_settings_valid(const struct proxy_settings *s)
 	return ok;
 }
 
-/* What listening sockets and open connections are made from. */
+/* Compares the settings on which listening sockets and open connections depend. */
 static bool has_same_endpoints(const struct proxy_settings *a, const struct proxy_settings *b)
 {
 	return a->self == b->self && a->n_nodes == b->n_nodes && a->n_links == b->n_links &&
@@ -466,11 +492,11 @@ static int apply_settings(struct proxy *proxy)
 int node_proxy_run(int settings_fd)
 {
 	struct node_proxy channel = {.proxy = {.label = "channel",
-					      .agent_socket = channel.settings.agent_socket,
-					      .apply_settings = apply_settings,
-					      .new_settings = &channel.new_settings,
-					      .settings_size = sizeof channel.new_settings},
-				  .clients.fd = -1};
+					       .agent_socket = channel.settings.agent_socket,
+					       .apply_settings = apply_settings,
+					       .new_settings = &channel.new_settings,
+					       .settings_size = sizeof channel.new_settings},
+				     .clients.fd = -1};
 	int code = proxy_run_listener(&channel.proxy, settings_fd);
 
 	varlink_listener_close(&channel.clients);

@@ -3,9 +3,9 @@
 #define HF_CHANNEL_INTERNAL_H
 
 /*
- * The parts of the channel between nodes, of which ctl/site and setup are made, too. One process
- * listens (the carrier), and each connection has a process of its own, which may wait (a relay): a
- * local socket at its near end, TLS at its far end, a bounded queue each way.
+ * Building blocks of the node proxy, also used by the site proxy and by setup. One process listens
+ * and forks a relay process for each connection. A relay may block. It has a local socket at one
+ * end, TLS at the other, and a bounded queue in each direction.
  */
 
 #include "include/channel.h"
@@ -18,73 +18,83 @@
 
 #define PROXY_ADDRESS_SIZE  64
 #define PROXY_IDENTITY_SIZE (16 + 2 * NAME_SIZE)
-#define PROXY_FILES_MAX     512 /* descriptors of a process */
+#define PROXY_FILES_MAX	    512 /* Descriptor limit per process. */
 #define PROXY_QUEUE_BYTES   65536
-/* Connections of other nodes: so many in all (the agent keeps CTL_CLIENTS_ROOT slots for them),
- * of one node, and kept free for each node whatever the others do. */
-#define PROXY_INBOUND_MAX	  62
-#define PROXY_INBOUND_NODE_MAX  8
+/*
+ * Limits on connections from other nodes: in total (the agent reserves VARLINK_CLIENTS_ROOT slots
+ * for them), per node, and the number reserved for each node.
+ */
+#define PROXY_INBOUND_MAX	    62
+#define PROXY_INBOUND_NODE_MAX	    8
 #define PROXY_INBOUND_NODE_RESERVED 2
-#define PROXY_HANDSHAKES_MAX	  8 /* of one node; the oldest gives way */
-/* Connections of local clients: in all, kept free for root, of one user but root. */
-#define PROXY_CLIENTS_MAX	64
-#define PROXY_CLIENTS_ROOT	8
+#define PROXY_HANDSHAKES_MAX	    8 /* Per node; the oldest handshake is aborted at the limit. */
+/* Limits on local clients: in total, reserved for root, and per non-root user. */
+#define PROXY_CLIENTS_MAX     64
+#define PROXY_CLIENTS_ROOT    8
 #define PROXY_CLIENTS_UID_MAX 16
-/* Clients that may only read get half of the connections, in all and to one node. */
-#define PROXY_READERS_MAX	 28
+/* Read-only clients get half of the connections, both in total and per node. */
+#define PROXY_READERS_MAX      28
 #define PROXY_READERS_NODE_MAX 4
 
-#define PROXY_LINE_US	     (5 * USEC_PER_SEC) /* for a line, or an answer of an agent */
-#define PROXY_CONNECT_US   (2 * USEC_PER_SEC) /* for one address */
+/* Timeout for a protocol line or an agent's reply. */
+#define PROXY_LINE_US	   (5 * USEC_PER_SEC)
+#define PROXY_CONNECT_US   (2 * USEC_PER_SEC) /* Connect timeout per address. */
 #define PROXY_HANDSHAKE_US (5 * USEC_PER_SEC)
-#define PROXY_STALL_US     (30 * USEC_PER_SEC) /* bytes wait, and none is taken */
-#define PROXY_IDLE_US	     (12 * 3600 * USEC_PER_SEC)
-#define PROXY_RETRY_US     (2 * USEC_PER_SEC) /* until an address is tried again to listen on */
+#define PROXY_STALL_US	   (30 * USEC_PER_SEC) /* Timeout while queued bytes make no progress. */
+#define PROXY_IDLE_US	   (12 * 3600 * USEC_PER_SEC)
+/* Interval between attempts to listen on an address. */
+#define PROXY_RETRY_US (2 * USEC_PER_SEC)
 
-/* ---- line.c: the few lines that are spoken before bytes are only carried; pure ---- */
+/* ---- The line protocol that precedes forwarding; pure functions ---- */
 
-#define PROXY_LINE_MAX 512 /* with its end */
-#define PROXY_VERSION	 1
+#define PROXY_LINE_MAX 512 /* Including the newline. */
+#define PROXY_VERSION  1
 
-/* For whom a connection is opened. */
+/* The user on whose behalf a connection is opened. */
 struct proxy_open_request {
-	enum varlink_access access; /* at least to view */
+	enum varlink_access access; /* At least VARLINK_ACCESS_VIEW. */
 	uid_t uid;
 };
 
-/* Texts of `n` bytes, without the end of the line. -EINVAL. */
+/* The parsers take `n` bytes without the newline, and return -EINVAL for malformed input. */
 
-/* What a local client says: the name of a node, or one of its addresses. */
+/* A local client sends the name or one of the addresses of the target node. */
 #define PROXY_TARGET_SIZE 64
 _must_check_ int line_parse_target(const char *text, size_t n, char ret[PROXY_TARGET_SIZE]);
-/* "open 1 operate 1000". -EPROTONOSUPPORT: another version. */
-_must_check_ int line_parse_open_request(const char *text, size_t n, struct proxy_open_request *ret);
-/* "ok": 0; "error WORD SENTENCE", of printable characters: -EREMOTEIO. */
+/* Parses a line such as "open 1 operate 1000". Returns -EPROTONOSUPPORT for another version. */
+_must_check_ int line_parse_open_request(const char *text, size_t n,
+					 struct proxy_open_request *ret);
+/* Returns 0 for "ok", and -EREMOTEIO for a printable "error ID MESSAGE". */
 _must_check_ int line_parse_reply(const char *text, size_t n);
 
-/* With the end of the line, terminated; returns the length. */
+/* Writes the line with its newline and a NUL, and returns its length. */
 size_t line_format_open_request(const struct proxy_open_request *open, char ret[PROXY_LINE_MAX]);
-/* What cannot be shown, and what does not fit, is left out. */
+/* Unprintable characters are omitted, and an overlong message is truncated. */
 size_t line_format_error(const char *error_id, const char *message, char ret[PROXY_LINE_MAX]);
 
-/* ---- key.c: secrets and keys; pure ---- */
+/* ---- Key derivation; pure functions ---- */
 
-/* The key of the connections that `client` opens to `server`: no other pair, nor the reverse. */
+/*
+ * Derives the key for connections from `client` to `server`. It is valid neither for other nodes
+ * nor for the reverse direction.
+ */
 void proxy_derive_psk(const struct proxy_secret *secret, const char *client, const char *server,
-			uint8_t ret[PROXY_SECRET_BYTES]);
-void proxy_format_psk_identity(const struct proxy_secret *secret, const char *client, const char *server,
-		      char ret[PROXY_IDENTITY_SIZE]);
+		      uint8_t ret[PROXY_SECRET_BYTES]);
+void proxy_format_psk_identity(const struct proxy_secret *secret, const char *client,
+			       const char *server, char ret[PROXY_IDENTITY_SIZE]);
 
-/* ---- channel.c: who may have one more connection; pure ---- */
+/* ---- Connection limits; pure functions ---- */
 
 _must_check_ bool proxy_admits_node(const uint8_t open[NODES_MAX], uint8_t n_nodes, uint8_t self,
-				uint8_t node);
+				    uint8_t node);
 
 struct client_counts {
-	unsigned int all, others, same; /* others than root; of this user */
-	unsigned int readers;		/* clients that may only read */
+	/* Connections in total, of non-root users, and of this user. */
+	unsigned int all, others, same;
+	unsigned int readers; /* clients that may only read */
 };
-_must_check_ bool proxy_admits_client(const struct client_counts *counts, const struct varlink_peer *peer);
+_must_check_ bool proxy_admits_client(const struct client_counts *counts,
+				      const struct varlink_peer *peer);
 
 /* ---- relay.c: one connection ---- */
 
@@ -93,10 +103,13 @@ struct relay_queue {
 	char data[PROXY_QUEUE_BYTES];
 };
 
-/* Where `*ret_room` more bytes may be written; then queue_added(). */
+/*
+ * Returns the write position and stores the free space in *ret_space. Call relay_queue_commit()
+ * after writing.
+ */
 char *relay_queue_reserve(struct relay_queue *q, size_t *ret_space);
 void relay_queue_commit(struct relay_queue *q, size_t n);
-/* Bytes that must fit. */
+/* Appends bytes; the caller must ensure that they fit. */
 void relay_queue_append(struct relay_queue *q, const char *text, size_t n);
 void relay_queue_consume(struct relay_queue *q, size_t n);
 static inline size_t relay_queue_length(const struct relay_queue *q)
@@ -107,42 +120,48 @@ static inline size_t relay_queue_length(const struct relay_queue *q)
 struct endpoint {
 	int fd; /* negative: none */
 	gnutls_session_t tls;
-	bool unsent;	 /* gnutls has taken bytes and not sent them */
-	bool eof;	 /* nothing more comes from it */
-	bool write_closed;	 /* it takes nothing more */
-	struct relay_queue in; /* what has come from it */
+	bool unsent;	       /* gnutls has accepted bytes that it has not sent yet. */
+	bool eof;	       /* The peer will send nothing more. */
+	bool write_closed;     /* The peer accepts no more data. */
+	struct relay_queue in; /* Bytes received from the peer. */
 };
 
-/* >0, 0 at the end of the stream, -EAGAIN, -errno. */
+/* Returns the number of bytes read, 0 at the end of the stream, -EAGAIN or another -errno. */
 _must_check_ ssize_t endpoint_read(struct endpoint *end, char *buf, size_t n);
-/* Move bytes into `end->in`, or out of a queue, without waiting. 1: some, or the end of the stream;
- * 0: none now; -errno. */
+/*
+ * These read into `end->in` or write from a queue, without blocking. They return 1 on progress or
+ * end of stream, 0 if they would block, or -errno.
+ */
 int endpoint_fill_queue(struct endpoint *end);
 int endpoint_flush_queue(struct endpoint *end, struct relay_queue *queue);
-/* Says goodbye, if that does not have to wait, and closes. */
+/* Sends a TLS close notification if that does not block, and closes the socket. */
 void endpoint_close(struct endpoint *end);
-/* A socket that starts to connect, which is done when it can be written to. `from` may be NULL.
- * -errno. */
+/*
+ * Starts a non-blocking connect and returns the socket, which becomes writable when done, or
+ * -errno. `from` may be NULL.
+ */
 _must_check_ int endpoint_start_connect(const void *from, const void *to, socklen_t size);
-/* Limits the size of segments, of a socket that does not listen or connect yet. */
+/* Limits the TCP segment size. Call before listen() or connect(). */
 void tcp_limit_segment_size(int fd);
-/* Makes the kernel end a TCP connection whose other side is silent. */
+/* Enables keepalives so that the kernel closes the connection if the peer stops responding. */
 _must_check_ int tcp_enable_keepalive(int fd);
 void proxy_format_address(const struct sockaddr_storage *address, char ret[PROXY_ADDRESS_SIZE]);
 
 enum relay_kind { RELAY_DIAL, RELAY_ACCEPT };
 enum slot_state { SLOT_FREE, SLOT_STARTED, SLOT_AUTHENTICATED, SLOT_CLOSING };
 
-/* What all processes know of each other's connections, in memory that they share. */
+/* The state of one connection, in memory shared by all processes of the proxy. */
 struct conn_slot {
-	enum slot_state state; /* accept: KNOWN when it has proven to be a member */
+	/* An inbound connection is SLOT_AUTHENTICATED once the peer has authenticated. */
+	enum slot_state state;
 	enum relay_kind kind;
 	ha_time since;
-	uint8_t node;			    /* the other one; NODE_NONE: not known yet */
-	struct varlink_peer peer;		    /* dial: the local client */
-	char address[PROXY_ADDRESS_SIZE]; /* accept: of the far end */
-	uint8_t volume;			    /* ctl/site: the one that it is about, from 1 */
-	bool is_drbd; /* it carries the data of that volume; `carried` says how far */
+	uint8_t node;			  /* The remote node, or NODE_NONE if not known yet. */
+	struct varlink_peer peer;	  /* Outbound only: the local client. */
+	char address[PROXY_ADDRESS_SIZE]; /* Inbound only: the remote address. */
+	uint8_t volume;			  /* Site proxy only: volume index plus 1, or 0. */
+	/* The connection forwards that volume's DRBD data; `stats` shows the progress. */
+	bool is_drbd;
 	struct {
 		bool full;
 		uint64_t written, queued, behind, complete_us;
@@ -150,49 +169,65 @@ struct conn_slot {
 };
 
 struct relay;
-/* The key of who says that he is `identity`, a stranger's text of `n` bytes. -ENOENT: there is
- * none, and why is in relay->why. */
+/*
+ * Looks up the key for `identity`, an untrusted string of `n` bytes. Returns -ENOENT with a message
+ * in relay->errmsg if there is none.
+ */
 typedef int tls_find_key_fn(struct relay *relay, const char *identity, size_t n,
-		     uint8_t ret[PROXY_SECRET_BYTES]);
+			    uint8_t ret[PROXY_SECRET_BYTES]);
 
 struct relay {
-	union { /* whose process it is, as it was when this one began */
+	union { /* The parent proxy's state at the time of the fork. */
 		const struct proxy *proxy;
 		const struct node_proxy *channel;
-		const struct site_proxy *sites; /* ctl/site */
+		const struct site_proxy *sites; /* Site proxy only. */
 	};
 	struct conn_slot *slot;
-	ha_time deadline;		      /* what it does now has to be done by then */
-	struct proxy_open_request open;     /* whom the connection is for */
-	const char *origin;	      /* the node of that user */
-	tls_find_key_fn *find_key;	      /* accept */
-	char errmsg[128];		      /* what failed now */
-	char attempts[PROXY_LINE_MAX]; /* dial: what failed, address by address */
+	ha_time deadline;		/* Deadline of the current operation. */
+	struct proxy_open_request open; /* The user on whose behalf the connection is opened. */
+	const char *origin;		/* the node of that user */
+	tls_find_key_fn *find_key;	/* Inbound only. */
+	char errmsg[128];		/* Message for the latest failure. */
+	char attempts[PROXY_LINE_MAX];	/* Outbound only: the failure for each address tried. */
 	struct endpoint local, remote;
 };
 
-/* What the functions below do must be done within `us` from now, all together. */
+/* Sets a common deadline, `us` from now, for all following relay operations. */
 void relay_set_timeout(struct relay *relay, uint64_t us);
-/* Until `end` can be read or written: POLLIN, POLLOUT. -ETIMEDOUT, -errno. */
-_must_check_ int relay_wait_ready(const struct relay *relay, const struct endpoint *end, short events);
-/* Connects relay->far by TCP; `from` may be NULL. -errno: why is in relay->why. */
+/* Waits for POLLIN or POLLOUT on `end`. Returns 0, -ETIMEDOUT or another -errno. */
+_must_check_ int relay_wait_ready(const struct relay *relay, const struct endpoint *end,
+				  short events);
+/*
+ * Connects relay->remote by TCP; `from` may be NULL. On failure, returns -errno and sets
+ * relay->errmsg.
+ */
 _must_check_ int relay_connect_tcp(struct relay *relay, const struct sockaddr_storage *from,
-			       const struct sockaddr_storage *to);
-/* That address leads nowhere: closes relay->far, and adds `what` and why to relay->tried. */
+				   const struct sockaddr_storage *to);
+/*
+ * Closes relay->remote after a failed attempt, and appends `target` and the error to
+ * relay->attempts.
+ */
 void relay_record_failed_attempt(struct relay *relay, const char *target);
 int relay_send_all(struct relay *relay, struct endpoint *end, const char *data, size_t n);
-/* The length of the next line of `end`. *ret has a NUL for its `mark`, and is valid until more is
- * read. -ECONNRESET: none comes any more; -EMSGSIZE; -ETIMEDOUT; -errno. */
-_must_check_ ssize_t relay_read_line(struct relay *relay, struct endpoint *end, char delimiter, char **ret);
-/* Tells the far end what the connection is for; its answer as by relay_line(). */
+/*
+ * Reads up to the next `delimiter`, replaces it with NUL and returns the length. *ret is valid
+ * until the next read. Errors include -ECONNRESET at the end of the stream, -EMSGSIZE and
+ * -ETIMEDOUT.
+ */
+_must_check_ ssize_t relay_read_line(struct relay *relay, struct endpoint *end, char delimiter,
+				     char **ret);
+/* Sends the opening line to the remote end, and reads the reply as relay_read_line() does. */
 _must_check_ ssize_t relay_exchange_line(struct relay *relay, const char *line, char **ret);
-/* Messages of Varlink. The first takes `message` over. *ret is NULL if it is no JSON. */
+/*
+ * Send or receive one Varlink message. Sending takes ownership of `message`. *ret is NULL if the
+ * message received is not JSON.
+ */
 _must_check_ int relay_send_json(struct relay *relay, struct endpoint *end, json_t *message);
 _must_check_ int relay_receive_json(struct relay *relay, struct endpoint *end, json_t **ret);
-/* Tells who asked why there is no connection. */
+/* Sends an error line to the side that initiated the connection. */
 void relay_send_error(struct relay *relay, const char *error_id, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
-/* Tells who asked that there is one, then carries bytes until one side ends. */
+/* Sends "ok" to the initiator, then forwards bytes until one side closes. */
 void relay_forward_until_closed(struct relay *relay);
 
 /* ---- tls.c ---- */
@@ -200,92 +235,112 @@ void relay_forward_until_closed(struct relay *relay);
 struct tls_key {
 	char identity[PROXY_IDENTITY_SIZE];
 	uint8_t bytes[PROXY_SECRET_BYTES];
-	const char *unknown; /* what it means that the other side does not accept it */
+	const char *unknown; /* Error message to use if the peer rejects the key. */
 };
 
-/* Make `relay->far` a TLS end. -EKEYREJECTED: the other side does not accept the key; -errno:
- * failed. Why is in relay->why. */
+/*
+ * Perform the TLS handshake on relay->remote. They return -EKEYREJECTED if the peer rejects the
+ * key, or another -errno, and set relay->errmsg.
+ */
 _must_check_ int tls_connect(struct relay *relay, const struct tls_key *key);
 _must_check_ int tls_accept(struct relay *relay, tls_find_key_fn *find);
 
-/* ---- carrier.c: the process that listens, and starts a child for each connection ---- */
+/* ---- The listener process, which forks a child for each connection ---- */
 
-#define PROXY_SLOTS \
-	(PROXY_CLIENTS_MAX + PROXY_INBOUND_MAX + NODES_MAX * PROXY_HANDSHAKES_MAX)
+#define PROXY_SLOTS (PROXY_CLIENTS_MAX + PROXY_INBOUND_MAX + NODES_MAX * PROXY_HANDSHAKES_MAX)
 struct proxy_shared {
 	struct conn_slot slot[PROXY_SLOTS];
 	struct log_ratelimit unknown_peers, members, locals;
 };
 
-/* A socket that is listened on. One of TCP is opened again while something is in its way. */
+/* A listening socket. Opening a TCP port is retried until it succeeds. */
 #define PROXY_PORTS 65
 struct proxy_port {
-	/* Takes `fd` over. -errno: nothing can be accepted for a while. NULL: an unused port. */
+	/* Takes ownership of `fd`. Returning -errno pauses accepting. NULL marks an unused port. */
 	int (*accepted)(struct proxy *carrier, size_t port, int fd,
 			const struct sockaddr_storage *from);
-	struct sockaddr_storage address; /* with the port; of family AF_UNIX: `fd` stays open */
-	char log_suffix[64];			 /* what is in its way there: " (link 1)" */
-	char impact[96];			 /* "other nodes cannot send commands by link 1" */
-	int fd;				 /* 0: closed */
-	bool error_logged;			 /* that it cannot be opened */
+	/* Includes the port. With AF_UNIX, `fd` is never closed. */
+	struct sockaddr_storage address;
+	char log_suffix[64]; /* Follows the address in log messages, as in " (link 1)". */
+	/* Consequence of a failure, as in "other nodes cannot send commands by link 1". */
+	char impact[96];
+	int fd;		   /* 0: closed */
+	bool error_logged; /* The failure to open the port has been logged. */
 	ha_time paused_until;
 };
 
 struct proxy {
-	const char *label;	  /* before its lines in the log */
-	const char *agent_socket; /* of this node */
-	const char *name;	  /* of this node, or cluster: what others call it */
-	/* New settings are in `news`, whose first four bytes say `news_size`. -EBADMSG: they are
-	 * not valid; -ESTALE: they need a new process; -errno. */
+	const char *label;	  /* Prefix of log messages. */
+	const char *agent_socket; /* Socket path of the local agent. */
+	const char *name;	  /* The name under which peers know this node or cluster. */
+	/*
+	 * Applies `new_settings`, whose first four bytes equal `settings_size`. Returns -EBADMSG if
+	 * they are invalid, -ESTALE if they require a restart, or another -errno.
+	 */
 	int (*apply_settings)(struct proxy *carrier);
 	void *new_settings;
 	size_t settings_size;
-	/* The others may be NULL. Called when `look_at` is reached, which it moves on. */
+	/*
+	 * The remaining callbacks may be NULL. This one is called at `timer_at` and must advance
+	 * it.
+	 */
 	void (*on_timer)(struct proxy *carrier, ha_time now);
 	ha_time timer_at;
-	/* The process of `place` has ended, which is free afterwards. */
+	/* The process of `slot` has exited; the slot is freed afterwards. */
 	void (*on_child_exit)(struct proxy *carrier, const struct conn_slot *place);
-	/* The children are nobody, and may speak to the agent with this origin; NULL: they keep the
-	 * user of their parent. */
+	/*
+	 * If set, children run as user "nobody", and this callback decides which origin they may
+	 * use toward the agent. If NULL, they keep the parent's user.
+	 */
 	bool (*is_origin_allowed)(enum relay_kind kind, const char *origin);
 
 	struct proxy_port port[PROXY_PORTS];
 	struct proxy_shared *shared;
-	struct proxy_child {	   /* what only the listening process knows of a place */
-		pid_t pid; /* 0: none */
+	struct proxy_child { /* Per-slot state that is private to the listener. */
+		pid_t pid;   /* 0: none */
 		enum relay_kind kind;
-		int broker_fd; /* by which it asks for a connection with the agent; 0: closed */
+		/* Socket on which the child requests a connection to the agent; 0 if closed. */
+		int broker_fd;
 	} child[PROXY_SLOTS];
 };
 
-/* Serves until the agent ends. The exit code. */
+/* Serves connections until the agent exits, and returns the exit code. */
 int proxy_run_listener(struct proxy *proxy, int settings_fd);
-/* Closes a port of TCP; from now on it is `next`. */
+/* Closes a TCP port and replaces its definition with `next`. */
 void proxy_set_port(struct proxy *proxy, size_t port, const struct proxy_port *next);
-/* Whether a member of settings has its end. */
+/* Returns true if the buffer contains a terminating NUL. */
 bool proxy_is_nul_terminated(const char *s, size_t size);
-/* One line about a stranger, a member, or a local client, unless there were too many. */
-void proxy_log_ratelimited(struct log_ratelimit *limit, enum log_level level, const char *format, ...)
-	__attribute__((format(printf, 3, 4)));
+/* Logs a message, subject to the given rate limit. */
+void proxy_log_ratelimited(struct log_ratelimit *limit, enum log_level level, const char *format,
+			   ...) __attribute__((format(printf, 3, 4)));
 
-/* Starts a process that carries out `run` for `fd`, which it takes over; -1: there is none yet.
- * `about`: kind, node, peer, address. -errno. */
+/*
+ * relay_spawn() forks a process that calls `run` for `fd`, and returns 0 or -errno. It takes
+ * ownership of `fd`, which is -1 if there is no connection yet. `info` supplies kind, node, peer
+ * and address.
+ */
 typedef void relay_fn(struct relay *relay);
 _must_check_ int relay_spawn(struct proxy *proxy, int fd, const struct conn_slot *info,
 			     relay_fn *run);
-/* If the node or address of `about` has too many connections that have proven nothing yet, the
- * oldest is ended: they cannot use up what others need. */
+/*
+ * If the node or address in `info` has too many unauthenticated connections, kills the oldest so
+ * that they cannot exhaust the slots.
+ */
 void proxy_limit_handshakes(struct proxy *proxy, const struct conn_slot *info);
-/* Ends the process of this place. */
+/* Kills the relay process of this slot. */
 void relay_kill(struct proxy *proxy, struct conn_slot *slot);
-/* Connects `end` with the agent of this node, with no more than the right of `relay->open`. Returns
- * whether it is connected; else who asked was told. */
+/*
+ * Connects `end` to the local agent, with at most the access level in `relay->open`. On failure,
+ * sends an error to the initiator and returns false.
+ */
 _must_check_ bool relay_connect_agent(struct relay *relay, struct endpoint *end);
 
 /* ---- start.c ---- */
 
-/* The whole program `name`, which holdfastd starts: gives up privileges, but for the capabilities
- * `kept`, then `run`. */
+/*
+ * Common main() of the network helpers that holdfastd starts. Drops all capabilities except `kept`,
+ * then calls `run`.
+ */
 int proxy_helper_main(int argc, const char *name, uint64_t kept, int (*run)(int settings_fd));
 
 #endif

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * HKDF-SHA256 (RFC 5869). From the cluster key a secret of this purpose and cluster; from that a
- * key for each ordered pair of nodes, so that a connection cannot be reflected to the node that
- * opened it, nor passed on to a third one (RFC 9257, section 4.1).
+ * Key derivation with HKDF-SHA256 (RFC 5869). The cluster key yields a secret specific to the proxy
+ * and the cluster, and that secret yields a key for each ordered pair of nodes. A connection can
+ * therefore neither be reflected to its initiator nor be forwarded to a third node (RFC 9257,
+ * section 4.1).
  */
 #include "ctl/channel/internal.h"
 #include "util/digest.h"
@@ -15,8 +16,8 @@
 #define LABEL_SECRET "secret"
 #define LABEL_PAIR   "pair"
 
-void proxy_derive_secret(const uint8_t key[PROXY_SECRET_BYTES], uint32_t id,
-			   const char *cluster, struct proxy_secret *ret)
+void proxy_derive_secret(const uint8_t key[PROXY_SECRET_BYTES], uint32_t id, const char *cluster,
+			 struct proxy_secret *ret)
 {
 	const char *const labels[] = {LABEL_SECRET, cluster, NULL};
 	uint8_t prk[PROXY_SECRET_BYTES];
@@ -28,15 +29,15 @@ void proxy_derive_secret(const uint8_t key[PROXY_SECRET_BYTES], uint32_t id,
 }
 
 void proxy_derive_psk(const struct proxy_secret *secret, const char *client, const char *server,
-			uint8_t ret[PROXY_SECRET_BYTES])
+		      uint8_t ret[PROXY_SECRET_BYTES])
 {
 	const char *const labels[] = {LABEL_PAIR, client, server, NULL};
 
 	digest_derive_key(secret->bytes, labels, ret);
 }
 
-void proxy_format_psk_identity(const struct proxy_secret *secret, const char *client, const char *server,
-		      char ret[PROXY_IDENTITY_SIZE])
+void proxy_format_psk_identity(const struct proxy_secret *secret, const char *client,
+			       const char *server, char ret[PROXY_IDENTITY_SIZE])
 {
 	(void)snprintf(ret, PROXY_IDENTITY_SIZE, "hf1:%08" PRIx32 ":%s:%s", secret->id, client,
 		       server);

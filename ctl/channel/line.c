@@ -26,7 +26,7 @@ int line_parse_target(const char *text, size_t n, char ret[PROXY_TARGET_SIZE])
 	return 0;
 }
 
-/* As line_write_open() would write it, to the letter. */
+/* Accepts only the exact text that line_format_open_request() would produce. */
 int line_parse_open_request(const char *text, size_t n, struct proxy_open_request *ret)
 {
 	char version[WORD_SIZE] = "", access[WORD_SIZE] = "", uid[WORD_SIZE] = "";

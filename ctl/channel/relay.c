@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * One connection that is carried, by a process of its own. Each direction has a bounded queue, and
- * nothing is read while it is full: so the slower side sets the pace.
+ * Forwards one connection, in a process of its own. Each direction has a bounded queue, and nothing
+ * is read while the queue is full, so the slower side sets the pace.
  *
- * The end of one side ends the relay, once what it had sent is passed on: a client that wants
- * replies keeps its connection open.
+ * When one side closes, the relay exits after forwarding that side's remaining data. A client that
+ * expects replies must therefore keep its connection open.
  */
 #include "ctl/channel/internal.h"
 
@@ -57,9 +57,9 @@ void relay_queue_consume(struct relay_queue *q, size_t n)
 /* ---- sockets ---- */
 
 /*
- * Segments that fit through any network of IPv6, and so through a switch that does not know the
- * jumbo frames of the nodes, and a tunnel that does not say what it drops: there the connection
- * would be made, and nothing longer than a line ever arrive.
+ * This segment size fits any IPv6 network. It also passes a switch that lacks the nodes' jumbo
+ * frames, or a tunnel that drops large packets silently. On such a path the connection would
+ * succeed, but longer messages would never arrive.
  */
 #define SEGMENT 1220
 
@@ -70,7 +70,7 @@ void tcp_limit_segment_size(int fd)
 	(void)!setsockopt(fd, IPPROTO_TCP, TCP_MAXSEG, &segment, sizeof segment);
 }
 
-/* A node that was cut off sends nothing, not even an end: its connections must go by themselves. */
+/* A partitioned node cannot even close its connections, so they must time out. */
 int tcp_enable_keepalive(int fd)
 {
 	const int on = 1, idle_s = 10, interval_s = 5, count = 3;
@@ -113,9 +113,8 @@ int endpoint_start_connect(const void *from, const void *to, socklen_t size)
 	return TAKE_FD(fd);
 }
 
-/* ---- ends, which never wait ---- */
+/* ---- Non-blocking endpoints ---- */
 
-/* Why a TLS stream broke, as an errno that says about the same. */
 static int gnutls_error_to_errno(int code)
 {
 	switch (code) {
@@ -156,7 +155,7 @@ static ssize_t endpoint_write(struct endpoint *end, const char *buf, size_t n)
 		r = send(end->fd, buf, n, MSG_DONTWAIT | MSG_NOSIGNAL);
 		return r >= 0 ? r : errno == EINTR ? -EAGAIN : -errno;
 	}
-	/* gnutls keeps what it could not send: it is asked again for that, not given new bytes. */
+	/* gnutls buffers the data that it could not send, so retry without passing new bytes. */
 	r = end->unsent ? gnutls_record_send(end->tls, NULL, 0)
 			: gnutls_record_send(end->tls, buf, n);
 	if (r >= 0 || r == GNUTLS_E_AGAIN || r == GNUTLS_E_INTERRUPTED)
@@ -200,7 +199,7 @@ void endpoint_close(struct endpoint *end)
 	end->fd = -1;
 }
 
-/* ---- what is said first, one thing after the other ---- */
+/* ---- Blocking exchange before forwarding starts ---- */
 
 void relay_set_timeout(struct relay *relay, uint64_t us)
 {
@@ -224,7 +223,7 @@ int relay_wait_ready(const struct relay *relay, const struct endpoint *end, shor
 }
 
 int relay_connect_tcp(struct relay *relay, const struct sockaddr_storage *from,
-		  const struct sockaddr_storage *to)
+		      const struct sockaddr_storage *to)
 {
 	socklen_t n = sizeof(int);
 	int error = 0, r;
@@ -247,8 +246,8 @@ void relay_record_failed_attempt(struct relay *relay, const char *target)
 {
 	size_t n = strlen(relay->attempts);
 
-	(void)snprintf(relay->attempts + n, sizeof relay->attempts - n, "%s%s: %s", n ? "; " : "", target,
-		       relay->errmsg);
+	(void)snprintf(relay->attempts + n, sizeof relay->attempts - n, "%s%s: %s", n ? "; " : "",
+		       target, relay->errmsg);
 	endpoint_close(&relay->remote);
 }
 
@@ -339,13 +338,17 @@ void relay_send_error(struct relay *relay, const char *error_id, const char *for
 	va_end(ap);
 	relay->slot->state = SLOT_CLOSING;
 	relay_set_timeout(relay, PROXY_LINE_US);
-	(void)relay_send_all(relay, get_initiator_endpoint(relay), line, line_format_error(error_id, message, line));
+	(void)relay_send_all(relay, get_initiator_endpoint(relay), line,
+			     line_format_error(error_id, message, line));
 }
 
-/* ---- carrying ---- */
+/* ---- Forwarding ---- */
 
-/* Moves bytes one way. What an end does not take any more is dropped, but what it said before is
- * still read. 1: some, 0: none now, -errno: broken. */
+/*
+ * Forwards bytes in one direction. Data for an endpoint that no longer accepts any is discarded,
+ * but that endpoint's earlier output is still read. Returns 1 on progress, 0 if it would block, or
+ * -errno.
+ */
 static int forward_bytes(struct endpoint *from, struct endpoint *to)
 {
 	int in = to->eof || to->write_closed ? 0 : endpoint_fill_queue(from), out;
@@ -362,7 +365,7 @@ static int forward_bytes(struct endpoint *from, struct endpoint *to)
 	return in || out;
 }
 
-/* Polls `end` only for what is needed: what is ready and not used would wake us for ever. */
+/* Polls only for events that can be handled; any other ready event would make the loop spin. */
 static struct pollfd make_endpoint_pollfd(const struct endpoint *end, const struct endpoint *other)
 {
 	bool reads = !end->eof && !other->eof && !other->write_closed;
@@ -373,7 +376,7 @@ static struct pollfd make_endpoint_pollfd(const struct endpoint *end, const stru
 	if (reads && relay_queue_length(&end->in) < PROXY_QUEUE_BYTES)
 		p.events |= POLLIN;
 	if (!p.events)
-		p.fd = -1; /* one that hung up is always ready */
+		p.fd = -1; /* A descriptor that has hung up is always reported as ready. */
 	return p;
 }
 
@@ -387,14 +390,17 @@ void relay_forward_until_closed(struct relay *relay)
 	relay_set_timeout(relay, PROXY_IDLE_US);
 	for (;;) {
 		int a = forward_bytes(local, remote), b = a < 0 ? a : forward_bytes(remote, local);
-		struct pollfd p[] = {make_endpoint_pollfd(local, remote), make_endpoint_pollfd(remote, local)};
-		size_t outbound = relay_queue_length(&local->in), inbound = relay_queue_length(&remote->in);
+		struct pollfd p[] = {make_endpoint_pollfd(local, remote),
+				     make_endpoint_pollfd(remote, local)};
+		size_t outbound = relay_queue_length(&local->in),
+		       inbound = relay_queue_length(&remote->in);
 
 		if (a < 0 || b < 0 || (local->eof && !outbound) || (remote->eof && !inbound) ||
 		    (local->write_closed && remote->write_closed))
 			return;
 		if (a || b)
-			relay_set_timeout(relay, outbound || inbound ? PROXY_STALL_US : PROXY_IDLE_US);
+			relay_set_timeout(relay,
+					  outbound || inbound ? PROXY_STALL_US : PROXY_IDLE_US);
 		else if (poll(p, 2, ms_until_deadline(relay)) <= 0 && errno != EINTR)
 			return;
 	}

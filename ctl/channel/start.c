@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Programs that strangers speak to: started by holdfastd, with their settings on standard input.
- * They give up what makes root strong, and keep its uid: the agent's socket knows them by it. */
+/*
+ * Startup of the network-facing helpers, which holdfastd runs with their settings on standard
+ * input. They drop root's capabilities but keep its UID, by which the agent's socket recognizes
+ * them.
+ */
 #include "ctl/channel/internal.h"
 
 #include "util/capability.h"
@@ -24,8 +27,10 @@ static int drop_privileges(uint64_t kept)
 	if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0 || prctl(PR_SET_DUMPABLE, 0) < 0 ||
 	    setrlimit(RLIMIT_CORE, &no_core) < 0 || setrlimit(RLIMIT_NOFILE, &files) < 0)
 		return -errno;
-	(void)setpriority(PRIO_PROCESS, 0, NICENESS); /* never before a heartbeat */
-	kept |= CAPABILITY(CAP_NET_BIND_SERVICE);     /* which port it is, is not known yet */
+	/* Never compete with heartbeats for the CPU. */
+	(void)setpriority(PRIO_PROCESS, 0, NICENESS);
+	/* The port is not known yet and may be privileged. */
+	kept |= CAPABILITY(CAP_NET_BIND_SERVICE);
 	r = capability_limit_bounding_set(kept);
 	return r < 0 ? r : capability_drop_except(kept);
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * TLS 1.3 with an external pre-shared key and an ephemeral key exchange, nothing else: there is no
- * certificate, no older version, no ticket and no early data that could be spoken by mistake.
+ * TLS 1.3 with an external pre-shared key and an ephemeral key exchange. Certificates, older
+ * versions, tickets and early data are disabled so that they cannot be negotiated by mistake.
  */
 #include "ctl/channel/internal.h"
 
@@ -33,7 +33,7 @@ static int on_psk_lookup(gnutls_session_t session, const gnutls_datum_t *name, g
 	return 0;
 }
 
-/* The credentials end with this process. */
+/* The credentials are never freed; they last until the process exits. */
 static int set_server_key(gnutls_session_t session)
 {
 	gnutls_psk_server_credentials_t credentials;
@@ -58,7 +58,7 @@ static int set_client_key(gnutls_session_t session, const struct tls_key *key)
 
 /* ---- sessions ---- */
 
-/* `key` NULL: the other side chooses one. */
+/* If `key` is NULL, this is the server side and the client selects the key. */
 static int init_tls_session(struct relay *relay, const struct tls_key *key)
 {
 	const unsigned int side = key ? GNUTLS_CLIENT : GNUTLS_SERVER;
@@ -70,7 +70,7 @@ static int init_tls_session(struct relay *relay, const struct tls_key *key)
 	relay->remote.tls = session;
 	gnutls_session_set_ptr(session, relay);
 	gnutls_transport_set_int(session, relay->remote.fd);
-	gnutls_handshake_set_timeout(session, 0); /* the relay has its own */
+	gnutls_handshake_set_timeout(session, 0); /* The relay enforces its own deadline. */
 	if (gnutls_priority_set_direct(session, PRIORITY, NULL) < 0)
 		return -ENOTSUP;
 	return (key ? set_client_key(session, key) : set_server_key(session)) < 0 ? -ENOMEM : 0;
@@ -78,19 +78,22 @@ static int init_tls_session(struct relay *relay, const struct tls_key *key)
 
 /* ---- the handshake ---- */
 
-/* A TLS record of a handshake begins with 22, 3: what does not is another protocol, which gnutls
- * would only call an unexpected packet. */
+/*
+ * A TLS handshake record starts with the bytes 22, 3. Checking this first gives a clearer message
+ * for other protocols than gnutls's "unexpected packet".
+ */
 static int check_peer_speaks_tls(struct relay *relay)
 {
 	uint8_t header[2];
 	int r = relay_wait_ready(relay, &relay->remote, POLLIN);
-	ssize_t n = r < 0 ? 0 : recv(relay->remote.fd, header, sizeof header, MSG_PEEK | MSG_DONTWAIT);
+	ssize_t n =
+		r < 0 ? 0 : recv(relay->remote.fd, header, sizeof header, MSG_PEEK | MSG_DONTWAIT);
 
 	if (n < 0)
 		(void)snprintf(relay->errmsg, sizeof relay->errmsg, "%s", strerror(errno));
 	if (r < 0 || n < 0)
 		return r < 0 ? r : -EPROTO;
-	if (n == 0 || header[0] == 21) /* the end, or an alert: gnutls reports both */
+	if (n == 0 || header[0] == 21) /* End of stream or an alert; gnutls reports both. */
 		return 0;
 	if (header[0] == 22 && (n < 2 || header[1] == 3))
 		return 0;
@@ -120,7 +123,7 @@ static void describe_handshake_error(struct relay *relay, const struct tls_key *
 	const char *message = NULL;
 
 	if (relay->errmsg[0] && code != GNUTLS_E_PREMATURE_TERMINATION)
-		return; /* known better already: the choice of the key failed */
+		return; /* The key lookup has already left a more precise message. */
 	if (code == GNUTLS_E_FATAL_ALERT_RECEIVED)
 		message = describe_tls_alert(relay->remote.tls, key);
 	else if (code == GNUTLS_E_UNSUPPORTED_VERSION_PACKET)
@@ -130,7 +133,8 @@ static void describe_handshake_error(struct relay *relay, const struct tls_key *
 		message = "it does not offer TLS 1.3 with a pre-shared key";
 	else if (code == GNUTLS_E_PREMATURE_TERMINATION || code == GNUTLS_E_PULL_ERROR)
 		message = "it closed the connection within the handshake";
-	(void)snprintf(relay->errmsg, sizeof relay->errmsg, "%s", message ? message : gnutls_strerror(code));
+	(void)snprintf(relay->errmsg, sizeof relay->errmsg, "%s",
+		       message ? message : gnutls_strerror(code));
 }
 
 static int run_tls_handshake(struct relay *relay, const struct tls_key *key)
@@ -142,7 +146,8 @@ static int run_tls_handshake(struct relay *relay, const struct tls_key *key)
 		code = gnutls_handshake(session);
 		if (code == GNUTLS_E_AGAIN)
 			r = relay_wait_ready(relay, &relay->remote,
-				       gnutls_record_get_direction(session) ? POLLOUT : POLLIN);
+					     gnutls_record_get_direction(session) ? POLLOUT
+										  : POLLIN);
 	} while (r >= 0 && code < 0 && !gnutls_error_is_fatal(code));
 	if (r < 0)
 		return r;
@@ -153,14 +158,14 @@ static int run_tls_handshake(struct relay *relay, const struct tls_key *key)
 	return code < 0 ? -EPROTO : 0;
 }
 
-/* Without a key: for tls_accept(). */
+/* tls_accept() calls this with a NULL key. */
 int tls_connect(struct relay *relay, const struct tls_key *key)
 {
 	int r;
 
 	relay_set_timeout(relay, PROXY_HANDSHAKE_US);
 	relay->errmsg[0] = '\0';
-	/* Who listens is spoken to first. */
+	/* On the server side, the client sends first. */
 	r = key ? 0 : check_peer_speaks_tls(relay);
 	if (r >= 0)
 		r = init_tls_session(relay, key);

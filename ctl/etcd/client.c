@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* etcd's JSON interface, by libcurl. */
+/* Client for etcd's JSON API, using libcurl. */
 #include "ctl/etcd/internal.h"
 
 #include "util/clock.h"
@@ -21,27 +21,28 @@
 /* ---- host names ---- */
 
 /*
- * Addresses of members of etcd that are named by host names. They are looked up beside the
- * questions, by a child that may hang in it, and the last good ones stay: a name server that is
- * away must not cost a site its right to be active.
+ * Host names of etcd members are resolved in a child process, because a lookup may hang. The last
+ * good addresses are kept, so that a DNS outage does not cost the active site its lease.
  */
 
 #define LOOKUP_SIZE 192
 
 struct resolver {
 	struct resolved_host {
-		char host[ETCD_URL_SIZE];    /* "": it is named by its address */
-		char addresses[LOOKUP_SIZE]; /* the last good ones; "": none yet */
+		char host[ETCD_URL_SIZE]; /* Empty if the member is configured by address. */
+		/* The last good addresses; empty if none is known yet. */
+		char addresses[LOOKUP_SIZE];
 	} name[ETCD_MEMBERS_MAX];
-	pid_t pid; /* of the child that looks; 0: none */
+	pid_t pid; /* The resolver child, or 0. */
 	int fd;
 	ha_time until, next;
 };
 
-#define RESOLVE_INTERVAL_US  (60 * USEC_PER_SEC)
-#define RESOLVE_RETRY_US  (5 * USEC_PER_SEC) /* a member does not answer, or was not found */
-#define RESOLVE_TIMEOUT_US  (30 * USEC_PER_SEC)
-#define ADDRESSES_MAX 4 /* addresses of a name that has several */
+#define RESOLVE_INTERVAL_US (60 * USEC_PER_SEC)
+/* Used after a member failed to reply or could not be resolved. */
+#define RESOLVE_RETRY_US   (5 * USEC_PER_SEC)
+#define RESOLVE_TIMEOUT_US (30 * USEC_PER_SEC)
+#define ADDRESSES_MAX	   4 /* Addresses kept per host name. */
 
 /* ---- the child ---- */
 
@@ -77,7 +78,8 @@ static _Noreturn void run_resolver_child(const struct resolver *resolver, int ou
 		if (!*resolver->name[i].host)
 			continue;
 		resolve_host(resolver->name[i].host, reply.addresses);
-		if (write(out, &reply, sizeof reply) < 0) /* whole: it is short */
+		/* The write is short enough to be atomic. */
+		if (write(out, &reply, sizeof reply) < 0)
 			break;
 	}
 	_exit(0);
@@ -113,7 +115,7 @@ static void resolver_start(struct resolver *resolver, ha_time now)
 		(void)close(ends[0]);
 }
 
-/* False: there is nothing more to read now. */
+/* Returns false if no further result is available now. */
 static bool resolver_read_result(struct resolver *resolver, int wait_ms)
 {
 	struct pollfd ready = {.fd = resolver->fd, .events = POLLIN};
@@ -124,7 +126,7 @@ static bool resolver_read_result(struct resolver *resolver, int wait_ms)
 		return false;
 	n = read(resolver->fd, &reply, sizeof reply);
 	if (n != (ssize_t)sizeof reply) {
-		resolver_stop(resolver); /* that was all */
+		resolver_stop(resolver); /* The child has finished. */
 		return false;
 	}
 	reply.addresses[sizeof reply.addresses - 1] = '\0';
@@ -132,13 +134,17 @@ static bool resolver_read_result(struct resolver *resolver, int wait_ms)
 		memcpy(resolver->name[reply.member].addresses, reply.addresses,
 		       sizeof reply.addresses);
 	else
-		resolver->next = ha_time_min(resolver->next, ha_time_add(clock_boottime(), RESOLVE_RETRY_US));
+		resolver->next = ha_time_min(resolver->next,
+					     ha_time_add(clock_boottime(), RESOLVE_RETRY_US));
 	return true;
 }
 
-/* The addresses of a member, with commas; "": never found. Waits only while there are none yet,
- * `wait_us` at most. */
-static const char *resolver_get_addresses(struct resolver *resolver, size_t member, uint64_t wait_us)
+/*
+ * Returns a member's comma-separated addresses, or "" if it was never resolved. Blocks for at most
+ * `wait_us`, and only while no address is known.
+ */
+static const char *resolver_get_addresses(struct resolver *resolver, size_t member,
+					  uint64_t wait_us)
 {
 	const struct resolved_host *name = &resolver->name[member];
 	ha_time now = clock_boottime(), until = ha_time_add(now, wait_us);
@@ -155,13 +161,14 @@ static const char *resolver_get_addresses(struct resolver *resolver, size_t memb
 	return name->addresses;
 }
 
-/* Somebody did not answer: perhaps he has another address now. */
+/* Called when a member does not reply, since its address may have changed. */
 static void resolver_refresh_soon(struct resolver *resolver)
 {
-	resolver->next = ha_time_min(resolver->next, ha_time_add(clock_boottime(), RESOLVE_RETRY_US));
+	resolver->next =
+		ha_time_min(resolver->next, ha_time_add(clock_boottime(), RESOLVE_RETRY_US));
 }
 
-/* Takes over the addresses that `former` knows of the same hosts. */
+/* Copies the addresses that `old` has for the same hosts. */
 static void resolver_inherit_cache(struct resolver *resolver, const struct resolver *old)
 {
 	for (size_t i = 0; i < ETCD_MEMBERS_MAX; i++)
@@ -170,16 +177,16 @@ static void resolver_inherit_cache(struct resolver *resolver, const struct resol
 				resolver->name[i] = old->name[k];
 }
 
-#define REPLY_MAX     (64 * 1024)
+#define REPLY_MAX      (64 * 1024)
 #define PASSWORDS_SIZE (2 * ETCD_PATH_SIZE)
 #define NOT_ENABLED    "authentication is not enabled"
 
 struct etcd_client {
 	struct etcd_settings settings;
 	CURL *curl;
-	size_t n, current; /* members; the one that answered last */
-	char *token;	/* of the user; NULL: none, or it is over */
-	bool auth_disabled;	/* etcd wants no login, although we have a user */
+	size_t n, current;  /* Number of members, and the member that replied last. */
+	char *token;	    /* Authentication token; NULL if there is none or it has expired. */
+	bool auth_disabled; /* A user is configured, but etcd has authentication disabled. */
 	struct resolver resolver;
 	char port[ETCD_MEMBERS_MAX][8];
 };
@@ -195,7 +202,7 @@ static size_t on_curl_data(char *data, size_t size, size_t n, void *userdata)
 	char *more = a->n + size * n < REPLY_MAX ? realloc(a->text, a->n + size * n + 1) : NULL;
 
 	if (!more)
-		return 0; /* libcurl gives up then */
+		return 0; /* This makes libcurl abort the transfer. */
 	memcpy(more + a->n, data, size * n);
 	a->text = more;
 	a->n += size * n;
@@ -216,7 +223,7 @@ static void reset_curl_options(const struct etcd_client *c, uint64_t limit_us)
 	const struct etcd_settings *s = &c->settings;
 	long ms = (long)(limit_us / USEC_PER_MSEC);
 
-	curl_easy_reset(c->curl); /* connections stay */
+	curl_easy_reset(c->curl); /* Open connections survive the reset. */
 	(void)curl_easy_setopt(c->curl, CURLOPT_PROTOCOLS_STR, "http,https");
 	(void)curl_easy_setopt(c->curl, CURLOPT_NOSIGNAL, 1L);
 	(void)curl_easy_setopt(c->curl, CURLOPT_NOPROXY, "*");
@@ -224,13 +231,15 @@ static void reset_curl_options(const struct etcd_client *c, uint64_t limit_us)
 	(void)curl_easy_setopt(c->curl, CURLOPT_CONNECTTIMEOUT_MS, ms);
 	(void)curl_easy_setopt(c->curl, CURLOPT_WRITEFUNCTION, on_curl_data);
 	set_curl_option_if_set(c->curl, CURLOPT_CAINFO, s->ca);
-	/* else each connection reads all authorities of the system, and trusts them, too */
+	/* Otherwise every connection would load and trust all system CAs. */
 	(void)curl_easy_setopt(c->curl, CURLOPT_CAPATH, NULL);
 	set_curl_option_if_set(c->curl, CURLOPT_SSLCERT, s->certificate);
 	set_curl_option_if_set(c->curl, CURLOPT_SSLKEY, s->key);
 }
 
-/* Errors of etcd that need other words, or another login; some of these have status 400. */
+/*
+ * etcd errors that need a clearer message or a new login. Some of them come with HTTP status 400.
+ */
 static const struct {
 	const char *error, *message;
 	bool login;
@@ -244,8 +253,12 @@ static const struct {
 	{"invalid user ID or password", "it refuses the name or password of etcd_user", true},
 };
 
-/* What etcd says of an error: {"error": "...", "message": "..."}. True: another login may help. */
-static bool describe_http_error(const struct http_body *a, long status, char errmsg[static ETCD_TEXT_SIZE])
+/*
+ * Formats an etcd error reply: {"error": "...", "message": "..."}. Returns true if logging in again
+ * may help.
+ */
+static bool describe_http_error(const struct http_body *a, long status,
+				char errmsg[static ETCD_TEXT_SIZE])
 {
 	bool login = status == 401;
 	json_t *json = a->text ? json_loads(a->text, 0, NULL) : NULL;
@@ -265,31 +278,37 @@ static bool describe_http_error(const struct http_body *a, long status, char err
 	return login;
 }
 
-/* What is posted, to which member, and for how long at most. */
+/* A POST request to one member, with its time limit. */
 struct http_request {
 	size_t member;
 	const char *path, *text;
 	uint64_t limit_us;
 };
 
-/* Addresses, so that libcurl looks nobody up. NULL: there is no need to. */
-static struct curl_slist *build_curl_resolve_list(struct etcd_client *c, const struct http_request *q)
+/*
+ * Supplies cached addresses so that libcurl does no DNS lookup. Returns NULL if the member has no
+ * host name or no known address.
+ */
+static struct curl_slist *build_curl_resolve_list(struct etcd_client *c,
+						  const struct http_request *q)
 {
 	const char *host = c->resolver.name[q->member].host, *port = c->port[q->member];
-	const char *found = *host ? resolver_get_addresses(&c->resolver, q->member, q->limit_us / 2) : "";
+	const char *found =
+		*host ? resolver_get_addresses(&c->resolver, q->member, q->limit_us / 2) : "";
 	char line[ETCD_URL_SIZE + LOOKUP_SIZE + 16];
 	struct curl_slist *list;
 
 	if (!*found)
 		return NULL;
-	(void)snprintf(line, sizeof line, "-%s:%s", host, port); /* libcurl forgets the old ones */
+	/* A leading "-" removes libcurl's cached entry. */
+	(void)snprintf(line, sizeof line, "-%s:%s", host, port);
 	list = curl_slist_append(NULL, line);
 	(void)snprintf(line, sizeof line, "%s:%s:%s", host, port, found);
 	return curl_slist_append(list, line);
 }
 
 static int post_request(struct etcd_client *c, const struct http_request *q, struct http_body *ret,
-		char errmsg[static ETCD_TEXT_SIZE])
+			char errmsg[static ETCD_TEXT_SIZE])
 {
 	char url[ETCD_URL_SIZE + 32], line[512], error[CURL_ERROR_SIZE] = "";
 	struct curl_slist *headers, *addresses = build_curl_resolve_list(c, q);
@@ -328,7 +347,7 @@ static int post_request(struct etcd_client *c, const struct http_request *q, str
 	return code == CURLE_OPERATION_TIMEDOUT ? -ETIMEDOUT : -EIO;
 }
 
-/* ---- users of etcd ---- */
+/* ---- Authentication ---- */
 
 static int read_password_file(const char *path, char ret[static PASSWORDS_SIZE])
 {
@@ -342,7 +361,7 @@ static int read_password_file(const char *path, char ret[static PASSWORDS_SIZE])
 }
 
 static int log_in_with_password(struct etcd_client *c, size_t member, uint64_t limit_us,
-		       const char *password, char errmsg[static ETCD_TEXT_SIZE])
+				const char *password, char errmsg[static ETCD_TEXT_SIZE])
 {
 	_cleanup_free_ char *body = NULL;
 	struct http_body reply = {NULL, 0};
@@ -351,8 +370,9 @@ static int log_in_with_password(struct etcd_client *c, size_t member, uint64_t l
 
 	body = json ? json_dumps(json, JSON_COMPACT) : NULL;
 	json_decref(json);
-	r = body ? post_request(c, &(struct http_request){member, "auth/authenticate", body, limit_us}, &reply,
-			errmsg)
+	r = body ? post_request(c,
+				&(struct http_request){member, "auth/authenticate", body, limit_us},
+				&reply, errmsg)
 		 : -ENOMEM;
 	json = r >= 0 ? json_loads(reply.text ? reply.text : "", 0, NULL) : NULL;
 	if (json_is_string(json_object_get(json, "token")))
@@ -365,11 +385,11 @@ static int log_in_with_password(struct etcd_client *c, size_t member, uint64_t l
 }
 
 /*
- * The file has the password in its first line, and may have another one in the second: whoever
- * changes it writes the new one above the old one first, and nothing stops.
+ * The file holds the password on its first line and optionally another on its second. To change the
+ * password without an outage, the administrator first adds the new one above the old one.
  */
 static int log_in_from_file(struct etcd_client *c, size_t member, uint64_t limit_us,
-		  char errmsg[static ETCD_TEXT_SIZE])
+			    char errmsg[static ETCD_TEXT_SIZE])
 {
 	char text[PASSWORDS_SIZE], *rest = text, *password;
 	const char *path = c->settings.password_file;
@@ -385,20 +405,20 @@ static int log_in_from_file(struct etcd_client *c, size_t member, uint64_t limit
 			result = log_in_with_password(c, member, limit_us, password, errmsg);
 		c->auth_disabled = result < 0 && strcmp(errmsg, NOT_ENABLED) == 0;
 		if (c->auth_disabled)
-			result = 0; /* logins are not switched on yet, or not any more */
+			result = 0; /* Authentication is currently disabled in etcd. */
 	}
 	explicit_bzero(text, sizeof text);
 	return result;
 }
 
-/* ---- any member ---- */
+/* ---- Requests ---- */
 
-static int post_authenticated(struct etcd_client *c, const struct http_request *q, struct http_body *ret,
-		      char errmsg[static ETCD_TEXT_SIZE])
+static int post_authenticated(struct etcd_client *c, const struct http_request *q,
+			      struct http_body *ret, char errmsg[static ETCD_TEXT_SIZE])
 {
 	int r = -EACCES;
 
-	/* the second time if the login was over, or somebody has switched logins on or off */
+	/* Retry once if the token has expired, or authentication was switched on or off. */
 	for (int i = 0; i < 2 && r == -EACCES; i++) {
 		free(ret->text);
 		*ret = (struct http_body){NULL, 0};
@@ -420,14 +440,17 @@ void etcd_client_compact(struct etcd_client *c, uint64_t revision)
 {
 	char body[64], errmsg[ETCD_TEXT_SIZE];
 	struct http_body reply = {NULL, 0};
-	const struct http_request q = {c->current, "kv/compaction", body, c->settings.timeout_us / 2};
+	const struct http_request q = {c->current, "kv/compaction", body,
+				       c->settings.timeout_us / 2};
 
 	(void)snprintf(body, sizeof body, "{\"revision\":\"%" PRIu64 "\"}", revision);
-	(void)!post_authenticated(c, &q, &reply, errmsg); /* somebody else may have done it */
+	/* Errors are ignored, since another client may have compacted already. */
+	(void)!post_authenticated(c, &q, &reply, errmsg);
 	free(reply.text);
 }
 
-int etcd_client_post_txn(struct etcd_client *c, const char *body, char **ret, char errmsg[static ETCD_TEXT_SIZE])
+int etcd_client_post_txn(struct etcd_client *c, const char *body, char **ret,
+			 char errmsg[static ETCD_TEXT_SIZE])
 {
 	size_t tries = c->n < 2 ? 1 : 2;
 	int r = -EINVAL;
@@ -435,7 +458,8 @@ int etcd_client_post_txn(struct etcd_client *c, const char *body, char **ret, ch
 	(void)snprintf(errmsg, ETCD_TEXT_SIZE, "no member is configured");
 	for (size_t i = 0; c->n > 0 && i < tries; i++) {
 		struct http_body reply = {NULL, 0};
-		const struct http_request q = {c->current, "kv/txn", body, c->settings.timeout_us / tries};
+		const struct http_request q = {c->current, "kv/txn", body,
+					       c->settings.timeout_us / tries};
 
 		r = post_authenticated(c, &q, &reply, errmsg);
 		if (r >= 0 && reply.text) {
@@ -450,7 +474,8 @@ int etcd_client_post_txn(struct etcd_client *c, const char *body, char **ret, ch
 
 int etcd_client_get_status(struct etcd_client *c, char **ret)
 {
-	const struct http_request q = {c->current, "maintenance/status", "{}", c->settings.timeout_us / 2};
+	const struct http_request q = {c->current, "maintenance/status", "{}",
+				       c->settings.timeout_us / 2};
 	struct http_body reply = {NULL, 0};
 	char errmsg[ETCD_TEXT_SIZE];
 	int r = post_authenticated(c, &q, &reply, errmsg);
@@ -465,7 +490,7 @@ int etcd_client_get_status(struct etcd_client *c, char **ret)
 
 /* ---- life cycle ---- */
 
-/* Which names are to be looked up. */
+/* Records the member's host name and port if the name needs to be resolved. */
 static void parse_member_url(struct etcd_client *c, size_t member)
 {
 	char *host = NULL, *port = NULL, *name = c->resolver.name[member].host;
@@ -485,7 +510,7 @@ static void parse_member_url(struct etcd_client *c, size_t member)
 }
 
 int etcd_client_new(const struct etcd_settings *settings, const struct etcd_client *old,
-	       struct etcd_client **ret)
+		    struct etcd_client **ret)
 {
 	struct etcd_client *c = calloc(1, sizeof *c);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The process: one message after the other, for as long as the agent lives. */
+/* Main loop of the etcd helper, which handles one message at a time until the agent exits. */
 #include "ctl/etcd/internal.h"
 
 #include "util/clock.h"
@@ -10,7 +10,7 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#define TRIES 3 /* to write the key `failover`, which others write too */
+#define TRIES 3 /* Attempts to write the `failover` key, which other nodes also write. */
 
 union message {
 	uint32_t kind;
@@ -25,8 +25,8 @@ struct etcd_helper {
 	struct etcd_client *client;
 	struct etcd_state known;
 	struct etcd_history history;
-	ha_time size_check_at;	      /* when to look next at how full etcd is */
-	char warning[ETCD_TEXT_SIZE]; /* that etcd is nearly full; "": none */
+	ha_time size_check_at;	      /* Time of the next check of etcd's database size. */
+	char warning[ETCD_TEXT_SIZE]; /* Warning that etcd is nearly full, or empty. */
 };
 
 static bool are_settings_valid(const struct etcd_settings *s)
@@ -70,19 +70,22 @@ static bool has_pairing_secret(const struct etcd_settings *s)
 	return any;
 }
 
-/* As etcd_parse_reply(). */
+/* Returns the result of etcd_parse_txn_reply(), or -errno. */
 static int execute_txn(struct etcd_helper *etcd, const struct etcd_round *round, uint64_t now_s,
-	       struct etcd_state *ret, char errmsg[static ETCD_TEXT_SIZE])
+		       struct etcd_state *ret, char errmsg[static ETCD_TEXT_SIZE])
 {
 	_cleanup_free_ char *body = etcd_format_txn(&etcd->settings, round, &etcd->known, now_s);
 	_cleanup_free_ char *text = NULL;
-	int r = body && etcd->client ? etcd_client_post_txn(etcd->client, body, &text, errmsg) : -ENOMEM;
+	int r = body && etcd->client ? etcd_client_post_txn(etcd->client, body, &text, errmsg)
+				     : -ENOMEM;
 
 	return r < 0 ? r : etcd_parse_txn_reply(&etcd->settings, text, ret);
 }
 
-/* Whoever was active may go on for as long as the last true record says, whatever somebody else
- * has put in its place. */
+/*
+ * If the record is missing or invalid, keep the timing of the last valid record: the previously
+ * active site may continue for as long as that record allows.
+ */
 static void update_cached_state(struct etcd_helper *etcd, const struct etcd_state *state)
 {
 	const struct etcd_state before = etcd->known;
@@ -95,14 +98,15 @@ static void update_cached_state(struct etcd_helper *etcd, const struct etcd_stat
 	etcd->known.automatic = before.automatic;
 }
 
-static void handle_round_request(struct etcd_helper *etcd, const struct etcd_round *request, struct etcd_reply *reply)
+static void handle_round_request(struct etcd_helper *etcd, const struct etcd_round *request,
+				 struct etcd_reply *reply)
 {
 	uint64_t now_s = clock_wall_us() / USEC_PER_SEC;
 	struct etcd_round round = *request;
 	struct etcd_state state = {.errmsg = ""};
 	int r = -EKEYREJECTED;
 
-	/* What stands there has to be known before it is written over: not so after a start. */
+	/* Never overwrite a record that this process has not read, as is the case after startup. */
 	if (round.record.revision != etcd->known.version.revision)
 		round.write = false;
 	if (has_pairing_secret(&etcd->settings))
@@ -111,7 +115,8 @@ static void handle_round_request(struct etcd_helper *etcd, const struct etcd_rou
 		(void)snprintf(reply->text, sizeof reply->text,
 			       "the secret of the pairing cannot be read: pair the sites again");
 	for (int i = 0; round.kind == ETCD_FAILOVER && r == 0 && i < TRIES; i++) {
-		update_cached_state(etcd, &state); /* the key was not as we knew it: try again */
+		/* The key has changed since we last read it, so retry. */
+		update_cached_state(etcd, &state);
 		r = execute_txn(etcd, &round, now_s, &state, reply->text);
 	}
 	if (r < 0) {
@@ -130,12 +135,16 @@ static void handle_round_request(struct etcd_helper *etcd, const struct etcd_rou
 	memcpy(reply->text, *state.errmsg ? state.errmsg : etcd->warning, sizeof reply->text);
 }
 
-/* After the reply, when nobody waits: compacts etcd's history and looks how full it is. */
+/*
+ * Compacts etcd's history and checks its size. This runs after the reply, so the agent does not
+ * wait for it.
+ */
 static void run_etcd_maintenance(struct etcd_helper *etcd, const struct etcd_reply *reply)
 {
 	ha_time now = clock_boottime();
-	uint64_t old =
-		reply->written ? etcd_next_compact_revision(&etcd->history, reply->record.revision, now) : 0;
+	uint64_t old = reply->written ? etcd_next_compact_revision(&etcd->history,
+								   reply->record.revision, now)
+				      : 0;
 	_cleanup_free_ char *status = NULL;
 
 	if (old)

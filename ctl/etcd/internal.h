@@ -2,7 +2,7 @@
 #ifndef HF_CTL_ETCD_INTERNAL_H
 #define HF_CTL_ETCD_INTERNAL_H
 
-/* Inside the process that asks etcd. */
+/* Internals of the etcd helper. */
 
 #include "include/etcd.h"
 
@@ -12,19 +12,20 @@
 
 struct etcd_client;
 
-/* `former`: the one that it replaces, or NULL. */
-_must_check_ int etcd_client_new(const struct etcd_settings *settings, const struct etcd_client *old,
-			    struct etcd_client **ret);
+/* Creates a client. `old` is the client that it replaces, or NULL. */
+_must_check_ int etcd_client_new(const struct etcd_settings *settings,
+				 const struct etcd_client *old, struct etcd_client **ret);
 struct etcd_client *etcd_client_free(struct etcd_client *client);
 /*
- * Posts `body` to the member that answered last, and if that does not, to the next one. 0 with the
- * answer, allocated; or -errno: it may have been done all the same. `why`: in words.
+ * Posts the transaction `body` to the member that replied last, and on failure to the next member.
+ * Returns 0 and a reply that the caller frees, or -errno with a message in `errmsg`. A failed
+ * request may still have been executed.
  */
 _must_check_ int etcd_client_post_txn(struct etcd_client *client, const char *body, char **ret,
-			    char errmsg[static ETCD_TEXT_SIZE]);
-/* Has etcd forget all that was written before `revision`: else it keeps that until it is full. */
+				      char errmsg[static ETCD_TEXT_SIZE]);
+/* Compacts the history before `revision`, which etcd would otherwise keep until it is full. */
 void etcd_client_compact(struct etcd_client *client, uint64_t revision);
-/* What a member says of itself. Allocated. */
+/* Fetches a member's status. The caller frees *ret. */
 _must_check_ int etcd_client_get_status(struct etcd_client *client, char **ret);
 
 #endif

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The record, and the transactions that read and write it. etcd speaks JSON for gRPC: keys and
- * values in base64, 64-bit numbers as strings, names of fields in one of two styles.
+ * Encodes the site record and the etcd transactions that read and write it. In etcd's JSON mapping
+ * of gRPC, keys and values are base64, 64-bit numbers are strings, and field names come in two
+ * styles.
  */
 #include "include/etcd.h"
 
@@ -17,12 +18,12 @@
 #include <stdio.h>
 #include <string.h>
 
-#define PREFIX	   "/holdfast/site/"
-#define HISTORY_US (3600 * USEC_PER_SEC)
-#define QUOTA	   (2ULL << 30) /* of etcd, if it is not told another one, nor tells it */
-#define VALUE_MAX  1024
-#define MAC_TEXT_SIZE  (2 * DIGEST_BYTES + 1)
-#define BASE64_MAX (BASE64_ENCODE_RAW_LENGTH(VALUE_MAX) + 1)
+#define PREFIX	      "/holdfast/site/"
+#define HISTORY_US    (3600 * USEC_PER_SEC)
+#define QUOTA	      (2ULL << 30) /* etcd's default quota, assumed if it reports none. */
+#define VALUE_MAX     1024
+#define MAC_TEXT_SIZE (2 * DIGEST_BYTES + 1)
+#define BASE64_MAX    (BASE64_ENCODE_RAW_LENGTH(VALUE_MAX) + 1)
 
 /* ---- JSON as etcd writes it ---- */
 
@@ -36,7 +37,7 @@ static void encode_base64(const char *text, char ret[static BASE64_MAX])
 	ret[BASE64_ENCODE_RAW_LENGTH(n)] = '\0';
 }
 
-/* Terminated. -EBADMSG. */
+/* The result is NUL-terminated. Returns 0 or -EBADMSG. */
 static int decode_base64(const char *text, char ret[static VALUE_MAX + 1])
 {
 	size_t n = text ? strlen(text) : 0, size = VALUE_MAX;
@@ -51,7 +52,7 @@ static int decode_base64(const char *text, char ret[static VALUE_MAX + 1])
 	return 0;
 }
 
-/* "mod_revision", or as newer versions may write it: "modRevision". */
+/* Accepts both "mod_revision" and "modRevision", which newer versions may use. */
 static json_t *get_grpc_field(const json_t *object, const char *name)
 {
 	json_t *value = json_object_get(object, name);
@@ -74,10 +75,10 @@ static uint64_t get_grpc_u64(const json_t *object, const char *name)
 	return parse_u64(json_string_value(value) ?: "", 0, INT64_MAX, &n) < 0 ? 0 : n;
 }
 
-/* ---- what is asked ---- */
+/* ---- Requests ---- */
 
 static void encode_key_name(const struct etcd_settings *settings, const char *name,
-		   char ret[static BASE64_MAX])
+			    char ret[static BASE64_MAX])
 {
 	char key[sizeof PREFIX + SITE_UUID_SIZE + 16];
 
@@ -100,9 +101,9 @@ static json_t *build_put_op(const char *key, json_t *value)
 	return json_pack("{s:{s:s, s:s}}", "request_put", "key", key, "value", coded);
 }
 
-/* The seal of `value`: over all its other members, and the name of the entry that it stands in. */
+/* The MAC covers all other fields of `value` and the name of its key. */
 static void compute_value_mac(const struct etcd_settings *settings, const char *name, json_t *value,
-		    char ret[static MAC_TEXT_SIZE])
+			      char ret[static MAC_TEXT_SIZE])
 {
 	const char *const labels[] = {"etcd", settings->pair, name, NULL};
 	char *text = value ? json_dumps(value, JSON_COMPACT | JSON_SORT_KEYS) : NULL;
@@ -115,10 +116,12 @@ static void compute_value_mac(const struct etcd_settings *settings, const char *
 	free(text);
 }
 
-/* Only the two sites can write a sealed value, and it counts only once: who may write to etcd could
- * put an old one back, but then etcd counts more writes than the value tells. */
-static json_t *build_signed_put_op(const struct etcd_settings *settings, const char *name, json_t *value,
-			  const struct etcd_key_version *version)
+/*
+ * Only the two sites can sign a value. The value also includes the key's write count, so if an
+ * attacker with write access to etcd replays an old value, etcd's count no longer matches.
+ */
+static json_t *build_signed_put_op(const struct etcd_settings *settings, const char *name,
+				   json_t *value, const struct etcd_key_version *version)
 {
 	char mac[MAC_TEXT_SIZE], key[BASE64_MAX];
 
@@ -131,7 +134,8 @@ static json_t *build_signed_put_op(const struct etcd_settings *settings, const c
 }
 
 /* The condition that a key is as it was read last. */
-static json_t *build_revision_compare(const struct etcd_settings *settings, const char *name, uint64_t revision)
+static json_t *build_revision_compare(const struct etcd_settings *settings, const char *name,
+				      uint64_t revision)
 {
 	char key[BASE64_MAX], text[24];
 
@@ -142,7 +146,7 @@ static json_t *build_revision_compare(const struct etcd_settings *settings, cons
 }
 
 static json_t *build_record_value(const struct etcd_settings *settings, const struct site_record *r,
-			const struct etcd_state *known, uint64_t now_s)
+				  const struct etcd_state *known, uint64_t now_s)
 {
 	bool same = r->term == known->record.term;
 	uint64_t automatic = same ? known->automatic : r->automatic ? known->automatic + 1 : 0;
@@ -155,7 +159,7 @@ static json_t *build_record_value(const struct etcd_settings *settings, const st
 }
 
 char *etcd_format_txn(const struct etcd_settings *settings, const struct etcd_round *round,
-		       const struct etcd_state *known, uint64_t now_s)
+		      const struct etcd_state *known, uint64_t now_s)
 {
 	char record[BASE64_MAX], off[BASE64_MAX], *text;
 	json_t *compare = json_array(), *then = json_array(), *otherwise = json_array(), *all;
@@ -164,17 +168,21 @@ char *etcd_format_txn(const struct etcd_settings *settings, const struct etcd_ro
 	encode_key_name(settings, "failover", off);
 	if (round->kind == ETCD_FAILOVER) {
 		(void)json_array_append_new(
-			compare, build_revision_compare(settings, "failover", known->off_version.revision));
-		(void)json_array_append_new(then, build_signed_put_op(settings, "failover",
-							     json_pack("{s:b}", "off", round->off),
-							     &known->off_version));
-	} else if (round->write) {
-		(void)json_array_append_new(compare,
-					    build_revision_compare(settings, "active", round->record.revision));
+			compare,
+			build_revision_compare(settings, "failover", known->off_version.revision));
 		(void)json_array_append_new(
-			then, build_signed_put_op(settings, "active",
-					 build_record_value(settings, &round->record, known, now_s),
-					 &known->version));
+			then, build_signed_put_op(settings, "failover",
+						  json_pack("{s:b}", "off", round->off),
+						  &known->off_version));
+	} else if (round->write) {
+		(void)json_array_append_new(
+			compare,
+			build_revision_compare(settings, "active", round->record.revision));
+		(void)json_array_append_new(
+			then, build_signed_put_op(
+				      settings, "active",
+				      build_record_value(settings, &round->record, known, now_s),
+				      &known->version));
 	}
 	(void)json_array_append_new(then, build_range_op(record));
 	(void)json_array_append_new(then, build_range_op(off));
@@ -187,26 +195,29 @@ char *etcd_format_txn(const struct etcd_settings *settings, const struct etcd_ro
 	return text;
 }
 
-/* ---- what is answered ---- */
+/* ---- Replies ---- */
 
-/* The only pair of key and value that a range found; NULL: none. */
+/* Returns the single key-value pair of a range response, or NULL. */
 static const json_t *get_first_kv(const json_t *range)
 {
 	return json_array_get(get_grpc_field(range, "kvs"), 0);
 }
 
-/* What one of the two sites has written there, and nobody has touched since; NULL: it is not that,
- * or there is none. */
+/*
+ * Returns the value if one of the two sites wrote it and it has not been modified since; otherwise
+ * returns NULL.
+ */
 static json_t *verify_signed_value(const struct etcd_settings *settings, const char *name,
-			   const json_t *range, struct etcd_key_version *ret)
+				   const json_t *range, struct etcd_key_version *ret)
 {
 	const json_t *kv = get_first_kv(range);
 	char plain[VALUE_MAX + 1], mac[MAC_TEXT_SIZE];
 	json_t *value = NULL, *received_mac;
 	bool ok;
 
-	*ret = (struct etcd_key_version){get_grpc_u64(kv, "mod_revision"), get_grpc_u64(kv, "version"),
-				   get_grpc_u64(kv, "create_revision")};
+	*ret = (struct etcd_key_version){get_grpc_u64(kv, "mod_revision"),
+					 get_grpc_u64(kv, "version"),
+					 get_grpc_u64(kv, "create_revision")};
 	if (decode_base64(json_string_value(get_grpc_field(kv, "value")), plain) >= 0)
 		value = json_loads(plain, 0, NULL);
 	received_mac = json_incref(json_object_get(value, "seal"));
@@ -224,7 +235,7 @@ static json_t *verify_signed_value(const struct etcd_settings *settings, const c
 }
 
 static void parse_site_record(const struct etcd_settings *settings, const json_t *value,
-			struct etcd_state *ret)
+			      struct etcd_state *ret)
 {
 	const char *active = json_string_value(json_object_get(value, "active"));
 	uint64_t term = get_grpc_u64(value, "term"), wait_ms = get_grpc_u64(value, "wait_ms");
@@ -242,7 +253,8 @@ static void parse_site_record(const struct etcd_settings *settings, const json_t
 		return;
 	}
 	if (!term || term > UINT32_MAX / 2 || wait_ms > EPOCH_MAX / USEC_PER_SEC) {
-		(void)snprintf(ret->errmsg, sizeof ret->errmsg, "the record in etcd has wrong numbers");
+		(void)snprintf(ret->errmsg, sizeof ret->errmsg,
+			       "the record in etcd has wrong numbers");
 		return;
 	}
 	ret->record.term = (uint32_t)term;
@@ -255,9 +267,11 @@ static void parse_site_record(const struct etcd_settings *settings, const json_t
 	ret->since_s = get_grpc_u64(value, "since");
 }
 
-int etcd_parse_txn_reply(const struct etcd_settings *settings, const char *text, struct etcd_state *ret)
+int etcd_parse_txn_reply(const struct etcd_settings *settings, const char *text,
+			 struct etcd_state *ret)
 {
-	json_t *reply = json_loads(text, 0, NULL), *responses = get_grpc_field(reply, "responses"), *value;
+	json_t *reply = json_loads(text, 0, NULL), *responses = get_grpc_field(reply, "responses"),
+	       *value;
 	const json_t *at[2] = {NULL, NULL};
 	size_t n = json_array_size(responses);
 	int written = json_is_true(json_object_get(reply, "succeeded")) && n == 3;
@@ -274,7 +288,10 @@ int etcd_parse_txn_reply(const struct etcd_settings *settings, const char *text,
 	if (ret->version.revision)
 		parse_site_record(settings, value, ret);
 	json_decref(value);
-	/* A value without a good seal counts as "off": nobody else switches failover on again. */
+	/*
+	 * A value with an invalid MAC counts as "off", so that a third party cannot re-enable
+	 * failover.
+	 */
 	value = verify_signed_value(settings, "failover", at[1], &ret->off_version);
 	ret->off = ret->off_version.revision && !json_is_false(json_object_get(value, "off"));
 	json_decref(value);
@@ -302,7 +319,8 @@ uint64_t etcd_next_compact_revision(struct etcd_history *history, uint64_t revis
 void etcd_format_quota_warning(const char *status, char ret[static ETCD_TEXT_SIZE])
 {
 	json_t *json = json_loads(status, 0, NULL);
-	uint64_t size = get_grpc_u64(json, "db_size"), quota = get_grpc_u64(json, "db_size_quota") ?: QUOTA;
+	uint64_t size = get_grpc_u64(json, "db_size"),
+		 quota = get_grpc_u64(json, "db_size_quota") ?: QUOTA;
 
 	ret[0] = '\0';
 	if (size / 3 > quota / 4)

@@ -1,13 +1,12 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * A connection of DRBD, carried through TLS to another site (docs/volumes.md, Y3 and Y8). What DRBD
- * writes is taken at once, so that a slow moment of the link does not slow the service. It waits in
- * a large buffer; when that is full the connection ends, and DRBD notes from then on what it has to
- * copy later.
+ * Forwards a DRBD connection to another site over TLS (docs/volumes.md, Y3 and Y8). DRBD's output
+ * is read at once into a large buffer, so that a briefly slow link does not slow the service. If
+ * the buffer fills up, the connection is closed and DRBD tracks the blocks to resync later.
  *
- * Within TLS there are frames: four bytes with kind and length, then data of DRBD, or what tells
- * how far behind the other side is. A mark goes through the buffer like the data: it has the time
- * at which DRBD had handed over everything. News do not wait in it.
+ * The TLS stream consists of frames with a four-byte header of kind and length. A frame holds
+ * either DRBD data or information about the lag. A mark frame is sent in order with the data, and
+ * holds the time at which DRBD had no more data to send. Progress frames bypass the buffer.
  */
 #include "ctl/site/internal.h"
 
@@ -18,38 +17,40 @@
 #include <poll.h>
 #include <sys/mman.h>
 
-#define FRAME_MAX  16384 /* bytes of data; with its head about a record of TLS */
-#define FRAME_HEADER_SIZE	   4
-#define FRAMES_MAX 3 /* in a queue, with what else there is */
-#define PROGRESS_US	   USEC_PER_SEC
-#define READS_MAX  16	     /* before something is sent */
-#define RETAINED_MAX   (1 << 20) /* bytes of memory that stay ours though nothing waits */
+#define FRAME_MAX	  16384 /* Payload bytes; a frame is about the size of a TLS record. */
+#define FRAME_HEADER_SIZE 4
+#define FRAMES_MAX	  3 /* Data frames that fit in a queue together with control frames. */
+#define PROGRESS_US	  USEC_PER_SEC
+#define READS_MAX	  16 /* Maximum reads before sending. */
+/* Bytes of buffer memory that are not released when the buffer is empty. */
+#define RETAINED_MAX (1 << 20)
 
 enum frame_kind { FRAME_DATA, FRAME_MARK, FRAME_PROGRESS, FRAME_KIND_COUNT_ };
 
 struct drbd_stream {
 	struct relay *relay;
-	/* to the other site: bytes out..in of what DRBD has written here wait in the buffer */
+	/* Outgoing direction: the ring buffer holds bytes out..in of the local DRBD's stream. */
 	char *buffer;
 	size_t size;
 	uint64_t in, out;
-	size_t peak; /* the most that has waited since its memory was given back */
+	size_t peak; /* Highest fill level since the buffer's memory was last released. */
 	struct {
 		uint64_t at, wall_us;
 		bool pending;
 	} mark;
 	ha_time progress_at;
 	struct relay_queue to_remote;
-	/* from there: frames wait in relay->far.in */
+	/* Incoming direction: frames are queued in relay->remote.in. */
 	struct relay_queue to_local;
 	uint8_t kind;
-	size_t left;		 /* of the data of a frame that has begun */
-	uint64_t received, written; /* bytes for DRBD here: read from the link, and there in all */
+	size_t left; /* Payload bytes remaining in the current frame. */
+	/* Data bytes received so far, and bytes that the remote DRBD has written. */
+	uint64_t received, written;
 };
 
-/* ---- out ---- */
+/* ---- Sending ---- */
 
-/* Takes what DRBD has. -ENOBUFS: there is no room for more. */
+/* Returns -ENOBUFS if the buffer is full. */
 static int read_from_drbd(struct drbd_stream *c)
 {
 	ssize_t n = 1;
@@ -58,7 +59,7 @@ static int read_from_drbd(struct drbd_stream *c)
 		size_t at = c->in % c->size, space = c->size - (size_t)(c->in - c->out);
 
 		n = endpoint_read(&c->relay->local, c->buffer + at,
-			     space < c->size - at ? space : c->size - at);
+				  space < c->size - at ? space : c->size - at);
 		if (n > 0)
 			c->in += (uint64_t)n;
 	}
@@ -76,12 +77,14 @@ static int read_from_drbd(struct drbd_stream *c)
 
 static void queue_frame_header(struct relay_queue *out, enum frame_kind kind, size_t n)
 {
-	const char header[FRAME_HEADER_SIZE] = {(char)kind, (char)(n >> 16), (char)(n >> 8), (char)n};
+	const char header[FRAME_HEADER_SIZE] = {(char)kind, (char)(n >> 16), (char)(n >> 8),
+						(char)n};
 
 	relay_queue_append(out, header, sizeof header);
 }
 
-static void queue_control_frame(struct relay_queue *out, enum frame_kind kind, uint64_t a, uint64_t b)
+static void queue_control_frame(struct relay_queue *out, enum frame_kind kind, uint64_t a,
+				uint64_t b)
 {
 	uint8_t data[16];
 	struct codec codec = codec_writer(data, sizeof data);
@@ -98,7 +101,10 @@ static void queue_mark_frame(struct drbd_stream *c)
 	c->mark.pending = false;
 }
 
-/* Tells the other side how far behind it is; if nothing waits, by a mark: not at all. */
+/*
+ * Tells the other site how far behind it is. If the buffer is empty, a mark shows that it is up to
+ * date.
+ */
 static void queue_progress_frame(struct drbd_stream *c, ha_time now)
 {
 	c->progress_at = ha_time_add(now, PROGRESS_US);
@@ -111,7 +117,7 @@ static void queue_progress_frame(struct drbd_stream *c, ha_time now)
 	queue_mark_frame(c);
 }
 
-/* Only into an empty queue, so that nothing waits long behind what is in it. */
+/* Fills the queue only when it is empty, so that control frames never wait behind much data. */
 static void queue_outgoing_frames(struct drbd_stream *c, ha_time now)
 {
 	struct relay_queue *out = &c->to_remote;
@@ -120,7 +126,7 @@ static void queue_outgoing_frames(struct drbd_stream *c, ha_time now)
 		return;
 	if (ha_time_reached(c->progress_at, now))
 		queue_progress_frame(c, now);
-	if (c->mark.pending && c->mark.at == c->out) /* all data before it have gone already */
+	if (c->mark.pending && c->mark.at == c->out) /* All data before the mark has been sent. */
 		queue_mark_frame(c);
 	for (unsigned int i = 0; i < FRAMES_MAX && c->in > c->out; i++) {
 		size_t at = c->out % c->size, n = (size_t)(c->in - c->out);
@@ -141,7 +147,7 @@ static void queue_outgoing_frames(struct drbd_stream *c, ha_time now)
 	}
 }
 
-/* ---- in ---- */
+/* ---- Receiving ---- */
 
 static int handle_control_frame(struct drbd_stream *c, const char *data)
 {
@@ -160,7 +166,10 @@ static int handle_control_frame(struct drbd_stream *c, const char *data)
 	return 0;
 }
 
-/* From frames to what DRBD gets. 1: some; 0: none now; -EPROTO. */
+/*
+ * Extracts DRBD data from the received frames. Returns 1 on progress, 0 if it must wait, or
+ * -EPROTO.
+ */
 static int parse_incoming_frame(struct drbd_stream *c)
 {
 	struct relay_queue *in = &c->relay->remote.in, *out = &c->to_local;
@@ -180,7 +189,8 @@ static int parse_incoming_frame(struct drbd_stream *c)
 		return 1;
 	}
 	if (c->kind != FRAME_DATA) {
-		if (n < c->left || relay_queue_length(out) > 0) /* DRBD gets all earlier data first */
+		/* DRBD gets all earlier data first */
+		if (n < c->left || relay_queue_length(out) > 0)
 			return 0;
 		r = handle_control_frame(c, in->data + in->start);
 		relay_queue_consume(in, c->left);
@@ -199,9 +209,9 @@ static int parse_incoming_frame(struct drbd_stream *c)
 	return 1;
 }
 
-/* ---- both ---- */
+/* ---- Main loop ---- */
 
-/* 1: something has moved; 0: nothing can now; -errno: it is over. */
+/* Returns 1 on progress, 0 if it would block, or -errno when the connection must end. */
 static int transfer_data(struct drbd_stream *c)
 {
 	struct relay *relay = c->relay;
@@ -242,7 +252,8 @@ static void wait_for_io(const struct drbd_stream *c)
 
 void site_forward_drbd(struct relay *relay)
 {
-	struct drbd_stream c = {.relay = relay, .size = (size_t)relay->sites->settings.buffer_mib << 20};
+	struct drbd_stream c = {.relay = relay,
+				.size = (size_t)relay->sites->settings.buffer_mib << 20};
 
 	relay->slot->is_drbd = true;
 	c.buffer = mmap(NULL, c.size, PROT_READ | PROT_WRITE,

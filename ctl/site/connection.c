@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The process of one connection with another site, which is nobody: one that comes, or one that we
- * open for a talk or for the data of DRBD. */
+/*
+ * The unprivileged process that handles one connection with another site. The connection is either
+ * inbound, or opened by us to exchange state or forward DRBD data.
+ */
 #include "ctl/site/internal.h"
 
 #include "util/clock.h"
@@ -10,10 +12,11 @@
 #include <poll.h>
 #include <string.h>
 
-/* What a connection is for, as its first line says. */
-#define SITE_TALK  "talk\n"
-#define SITE_PAIR  "pair "  /* and its uuid: with the node that has that volume */
-#define SITE_CARRY "carry " /* likewise: data of DRBD */
+/* The first line of a connection states its purpose. */
+#define SITE_TALK "talk\n"
+/* Followed by the pair's UUID: state exchange with the node that has the volume. */
+#define SITE_PAIR  "pair "
+#define SITE_CARRY "carry " /* Followed by the pair's UUID: DRBD data. */
 
 struct sockaddr_in site_loopback_address(const struct site_volume *volume, uint16_t port)
 {
@@ -22,10 +25,10 @@ struct sockaddr_in site_loopback_address(const struct site_volume *volume, uint1
 				    .sin_port = htons(port)};
 }
 
-/* ---- a stranger who proves to be a site may call only what is for other sites ---- */
+/* ---- Inbound: an authenticated site may call only the methods meant for sites ---- */
 
 static int find_site_psk(struct relay *relay, const char *identity, size_t n,
-		    uint8_t ret[PROXY_SECRET_BYTES])
+			 uint8_t ret[PROXY_SECRET_BYTES])
 {
 	static char origin[NAME_SIZE]; /* this process has one connection */
 	const struct site_settings *settings = &relay->sites->settings;
@@ -44,7 +47,10 @@ static int find_site_psk(struct relay *relay, const char *identity, size_t n,
 	return 0;
 }
 
-/* As in the channel: of two connections that take the last slot at once neither has it. */
+/*
+ * As in the node proxy, the slot is marked before counting, so that two processes cannot both get
+ * the last one.
+ */
 static bool claim_inbound_slot(const struct relay *relay)
 {
 	unsigned int n = 0;
@@ -59,9 +65,12 @@ static bool claim_inbound_slot(const struct relay *relay)
 	return n <= SITE_INBOUND_MAX;
 }
 
-/* The pair that a line names behind `word`, of this site; NULL: it is not on this node. */
+/*
+ * Returns the peer site's volume pair whose UUID follows `prefix` in the line, or NULL if it is not
+ * on this node.
+ */
 static const struct site_volume *find_requested_volume(const struct relay *relay, const char *line,
-					     const char *prefix)
+						       const char *prefix)
 {
 	const struct site_settings *s = &relay->sites->settings;
 	size_t n = strlen(prefix);
@@ -103,8 +112,8 @@ static void serve_site_request(struct relay *relay)
 		relay->origin = origin;
 	}
 	if (sync_volume || data_volume)
-		relay->slot->volume =
-			(uint8_t)((sync_volume ? sync_volume : data_volume) - relay->sites->settings.volume + 1);
+		relay->slot->volume = (uint8_t)((sync_volume ? sync_volume : data_volume) -
+						relay->sites->settings.volume + 1);
 	if (data_volume)
 		forward_to_local_drbd(relay, data_volume);
 	else if (!sync_volume && strcmp(line, "talk") != 0)
@@ -116,21 +125,21 @@ static void serve_site_request(struct relay *relay)
 void site_run_inbound_relay(struct relay *relay)
 {
 	if (tcp_enable_keepalive(relay->remote.fd) < 0)
-		return; /* it has gone */
+		return; /* The peer has disconnected. */
 	if (tls_accept(relay, find_site_psk) < 0)
 		proxy_log_ratelimited(&relay->proxy->shared->unknown_peers, LOG_LEVEL_WARNING,
-			    "site: connection of %s refused: %s", relay->slot->address,
-			    relay->errmsg);
+				      "site: connection of %s refused: %s", relay->slot->address,
+				      relay->errmsg);
 	else if (!claim_inbound_slot(relay))
 		relay_send_error(relay, "busy", "%s has too many connections of this site",
-			     relay->proxy->name);
+				 relay->proxy->name);
 	else
 		serve_site_request(relay);
 }
 
-/* ---- the way to another site: one address after the other ---- */
+/* ---- Outbound: the site's addresses are tried in order ---- */
 
-/* Says what the connection is for. The other side does its part, or says why not. */
+/* Sends the purpose of the connection, and waits for the other site to accept or reject it. */
 static int send_open_request(struct relay *relay, const char *line)
 {
 	char *reply = NULL;
@@ -144,8 +153,10 @@ static int send_open_request(struct relay *relay, const char *line)
 	return r;
 }
 
-/* Connects relay->far. -EKEYREJECTED: the site answers, but does not know our key; -errno. Why is
- * in relay->tried. */
+/*
+ * Connects relay->remote. Returns -EKEYREJECTED if the site replies but does not know our key, or
+ * another -errno. The details are in relay->attempts.
+ */
 static int connect_to_site(struct relay *relay, const struct site_link *site, const char *line)
 {
 	bool rejected = false;
@@ -180,22 +191,26 @@ void site_run_drbd_relay(struct relay *relay)
 		site_forward_drbd(relay);
 }
 
-/* ---- the talk ---- */
+/* ---- State exchange ---- */
 
 /*
- * What one site tells another one: the agent of this node says what, an agent of the other site
- * answers, and the answer is brought back; again and again, for as long as the connection holds.
+ * The local agent supplies a call, an agent of the other site replies, and the reply is passed back
+ * to the local agent. This repeats for as long as the connection lasts.
  */
 
-/* The reply, also an error of who was asked; NULL: there is none, and why is in relay->why. */
-static json_t *call_varlink_method(struct relay *relay, struct endpoint *end, const char *method, json_t *parameters)
+/*
+ * Returns the reply, which may be an error reply. If there is none, returns NULL and sets
+ * relay->errmsg.
+ */
+static json_t *call_varlink_method(struct relay *relay, struct endpoint *end, const char *method,
+				   json_t *parameters)
 {
 	json_auto_t *reply = NULL;
 	int r;
 
 	relay_set_timeout(relay, PROXY_LINE_US);
 	r = relay_send_json(relay, end,
-			json_pack("{s:s, s:o}", "method", method, "parameters", parameters));
+			    json_pack("{s:s, s:o}", "method", method, "parameters", parameters));
 	if (r >= 0)
 		r = relay_receive_json(relay, end, &reply);
 	if (json_is_object(reply))
@@ -208,7 +223,7 @@ static json_t *call_varlink_method(struct relay *relay, struct endpoint *end, co
 	return NULL;
 }
 
-/* Waits until it is time to say something again. False: the other one has gone. */
+/* Waits until the next round is due. Returns false if either side has disconnected. */
 static bool wait_for_next_sync(struct relay *relay, json_int_t ms)
 {
 	struct pollfd ends[] = {{.fd = relay->remote.fd, .events = POLLIN},
@@ -217,20 +232,25 @@ static bool wait_for_next_sync(struct relay *relay, json_int_t ms)
 	return poll(ends, 2, ms > 0 && ms < 60000 ? (int)ms : 1000) == 0;
 }
 
-/* The volume that this talk is about, if it is about a pair of volumes. */
+/* Valid only if the connection belongs to a volume pair. */
 static const struct site_volume *get_relay_volume(const struct relay *relay)
 {
 	return &relay->sites->settings.volume[relay->slot->volume - 1];
 }
 
-/* Tells our agent what was heard, and gets what is to be said. Takes over `heard`. */
-static json_t *fetch_next_peer_call(struct relay *relay, const struct site_link *site, json_t *result)
+/*
+ * Passes the last result to the local agent and returns the next call to make. Takes ownership of
+ * `result`.
+ */
+static json_t *fetch_next_peer_call(struct relay *relay, const struct site_link *site,
+				    json_t *result)
 {
 	json_t *reply;
 
 	(void)json_object_set_new(result, "site", json_integer(site->id));
 	if (relay->slot->volume)
-		(void)json_object_set_new(result, "volume", json_integer(get_relay_volume(relay)->id));
+		(void)json_object_set_new(result, "volume",
+					  json_integer(get_relay_volume(relay)->id));
 	reply = call_varlink_method(relay, &relay->local, VARLINK_INTERFACE "PeerTalk", result);
 	if (json_is_object(json_object_get(json_object_get(reply, "parameters"), "say")))
 		return reply;
@@ -238,7 +258,7 @@ static json_t *fetch_next_peer_call(struct relay *relay, const struct site_link 
 	return NULL;
 }
 
-/* False: that was all. */
+/* Returns false when the exchange has ended. */
 static bool run_sync_round(struct relay *relay, const struct site_link *site, json_t **result)
 {
 	json_auto_t *next_call = fetch_next_peer_call(relay, site, TAKE_PTR(*result));
@@ -251,10 +271,11 @@ static bool run_sync_round(struct relay *relay, const struct site_link *site, js
 
 	if (!method)
 		return false;
-	reply = call_varlink_method(relay, &relay->remote, method, json_incref(json_object_get(parameters, "say")));
+	reply = call_varlink_method(relay, &relay->remote, method,
+				    json_incref(json_object_get(parameters, "say")));
 	took_us = ha_time_since(clock_boottime(), start);
 	*result = reply ? json_pack("{s:o, s:I}", "heard", reply, "latency_us", (json_int_t)took_us)
-		       : json_pack("{s:s}", "error", relay->errmsg);
+			: json_pack("{s:s}", "error", relay->errmsg);
 	return reply && wait_for_next_sync(relay, wait_ms);
 }
 
@@ -269,7 +290,7 @@ void site_run_sync_relay(struct relay *relay)
 		(void)snprintf(line, sizeof line, SITE_PAIR "%s\n", get_relay_volume(relay)->uuid);
 	relay->origin = SITE_SYNC_ORIGIN;
 	if (!relay_connect_agent(relay, &relay->local))
-		return; /* the agent ends, and with it this process */
+		return; /* The agent is exiting, so this process exits too. */
 	r = connect_to_site(relay, site, line);
 	if (r >= 0) {
 		result = json_object();
@@ -279,7 +300,7 @@ void site_run_sync_relay(struct relay *relay)
 			return;
 	} else {
 		result = json_pack("{s:s, s:b}", "error", relay->attempts, "unknown",
-				  r == -EKEYREJECTED);
+				   r == -EKEYREJECTED);
 	}
 	json_decref(fetch_next_peer_call(relay, site, result));
 }

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The keys by which sites and volumes are paired, as people carry them from one site to the other.
- * It is the form that clients of Element know: hexadecimal digits of compact JSON, its members in
- * alphabetical order.
+ * Text form of the keys that administrators copy between sites to pair sites and volumes. It is the
+ * form that Element clients expect: hex-encoded compact JSON with fields in alphabetical order.
  */
 #include "include/site.h"
 
@@ -13,11 +12,11 @@
 #include <jansson.h>
 #include <string.h>
 
-#define KEY_MAX 1024 /* bytes of its JSON */
+#define KEY_MAX 1024 /* Maximum size of the JSON, in bytes. */
 
-/* ---- JSON as digits ---- */
+/* ---- Hex-encoded JSON ---- */
 
-/* Takes over `json`. */
+/* Takes ownership of `json`. */
 static char *encode_hex_json(json_t *json)
 {
 	char *text = json ? json_dumps(json, JSON_COMPACT) : NULL;
@@ -33,7 +32,7 @@ static char *encode_hex_json(json_t *json)
 	return ret;
 }
 
-/* The object that a key holds, NULL: it is none. */
+/* Returns the JSON object in a key, or NULL if the text is not one. */
 static json_t *decode_hex_json(const char *text)
 {
 	size_t n = strlen(text) / 2;
@@ -54,7 +53,7 @@ static json_t *decode_hex_json(const char *text)
 	return NULL;
 }
 
-/* False: there is no such text, or it has no room. */
+/* Returns false if the field is not a string or does not fit. */
 static bool copy_string_field(const json_t *json, const char *name, char *ret, size_t size)
 {
 	const json_t *member = json_object_get(json, name);
@@ -77,7 +76,7 @@ static bool parse_id_field(const json_t *json, const char *name, uint32_t *ret)
 	return true;
 }
 
-/* Whether `again` is the text that was read, to the letter. Takes over `again`. */
+/* Returns true if the re-encoded key equals the input exactly. Frees `canonical`. */
 static bool matches_canonical_text(char *canonical, const char *text)
 {
 	bool same = canonical && strcmp(canonical, text) == 0;
@@ -125,7 +124,8 @@ int site_key_parse(const char *text, struct site_key *ret)
 	site_key_derive_username(&key, username);
 	if (strcmp(username, key.username) != 0 || !site_is_valid_uuid(key.uuid) ||
 	    !site_is_valid_uuid(key.cluster) || parse_object_name(key.name) < 0 ||
-	    site_parse_endpoint(key.address, &address) < 0 || !matches_canonical_text(site_key_format(&key), text))
+	    site_parse_endpoint(key.address, &address) < 0 ||
+	    !matches_canonical_text(site_key_format(&key), text))
 		return -EINVAL;
 	*ret = key;
 	explicit_bzero(&key, sizeof key);
@@ -137,8 +137,8 @@ int site_key_parse(const char *text, struct site_key *ret)
 char *pair_key_format(const struct pair_key *key)
 {
 	return encode_hex_json(json_pack("{s:s, s:I, s:s, s:s}", "mvip", key->address, "volumeID",
-			       (json_int_t)key->volume, "volumeName", key->name, "volumePairUUID",
-			       key->uuid));
+					 (json_int_t)key->volume, "volumeName", key->name,
+					 "volumePairUUID", key->uuid));
 }
 
 int pair_key_parse(const char *text, struct pair_key *ret)

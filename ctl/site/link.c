@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * A connection is named by `hfs1:UUID:TAG:ROLE`: the pair of sites, the public part of their
- * secret, and which of the two opens it. Each direction has a key of its own, so that nothing can
- * be turned back to who sent it. With the key that a person was given it is
- * `hfs1:UUID:first:guest`.
+ * The PSK identity of a connection is `hfs1:UUID:TAG:ROLE`: the site pair, the public part of its
+ * secret, and the initiating side. Each direction has its own key, so a connection cannot be
+ * reflected to its initiator. With the pairing key, the identity is `hfs1:UUID:first:guest`.
  */
 #include "ctl/site/internal.h"
 
@@ -22,15 +21,15 @@ static const char *get_role_name(bool made_here)
 }
 
 static void derive_link_psk(const uint8_t secret[SITE_SECRET_BYTES], const char *initiator,
-		   uint8_t ret[SITE_SECRET_BYTES])
+			    uint8_t ret[SITE_SECRET_BYTES])
 {
 	const char *const labels[] = {"link", initiator, NULL};
 
 	digest_derive_key(secret, labels, ret);
 }
 
-static void format_psk_identity(const struct site_link *site, const char *tag, const char *initiator,
-		     char ret[PROXY_IDENTITY_SIZE])
+static void format_psk_identity(const struct site_link *site, const char *tag,
+				const char *initiator, char ret[PROXY_IDENTITY_SIZE])
 {
 	(void)snprintf(ret, PROXY_IDENTITY_SIZE, "hfs1:%s:%s:%s", site->uuid, tag, initiator);
 }
@@ -43,16 +42,17 @@ void site_make_client_psk(const struct site_link *site, struct tls_key *ret)
 	if (!first)
 		hex_encode(site->secret, SITE_TAG_BYTES, tag);
 	format_psk_identity(site, tag, get_role_name(site->made_here), ret->identity);
-	derive_link_psk(first ? site->bootstrap_secret : site->secret, get_role_name(site->made_here), ret->bytes);
+	derive_link_psk(first ? site->bootstrap_secret : site->secret,
+			get_role_name(site->made_here), ret->bytes);
 	ret->unknown =
 		first ? "it does not know this key: it was used, is too old, or its site was "
 			"removed there"
 		      : "it is not paired with this cluster any more";
 }
 
-/* Who first uses our key has got a secret that begins with a tag of his own. */
+/* A site that has used our pairing key has received a secret that starts with its own tag. */
 static bool match_newly_paired_site(const struct site_link *site, const char *identity,
-			uint8_t ret_key[SITE_SECRET_BYTES])
+				    uint8_t ret_key[SITE_SECRET_BYTES])
 {
 	size_t at = strlen("hfs1:") + strlen(site->uuid) + 1;
 	char tag[2 * SITE_TAG_BYTES + 1] = "", expected[PROXY_IDENTITY_SIZE];
@@ -70,7 +70,7 @@ static bool match_newly_paired_site(const struct site_link *site, const char *id
 }
 
 static bool match_site_identity(const struct site_link *site, const char *identity,
-		  uint8_t ret_key[SITE_SECRET_BYTES], bool *ret_first)
+				uint8_t ret_key[SITE_SECRET_BYTES], bool *ret_first)
 {
 	const char *initiator = get_role_name(!site->made_here);
 	char tag[2 * SITE_TAG_BYTES + 1], expected[PROXY_IDENTITY_SIZE];
@@ -93,7 +93,7 @@ static bool match_site_identity(const struct site_link *site, const char *identi
 }
 
 int site_find_by_psk_identity(const struct site_settings *settings, const char *identity, size_t n,
-	      uint8_t ret_key[SITE_SECRET_BYTES], bool *ret_first)
+			      uint8_t ret_key[SITE_SECRET_BYTES], bool *ret_first)
 {
 	char text[PROXY_IDENTITY_SIZE];
 

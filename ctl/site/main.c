@@ -5,10 +5,12 @@
 
 #include <linux/capability.h>
 
-/* The children of this process become another user, and it ends them. DRBD finds it at ports that
- * only root has. */
+/*
+ * The proxy must switch its children to another user, kill them, and listen for DRBD on privileged
+ * ports.
+ */
 #define CAPS_SWITCH_USER CAPABILITY(CAP_SETUID) | CAPABILITY(CAP_SETGID)
-#define CAPS_KEPT CAPS_SWITCH_USER | CAPABILITY(CAP_KILL) | CAPABILITY(CAP_NET_BIND_SERVICE)
+#define CAPS_KEPT	 CAPS_SWITCH_USER | CAPABILITY(CAP_KILL) | CAPABILITY(CAP_NET_BIND_SERVICE)
 
 int main(int argc, char **)
 {

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The secrets by which two sites are paired. All follow from one random seed at the site that made
- * the key (docs/volumes.md, Y1 and Y2). */
+/*
+ * Secrets for pairing two sites. All are derived from one random seed at the site that issues the
+ * pairing key (docs/volumes.md, Y1 and Y2).
+ */
 #include "include/site.h"
 
 #include "util/address.h"
@@ -16,7 +18,7 @@
 #define SALT	    "holdfast site 1"
 #define USER_PREFIX "__SF_pair_"
 
-/* ---- small parts ---- */
+/* ---- Helpers ---- */
 
 void site_format_uuid(const uint8_t random[16], char ret[SITE_UUID_SIZE])
 {
@@ -75,7 +77,7 @@ void site_format_endpoint(const char *address, uint16_t port, char ret[SITE_ENDP
 		(void)snprintf(ret, SITE_ENDPOINT_SIZE, v6 ? "[%s]:%u" : "%s:%u", address, port);
 }
 
-/* 16 letters of 6 bits. */
+/* Encodes the first 96 bits as 16 characters. */
 static void encode_base64url_prefix(const uint8_t from[DIGEST_BYTES], char ret[17])
 {
 	static const char alphabet[] =
@@ -99,8 +101,8 @@ static void hkdf_extract(const void *key, size_t n, uint8_t ret[DIGEST_BYTES])
 void site_key_derive_username(const struct site_key *key, char ret[sizeof key->username])
 {
 	char id[16], text[17];
-	const char *const labels[] = {"username", id,	       key->uuid, key->cluster,
-				     key->name,	 key->address, NULL};
+	const char *const labels[] = {"username", id,		key->uuid, key->cluster,
+				      key->name,  key->address, NULL};
 	uint8_t prk[DIGEST_BYTES], digest[DIGEST_BYTES];
 
 	(void)snprintf(id, sizeof id, "%" PRIu32, key->id);
@@ -135,7 +137,7 @@ void site_derive_bootstrap_secret(const struct site_key *key, uint8_t ret[SITE_S
 }
 
 void site_derive_secret(const uint8_t seed[SITE_SECRET_BYTES], const uint8_t tag[SITE_TAG_BYTES],
-		 uint8_t ret[SITE_SECRET_BYTES])
+			uint8_t ret[SITE_SECRET_BYTES])
 {
 	char hex[2 * SITE_TAG_BYTES + 1];
 	const char *const labels[] = {"secret", hex, NULL};
@@ -148,14 +150,15 @@ void site_derive_secret(const uint8_t seed[SITE_SECRET_BYTES], const uint8_t tag
 	explicit_bzero(digest, sizeof digest);
 }
 
-/* ---- sealing: the secret is added to a pad that is used once, then all is signed ---- */
+/* ---- Encryption: the secret is XORed with a single-use keystream, then a MAC is added ---- */
 
 struct encrypted_secret {
 	uint8_t random[16], secret[SITE_SECRET_BYTES], mac[16];
 };
-_Static_assert(SITE_ENCRYPTED_SIZE == 9 + 2 * sizeof(struct encrypted_secret) + 1, "id, colon, digits, NUL");
+_Static_assert(SITE_ENCRYPTED_SIZE == 9 + 2 * sizeof(struct encrypted_secret) + 1,
+	       "id, colon, digits, NUL");
 
-/* Adds the pad, or takes it away. */
+/* The same operation encrypts and decrypts. */
 static void xor_keystream(const uint8_t prk[DIGEST_BYTES], struct encrypted_secret *s)
 {
 	char hex[2 * sizeof s->random + 1];
@@ -169,7 +172,8 @@ static void xor_keystream(const uint8_t prk[DIGEST_BYTES], struct encrypted_secr
 	explicit_bzero(digest, sizeof digest);
 }
 
-static void compute_secret_mac(const uint8_t prk[DIGEST_BYTES], const struct encrypted_secret *s, uint8_t ret[16])
+static void compute_secret_mac(const uint8_t prk[DIGEST_BYTES], const struct encrypted_secret *s,
+			       uint8_t ret[16])
 {
 	char hex[2 * offsetof(struct encrypted_secret, mac) + 1];
 	const char *const labels[] = {"mark", hex, NULL};
@@ -181,7 +185,7 @@ static void compute_secret_mac(const uint8_t prk[DIGEST_BYTES], const struct enc
 }
 
 void site_encrypt_secret(const struct hb_keys *keys, const uint8_t random[16],
-	       const uint8_t secret[SITE_SECRET_BYTES], char ret[SITE_ENCRYPTED_SIZE])
+			 const uint8_t secret[SITE_SECRET_BYTES], char ret[SITE_ENCRYPTED_SIZE])
 {
 	struct encrypted_secret s;
 	uint8_t prk[DIGEST_BYTES];
@@ -196,7 +200,8 @@ void site_encrypt_secret(const struct hb_keys *keys, const uint8_t random[16],
 	hex_encode(&s, sizeof s, ret + 9);
 }
 
-static int decrypt_with_key(const uint8_t key[HB_KEY_BYTES], struct encrypted_secret s, uint8_t ret[SITE_SECRET_BYTES])
+static int decrypt_with_key(const uint8_t key[HB_KEY_BYTES], struct encrypted_secret s,
+			    uint8_t ret[SITE_SECRET_BYTES])
 {
 	uint8_t prk[DIGEST_BYTES], expected[sizeof s.mac];
 	bool same;
@@ -213,7 +218,8 @@ static int decrypt_with_key(const uint8_t key[HB_KEY_BYTES], struct encrypted_se
 	return same ? 0 : -EINVAL;
 }
 
-int site_decrypt_secret(const struct hb_keys *keys, const char *text, uint8_t ret[SITE_SECRET_BYTES])
+int site_decrypt_secret(const struct hb_keys *keys, const char *text,
+			uint8_t ret[SITE_SECRET_BYTES])
 {
 	struct encrypted_secret s;
 	char id[10];

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The process: its settings, which the agent sends, who may come in, and whom it talks to. It ends
- * with the agent. */
+/*
+ * The listener of the site proxy. It applies the agent's settings, accepts connections and starts
+ * outbound ones. It exits with the agent.
+ */
 #include "ctl/site/internal.h"
 
 #include "util/backoff.h"
@@ -17,7 +19,10 @@ _Static_assert(SITES_PORT < PROXY_PORTS, "a port for each volume, and one more")
 
 /* ---- connections ---- */
 
-/* As whom a process may speak to the agent. It knows the keys of all sites, so any will do. */
+/*
+ * Decides which origin a child may use toward the agent. A child knows the keys of all sites, so
+ * any site's origin is allowed.
+ */
 static bool is_origin_allowed(enum relay_kind kind, const char *origin)
 {
 	static const char *const prefixes[] = {"site-", "first-", "pair-"};
@@ -31,7 +36,8 @@ static bool is_origin_allowed(enum relay_kind kind, const char *origin)
 	return false;
 }
 
-static int accept_site_connection(struct proxy *proxy, size_t, int fd, const struct sockaddr_storage *from)
+static int accept_site_connection(struct proxy *proxy, size_t, int fd,
+				  const struct sockaddr_storage *from)
 {
 	struct conn_slot info = {.kind = RELAY_ACCEPT, .node = NODE_NONE};
 
@@ -40,7 +46,7 @@ static int accept_site_connection(struct proxy *proxy, size_t, int fd, const str
 	return relay_spawn(proxy, fd, &info, site_run_inbound_relay);
 }
 
-/* `volume`: from 1; 0: about the site itself. */
+/* `volume` is the volume index plus 1, or 0 for the connection of the site itself. */
 static bool has_sync_relay(const struct site_proxy *sites, uint8_t site, uint8_t volume)
 {
 	for (size_t i = 0; i < PROXY_SLOTS; i++) {
@@ -53,7 +59,8 @@ static bool has_sync_relay(const struct site_proxy *sites, uint8_t site, uint8_t
 	return false;
 }
 
-static void start_sync_relay_if_due(struct site_proxy *sites, uint8_t site, uint8_t volume, ha_time now)
+static void start_sync_relay_if_due(struct site_proxy *sites, uint8_t site, uint8_t volume,
+				    ha_time now)
 {
 	const struct conn_slot info = {.kind = RELAY_DIAL, .node = site, .volume = volume};
 	ha_time *at = volume ? &sites->pair_at[volume - 1] : &sites->sync_at[site];
@@ -70,14 +77,15 @@ static void start_sync_relay_if_due(struct site_proxy *sites, uint8_t site, uint
 
 /* ---- volumes ---- */
 
-/* DRBD tries again by itself, every few seconds. */
-static int accept_drbd_connection(struct proxy *proxy, size_t i, int fd, const struct sockaddr_storage *)
+/* It is safe to reject the connection, because DRBD retries every few seconds. */
+static int accept_drbd_connection(struct proxy *proxy, size_t i, int fd,
+				  const struct sockaddr_storage *)
 {
 	struct site_proxy *sites = (struct site_proxy *)proxy;
 	const struct conn_slot info = {.kind = RELAY_DIAL,
-				    .node = sites->settings.volume[i].site,
-				    .volume = (uint8_t)(i + 1),
-				    .is_drbd = true};
+				       .node = sites->settings.volume[i].site,
+				       .volume = (uint8_t)(i + 1),
+				       .is_drbd = true};
 
 	if (ha_time_reached(sites->slow[i].until, clock_boottime()))
 		return relay_spawn(proxy, fd, &info, site_run_drbd_relay);
@@ -85,8 +93,9 @@ static int accept_drbd_connection(struct proxy *proxy, size_t i, int fd, const s
 	return 0;
 }
 
-/* DRBD has two connections, one for what is urgent: here is what has come by both. */
-static bool sum_transfer_stats(const struct site_proxy *sites, uint8_t volume, struct site_transfer_stats *stats)
+/* DRBD uses two connections, one of them for urgent messages, so their statistics are summed. */
+static bool sum_transfer_stats(const struct site_proxy *sites, uint8_t volume,
+			       struct site_transfer_stats *stats)
 {
 	bool found = false;
 
@@ -107,14 +116,16 @@ static bool sum_transfer_stats(const struct site_proxy *sites, uint8_t volume, s
 
 static void send_transfer_stats(const struct site_proxy *sites, uint8_t volume, bool full)
 {
-	struct site_transfer_stats stats = {.id = sites->settings.volume[volume - 1].id, .full = full};
+	struct site_transfer_stats stats = {.id = sites->settings.volume[volume - 1].id,
+					    .full = full};
 
 	if (sum_transfer_stats(sites, volume, &stats) || full)
 		(void)send(sites->settings_fd, &stats, sizeof stats,
-			   MSG_DONTWAIT | MSG_NOSIGNAL); /* else next time */
+			   /* If sending fails, the next report replaces this one. */
+			   MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
-/* A link that is too slow for what is written gets a pause, which is longer each time. */
+/* If the link was too slow for the write rate, reconnecting is delayed with exponential backoff. */
 static void on_relay_exit(struct proxy *proxy, const struct conn_slot *p)
 {
 	struct site_proxy *sites = (struct site_proxy *)proxy;
@@ -133,14 +144,16 @@ static void on_relay_exit(struct proxy *proxy, const struct conn_slot *p)
 	sites->slow[p->volume - 1].until = ha_time_add(now, *pause);
 }
 
-static void configure_volume_port(struct site_proxy *sites, uint8_t i, const struct site_volume *volume)
+static void configure_volume_port(struct site_proxy *sites, uint8_t i,
+				  const struct site_volume *volume)
 {
 	struct proxy_port port = {.accepted = volume->id ? accept_drbd_connection : NULL,
-			    .impact = "a volume is not copied to another site"};
+				  .impact = "a volume is not copied to another site"};
 
 	sites->slow[i].pause_us = 0;
 	sites->slow[i].until = sites->pair_at[i] = HA_TIME_ZERO;
-	if (volume->id && volume->proxy_port < IPPORT_RESERVED && !port_needs_root(volume->proxy_port)) {
+	if (volume->id && volume->proxy_port < IPPORT_RESERVED &&
+	    !port_needs_root(volume->proxy_port)) {
 		log_err("site: every user of this node could read and change what is copied to "
 			"another site, so nothing is copied there. Set "
 			"net.ipv4.ip_unprivileged_port_start above %u, then restart holdfastd",
@@ -151,7 +164,7 @@ static void configure_volume_port(struct site_proxy *sites, uint8_t i, const str
 	proxy_set_port(&sites->proxy, i, &port);
 }
 
-/* ---- time ---- */
+/* ---- Timer ---- */
 
 static void on_periodic_timer(struct proxy *proxy, ha_time now)
 {
@@ -162,7 +175,8 @@ static void on_periodic_timer(struct proxy *proxy, ha_time now)
 	for (uint8_t i = 0; i < SITE_VOLUMES_MAX; i++) {
 		if (!sites->settings.volume[i].id)
 			continue;
-		start_sync_relay_if_due(sites, sites->settings.volume[i].site, (uint8_t)(i + 1), now);
+		start_sync_relay_if_due(sites, sites->settings.volume[i].site, (uint8_t)(i + 1),
+					now);
 		send_transfer_stats(sites, (uint8_t)(i + 1), false);
 	}
 	proxy->timer_at = ha_time_add(now, SITE_TIMER_US);
@@ -183,8 +197,10 @@ static bool is_same_volume(const struct site_volume *a, const struct site_volume
 	       a->loopback == b->loopback && a->port == b->port && a->proxy_port == b->proxy_port;
 }
 
-/* Ends the processes of sites and volumes that are gone or changed: each has the settings of its
- * beginning. */
+/*
+ * Kills the relays of sites and volumes that were removed or changed, because a relay keeps the
+ * settings it was forked with.
+ */
 static void kill_outdated_relays(struct site_proxy *sites, const struct site_settings *next)
 {
 	const struct site_settings *old = &sites->settings;
@@ -200,7 +216,7 @@ static void kill_outdated_relays(struct site_proxy *sites, const struct site_set
 
 		if (p->state == SLOT_FREE || p->node > SITES_MAX || p->volume > SITE_VOLUMES_MAX ||
 		    (same[p->node] && (!p->volume || is_same_volume(&next->volume[p->volume - 1],
-								 &old->volume[p->volume - 1]))))
+								    &old->volume[p->volume - 1]))))
 			continue;
 		relay_kill(&sites->proxy, p);
 	}
@@ -210,7 +226,8 @@ static void kill_outdated_relays(struct site_proxy *sites, const struct site_set
 
 static bool are_settings_valid(const struct site_settings *s)
 {
-	bool ok = s->n <= SITES_MAX + 1 && s->buffer_mib > 0 && proxy_is_nul_terminated(s->cluster, NAME_SIZE) &&
+	bool ok = s->n <= SITES_MAX + 1 && s->buffer_mib > 0 &&
+		  proxy_is_nul_terminated(s->cluster, NAME_SIZE) &&
 		  proxy_is_nul_terminated(s->agent_socket, PROXY_PATH_SIZE);
 
 	for (uint8_t i = 0; ok && i < s->n; i++)
@@ -228,8 +245,8 @@ static int apply_settings(struct proxy *proxy)
 	struct site_proxy *sites = (struct site_proxy *)proxy;
 	const struct site_settings *s = &sites->new_settings;
 	const struct proxy_port port = {.accepted = accept_site_connection,
-				  .address = s->address,
-				  .impact = "other sites cannot reach this node"};
+					.address = s->address,
+					.impact = "other sites cannot reach this node"};
 	bool first = !proxy->port[SITES_PORT].accepted;
 
 	if (!are_settings_valid(s))
@@ -249,15 +266,15 @@ static int apply_settings(struct proxy *proxy)
 int site_proxy_run(int settings_fd)
 {
 	struct site_proxy sites = {.proxy = {.label = "site",
-					  .agent_socket = sites.settings.agent_socket,
-					  .name = sites.settings.cluster,
-					  .apply_settings = apply_settings,
-					  .new_settings = &sites.new_settings,
-					  .settings_size = sizeof sites.new_settings,
-					  .on_timer = on_periodic_timer,
-					  .on_child_exit = on_relay_exit,
-					  .is_origin_allowed = is_origin_allowed},
-			      .settings_fd = settings_fd};
+					     .agent_socket = sites.settings.agent_socket,
+					     .name = sites.settings.cluster,
+					     .apply_settings = apply_settings,
+					     .new_settings = &sites.new_settings,
+					     .settings_size = sizeof sites.new_settings,
+					     .on_timer = on_periodic_timer,
+					     .on_child_exit = on_relay_exit,
+					     .is_origin_allowed = is_origin_allowed},
+				   .settings_fd = settings_fd};
 	int code = proxy_run_listener(&sites.proxy, settings_fd);
 
 	explicit_bzero(&sites.settings, sizeof sites.settings);

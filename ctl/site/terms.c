@@ -1,37 +1,44 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Which of two sites has a volume in use (docs/volumes.md, Y5 to Y7). Sites tell each other what
- * they have written, again and again, and nothing else: so it does not matter what is lost, comes
- * late or twice. The source goes in steps, each on disk before the next:
+ * Decides which of two sites is the source of a volume (docs/volumes.md, Y5 to Y7). The sites only
+ * exchange their stored state, repeatedly, so lost, late or duplicate messages do no harm. The
+ * source hands over in steps, and stores each step before the next:
  *
- *   source here --LEAVE--> leaving, stops --GIVE--> source there
- *                  ^---- STAY -----'
+ *   source here --PAIR_LEAVE--> leaving, stops --PAIR_GIVE--> source there
+ *        ^------- PAIR_CANCEL_LEAVE ------'
  *
- * and the other one follows by TAKE. In between neither has it in use; never both have, unless a
- * person said so.
+ * The other site then follows with PAIR_PROMOTE. In between, neither site uses the
+ * volume. Both use it only if an administrator forces that.
  */
 #include "include/site.h"
 
-/* A site that is not the source has writes that the other one lacks; or two persons made each of
- * them the source. */
-static bool is_split_brain(const struct pair_local_state *local, const struct pair_remote_state *remote)
+/*
+ * A split brain exists if the target has writes that the source lacks, or if administrators made
+ * both sites the source.
+ */
+static bool is_split_brain(const struct pair_local_state *local,
+			   const struct pair_remote_state *remote)
 {
 	const struct pair_term *ours = &local->term, *other = &remote->term;
 
 	if (other->number == ours->number)
 		return other->source == ours->source ||
-		       ((ours->source ? remote->diverged : local->diverged) && !ours->overrides && !other->overrides);
+		       ((ours->source ? remote->diverged : local->diverged) && !ours->overrides &&
+			!other->overrides);
 	if (other->number > ours->number)
 		return other->source && local->diverged && !other->overrides;
 	return ours->source && remote->diverged && !ours->overrides;
 }
 
-enum pair_step pair_next_step(const struct pair_local_state *local, const struct pair_remote_state *remote)
+enum pair_step pair_next_step(const struct pair_local_state *local,
+			      const struct pair_remote_state *remote)
 {
 	const struct pair_term *ours = &local->term, *other = &remote->term;
 
 	if (is_split_brain(local, remote))
-		return remote->resigns ? PAIR_RESOLVE_SPLIT : local->leaving ? PAIR_CANCEL_LEAVE : PAIR_SPLIT;
+		return remote->resigns	? PAIR_RESOLVE_SPLIT
+		       : local->leaving ? PAIR_CANCEL_LEAVE
+					: PAIR_SPLIT;
 	if (other->number > ours->number)
 		return other->source ? PAIR_YIELD : PAIR_PROMOTE;
 	if (other->number < ours->number)
@@ -43,7 +50,8 @@ enum pair_step pair_next_step(const struct pair_local_state *local, const struct
 	return remote->wants_source ? PAIR_LEAVE : PAIR_IDLE;
 }
 
-void pair_apply_step(struct pair_local_state *local, const struct pair_remote_state *remote, enum pair_step step)
+void pair_apply_step(struct pair_local_state *local, const struct pair_remote_state *remote,
+		     enum pair_step step)
 {
 	switch (step) {
 	case PAIR_PROMOTE:
@@ -70,20 +78,24 @@ void pair_apply_step(struct pair_local_state *local, const struct pair_remote_st
 	}
 }
 
-void pair_force_source(struct pair_local_state *local, const struct pair_remote_state *remote, bool overrides)
+void pair_force_source(struct pair_local_state *local, const struct pair_remote_state *remote,
+		       bool overrides)
 {
 	uint64_t newest = local->term.number;
 
 	if (remote && remote->term.number > newest)
 		newest = remote->term.number;
-	local->term = (struct pair_term){.number = newest + 1, .source = true, .overrides = overrides};
+	local->term =
+		(struct pair_term){.number = newest + 1, .source = true, .overrides = overrides};
 	local->leaving = false;
 }
 
 bool pair_may_resync(const struct pair_local_state *local, const struct pair_remote_state *remote)
 {
-	/* on its way from one to the other nobody has it in use, and both have the same */
-	bool moves = !local->term.source && !remote->term.source && !local->diverged && !remote->diverged;
+	/* During a handover neither site uses the volume, and both replicas are identical. */
+	bool moves = !local->term.source && !remote->term.source && !local->diverged &&
+		     !remote->diverged;
 
-	return (moves || local->term.number == remote->term.number) && !is_split_brain(local, remote);
+	return (moves || local->term.number == remote->term.number) &&
+	       !is_split_brain(local, remote);
 }

@@ -1,30 +1,30 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Orders and readings.
+ * Sends power commands, and confirms their effect by readings.
  *
- *            order              read off        read off again
- *   begin ---------> reading ------------> seen ---------------> CONFIRMED_OFF
- *                          ^                |
- *                          +----------------+ on, or no answer: count from the beginning
- *   the end of power_timeout, or an error that trying again cannot cure: NOT_CONFIRMED
+ *           command             read off           read off again
+ *   begin -----------> reading ----------> seen ------------------> CONFIRMED_OFF
+ *                         ^                  |
+ *                         +------------------+ on, or no reply: start counting again
  *
- * An answer to an order is never a proof, and no answer to a reading is no reading.
+ * The result is NOT_CONFIRMED at the end of power_timeout, or after a permanent error.
+ * The reply to a command never confirms anything, and a missing reply is not a reading.
  */
 #include "fence/agents/act.h"
 
 #include <string.h>
 
-#define READINGS_OFF	 2	      /* by sessions of their own */
-#define SESSION_MIN_US USEC_PER_SEC /* of one that begins shortly before the end */
+#define READINGS_OFF   2	    /* each in its own session */
+#define SESSION_MIN_US USEC_PER_SEC /* for a session that begins shortly before the deadline */
 
 struct off_attempt {
 	struct fence_sequence *act;
 	enum fence_power_command how;
 	ha_time until;
 	ha_time command_due;
-	unsigned int off_readings;    /* readings of off in a row */
-	unsigned int flipped; /* times that it was on again after off */
-	bool accepted;	      /* an order was accepted, at least once */
+	unsigned int off_readings; /* consecutive readings of off */
+	unsigned int flipped;	   /* how often it was on again after off */
+	bool accepted;		   /* at least one command was accepted */
 };
 
 static ha_time get_current_time(const struct fence_sequence *seq)
@@ -47,7 +47,6 @@ static ha_time session_deadline(const struct fence_sequence *seq, ha_time until)
 	return ha_time_max(until, ha_time_add(get_current_time(seq), SESSION_MIN_US));
 }
 
-/* Sleeps, but not beyond `until`. */
 static void sleep_within_deadline(const struct fence_sequence *seq, uint64_t us, ha_time until)
 {
 	uint64_t left = ha_time_since(until, get_current_time(seq));
@@ -58,11 +57,11 @@ static void sleep_within_deadline(const struct fence_sequence *seq, uint64_t us,
 		seq->sleep(seq->userdata, us);
 }
 
-static int send_power_command(const struct fence_sequence *seq, enum fence_power_command command, ha_time until,
-		      struct fence_error *error)
+static int send_power_command(const struct fence_sequence *seq, enum fence_power_command command,
+			      ha_time until, struct fence_error *error)
 {
 	static const char *const names[] = {
-		[FENCE_CMD_OFF] = "order off",     [FENCE_CMD_ON] = "order on",
+		[FENCE_CMD_OFF] = "order off",	   [FENCE_CMD_ON] = "order on",
 		[FENCE_CMD_RESET] = "order reset", [FENCE_CMD_CYCLE] = "order cycle",
 		[FENCE_CMD_DIAG] = "order diag",   [FENCE_CMD_SOFT] = "order soft",
 	};
@@ -74,8 +73,8 @@ static int send_power_command(const struct fence_sequence *seq, enum fence_power
 	return r;
 }
 
-static int read_power_state(const struct fence_sequence *seq, ha_time until, enum fence_power *ret_power,
-			struct fence_error *error)
+static int read_power_state(const struct fence_sequence *seq, ha_time until,
+			    enum fence_power *ret_power, struct fence_error *error)
 {
 	enum fence_power power = FENCE_POWER_UNKNOWN;
 	int r;
@@ -84,20 +83,25 @@ static int read_power_state(const struct fence_sequence *seq, ha_time until, enu
 	r = seq->driver->read(seq->device, session_deadline(seq, until), &power, error);
 	if (r >= 0 && power != FENCE_POWER_ON && power != FENCE_POWER_OFF)
 		r = fence_set_error(error, false, "the device said neither on nor off");
-	print_trace_line(seq, "state", r < 0 ? error->text : power == FENCE_POWER_OFF ? "off" : "on");
+	print_trace_line(seq, "state",
+			 r < 0			    ? error->text
+			 : power == FENCE_POWER_OFF ? "off"
+						    : "on");
 	if (r < 0)
 		return r;
 	*ret_power = power;
 	return 0;
 }
 
-int fence_sequence_read_power(struct fence_sequence *seq, enum fence_power *ret_power, struct fence_error *error)
+int fence_sequence_read_power(struct fence_sequence *seq, enum fence_power *ret_power,
+			      struct fence_error *error)
 {
-	return read_power_state(seq, ha_time_add(get_current_time(seq), seq->timing.power_timeout_us), ret_power,
-			    error);
+	return read_power_state(seq,
+				ha_time_add(get_current_time(seq), seq->timing.power_timeout_us),
+				ret_power, error);
 }
 
-/* Orders, if it is time for it. An order that is refused may still have been needless. */
+/* A rejected command is not fatal by itself, because the node may already be off. */
 static int send_off_if_due(struct off_attempt *off, struct fence_error *error)
 {
 	struct fence_sequence *seq = off->act;
@@ -113,8 +117,9 @@ static int send_off_if_due(struct off_attempt *off, struct fence_error *error)
 		return 0;
 	}
 	/*
-	 * An accepted order is not repeated. A slow device queues each one, and those that are left
-	 * would cut the node while it boots. A second soft-off or cycle would undo the first.
+	 * An accepted command is not repeated. A slow device queues each one, and the remaining
+	 * ones would cut the node's power while it boots. A second soft-off or cycle would undo the
+	 * first.
 	 */
 	off->command_due = HA_TIME_NEVER;
 	if (!off->accepted)
@@ -123,7 +128,7 @@ static int send_off_if_due(struct off_attempt *off, struct fence_error *error)
 	return 0;
 }
 
-/* One round. 1: confirmed; 0: not yet; negative: never. */
+/* Returns 1 if off is confirmed, 0 if not yet, or a negative value after a permanent error. */
 static int poll_for_off_once(struct off_attempt *off, struct fence_error *error)
 {
 	struct fence_sequence *seq = off->act;
@@ -143,13 +148,14 @@ static int poll_for_off_once(struct off_attempt *off, struct fence_error *error)
 		return 1;
 	if (off->off_readings > 0) {
 		off->flipped++;
-		off->command_due = off->how == FENCE_CMD_OFF ? get_current_time(seq) : off->command_due;
+		off->command_due =
+			off->how == FENCE_CMD_OFF ? get_current_time(seq) : off->command_due;
 	}
 	off->off_readings = 0;
 	return 0;
 }
 
-/* Why it is not confirmed, if the last round left no error of its own. */
+/* Builds the error message after a timeout, including any error of the last poll. */
 static void describe_unconfirmed_off(const struct off_attempt *off, struct fence_error *error)
 {
 	double seconds = (double)off->act->timing.power_timeout_us / USEC_PER_SEC;
@@ -174,7 +180,7 @@ static void describe_unconfirmed_off(const struct off_attempt *off, struct fence
 			off->off_readings > 0 ? "read off only once" : "is on", seconds);
 	else
 		(void)fence_set_error(error, false, "not confirmed off after %g s: %.250s", seconds,
-				 last[0] ? last : "no order was accepted");
+				      last[0] ? last : "no order was accepted");
 }
 
 static uint64_t next_poll_delay_us(const struct off_attempt *off, const struct fence_error *error)
@@ -190,8 +196,9 @@ static uint64_t next_poll_delay_us(const struct off_attempt *off, const struct f
 	return error->text[0] && t->fail_us > t->poll_us ? t->fail_us : t->poll_us;
 }
 
-enum fence_confirmation fence_sequence_power_off(struct fence_sequence *seq, enum fence_power_command how,
-			       struct fence_error *error)
+enum fence_confirmation fence_sequence_power_off(struct fence_sequence *seq,
+						 enum fence_power_command how,
+						 struct fence_error *error)
 {
 	struct off_attempt off = {
 		.act = seq,
@@ -217,7 +224,6 @@ enum fence_confirmation fence_sequence_power_off(struct fence_sequence *seq, enu
 	return FENCE_NOT_CONFIRMED;
 }
 
-/* One attempt. */
 static int attempt_power_on(struct fence_sequence *seq, struct fence_error *error)
 {
 	ha_time until = ha_time_add(get_current_time(seq), seq->timing.power_timeout_us);
@@ -248,13 +254,14 @@ static int attempt_power_on(struct fence_sequence *seq, struct fence_error *erro
 		if (ha_time_reached(until, get_current_time(seq)))
 			return r < 0 ? r
 				     : fence_set_error(error, false, "power is off after %g s",
-						  (double)seq->timing.power_timeout_us /
-							  USEC_PER_SEC);
+						       (double)seq->timing.power_timeout_us /
+							       USEC_PER_SEC);
 		sleep_within_deadline(seq,
-			    (r < 0 || !accepted) && seq->timing.fail_us > seq->timing.poll_us
-				    ? seq->timing.fail_us
-				    : seq->timing.poll_us,
-			    until);
+				      (r < 0 || !accepted) &&
+						      seq->timing.fail_us > seq->timing.poll_us
+					      ? seq->timing.fail_us
+					      : seq->timing.poll_us,
+				      until);
 	}
 }
 
@@ -270,7 +277,8 @@ int fence_sequence_power_on(struct fence_sequence *seq, struct fence_error *erro
 	return r;
 }
 
-int fence_sequence_send_unconfirmed(struct fence_sequence *seq, enum fence_power_command command, struct fence_error *error)
+int fence_sequence_send_unconfirmed(struct fence_sequence *seq, enum fence_power_command command,
+				    struct fence_error *error)
 {
 	ha_time until = ha_time_add(get_current_time(seq), seq->timing.power_timeout_us);
 	enum fence_power power;

@@ -2,16 +2,19 @@
 #ifndef HF_FENCE_AGENTS_ACT_H
 #define HF_FENCE_AGENTS_ACT_H
 
-/* The order of orders and readings. Pure: device, clock and sleep are given. */
+/*
+ * The sequence of power commands and readings. Pure: the device, the clock and sleeping are
+ * injected.
+ */
 
 #include "fence/agents/api.h"
 
 struct fence_timing {
 	uint64_t power_timeout_us; /* for a state to be reached */
-	uint64_t power_wait_us;	   /* after an order, before the first reading */
-	uint64_t poll_us;	   /* between readings that do not show the state */
-	uint64_t fail_us;	   /* after an order or a reading that failed */
-	uint64_t confirm_us;	   /* between the two readings that confirm it */
+	uint64_t power_wait_us;	   /* after a command, before the first reading */
+	uint64_t poll_us;	   /* between readings that do not show the target state */
+	uint64_t fail_us;	   /* after a command or a reading has failed */
+	uint64_t confirm_us;	   /* between the two readings that confirm off */
 	uint64_t repeat_on_us;	   /* an "on" without effect is repeated after this */
 	unsigned int retry_on;	   /* further attempts to power on */
 	bool always_confirm_wait;  /* even if the driver's saw_transition() is true */
@@ -23,24 +26,29 @@ struct fence_sequence {
 	struct fence_timing timing;
 	ha_time (*now)(void *userdata);
 	void (*sleep)(void *userdata, uint64_t us);
-	/* May be NULL: a line of --verbose. */
+	/* Prints a line for --verbose. May be NULL. */
 	void (*trace)(void *userdata, const char *line);
 	void *userdata;
 };
 
 /*
- * Orders `how` (OFF, SOFT or CYCLE) and reads the state until two readings in a row, by sessions
- * of their own, say off. For CYCLE, off and then on will do: power was lost. Everything else,
- * whatever it is, is FENCE_NOT_CONFIRMED, with the reason.
+ * Sends `how` (OFF, SOFT or CYCLE), and reads the state until two consecutive readings, in separate
+ * sessions, report off. For CYCLE, off followed by on is enough, because power was lost. Any other
+ * outcome is FENCE_NOT_CONFIRMED, with the reason in `error`.
  */
-_must_check_ enum fence_confirmation fence_sequence_power_off(struct fence_sequence *seq, enum fence_power_command how,
-					    struct fence_error *error);
-/* Orders on and reads until it is on. */
+_must_check_ enum fence_confirmation fence_sequence_power_off(struct fence_sequence *seq,
+							      enum fence_power_command how,
+							      struct fence_error *error);
+/* Sends "on", and reads the state until it is on. */
 _must_check_ int fence_sequence_power_on(struct fence_sequence *seq, struct fence_error *error);
-/* RESET, DIAG: the order was accepted and the device still answers. No proof of anything. */
-_must_check_ int fence_sequence_send_unconfirmed(struct fence_sequence *seq, enum fence_power_command command,
-				 struct fence_error *error);
+/*
+ * For RESET and DIAG: succeeds if the command was accepted and the device still responds. That
+ * confirms nothing about the node.
+ */
+_must_check_ int fence_sequence_send_unconfirmed(struct fence_sequence *seq,
+						 enum fence_power_command command,
+						 struct fence_error *error);
 _must_check_ int fence_sequence_read_power(struct fence_sequence *seq, enum fence_power *ret_power,
-				struct fence_error *error);
+					   struct fence_error *error);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* A driver program from its input to its exit code. */
+/* The main program of a fence agent, from reading its input to its exit code. */
 #include "fence/agents/act.h"
 
 #include "fence/agents/api_internal.h"
@@ -12,10 +12,10 @@
 #include <string.h>
 #include <unistd.h>
 
-/* ---- secrets: where they come from, and that they go nowhere else ---- */
+/* ---- secrets: loading them, and keeping them in protected memory ---- */
 
 int fence_check_path_permissions(const char *path, bool secret, char ret_path[FENCE_PATH_SIZE],
-		     struct fence_error *error)
+				 struct fence_error *error)
 {
 	char errmsg[SECRET_ERRMSG_SIZE];
 	int r = secret_check_path_perms(path, secret, ret_path, errmsg);
@@ -23,7 +23,7 @@ int fence_check_path_permissions(const char *path, bool secret, char ret_path[FE
 	return r < 0 ? fence_set_error(error, true, "%s", errmsg) : 0;
 }
 
-/* Up to FENCE_SECRET_MAX bytes and a line end into the arena, as a string. */
+/* Returns arena space for FENCE_SECRET_MAX bytes, a line end and a NUL, or NULL if it is full. */
 static char *get_secret_buffer(struct secret_arena *arena)
 {
 	if (arena->size - arena->used < FENCE_SECRET_MAX + 3)
@@ -31,15 +31,15 @@ static char *get_secret_buffer(struct secret_arena *arena)
 	return arena->data + arena->used;
 }
 
-static int store_secret_value(struct fence_args *args, struct secret_arena *arena, size_t i, size_t n,
-		struct fence_error *error)
+static int store_secret_value(struct fence_args *args, struct secret_arena *arena, size_t i,
+			      size_t n, struct fence_error *error)
 {
 	char *text = arena->data + arena->used;
 	const char *name = args->params[i]->name;
 
 	if (n > FENCE_SECRET_MAX + 1)
 		return fence_set_error(error, true, "%s is longer than %d bytes", name,
-				  FENCE_SECRET_MAX);
+				       FENCE_SECRET_MAX);
 	if (n > 0 && text[n - 1] == '\n')
 		n--;
 	text[n] = '\0';
@@ -51,7 +51,7 @@ static int store_secret_value(struct fence_args *args, struct secret_arena *aren
 }
 
 static int load_secret_from_file(struct fence_args *args, struct secret_arena *arena, size_t i,
-		     const char *path, struct fence_error *error)
+				 const char *path, struct fence_error *error)
 {
 	char real[FENCE_PATH_SIZE];
 	_cleanup_close_ int fd = -1;
@@ -73,16 +73,17 @@ static int load_secret_from_file(struct fence_args *args, struct secret_arena *a
 }
 
 static int load_secret_from_script(struct fence_args *args, struct secret_arena *arena, size_t i,
-		       const char *path, struct fence_error *error)
+				   const char *path, struct fence_error *error)
 {
 	char real[FENCE_PATH_SIZE];
 	struct proc_output output = {.inherit_stderr = true,
 				     .data = get_secret_buffer(arena),
 				     .size = FENCE_SECRET_MAX + 2,
 				     .max_total = FENCE_SECRET_MAX + 2};
-	const struct proc_program program = {.argv = (char *[]){real, NULL},
-					     .timeout_us = fence_args_get_duration_us(args, "login_timeout"),
-					     .dies_with_parent = true};
+	const struct proc_program program = {
+		.argv = (char *[]){real, NULL},
+		.timeout_us = fence_args_get_duration_us(args, "login_timeout"),
+		.dies_with_parent = true};
 	struct proc_result end;
 	int r = fence_check_path_permissions(path, false, real, error);
 
@@ -113,7 +114,9 @@ int fence_secrets_load(struct fence_args *args, struct secret_arena *arena,
 		if (path) {
 			r = load_secret_from_file(args, arena, i, path, error);
 		} else {
-			path = fence_args_find_param(args, script) ? fence_args_get_string(args, script) : NULL;
+			path = fence_args_find_param(args, script)
+				       ? fence_args_get_string(args, script)
+				       : NULL;
 			r = path ? load_secret_from_script(args, arena, i, path, error) : 0;
 		}
 		if (r < 0)
@@ -122,7 +125,7 @@ int fence_secrets_load(struct fence_args *args, struct secret_arena *arena,
 	return 0;
 }
 
-/* ---- metadata as fence agents print it (XML, their RelaxNG schema), and --help ---- */
+/* ---- metadata in the XML schema of fence-agents, and --help ---- */
 
 static void print_xml_escaped(FILE *out, const char *s)
 {
@@ -252,15 +255,15 @@ void fence_print_help(const struct fence_args *args, FILE *out)
 	}
 }
 
-#define ARENA_SIZE (FENCE_INPUT_MAX + 4096)
-#define REPEAT_ON_US   (5 * USEC_PER_SEC) /* an "on" without effect is ordered again */
-#define FAIL_US	   USEC_PER_SEC	      /* a BMC in trouble is not flooded with sessions */
-#define SPARE_US   (2 * USEC_PER_SEC) /* of the deadline, for what is not counted */
+#define ARENA_SIZE   (FENCE_INPUT_MAX + 4096)
+#define REPEAT_ON_US (5 * USEC_PER_SEC) /* an "on" without effect is repeated after this */
+#define FAIL_US	     USEC_PER_SEC	/* avoids flooding a failing BMC with sessions */
+#define SPARE_US     (2 * USEC_PER_SEC) /* margin in the deadline for everything else */
 
 struct fence_agent_state {
 	const struct fence_driver *driver;
 	struct secret_arena arena; /* input and secrets */
-	struct secret_arena state; /* the device's */
+	struct secret_arena state; /* the driver's state */
 	struct fence_args args;
 	struct fence_sequence sequence;
 	void *device;
@@ -286,7 +289,6 @@ static void trace_to_stderr(void *userdata, const char *line)
 	print_agent_error(userdata, "", line);
 }
 
-/* The standard input, once, as it is. */
 static int read_stdin_parameters(struct fence_agent_state *p, struct fence_error *error)
 {
 	char *text = p->arena.data;
@@ -294,16 +296,19 @@ static int read_stdin_parameters(struct fence_agent_state *p, struct fence_error
 
 	if (n < 0)
 		return fence_set_error(error, true, "cannot read the standard input: %s",
-				  strerror((int)-n));
+				       strerror((int)-n));
 	if (n == FENCE_INPUT_MAX)
 		return fence_set_error(error, true, "the standard input is longer than %u bytes",
-				  FENCE_INPUT_MAX);
+				       FENCE_INPUT_MAX);
 	p->arena.used = (size_t)n + 1;
 	return fence_args_parse_stdin(&p->args, text, (size_t)n, error);
 }
 
-/* Parameters from wherever they come. 1: nothing is left to do. */
-static int read_parameters(struct fence_agent_state *p, int argc, char **argv, struct fence_error *error)
+/*
+ * Reads them from the command line or from standard input. Returns 1 if nothing remains to be done.
+ */
+static int read_parameters(struct fence_agent_state *p, int argc, char **argv,
+			   struct fence_error *error)
 {
 	bool stop = false;
 	int r = fence_args_init(&p->args, p->driver, error);
@@ -352,14 +357,16 @@ static void init_power_sequence(struct fence_agent_state *p)
 		p->sequence.timing.poll_us = 10 * USEC_PER_MSEC;
 }
 
-static enum fence_confirmation power_off_and_confirm(struct fence_agent_state *p, enum fence_power_command how, struct fence_error *error)
+static enum fence_confirmation power_off_and_confirm(struct fence_agent_state *p,
+						     enum fence_power_command how,
+						     struct fence_error *error)
 {
 	enum fence_confirmation confirmation;
 
 	if (p->driver->off)
-		confirmation = p->driver->off(p->device,
-				       ha_time_add(clock_boottime(), p->sequence.timing.power_timeout_us),
-				       error);
+		confirmation = p->driver->off(
+			p->device,
+			ha_time_add(clock_boottime(), p->sequence.timing.power_timeout_us), error);
 	else
 		confirmation = fence_sequence_power_off(&p->sequence, how, error);
 	if (confirmation == FENCE_CONFIRMED_OFF)
@@ -367,17 +374,19 @@ static enum fence_confirmation power_off_and_confirm(struct fence_agent_state *p
 	return confirmation;
 }
 
-static int run_off_action(struct fence_agent_state *p, enum fence_power_command how, struct fence_error *error)
+static int run_off_action(struct fence_agent_state *p, enum fence_power_command how,
+			  struct fence_error *error)
 {
 	if (power_off_and_confirm(p, how, error) != FENCE_CONFIRMED_OFF)
 		return -EIO;
 	(void)puts(how == FENCE_CMD_CYCLE ? "Success: Cycled, power was seen off"
-					    : "Success: Powered OFF");
+					  : "Success: Powered OFF");
 	return FENCE_EXIT_OK;
 }
 
-/* Off must be proved; whether it comes back is no matter for who asked for fencing. */
-static int run_reboot_action(struct fence_agent_state *p, enum fence_power_command how, struct fence_error *error)
+/* Off must be confirmed. Whether the node comes back does not matter for fencing. */
+static int run_reboot_action(struct fence_agent_state *p, enum fence_power_command how,
+			     struct fence_error *error)
 {
 	const struct fence_param *method = fence_args_find_param(&p->args, "method");
 	bool cycle = method && strcmp(fence_args_get_string(&p->args, "method"), "cycle") == 0;
@@ -400,7 +409,8 @@ static int run_reboot_action(struct fence_agent_state *p, enum fence_power_comma
 	return FENCE_EXIT_OK;
 }
 
-static int run_on_action(struct fence_agent_state *p, enum fence_power_command, struct fence_error *error)
+static int run_on_action(struct fence_agent_state *p, enum fence_power_command,
+			 struct fence_error *error)
 {
 	int r = fence_sequence_power_on(&p->sequence, error);
 
@@ -409,7 +419,8 @@ static int run_on_action(struct fence_agent_state *p, enum fence_power_command, 
 	return r;
 }
 
-static int run_reset_or_diag_action(struct fence_agent_state *p, enum fence_power_command how, struct fence_error *error)
+static int run_reset_or_diag_action(struct fence_agent_state *p, enum fence_power_command how,
+				    struct fence_error *error)
 {
 	int r = fence_sequence_send_unconfirmed(&p->sequence, how, error);
 
@@ -420,7 +431,8 @@ static int run_reset_or_diag_action(struct fence_agent_state *p, enum fence_powe
 	return FENCE_EXIT_OK;
 }
 
-static int run_status_action(struct fence_agent_state *p, enum fence_power_command, struct fence_error *error)
+static int run_status_action(struct fence_agent_state *p, enum fence_power_command,
+			     struct fence_error *error)
 {
 	enum fence_power power;
 	int r = fence_sequence_read_power(&p->sequence, &power, error);
@@ -431,7 +443,8 @@ static int run_status_action(struct fence_agent_state *p, enum fence_power_comma
 	return power == FENCE_POWER_OFF ? FENCE_EXIT_STATUS_OFF : FENCE_EXIT_OK;
 }
 
-static int run_monitor_action(struct fence_agent_state *p, enum fence_power_command, struct fence_error *error)
+static int run_monitor_action(struct fence_agent_state *p, enum fence_power_command,
+			      struct fence_error *error)
 {
 	ha_time until = ha_time_add(clock_boottime(), p->sequence.timing.power_timeout_us);
 	enum fence_power power;
@@ -441,13 +454,15 @@ static int run_monitor_action(struct fence_agent_state *p, enum fence_power_comm
 	return fence_sequence_read_power(&p->sequence, &power, error);
 }
 
-static int run_driver_query(struct fence_agent_state *p, fence_query_fn *query, struct fence_error *error)
+static int run_driver_query(struct fence_agent_state *p, fence_query_fn *query,
+			    struct fence_error *error)
 {
-	return query(p->device, ha_time_add(clock_boottime(), p->sequence.timing.power_timeout_us), stdout,
-		     error);
+	return query(p->device, ha_time_add(clock_boottime(), p->sequence.timing.power_timeout_us),
+		     stdout, error);
 }
 
-static int run_list_action(struct fence_agent_state *p, enum fence_power_command, struct fence_error *error)
+static int run_list_action(struct fence_agent_state *p, enum fence_power_command,
+			   struct fence_error *error)
 {
 	if (p->driver->list)
 		return run_driver_query(p, p->driver->list, error);
@@ -455,18 +470,21 @@ static int run_list_action(struct fence_agent_state *p, enum fence_power_command
 	return FENCE_EXIT_OK;
 }
 
-static int run_identify_action(struct fence_agent_state *p, enum fence_power_command, struct fence_error *error)
+static int run_identify_action(struct fence_agent_state *p, enum fence_power_command,
+			       struct fence_error *error)
 {
 	return run_driver_query(p, p->driver->identify, error);
 }
 
-static int run_certificate_action(struct fence_agent_state *p, enum fence_power_command, struct fence_error *error)
+static int run_certificate_action(struct fence_agent_state *p, enum fence_power_command,
+				  struct fence_error *error)
 {
 	return run_driver_query(p, p->driver->certificate, error);
 }
 
-/* What there is to check was checked before. */
-static int run_validate_action(struct fence_agent_state *, enum fence_power_command, struct fence_error *)
+/* The validation has already been done. */
+static int run_validate_action(struct fence_agent_state *, enum fence_power_command,
+			       struct fence_error *)
 {
 	return FENCE_EXIT_OK;
 }
@@ -474,12 +492,13 @@ static int run_validate_action(struct fence_agent_state *, enum fence_power_comm
 /* ---- all actions ---- */
 
 static const struct {
-	/* An exit code, or -errno with the reason. */
-	int (*run)(struct fence_agent_state *p, enum fence_power_command how, struct fence_error *error);
+	/* Returns an exit code, or -errno with the reason in `error`. */
+	int (*run)(struct fence_agent_state *p, enum fence_power_command how,
+		   struct fence_error *error);
 	enum fence_power_command how;
-	unsigned int waits; /* for a state to be reached, so many times */
-	bool off;	    /* switches power off: `delay` comes first */
-	bool on;	    /* switches it on, and tries that again */
+	unsigned int waits; /* how many times it waits for a power state */
+	bool off;	    /* interrupts the node, so `delay` applies */
+	bool on;	    /* switches power on, with retries */
 } actions[FENCE_ACTION_COUNT] = {
 	[FENCE_ACTION_VALIDATE] = {.run = run_validate_action},
 	[FENCE_ACTION_STATUS] = {.run = run_status_action},
@@ -496,7 +515,9 @@ static const struct {
 	[FENCE_ACTION_SOFT] = {run_off_action, FENCE_CMD_SOFT, 1, true, false},
 };
 
-/* The wall deadline: as given, or what may be needed at most. */
+/*
+ * Returns the overall deadline: as configured, or else the longest time that the action may need.
+ */
 static uint64_t compute_deadline_us(const struct fence_agent_state *p)
 {
 	const struct fence_timing *t = &p->sequence.timing;
@@ -553,7 +574,7 @@ int fence_agent_main(const struct fence_driver *driver, int argc, char **argv)
 		r = FENCE_EXIT_FAILED;
 	}
 	if (fflush(stdout) != 0 && r == FENCE_EXIT_OK && !actions[p.args.action].off)
-		r = FENCE_EXIT_FAILED; /* what was asked for was not told */
+		r = FENCE_EXIT_FAILED; /* the requested output was lost */
 	if (driver->close)
 		driver->close(p.state.data);
 	secret_arena_close(&p.arena);

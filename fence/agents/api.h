@@ -3,10 +3,10 @@
 #define HF_FENCE_AGENTS_API_H
 
 /*
- * What the driver programs share: the ClusterLabs fence agent interface (FenceAgentAPI.md).
- * A driver is a table of parameters and two calls, each of which opens a session of its own,
- * does one thing and closes it. Everything else (input, checks, metadata, the order of orders and
- * readings, the deadline, the exit code) is done here, once.
+ * The framework of our fence agents, which implements the ClusterLabs fence agent interface
+ * (FenceAgentAPI.md). A driver consists of a parameter table and two functions, each of which opens
+ * a session, does one thing and closes it. The framework does the rest: input, validation,
+ * metadata, the sequence of commands and readings, the deadline and the exit code.
  */
 
 #include "util/cleanup.h"
@@ -20,16 +20,16 @@
 enum fence_exit {
 	FENCE_EXIT_OK = 0,
 	FENCE_EXIT_FAILED = 1,
-	FENCE_EXIT_STATUS_OFF = 2, /* of `status` only */
+	FENCE_EXIT_STATUS_OFF = 2, /* only for `status` */
 };
 
 enum fence_power {
-	FENCE_POWER_UNKNOWN, /* not read: never to be taken for off */
+	FENCE_POWER_UNKNOWN, /* not read; must never be treated as off */
 	FENCE_POWER_ON,
 	FENCE_POWER_OFF,
 };
 
-/* The zero value is "not confirmed", whatever happened. */
+/* Zero means "not confirmed", so that is the default. */
 enum fence_confirmation {
 	FENCE_NOT_CONFIRMED = 0,
 	FENCE_CONFIRMED_OFF = 1,
@@ -54,12 +54,12 @@ enum fence_action {
 	FENCE_ACTION_COUNT
 };
 #define FENCE_ACTION_BIT(a) (1U << (a))
-/* What every driver has. */
+/* The actions that every driver supports. */
 #define FENCE_ACTIONS_ALWAYS                                                                 \
 	(FENCE_ACTION_BIT(FENCE_ACTION_METADATA) | FENCE_ACTION_BIT(FENCE_ACTION_VALIDATE) | \
 	 FENCE_ACTION_BIT(FENCE_ACTION_MONITOR))
 
-/* One order to a device. */
+/* A command to a device. */
 enum fence_power_command {
 	FENCE_CMD_OFF,
 	FENCE_CMD_ON,
@@ -72,9 +72,9 @@ enum fence_power_command {
 #define FENCE_ERROR_SIZE 384
 struct fence_error {
 	char text[FENCE_ERROR_SIZE]; /* one sentence, no secrets, no newline */
-	bool final;		     /* trying again cannot help: wrong password, ... */
+	bool final;		     /* retrying cannot help, as with a wrong password */
 };
-/* Writes the sentence and returns -EIO; `final` as given. */
+/* Fills in `error`, and returns -EIO. */
 int fence_set_error(struct fence_error *error, bool final, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
 
@@ -88,24 +88,30 @@ enum fence_kind {
 
 struct fence_param {
 	const char *name;
-	const char *old_name; /* what fence agents called it before; NULL: none */
+	const char *old_name; /* its obsolete name in fence-agents; NULL: none */
 	char letter;	      /* short option; 0: none */
 	enum fence_kind kind;
-	bool secret;	      /* never on the command line; has NAME_file and is wiped */
+	bool secret; /* not allowed on the command line; has NAME_file, and is wiped */
 	const char *default_value; /* NULL: none */
-	const char *options;  /* of FENCE_KIND_SELECT: "a|b|c" */
-	uint64_t min, max;    /* of FENCE_KIND_INTEGER */
+	const char *options;	   /* of FENCE_KIND_SELECT: "a|b|c" */
+	uint64_t min, max;	   /* of FENCE_KIND_INTEGER */
 	const char *text;
 };
 
 struct fence_args;
 
-/* Values: those given, else the fallback. The name must be in the driver's table. */
-const char *fence_args_get_string(const struct fence_args *args, const char *name); /* NULL: not given */
-bool fence_args_is_set(const struct fence_args *args, const char *name);	   /* not its fallback */
+/*
+ * These return the value that was passed, or else the default. The name must be in the driver's
+ * table.
+ */
+/* NULL: no value and no default */
+const char *fence_args_get_string(const struct fence_args *args, const char *name);
+/* false if the default applies */
+bool fence_args_is_set(const struct fence_args *args, const char *name);
 bool fence_args_get_bool(const struct fence_args *args, const char *name);
 uint64_t fence_args_get_integer(const struct fence_args *args, const char *name);
-unsigned int fence_args_get_choice(const struct fence_args *args, const char *name); /* of its options */
+/* index into its options */
+unsigned int fence_args_get_choice(const struct fence_args *args, const char *name);
 uint64_t fence_args_get_duration_us(const struct fence_args *args, const char *name);
 enum fence_action fence_args_get_action(const struct fence_args *args);
 
@@ -119,21 +125,27 @@ struct fence_driver {
 	/* In addition to the common parameters. One with the same name replaces a common one. */
 	const struct fence_param *params;
 	size_t n_params;
-	unsigned int actions; /* FENCE_ACTION_BIT() of those besides FENCE_ACTIONS_ALWAYS */
-	size_t device_size;   /* of the driver's state: zeroed before `check`, wiped at the end */
-	/* Cross-checks and keeps what it needs in `device`; no I/O. */
+	unsigned int actions; /* FENCE_ACTION_BIT() of the actions besides FENCE_ACTIONS_ALWAYS */
+	/* of the driver's state, which is zeroed at first and wiped at the end */
+	size_t device_size;
+	/*
+	 * Validates the parameters together, and stores the settings in `device`. Does no device
+	 * I/O.
+	 */
 	int (*check)(const struct fence_args *args, void *device, struct fence_error *error);
 	/*
-	 * A fresh session each. `until`: give up by then. `read` sets *ret_power only when the
-	 * device said so; a device that does not answer is an error, not a state.
+	 * Each call of this and the next function uses a new session, and gives up at `until`.
+	 * `read` sets *ret_power only to a state that the device has reported; a missing reply is
+	 * an error.
 	 */
 	int (*read)(void *device, ha_time until, enum fence_power *ret_power,
 		    struct fence_error *error);
-	/* 1: to switch it on is needless, whatever a reading says. */
+	/* Returns 1 if switching on is unnecessary, regardless of any reading. */
 	int (*send_command)(void *device, enum fence_power_command order, ha_time until,
-		     struct fence_error *error);
-	/* The driver cuts a node off from storage, and that node gives itself `on` when it is
-	 * back. */
+			    struct fence_error *error);
+	/*
+	 * The driver cuts a node off from storage, and that node runs `on` itself when it returns.
+	 */
 	bool isolates;
 	/* May be NULL. `list` prints NAME,ALIAS lines to `out`. */
 	fence_query_fn *list;
@@ -144,9 +156,12 @@ struct fence_driver {
 	fence_query_fn *identify;
 	/* Required with FENCE_ACTION_CERTIFICATE. */
 	fence_query_fn *certificate;
-	/* May be NULL: `monitor` reads the power state then. */
+	/* If NULL, `monitor` reads the power state. */
 	int (*monitor)(void *device, ha_time until, struct fence_error *error);
-	/* May be NULL. In place of orders and readings, for devices whose word is all there is. */
+	/*
+	 * Replaces the sequence of commands and readings, for devices that cannot be read back. May
+	 * be NULL.
+	 */
 	enum fence_confirmation (*off)(void *device, ha_time until, struct fence_error *error);
 	/*
 	 * May be NULL. True if the device reported "powering off" before its present "off". Such a
@@ -157,11 +172,11 @@ struct fence_driver {
 	void (*close)(void *device);
 };
 
-/* Each in a file of its name. */
+/* Each is defined in the file of that name. */
 extern const struct fence_driver fence_ipmi_driver, fence_modbus_driver, fence_redfish_driver,
 	fence_scsi_driver, fence_script_driver;
 
-/* The whole program. Returns its exit code. */
+/* Runs the whole agent. Returns its exit code. */
 int fence_agent_main(const struct fence_driver *driver, int argc, char **argv);
 
 #define FENCE_LENGTH(table) (sizeof(table) / sizeof((table)[0]))

@@ -13,38 +13,39 @@
 struct fence_args {
 	const struct fence_driver *driver;
 	enum fence_action action;
-	const struct fence_param *params[FENCE_PARAMS_MAX]; /* all that there are */
+	const struct fence_param *params[FENCE_PARAMS_MAX]; /* all known parameters */
 	const char *values[FENCE_PARAMS_MAX];		    /* as given, or NULL */
 	size_t n;
-	const char *unknown; /* the last name that nobody knows, or NULL */
+	const char *unknown; /* the last unrecognized name, or NULL */
 };
 
-/* api_params.c, pure */
+/* Parameter handling; pure. */
 _must_check_ int fence_args_init(struct fence_args *args, const struct fence_driver *driver,
 				 struct fence_error *error);
-/* -ENOENT: no parameter of that name. */
+/* Returns -ENOENT if there is no parameter of that name. */
 _must_check_ int fence_args_set(struct fence_args *args, const char *name, const char *value);
-/* Kinds, ranges and the action. */
+/* Validates the action, and the types and ranges of all values. */
 _must_check_ int fence_args_validate(struct fence_args *args, struct fence_error *error);
 const struct fence_param *fence_args_find_param(const struct fence_args *args, const char *name);
 const char *fence_action_name(enum fence_action action);
-/* Every action that the driver has. */
+/* Returns the bit mask of all actions that the driver supports. */
 unsigned int fence_supported_actions(const struct fence_driver *driver);
 
-/* From standard input: `text` of n bytes, with room for a NUL behind them, is cut into values. */
+/* Parses standard input in place. `text` has `n` bytes, and space for a NUL after them. */
 _must_check_ int fence_args_parse_stdin(struct fence_args *args, char *text, size_t n,
-				   struct fence_error *error);
-/* From the command line. *ret_stop: --help or --version was printed. */
-_must_check_ int fence_args_parse_argv(struct fence_args *args, int argc, char **argv, bool *ret_stop,
-				     struct fence_error *error);
+					struct fence_error *error);
+/* Parses the command line. Sets *ret_stop if --help or --version was printed. */
+_must_check_ int fence_args_parse_argv(struct fence_args *args, int argc, char **argv,
+				       bool *ret_stop, struct fence_error *error);
 
 /* Fills in secrets from NAME_file and NAME_script. */
 _must_check_ int fence_secrets_load(struct fence_args *args, struct secret_arena *arena,
 				    struct fence_error *error);
-/* secret_path_check() */
+/* fence_check_path_permissions() wraps secret_check_path_perms(). */
 #define FENCE_PATH_SIZE PATH_MAX
-_must_check_ int fence_check_path_permissions(const char *path, bool secret, char ret_path[FENCE_PATH_SIZE],
-				  struct fence_error *error);
+_must_check_ int fence_check_path_permissions(const char *path, bool secret,
+					      char ret_path[FENCE_PATH_SIZE],
+					      struct fence_error *error);
 
 void fence_print_metadata_xml(const struct fence_args *args, FILE *out);
 void fence_print_help(const struct fence_args *args, FILE *out);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Parameters: the tables, the values given, and their checks. Pure. */
+/* The parameters of a fence agent: tables, parsing and validation. Pure. */
 #include "fence/agents/api_internal.h"
 
 #include "util/parse.h"
@@ -11,7 +11,7 @@
 #include <string.h>
 #include <strings.h>
 
-/* Parameters of every driver. Names, letters and defaults are those of fence agents. */
+/* The parameters of every driver. Names, letters and defaults follow fence-agents. */
 /* clang-format off */
 static const struct fence_param common_params[] = {
 	{.name = "action", .old_name = "option", .letter = 'o', .text = "What to do"},
@@ -77,7 +77,7 @@ int fence_set_error(struct fence_error *error, bool final, const char *format, .
 	return -EIO;
 }
 
-/* Index of a parameter by its name or old name, or args->n. */
+/* Returns the index of a parameter by its name or old name, or args->n. */
 static size_t find_param_index(const struct fence_args *args, const char *name)
 {
 	size_t i = 0;
@@ -122,7 +122,7 @@ int fence_args_set(struct fence_args *args, const char *name, const char *value)
 
 	if (i == args->n)
 		return -ENOENT;
-	/* An empty value is none given, but a password may be empty. */
+	/* An empty value counts as unset, except that a password may be empty. */
 	args->values[i] = value[0] || args->params[i]->secret ? value : NULL;
 	return 0;
 }
@@ -143,7 +143,7 @@ bool fence_args_is_set(const struct fence_args *args, const char *name)
 	return args->values[i] != NULL;
 }
 
-/* As fence agents write them. -EINVAL: neither. */
+/* Accepts the same spellings as fence-agents. Returns -EINVAL for any other. */
 static int parse_boolean(const char *s, bool *ret_flag)
 {
 	static const char *const yes[] = {"1", "yes", "on", "true"};
@@ -200,7 +200,7 @@ enum fence_action fence_args_get_action(const struct fence_args *args)
 	return args->action;
 }
 
-/* Which one of "a|b|c" it is; -1: none. */
+/* Returns the position of `value` in "a|b|c", or -1. */
 static int find_choice_index(const char *options, const char *value)
 {
 	size_t n = strlen(value);
@@ -217,11 +217,12 @@ static int find_choice_index(const char *options, const char *value)
 unsigned int fence_args_get_choice(const struct fence_args *args, const char *name)
 {
 	return (unsigned int)find_choice_index(fence_args_find_param(args, name)->options,
-					  fence_args_get_string(args, name));
+					       fence_args_get_string(args, name));
 }
 
-/* Names the parameter; a secret's value is never in a message. */
-static int check_param_value(const struct fence_param *p, const char *value, struct fence_error *error)
+/* The error names the parameter, but never shows the value of a secret. */
+static int check_param_value(const struct fence_param *p, const char *value,
+			     struct fence_error *error)
 {
 	uint64_t v;
 	bool flag;
@@ -230,39 +231,40 @@ static int check_param_value(const struct fence_param *p, const char *value, str
 	case FENCE_KIND_STRING:
 		if (p->secret && strlen(value) > FENCE_SECRET_MAX)
 			return fence_set_error(error, true, "%s is longer than %d bytes", p->name,
-					  FENCE_SECRET_MAX);
+					       FENCE_SECRET_MAX);
 		return 0;
 	case FENCE_KIND_BOOLEAN:
 		if (parse_boolean(value, &flag) < 0)
-			return fence_set_error(error, true, "%s=%.64s is neither yes nor no", p->name,
-					  value);
+			return fence_set_error(error, true, "%s=%.64s is neither yes nor no",
+					       p->name, value);
 		return 0;
 	case FENCE_KIND_INTEGER:
 		if (parse_u64(value, p->min, p->max, &v) < 0)
-			return fence_set_error(error, true, "%s=%.64s is not a number from %llu to %llu",
-					  p->name, value, (unsigned long long)p->min,
-					  (unsigned long long)p->max);
+			return fence_set_error(
+				error, true, "%s=%.64s is not a number from %llu to %llu", p->name,
+				value, (unsigned long long)p->min, (unsigned long long)p->max);
 		return 0;
 	case FENCE_KIND_SECOND:
 		if (fence_parse_seconds(value, &v) < 0 || v > 86400 * USEC_PER_SEC)
 			return fence_set_error(error, true,
-					  "%s=%.64s is not a number of seconds up to a day",
-					  p->name, value);
+					       "%s=%.64s is not a number of seconds up to a day",
+					       p->name, value);
 		return 0;
 	case FENCE_KIND_SELECT:
 		if (find_choice_index(p->options, value) < 0)
-			return fence_set_error(error, true, "%s=%.64s is none of %s", p->name, value,
-					  p->options);
+			return fence_set_error(error, true, "%s=%.64s is none of %s", p->name,
+					       value, p->options);
 		return 0;
 	}
 	return fence_set_error(error, true, "%s has no kind", p->name);
 }
 
-/* Every value; whatever it is about, the first complaint is returned. */
+/* Returns the first error. */
 static int check_all_param_values(const struct fence_args *args, struct fence_error *error)
 {
 	for (size_t i = 0; i < args->n; i++) {
-		int r = args->values[i] ? check_param_value(args->params[i], args->values[i], error) : 0;
+		int r = args->values[i] ? check_param_value(args->params[i], args->values[i], error)
+					: 0;
 
 		if (r < 0)
 			return r;
@@ -275,20 +277,23 @@ int fence_args_validate(struct fence_args *args, struct fence_error *error)
 	const char *text = fence_args_get_string(args, "action");
 	unsigned int a = FENCE_ACTION_NONE + 1;
 
-	if (!text) /* fence agents reboot then; a forgotten word must not switch anything off */
-		return fence_set_error(error, true, "action is missing (off, on, reboot, status, ...)");
+	/* fence-agents default to reboot, but an omission must not switch anything off */
+	if (!text)
+		return fence_set_error(error, true,
+				       "action is missing (off, on, reboot, status, ...)");
 	while (a < FENCE_ACTION_COUNT && strcasecmp(text, action_names[a]) != 0)
 		a++;
-	if (a == FENCE_ACTION_COUNT || !(fence_supported_actions(args->driver) & FENCE_ACTION_BIT(a)))
+	if (a == FENCE_ACTION_COUNT ||
+	    !(fence_supported_actions(args->driver) & FENCE_ACTION_BIT(a)))
 		return fence_set_error(error, true, "action=%.64s is not known to %s", text,
-				  args->driver->name);
+				       args->driver->name);
 	args->action = (enum fence_action)a;
 	return args->action == FENCE_ACTION_METADATA ? 0 : check_all_param_values(args, error);
 }
 
-/* ---- on standard input: NAME=VALUE lines; messages never show the text of one ---- */
+/* ---- standard input: NAME=VALUE lines, whose text never appears in messages ---- */
 
-/* What cluster software sends along and no agent uses. */
+/* Parameters that cluster managers pass along, and that an agent need not know. */
 static bool is_cluster_manager_param(const char *name)
 {
 	static const char *const known[] = {"agent",  "name",	      "nodename",
@@ -312,7 +317,7 @@ static bool is_valid_param_name(const char *s)
 }
 
 static int parse_input_line(struct fence_args *args, char *line, unsigned int number,
-		      struct fence_error *error)
+			    struct fence_error *error)
 {
 	char *value;
 
@@ -321,18 +326,19 @@ static int parse_input_line(struct fence_args *args, char *line, unsigned int nu
 		return 0;
 	value = strchr(line, '=');
 	if (!value)
-		return fence_set_error(error, true, "line %u of the standard input has no '='", number);
+		return fence_set_error(error, true, "line %u of the standard input has no '='",
+				       number);
 	*value++ = '\0';
 	if (!is_valid_param_name(line))
 		return fence_set_error(error, true,
-				  "line %u of the standard input has no name before the '='",
-				  number);
+				       "line %u of the standard input has no name before the '='",
+				       number);
 	for (const char *at = value; *at; at++) {
 		if (iscntrl((unsigned char)*at) && *at != '\t')
-			return fence_set_error(error, true, "%.64s has a control character in its value",
-					  line);
+			return fence_set_error(error, true,
+					       "%.64s has a control character in its value", line);
 	}
-	/* The interface says: names that are not recognised are ignored. */
+	/* The interface requires that unrecognized names are ignored. */
 	if (fence_args_set(args, line, value) == -ENOENT && !is_cluster_manager_param(line))
 		args->unknown = line;
 	return 0;
@@ -360,9 +366,9 @@ int fence_args_parse_stdin(struct fence_args *args, char *text, size_t n, struct
 	return 0;
 }
 
-/* ---- as options of the command line; secrets are refused there, since everybody sees them ---- */
+/* ---- command-line options; secrets are rejected, because every user can see them ---- */
 
-/* "power-timeout=5" is about power_timeout. */
+/* "power-timeout=5" matches power_timeout. */
 static bool option_matches_name(const char *option, const char *name)
 {
 	size_t n = name ? strlen(name) : 0;
@@ -373,15 +379,17 @@ static bool option_matches_name(const char *option, const char *name)
 	return n > 0 && (option[n] == '=' || option[n] == '\0');
 }
 
-/* The parameter of "--name" or "-n"; NULL. */
-static const struct fence_param *find_param_by_option(const struct fence_args *args, const char *arg)
+/* Returns the parameter for "--name" or "-n", or NULL. */
+static const struct fence_param *find_param_by_option(const struct fence_args *args,
+						      const char *arg)
 {
 	bool is_long = strncmp(arg, "--", 2) == 0;
 
 	for (size_t i = 0; i < args->n && arg[0] == '-' && arg[1]; i++) {
 		const struct fence_param *p = args->params[i];
 
-		if (is_long ? option_matches_name(arg + 2, p->name) || option_matches_name(arg + 2, p->old_name)
+		if (is_long ? option_matches_name(arg + 2, p->name) ||
+				      option_matches_name(arg + 2, p->old_name)
 			    : p->letter == arg[1])
 			return p;
 	}
@@ -389,18 +397,18 @@ static const struct fence_param *find_param_by_option(const struct fence_args *a
 }
 
 static int set_param_from_option(struct fence_args *args, const struct fence_param *p, char *value,
-		      struct fence_error *error)
+				 struct fence_error *error)
 {
 	if (!p->secret)
 		return fence_args_set(args, p->name, value);
 	explicit_bzero(value, strlen(value));
 	return fence_set_error(error, true,
-			  "%s on the command line is visible to everybody: pass it on the "
-			  "standard input or by %s_file",
-			  p->name, p->name);
+			       "%s on the command line is visible to everybody: pass it on the "
+			       "standard input or by %s_file",
+			       p->name, p->name);
 }
 
-/* --help and --version. */
+/* Returns false if the argument is neither --help nor --version. */
 static bool print_help_or_version(const struct fence_args *args, const char *arg)
 {
 	if (strcmp(arg, "-h") == 0 || strcmp(arg, "--help") == 0)
@@ -412,7 +420,10 @@ static bool print_help_or_version(const struct fence_args *args, const char *arg
 	return true;
 }
 
-/* What stands in the same word, be it nothing; NULL: the next word is the value. */
+/*
+ * Returns the value within the same argument, which may be empty, or NULL if the next argument is
+ * the value.
+ */
 static char *get_inline_option_value(char *arg)
 {
 	char *equals = strchr(arg, '=');
@@ -423,7 +434,7 @@ static char *get_inline_option_value(char *arg)
 }
 
 int fence_args_parse_argv(struct fence_args *args, int argc, char **argv, bool *ret_stop,
-			struct fence_error *error)
+			  struct fence_error *error)
 {
 	static char yes[] = "1";
 	int r = 0;
@@ -436,9 +447,10 @@ int fence_args_parse_argv(struct fence_args *args, int argc, char **argv, bool *
 		*ret_stop = print_help_or_version(args, argv[i]);
 		if (*ret_stop)
 			break;
-		if (!p) /* not its text: it may be a password given wrongly */
-			return fence_set_error(error, true, "argument %d is no option, see --help", i);
-		/* the only one without a value; -vv is -v */
+		if (!p) /* do not print it: it may be a misplaced password */
+			return fence_set_error(error, true, "argument %d is no option, see --help",
+					       i);
+		/* This is the only option without a value. -vv is the same as -v. */
 		value = strcmp(p->name, "verbose") == 0 ? yes : get_inline_option_value(argv[i]);
 		if (!value && i + 1 == argc)
 			return fence_set_error(error, true, "option %.64s needs a value", argv[i]);

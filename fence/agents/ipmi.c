@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* fence_holdfast_ipmi: power of a server through its BMC, by libfreeipmi. */
+/* fence_holdfast_ipmi controls the power of a server through its BMC, using libfreeipmi. */
 #include "fence/agents/ipmi.h"
 
 #include "fence/agents/run.h"
@@ -17,7 +17,8 @@ struct ipmi {
 #define STACK_WIPED   (64U * 1024)
 #define RESEND_MAX_US USEC_PER_SEC
 
-static int ipmi_init_settings(const struct fence_args *args, void *device, struct fence_error *error)
+static int ipmi_init_settings(const struct fence_args *args, void *device,
+			      struct fence_error *error)
 {
 	struct ipmi *ipmi = device;
 
@@ -25,7 +26,7 @@ static int ipmi_init_settings(const struct fence_args *args, void *device, struc
 	return fence_ipmi_parse_settings(args, &ipmi->settings, error);
 }
 
-/* No retry cures it. */
+/* Whether retrying cannot help. */
 static bool is_permanent_error(int number)
 {
 	switch (number) {
@@ -48,20 +49,21 @@ static bool is_permanent_error(int number)
 	}
 }
 
-static int fail_session_open(const struct ipmi *ipmi, ipmi_ctx_t ctx, int cipher, struct fence_error *error)
+static int fail_session_open(const struct ipmi *ipmi, ipmi_ctx_t ctx, int cipher,
+			     struct fence_error *error)
 {
 	int number = ipmi_ctx_errnum(ctx);
 	char suite[32] = "";
 
 	if (ipmi->settings.interface == FENCE_IPMI_LAN_2_0)
 		(void)snprintf(suite, sizeof suite, ", cipher suite %d", cipher);
-	return fence_set_error(error, is_permanent_error(number), "no session with BMC %.100s%s: %.150s%s",
-			  ipmi->settings.host, suite, ipmi_ctx_errormsg(ctx),
-			  number == IPMI_ERR_IPMI_ERROR ? " (it may not know the cipher suite)"
-							: "");
+	return fence_set_error(
+		error, is_permanent_error(number), "no session with BMC %.100s%s: %.150s%s",
+		ipmi->settings.host, suite, ipmi_ctx_errormsg(ctx),
+		number == IPMI_ERR_IPMI_ERROR ? " (it may not know the cipher suite)" : "");
 }
 
-/* One attempt. The library's own number on failure, 0 if it is open. */
+/* Returns 0 if the session is open, or else the library's error number. */
 static int try_open_session(const struct ipmi *ipmi, ipmi_ctx_t ctx, int cipher, unsigned int ms)
 {
 	const struct fence_ipmi_settings *s = &ipmi->settings;
@@ -90,7 +92,7 @@ static int try_open_session(const struct ipmi *ipmi, ipmi_ctx_t ctx, int cipher,
 	return r < 0 ? ipmi_ctx_errnum(ctx) : 0;
 }
 
-/* The library leaves passwords in dead frames of its functions, just below ours. */
+/* The library leaves passwords in its dead stack frames, just below ours. */
 static __attribute__((noinline)) void wipe_stack(void)
 {
 	char dead[STACK_WIPED];
@@ -108,7 +110,7 @@ static void close_session(ipmi_ctx_t *ctx)
 	wipe_stack();
 }
 
-/* BMCs say many things to a cipher suite that they do not know, or nothing. */
+/* BMCs react to an unknown cipher suite with all kinds of errors, or not at all. */
 static bool may_be_cipher_suite_error(int number)
 {
 	switch (number) {
@@ -126,8 +128,8 @@ static bool may_be_cipher_suite_error(int number)
 }
 
 /*
- * A fresh session. Automatic choice: suite 17, and 3 if the BMC refuses 17, or says nothing to
- * it, as some do. What worked is remembered for the sessions that follow.
+ * Opens a new session. The automatic choice is suite 17, and then 3 if the BMC rejects 17 or, as
+ * some do, ignores it. The suite that worked is remembered for later sessions.
  */
 static int open_session(struct ipmi *ipmi, ha_time until, ipmi_ctx_t *ret,
 			struct fence_error *error)
@@ -136,7 +138,8 @@ static int open_session(struct ipmi *ipmi, ha_time until, ipmi_ctx_t *ret,
 	size_t n = 2;
 	int r = 0;
 
-	if (ipmi->settings.interface != FENCE_IPMI_LAN_2_0 || ipmi->settings.cipher >= 0 || ipmi->cipher >= 0) {
+	if (ipmi->settings.interface != FENCE_IPMI_LAN_2_0 || ipmi->settings.cipher >= 0 ||
+	    ipmi->cipher >= 0) {
 		suites[0] = ipmi->settings.cipher >= 0 ? ipmi->settings.cipher : ipmi->cipher;
 		n = 1;
 	}
@@ -146,10 +149,11 @@ static int open_session(struct ipmi *ipmi, ha_time until, ipmi_ctx_t *ret,
 
 		if (!ctx)
 			return fence_set_error(error, true, "out of memory");
-		number =
-			try_open_session(ipmi, ctx, suites[i],
-				 (unsigned int)(fence_remaining_us(until, ipmi->settings.login_us / (n - i)) /
-						USEC_PER_MSEC));
+		number = try_open_session(
+			ipmi, ctx, suites[i],
+			(unsigned int)(fence_remaining_us(until,
+							  ipmi->settings.login_us / (n - i)) /
+				       USEC_PER_MSEC));
 		if (number == 0) {
 			ipmi->cipher = suites[i];
 			*ret = ctx;
@@ -163,22 +167,23 @@ static int open_session(struct ipmi *ipmi, ha_time until, ipmi_ctx_t *ret,
 	return r;
 }
 
-static int fail_command(const struct ipmi *ipmi, ipmi_ctx_t ctx, fiid_obj_t reply,
-			const char *what, struct fence_error *error)
+static int fail_command(const struct ipmi *ipmi, ipmi_ctx_t ctx, fiid_obj_t reply, const char *what,
+			struct fence_error *error)
 {
 	int number = ipmi_ctx_errnum(ctx);
 	uint64_t code = 0;
 
 	if (number == IPMI_ERR_BAD_COMPLETION_CODE && fiid_obj_get(reply, "comp_code", &code) == 1)
-		return fence_set_error(error, false, "BMC %.100s refused to %s: completion code %02Xh%s",
-				  ipmi->settings.host, what, (unsigned int)code,
-				  code == 0xd5 ? " (not in its present state)" : "");
-	return fence_set_error(error, is_permanent_error(number), "BMC %.100s did not %s: %.150s", ipmi->settings.host,
-			  what, ipmi_ctx_errormsg(ctx));
+		return fence_set_error(error, false,
+				       "BMC %.100s refused to %s: completion code %02Xh%s",
+				       ipmi->settings.host, what, (unsigned int)code,
+				       code == 0xd5 ? " (not in its present state)" : "");
+	return fence_set_error(error, is_permanent_error(number), "BMC %.100s did not %s: %.150s",
+			       ipmi->settings.host, what, ipmi_ctx_errormsg(ctx));
 }
 
 static int ipmi_read_power_state(void *device, ha_time until, enum fence_power *ret_power,
-		     struct fence_error *error)
+				 struct fence_error *error)
 {
 	struct ipmi *ipmi = device;
 	_cleanup_(close_session) ipmi_ctx_t ctx = NULL;
@@ -195,7 +200,7 @@ static int ipmi_read_power_state(void *device, ha_time until, enum fence_power *
 		r = fail_command(ipmi, ctx, reply, "tell its power state", error);
 	else if (fiid_obj_get(reply, "current_power_state.power_is_on", &on) != 1)
 		r = fence_set_error(error, false, "BMC %.100s: the answer has no power state",
-			       ipmi->settings.host);
+				    ipmi->settings.host);
 	else
 		*ret_power = on ? FENCE_POWER_ON : FENCE_POWER_OFF;
 	fiid_obj_destroy(reply);
@@ -203,7 +208,7 @@ static int ipmi_read_power_state(void *device, ha_time until, enum fence_power *
 }
 
 static int ipmi_send_chassis_control(void *device, enum fence_power_command command, ha_time until,
-		      struct fence_error *error)
+				     struct fence_error *error)
 {
 	static const struct {
 		uint8_t control;
@@ -214,9 +219,9 @@ static int ipmi_send_chassis_control(void *device, enum fence_power_command comm
 		[FENCE_CMD_RESET] = {IPMI_CHASSIS_CONTROL_HARD_RESET, "reset"},
 		[FENCE_CMD_CYCLE] = {IPMI_CHASSIS_CONTROL_POWER_CYCLE, "power cycle"},
 		[FENCE_CMD_DIAG] = {IPMI_CHASSIS_CONTROL_PULSE_DIAGNOSTIC_INTERRUPT,
-				      "pulse the diagnostic interrupt"},
+				    "pulse the diagnostic interrupt"},
 		[FENCE_CMD_SOFT] = {IPMI_CHASSIS_CONTROL_INITIATE_SOFT_SHUTDOWN,
-				      "shut down softly"},
+				    "shut down softly"},
 	};
 	struct ipmi *ipmi = device;
 	_cleanup_(close_session) ipmi_ctx_t ctx = NULL;

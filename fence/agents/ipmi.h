@@ -6,7 +6,7 @@
 
 #define FENCE_IPMI_KG_MAX    20
 #define FENCE_IPMI_HOST_SIZE 280
-/* Cipher suites that `auto` tries, the best first. */
+/* The cipher suites that `auto` tries, best first. */
 #define FENCE_IPMI_AUTO_1 17
 #define FENCE_IPMI_AUTO_2 3
 
@@ -14,7 +14,7 @@ enum fence_ipmi_interface { FENCE_IPMI_LAN_2_0, FENCE_IPMI_LAN_1_5, FENCE_IPMI_I
 
 struct fence_ipmi_settings {
 	enum fence_ipmi_interface interface;
-	char host[FENCE_IPMI_HOST_SIZE]; /* HOST:PORT as libfreeipmi takes it, or the device */
+	char host[FENCE_IPMI_HOST_SIZE]; /* HOST:PORT for libfreeipmi, or the device file */
 	const char *username;		 /* NULL: the null user */
 	const char *password;		 /* NULL: none */
 	unsigned char kg[FENCE_IPMI_KG_MAX];
@@ -26,9 +26,10 @@ struct fence_ipmi_settings {
 	uint64_t login_us;
 };
 
-/* ipmi_settings.c, pure. `ret` keeps pointers into the arguments. */
-_must_check_ int fence_ipmi_parse_settings(const struct fence_args *args, struct fence_ipmi_settings *ret,
-				     struct fence_error *error);
+/* Parses and validates the parameters; pure. `ret` keeps pointers into the arguments. */
+_must_check_ int fence_ipmi_parse_settings(const struct fence_args *args,
+					   struct fence_ipmi_settings *ret,
+					   struct fence_error *error);
 #define FENCE_IPMI_PARAMS 16
 extern const struct fence_param fence_ipmi_params[FENCE_IPMI_PARAMS];
 

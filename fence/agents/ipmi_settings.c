@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Parameters of the IPMI driver and what they mean to libfreeipmi. Pure. */
+/* The parameters of the IPMI driver, and their translation for libfreeipmi. Pure. */
 #include "fence/agents/ipmi.h"
 
 #include "util/parse.h"
@@ -47,7 +47,7 @@ const struct fence_param fence_ipmi_params[FENCE_IPMI_PARAMS] = {
 
 struct workaround_flag {
 	const char *name;
-	unsigned int lan_1_5, lan_2_0, in_band; /* 0: not of this way */
+	unsigned int lan_1_5, lan_2_0, in_band; /* 0: not applicable to this interface */
 };
 
 static const struct workaround_flag flags[] = {
@@ -70,7 +70,8 @@ static const struct workaround_flag flags[] = {
 	{"spinpoll", 0, 0, IPMI_WORKAROUND_FLAGS_INBAND_SPIN_POLL},
 };
 
-static unsigned int get_workaround_bit(const struct workaround_flag *f, enum fence_ipmi_interface interface)
+static unsigned int get_workaround_bit(const struct workaround_flag *f,
+				       enum fence_ipmi_interface interface)
 {
 	switch (interface) {
 	case FENCE_IPMI_LAN_2_0:
@@ -83,7 +84,8 @@ static unsigned int get_workaround_bit(const struct workaround_flag *f, enum fen
 	return 0;
 }
 
-static int parse_workaround_flags(const char *text, struct fence_ipmi_settings *s, struct fence_error *error)
+static int parse_workaround_flags(const char *text, struct fence_ipmi_settings *s,
+				  struct fence_error *error)
 {
 	while (*text) {
 		size_t n = strcspn(text, ","), i = 0;
@@ -95,12 +97,13 @@ static int parse_workaround_flags(const char *text, struct fence_ipmi_settings *
 			i = FENCE_LENGTH(flags) + 1;
 		if (i == FENCE_LENGTH(flags))
 			return fence_set_error(error, true, "workaround_flags: %.*s is not known",
-					  (int)(n > 64 ? 64 : n), text);
+					       (int)(n > 64 ? 64 : n), text);
 		if (i < FENCE_LENGTH(flags) && get_workaround_bit(&flags[i], s->interface) == 0)
-			return fence_set_error(error, true,
-					  "workaround_flags: %s does not belong to this kind of "
-					  "connection",
-					  flags[i].name);
+			return fence_set_error(
+				error, true,
+				"workaround_flags: %s does not belong to this kind of "
+				"connection",
+				flags[i].name);
 		if (i < FENCE_LENGTH(flags))
 			s->workarounds |= get_workaround_bit(&flags[i], s->interface);
 		text += n + (text[n] == ',');
@@ -121,19 +124,22 @@ static int parse_kg_key(const char *text, struct fence_ipmi_settings *s, struct 
 		text += 2;
 	n = strlen(text);
 	if (n == 0 || n % 2 || n > (size_t)2 * FENCE_IPMI_KG_MAX)
-		return fence_set_error(error, true, "hexadecimal_kg is not 2 to %d hexadecimal digits",
-				  2 * FENCE_IPMI_KG_MAX);
+		return fence_set_error(error, true,
+				       "hexadecimal_kg is not 2 to %d hexadecimal digits",
+				       2 * FENCE_IPMI_KG_MAX);
 	for (size_t i = 0; i < n; i += 2) {
 		if (!isxdigit((unsigned char)text[i]) || !isxdigit((unsigned char)text[i + 1]))
 			return fence_set_error(error, true, "hexadecimal_kg has a wrong digit");
-		s->kg[i / 2] = (unsigned char)(hex_digit_value(text[i]) * 16 + hex_digit_value(text[i + 1]));
+		s->kg[i / 2] = (unsigned char)(hex_digit_value(text[i]) * 16 +
+					       hex_digit_value(text[i + 1]));
 	}
 	s->kg_bytes = (unsigned int)n / 2;
 	return 0;
 }
 
-/* The cipher suites that libfreeipmi knows. 0 would be a session without a password. */
-static int parse_cipher_suite(const char *text, struct fence_ipmi_settings *s, struct fence_error *error)
+/* Accepts the cipher suites that libfreeipmi knows, except 0, which needs no password. */
+static int parse_cipher_suite(const char *text, struct fence_ipmi_settings *s,
+			      struct fence_error *error)
 {
 	static const int known[] = {1, 2, 3, 6, 7, 8, 11, 12, 15, 16, 17};
 	uint64_t number;
@@ -178,7 +184,8 @@ static int parse_host(const struct fence_args *args, struct fence_ipmi_settings 
 	brackets = ip[0] == '[' && n > 2 && ip[n - 1] == ']';
 	for (size_t i = 0; i < n; i++) {
 		if (!isalnum((unsigned char)ip[i]) && !strchr(".-_:%[]", ip[i]))
-			return fence_set_error(error, true, "ip=%.64s is no address or hostname", ip);
+			return fence_set_error(error, true, "ip=%.64s is no address or hostname",
+					       ip);
 	}
 	if (n > 255)
 		return fence_set_error(error, true, "ip is longer than 255 characters");
@@ -187,7 +194,7 @@ static int parse_host(const struct fence_args *args, struct fence_ipmi_settings 
 	return 0;
 }
 
-/* In the order of the options. */
+/* The arrays follow the order of the options in the parameter table. */
 static void parse_privilege_and_auth(const struct fence_args *args, struct fence_ipmi_settings *s)
 {
 	static const uint8_t levels[] = {IPMI_PRIVILEGE_LEVEL_USER, IPMI_PRIVILEGE_LEVEL_OPERATOR,
@@ -200,9 +207,8 @@ static void parse_privilege_and_auth(const struct fence_args *args, struct fence
 	s->authentication = authentications[fence_args_get_choice(args, "auth")];
 }
 
-/* What fits together, whatever the single values are. */
-static int check_settings_consistent(const struct fence_args *args, const struct fence_ipmi_settings *s,
-		       struct fence_error *error)
+static int check_settings_consistent(const struct fence_args *args,
+				     const struct fence_ipmi_settings *s, struct fence_error *error)
 {
 	enum fence_action action = fence_args_get_action(args);
 	bool reads = action == FENCE_ACTION_STATUS || action == FENCE_ACTION_MONITOR ||
@@ -214,9 +220,10 @@ static int check_settings_consistent(const struct fence_args *args, const struct
 		return fence_set_error(error, true, "privlvl=user may not switch power");
 	if (s->interface == FENCE_IPMI_IN_BAND && action == FENCE_ACTION_REBOOT &&
 	    strcmp(fence_args_get_string(args, "method"), "cycle") != 0)
-		return fence_set_error(error, true,
-				  "a server cannot switch itself on again: use method=cycle or the "
-				  "action reset");
+		return fence_set_error(
+			error, true,
+			"a server cannot switch itself on again: use method=cycle or the "
+			"action reset");
 	if (s->username && strlen(s->username) > 16)
 		return fence_set_error(error, true, "username is longer than 16 bytes");
 	if (s->password && strlen(s->password) > max)
@@ -227,7 +234,7 @@ static int check_settings_consistent(const struct fence_args *args, const struct
 }
 
 int fence_ipmi_parse_settings(const struct fence_args *args, struct fence_ipmi_settings *ret,
-			struct fence_error *error)
+			      struct fence_error *error)
 {
 	struct fence_ipmi_settings s = {.interface = FENCE_IPMI_LAN_2_0};
 	const char *text;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* fence_holdfast_modbus: power strips and relays, by libmodbus. */
+/* fence_holdfast_modbus controls PDUs and relays, using libmodbus. */
 #include "fence/agents/modbus.h"
 
 #include "fence/agents/run.h"
@@ -11,10 +11,11 @@
 
 struct modbus {
 	struct fence_modbus_settings settings;
-	bool reply_pending; /* an answer that was waited for in vain may still come */
+	bool reply_pending; /* a reply that timed out may still arrive */
 };
 
-static int modbus_init_settings(const struct fence_args *args, void *device, struct fence_error *error)
+static int modbus_init_settings(const struct fence_args *args, void *device,
+				struct fence_error *error)
 {
 	return fence_modbus_parse_settings(args, &((struct modbus *)device)->settings, error);
 }
@@ -33,7 +34,7 @@ static void close_session(modbus_t **ctx)
 	*ctx = NULL;
 }
 
-/* At most `us`, and not beyond `until`. */
+/* The timeout is at most `us`, and ends no later than `until`. */
 static void set_response_timeout(modbus_t *ctx, ha_time until, uint64_t us)
 {
 	uint64_t left = fence_remaining_us(until, us);
@@ -42,7 +43,6 @@ static void set_response_timeout(modbus_t *ctx, ha_time until, uint64_t us)
 					  (uint32_t)(left % USEC_PER_SEC));
 }
 
-/* A fresh session. */
 static int open_session(struct modbus *m, ha_time until, modbus_t **ret, struct fence_error *error)
 {
 	const struct fence_modbus_settings *s = &m->settings;
@@ -53,17 +53,19 @@ static int open_session(struct modbus *m, ha_time until, modbus_t **ret, struct 
 	else
 		ctx = modbus_new_rtu(s->serial, s->baud, s->parity, s->data_bits, s->stop_bits);
 	if (!ctx)
-		return fence_set_error(error, true, "%.100s: %s", get_device_address(m), modbus_strerror(errno));
+		return fence_set_error(error, true, "%.100s: %s", get_device_address(m),
+				       modbus_strerror(errno));
 	if (modbus_set_slave(ctx, s->unit) < 0)
 		return fence_set_error(error, true, "unit=%d: %s", s->unit, modbus_strerror(errno));
 	set_response_timeout(ctx, until, s->login_us);
 	if (modbus_connect(ctx) < 0)
-		return fence_set_error(error, false, "no connection with %.100s%s%s: %s", get_device_address(m),
-				  s->ip ? " port " : "", s->ip ? s->port : "",
-				  modbus_strerror(errno));
-	/* On a serial line answers have no number: one that comes late would be taken for the
-	 * answer to the next question, about another outlet. So after silence the line is left
-	 * alone, and emptied. */
+		return fence_set_error(error, false, "no connection with %.100s%s%s: %s",
+				       get_device_address(m), s->ip ? " port " : "",
+				       s->ip ? s->port : "", modbus_strerror(errno));
+	/*
+	 * Replies on a serial line have no sequence number, so a late one would be mistaken for the
+	 * reply about the next outlet. After a timeout, wait and then flush the line.
+	 */
 	if (!s->ip && m->reply_pending)
 		fence_sleep_us(m->settings.shell_us);
 	(void)modbus_flush(ctx);
@@ -72,16 +74,16 @@ static int open_session(struct modbus *m, ha_time until, modbus_t **ret, struct 
 	return 0;
 }
 
-/* What the device says of itself does not change by asking again. */
+/* An exception in which the device rejects the request is permanent. */
 static int fail_outlet_access(struct modbus *m, const char *what, unsigned int address,
-		       struct fence_error *error)
+			      struct fence_error *error)
 {
 	int e = errno;
 
 	m->reply_pending = true;
 	return fence_set_error(error, e == EMBXILFUN || e == EMBXILADD || e == EMBXILVAL,
-			  "%.100s, unit %d: cannot %s address %u: %s", get_device_address(m), m->settings.unit, what,
-			  address, modbus_strerror(e));
+			       "%.100s, unit %d: cannot %s address %u: %s", get_device_address(m),
+			       m->settings.unit, what, address, modbus_strerror(e));
 }
 
 static int read_outlet(struct modbus *m, modbus_t *ctx, unsigned int address, uint16_t *ret_value,
@@ -111,9 +113,11 @@ static int read_outlet(struct modbus *m, modbus_t *ctx, unsigned int address, ui
 	return 0;
 }
 
-/* Off only if each outlet reads off; a value that is neither makes the whole unknown. */
+/*
+ * The result is off only if every outlet reads off. A value that is neither on nor off is an error.
+ */
 static int modbus_read_power_state(void *device, ha_time until, enum fence_power *ret_power,
-		       struct fence_error *error)
+				   struct fence_error *error)
 {
 	struct modbus *m = device;
 	_cleanup_(close_session) modbus_t *ctx = NULL;
@@ -125,7 +129,7 @@ static int modbus_read_power_state(void *device, ha_time until, enum fence_power
 	for (size_t i = 0; i < m->settings.n; i++) {
 		unsigned int address = m->settings.outlets[i].read;
 		enum fence_power power;
-		uint16_t value = m->settings.read_on; /* never off without an answer */
+		uint16_t value = m->settings.read_on; /* never default to off */
 
 		set_response_timeout(ctx, until, m->settings.shell_us);
 		r = read_outlet(m, ctx, address, &value, error);
@@ -133,11 +137,12 @@ static int modbus_read_power_state(void *device, ha_time until, enum fence_power
 			return r;
 		power = fence_modbus_value_to_power(&m->settings, value);
 		if (power == FENCE_POWER_UNKNOWN)
-			return fence_set_error(error, false,
-					  "%.100s: address %u reads %u, neither on (%u) nor off "
-					  "(%u)",
-					  get_device_address(m), address, value, m->settings.read_on,
-					  m->settings.read_off);
+			return fence_set_error(
+				error, false,
+				"%.100s: address %u reads %u, neither on (%u) nor off "
+				"(%u)",
+				get_device_address(m), address, value, m->settings.read_on,
+				m->settings.read_off);
 		if (all != FENCE_POWER_ON)
 			all = power;
 	}
@@ -145,9 +150,9 @@ static int modbus_read_power_state(void *device, ha_time until, enum fence_power
 	return 0;
 }
 
-/* Every outlet is written, also after a failure with one; the first failure is told. */
+/* Writes every outlet, even after a failure with one, and reports the first failure. */
 static int modbus_switch_outlets(void *device, enum fence_power_command command, ha_time until,
-			struct fence_error *error)
+				 struct fence_error *error)
 {
 	struct modbus *m = device;
 	_cleanup_(close_session) modbus_t *ctx = NULL;
@@ -174,7 +179,7 @@ static int modbus_switch_outlets(void *device, enum fence_power_command command,
 			first = r;
 			*error = failure;
 		}
-		close_session(&ctx); /* its state is not known: another session for the rest */
+		close_session(&ctx); /* its state is unknown, so use a new session for the rest */
 		r = open_session(m, until, &ctx, &failure);
 		if (r < 0)
 			break;
@@ -191,11 +196,12 @@ static int modbus_list_outlets(void *device, ha_time, FILE *out, struct fence_er
 	while (fence_modbus_next_outlet_name(&names, line, sizeof line))
 		(void)fprintf(out, "%s\n", line);
 	for (size_t i = 0; i < m->settings.n && !m->settings.names; i++)
-		(void)fprintf(out, "%u,%u\n", m->settings.outlets[i].write, m->settings.outlets[i].write);
+		(void)fprintf(out, "%u,%u\n", m->settings.outlets[i].write,
+			      m->settings.outlets[i].write);
 	return 0;
 }
 
-/* Reads the outlets asked for; without any, checks that a Modbus device answers at all. */
+/* Reads the requested outlets. Without any, checks that a Modbus device responds at all. */
 static int modbus_check_reachable(void *device, ha_time until, struct fence_error *error)
 {
 	struct modbus *m = device;
@@ -211,7 +217,7 @@ static int modbus_check_reachable(void *device, ha_time until, struct fence_erro
 		return r;
 	set_response_timeout(ctx, until, m->settings.shell_us);
 	r = read_outlet(m, ctx, 0, &value, error);
-	return r < 0 && error->final ? 0 : r; /* it said that it has no such address */
+	return r < 0 && error->final ? 0 : r; /* "no such address" is a response too */
 }
 
 const struct fence_driver fence_modbus_driver = {

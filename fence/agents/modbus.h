@@ -4,7 +4,7 @@
 
 #include "fence/agents/api.h"
 
-#define FENCE_MODBUS_OUTLETS 16 /* of one server; more names may be in `outlets` */
+#define FENCE_MODBUS_OUTLETS 16 /* for one server; `outlets` may define more */
 
 enum fence_modbus_table {
 	FENCE_MODBUS_COIL,
@@ -28,7 +28,7 @@ struct fence_modbus_settings {
 	uint16_t write_on, write_off;
 	uint16_t read_on, read_off, read_mask;
 	struct fence_modbus_outlet outlets[FENCE_MODBUS_OUTLETS];
-	size_t n;	   /* 0: none was asked for (monitor, list) */
+	size_t n;	   /* 0: no outlet was requested (monitor, list) */
 	const char *names; /* the parameter `outlets`, or NULL */
 	uint64_t login_us, shell_us;
 };
@@ -36,13 +36,13 @@ struct fence_modbus_settings {
 #define FENCE_MODBUS_PARAMS 19
 extern const struct fence_param fence_modbus_params[FENCE_MODBUS_PARAMS];
 
-/* modbus_settings.c, pure. `ret` keeps pointers into the arguments. */
+/* Parses and validates the parameters; pure. `ret` keeps pointers into the arguments. */
 _must_check_ int fence_modbus_parse_settings(const struct fence_args *args,
-				       struct fence_modbus_settings *ret,
-				       struct fence_error *error);
-/* NAME,ADDRESSES of the next name in `names`, which it moves on. False: no more. */
+					     struct fence_modbus_settings *ret,
+					     struct fence_error *error);
+/* Formats NAME,ADDRESSES for the next name in *names, and advances it. Returns false at the end. */
 bool fence_modbus_next_outlet_name(const char **names, char *line, size_t size);
-/* What one reading says of one outlet. */
+/* Interprets the value that was read from one outlet. */
 enum fence_power fence_modbus_value_to_power(const struct fence_modbus_settings *s, uint16_t value);
 
 #endif

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Parameters of the Modbus driver. Pure. An outlet is WRITE[/READ], two addresses from 0; `plug`
- * is a list of outlets and of names, which `outlets` explains: NAME:OUTLET[+OUTLET...],...
+ * The parameters of the Modbus driver. Pure.
+ *
+ * An outlet is WRITE[/READ], two 0-based addresses. `plug` is a list of outlets and names.
+ * `outlets` defines the names as NAME:OUTLET[+OUTLET...],...
  */
 #include "fence/agents/modbus.h"
 
@@ -51,7 +53,7 @@ const struct fence_param fence_modbus_params[FENCE_MODBUS_PARAMS] = {
 };
 /* clang-format on */
 
-/* A decimal number that ends at one of `ends` or the end of the text. */
+/* Parses a decimal number that ends at one of `ends` or at the end of the text. */
 static int parse_register_address(const char **at, const char *ends, uint32_t *ret)
 {
 	char *end;
@@ -66,7 +68,7 @@ static int parse_register_address(const char **at, const char *ends, uint32_t *r
 	return 0;
 }
 
-/* WRITE[/READ], up to one of `ends`. */
+/* Parses WRITE[/READ], up to one of `ends`. */
 static int parse_outlet(const char **at, const char *ends, uint32_t offset,
 			struct fence_modbus_outlet *ret)
 {
@@ -91,9 +93,9 @@ static int parse_outlet(const char **at, const char *ends, uint32_t offset,
 	return 0;
 }
 
-/* OUTLET[+OUTLET...] up to ',' or the end. */
+/* Parses OUTLET[+OUTLET...], up to ',' or the end. */
 static int parse_outlet_list(struct fence_modbus_settings *s, const char **at, uint32_t offset,
-		       struct fence_error *error)
+			     struct fence_error *error)
 {
 	for (;;) {
 		struct fence_modbus_outlet outlet;
@@ -101,17 +103,17 @@ static int parse_outlet_list(struct fence_modbus_settings *s, const char **at, u
 
 		if (r < 0)
 			return fence_set_error(error, true,
-					  "%.40s is no outlet: an address from 0 to 65535, or "
-					  "WRITE/READ",
-					  *at);
+					       "%.40s is no outlet: an address from 0 to 65535, or "
+					       "WRITE/READ",
+					       *at);
 		for (size_t i = 0; i < s->n; i++) {
 			if (s->outlets[i].write == outlet.write)
 				return fence_set_error(error, true, "outlet %u is there twice",
-						  outlet.write);
+						       outlet.write);
 		}
 		if (s->n == FENCE_MODBUS_OUTLETS)
 			return fence_set_error(error, true, "a server has at most %d outlets",
-					  FENCE_MODBUS_OUTLETS);
+					       FENCE_MODBUS_OUTLETS);
 		s->outlets[s->n++] = outlet;
 		if (**at != '+')
 			return 0;
@@ -119,7 +121,7 @@ static int parse_outlet_list(struct fence_modbus_settings *s, const char **at, u
 	}
 }
 
-/* Where the outlets of a name begin in `names`, or NULL. */
+/* Returns where the outlets of a name begin in `names`, or NULL. */
 static const char *find_named_outlets(const char *names, const char *name, size_t n)
 {
 	while (names && *names) {
@@ -134,16 +136,17 @@ static const char *find_named_outlets(const char *names, const char *name, size_
 }
 
 static int parse_plug_parameter(struct fence_modbus_settings *s, const char *plug, uint32_t offset,
-		      struct fence_error *error)
+				struct fence_error *error)
 {
 	while (*plug) {
 		size_t n = strcspn(plug, ",");
-		const char *known = find_named_outlets(s->names, plug, n), *at = known ? known : plug;
+		const char *known = find_named_outlets(s->names, plug, n),
+			   *at = known ? known : plug;
 		int r;
 
 		if (!known && n > 0 && !isdigit((unsigned char)plug[0]))
 			return fence_set_error(error, true, "plug: no outlet is named %.*s",
-					  (int)(n > 40 ? 40 : n), plug);
+					       (int)(n > 40 ? 40 : n), plug);
 		r = parse_outlet_list(s, &at, offset, error);
 		if (r < 0)
 			return r;
@@ -155,7 +158,7 @@ static int parse_plug_parameter(struct fence_modbus_settings *s, const char *plu
 	return 0;
 }
 
-/* All of `outlets`, whether they are asked for or not. */
+/* Validates all of `outlets`, including names that `plug` does not use. */
 static int check_outlet_names(const char *names, uint32_t offset, struct fence_error *error)
 {
 	while (names && *names) {
@@ -164,8 +167,8 @@ static int check_outlet_names(const char *names, uint32_t offset, struct fence_e
 		int r;
 
 		if (names[n] != ':' || n == 0 || n > 63)
-			return fence_set_error(error, true, "outlets: %.40s is not NAME:OUTLET[+OUTLET]",
-					  names);
+			return fence_set_error(error, true,
+					       "outlets: %.40s is not NAME:OUTLET[+OUTLET]", names);
 		names += n + 1;
 		r = parse_outlet_list(&scratch, &names, offset, error);
 		if (r < 0)
@@ -198,17 +201,20 @@ enum fence_power fence_modbus_value_to_power(const struct fence_modbus_settings 
 	return seen == (s->read_on & s->read_mask) ? FENCE_POWER_ON : FENCE_POWER_UNKNOWN;
 }
 
-static uint16_t get_value_or_default(const struct fence_args *args, const char *name, uint16_t otherwise)
+static uint16_t get_value_or_default(const struct fence_args *args, const char *name,
+				     uint16_t otherwise)
 {
-	return fence_args_get_string(args, name) ? (uint16_t)fence_args_get_integer(args, name) : otherwise;
+	return fence_args_get_string(args, name) ? (uint16_t)fence_args_get_integer(args, name)
+						 : otherwise;
 }
 
 static int parse_on_off_values(const struct fence_args *args, struct fence_modbus_settings *s,
-			struct fence_error *error)
+			       struct fence_error *error)
 {
 	bool bits;
 
-	s->write_table = fence_args_get_choice(args, "table") ? FENCE_MODBUS_HOLDING : FENCE_MODBUS_COIL;
+	s->write_table =
+		fence_args_get_choice(args, "table") ? FENCE_MODBUS_HOLDING : FENCE_MODBUS_COIL;
 	s->read_table = fence_args_get_string(args, "read_table")
 				? (enum fence_modbus_table)fence_args_get_choice(args, "read_table")
 				: s->write_table;
@@ -220,8 +226,9 @@ static int parse_on_off_values(const struct fence_args *args, struct fence_modbu
 	if (s->write_on == s->write_off)
 		return fence_set_error(error, true, "on_value and off_value are the same");
 	if (fence_modbus_value_to_power(s, s->read_on) != FENCE_POWER_ON)
-		return fence_set_error(error, true,
-				  "read_on_value and read_off_value are the same under read_mask");
+		return fence_set_error(
+			error, true,
+			"read_on_value and read_off_value are the same under read_mask");
 	if (s->write_table == FENCE_MODBUS_COIL && (s->write_on > 1 || s->write_off > 1))
 		return fence_set_error(error, true, "a coil has the values 0 and 1");
 	bits = s->read_table == FENCE_MODBUS_COIL || s->read_table == FENCE_MODBUS_DISCRETE;
@@ -231,14 +238,14 @@ static int parse_on_off_values(const struct fence_args *args, struct fence_modbu
 }
 
 static int parse_transport(const struct fence_args *args, struct fence_modbus_settings *s,
-		     struct fence_error *error)
+			   struct fence_error *error)
 {
 	s->ip = fence_args_get_string(args, "ip");
 	s->serial = fence_args_get_string(args, "device");
 	if (!s->ip == !s->serial)
 		return fence_set_error(error, true,
-				  s->ip ? "ip and device exclude each other"
-					: "ip (or device, a serial line) is missing");
+				       s->ip ? "ip and device exclude each other"
+					     : "ip (or device, a serial line) is missing");
 	if (s->serial && s->serial[0] != '/')
 		return fence_set_error(error, true, "device=%.64s is no absolute path", s->serial);
 	(void)snprintf(s->port, sizeof s->port, "%s", fence_args_get_string(args, "ipport"));
@@ -247,13 +254,14 @@ static int parse_transport(const struct fence_args *args, struct fence_modbus_se
 	s->data_bits = (int)fence_args_get_integer(args, "data_bits");
 	s->stop_bits = (int)fence_args_get_integer(args, "stop_bits");
 	s->unit = (int)fence_args_get_integer(args, "unit");
-	if (s->serial && (s->unit < 1 || s->unit > 247)) /* 0 is a broadcast: nobody answers */
+	/* 0 is the broadcast address, which gets no reply */
+	if (s->serial && (s->unit < 1 || s->unit > 247))
 		return fence_set_error(error, true, "unit=%d: a serial line has 1 to 247", s->unit);
 	return 0;
 }
 
 int fence_modbus_parse_settings(const struct fence_args *args, struct fence_modbus_settings *ret,
-			  struct fence_error *error)
+				struct fence_error *error)
 {
 	struct fence_modbus_settings s = {.names = fence_args_get_string(args, "outlets")};
 	uint32_t offset = (uint32_t)fence_args_get_integer(args, "read_offset");

@@ -13,19 +13,20 @@
 #include <string.h>
 
 #define TASK_POLL_US USEC_PER_SEC
-#define MAYBE_DELIVERED_MAX 2	/* copies of a command that the BMC may have executed despite an error */
-#define PAGES_MAX    64 /* of a collection */
+/* copies of a command that the BMC may have executed despite an error */
+#define MAYBE_DELIVERED_MAX 2
+#define PAGES_MAX	    64 /* of a collection */
 
 /* The last command. */
 struct command {
 	enum fence_power_command type;
 	enum redfish_reset reset;
 	bool accepted;
-	bool unavailable;	      /* the BMC has answered it with 503 */
-	bool done;		      /* the power state has shown its effect */
-	unsigned int maybe_delivered;	      /* attempts that failed but may have reached the system */
-	struct fence_error last_error;     /* the error of the last attempt */
-	char task[REDFISH_PATH_SIZE]; /* its task monitor; "": none */
+	bool unavailable;	       /* the BMC has answered it with 503 */
+	bool done;		       /* the power state has shown its effect */
+	unsigned int maybe_delivered;  /* attempts that failed but may have reached the system */
+	struct fence_error last_error; /* the error of the last attempt */
+	char task[REDFISH_PATH_SIZE];  /* its task monitor; "": none */
 	ha_time task_due;
 };
 
@@ -36,10 +37,11 @@ struct redfish {
 	struct redfish_system system; /* as last read */
 	bool has_system;
 	struct command command;
-	bool saw_powering_off; /* every reading since one of PoweringOff was that or Off */
+	bool saw_powering_off; /* PoweringOff was read, and only that or Off since */
 };
 
-static int redfish_init_settings(const struct fence_args *args, void *device, struct fence_error *error)
+static int redfish_init_settings(const struct fence_args *args, void *device,
+				 struct fence_error *error)
 {
 	struct redfish *rf = device;
 	struct redfish_settings *s = &rf->client.settings;
@@ -57,7 +59,7 @@ static int redfish_init_settings(const struct fence_args *args, void *device, st
 		const struct fence_error cause = *error;
 
 		return fence_set_error(error, true, "ssl_ca_file of BMC %.80s: %.270s", s->host,
-				  cause.text);
+				       cause.text);
 	}
 	return 0;
 }
@@ -77,8 +79,8 @@ static ha_time query_deadline(const struct redfish *rf, ha_time until)
 	return ha_time_min(until, ha_time_add(clock_boottime(), s->connect_us + s->reply_us));
 }
 
-static int get_json_resource(struct redfish *rf, const char *path, ha_time until, struct redfish_reply *reply,
-	       struct fence_error *error)
+static int get_json_resource(struct redfish *rf, const char *path, ha_time until,
+			     struct redfish_reply *reply, struct fence_error *error)
 {
 	const struct redfish_request request = {
 		.path = path, .system = path == rf->path ? path : NULL, .until = until};
@@ -91,7 +93,7 @@ static int get_json_resource(struct redfish *rf, const char *path, ha_time until
 
 /* The standard path of the collection saves a request. Otherwise the service root names it. */
 static int get_systems_collection(struct redfish *rf, ha_time until, struct redfish_reply *reply,
-		       struct fence_error *error)
+				  struct fence_error *error)
 {
 	const struct redfish_settings *s = &rf->client.settings;
 	char path[REDFISH_PATH_SIZE + sizeof "/Systems"];
@@ -107,8 +109,9 @@ static int get_systems_collection(struct redfish *rf, ha_time until, struct redf
 		return r;
 	link = redfish_get_string(json_object_get(reply->json, "Systems"), "@odata.id");
 	if (redfish_link_to_path(s->host, link, path) < 0)
-		return fence_set_error(error, true, "BMC %.80s: %.100s has no link to computer systems",
-				  s->host, s->root);
+		return fence_set_error(error, true,
+				       "BMC %.80s: %.100s has no link to computer systems", s->host,
+				       s->root);
 	return get_json_resource(rf, path, until, reply, error);
 }
 
@@ -135,7 +138,7 @@ static int read_computer_system(struct redfish *rf, ha_time until, struct fence_
 }
 
 static int report_failed_task(struct redfish *rf, const struct redfish_reply *reply,
-		     struct fence_error *error)
+			      struct fence_error *error)
 {
 	const struct command command = rf->command;
 	char message[REDFISH_TEXT_SIZE];
@@ -144,9 +147,9 @@ static int report_failed_task(struct redfish *rf, const struct redfish_reply *re
 	redfish_reply_message(&rf->client, reply, message);
 	/* The next fencing level should not wait for a command that has failed. */
 	return fence_set_error(error, command.type != FENCE_CMD_ON,
-			  "BMC %.80s accepted %s for %.100s, but its task failed: %s",
-			  rf->client.settings.host, redfish_reset_name(command.reset), rf->path,
-			  message[0] ? message : "no reason given");
+			       "BMC %.80s accepted %s for %.100s, but its task failed: %s",
+			       rf->client.settings.host, redfish_reset_name(command.reset),
+			       rf->path, message[0] ? message : "no reason given");
 }
 
 /* A task monitor that cannot be read is dropped: the power state decides. */
@@ -158,7 +161,8 @@ static int poll_task_monitor(struct redfish *rf, ha_time until, struct fence_err
 	struct fence_error ignored;
 	int r;
 
-	if (!command->task[0] || command->done || !ha_time_reached(command->task_due, clock_boottime()))
+	if (!command->task[0] || command->done ||
+	    !ha_time_reached(command->task_due, clock_boottime()))
 		return 0;
 	r = redfish_send_request(&rf->client, &request, &reply, &ignored);
 	if (r >= 0 && redfish_task_failed(reply.status, reply.json))
@@ -170,7 +174,7 @@ static int poll_task_monitor(struct redfish *rf, ha_time until, struct fence_err
 }
 
 static int redfish_read_power_state(void *device, ha_time until, enum fence_power *ret_power,
-			struct fence_error *error)
+				    struct fence_error *error)
 {
 	struct redfish *rf = device;
 	struct command *command = &rf->command;
@@ -194,11 +198,12 @@ static int redfish_read_power_state(void *device, ha_time until, enum fence_powe
 	/* A system in transition has power, but a command to power it on is not complete yet. */
 	if (state == REDFISH_STATE_UNKNOWN ||
 	    (wants_on && state != REDFISH_STATE_ON && state != REDFISH_STATE_OFF))
-		return fence_set_error(error, false,
-				  "BMC %.80s reports neither on nor off for %.100s (PowerState: "
-				  "%.60s)",
-				  rf->client.settings.host, rf->path,
-				  rf->system.state_text[0] ? rf->system.state_text : "none");
+		return fence_set_error(
+			error, false,
+			"BMC %.80s reports neither on nor off for %.100s (PowerState: "
+			"%.60s)",
+			rf->client.settings.host, rf->path,
+			rf->system.state_text[0] ? rf->system.state_text : "none");
 	*ret_power = state == REDFISH_STATE_OFF ? FENCE_POWER_OFF : FENCE_POWER_ON;
 	return 0;
 }
@@ -216,18 +221,18 @@ static bool offers_reset_type(const struct redfish *rf, enum redfish_reset reset
 }
 
 static int check_reset_type_offered(const struct redfish *rf, enum redfish_reset reset,
-			 struct fence_error *error)
+				    struct fence_error *error)
 {
 	const char *host = rf->client.settings.host;
 
 	if (!rf->system.reset[0])
 		return fence_set_error(error, true,
-				  "BMC %.80s offers no reset action that belongs to %.100s", host,
-				  rf->path);
+				       "BMC %.80s offers no reset action that belongs to %.100s",
+				       host, rf->path);
 	if (!offers_reset_type(rf, reset))
 		return fence_set_error(error, true,
-				  "BMC %.80s does not offer the reset type %s for %.100s", host,
-				  redfish_reset_name(reset), rf->path);
+				       "BMC %.80s does not offer the reset type %s for %.100s",
+				       host, redfish_reset_name(reset), rf->path);
 	return 0;
 }
 
@@ -294,10 +299,11 @@ static int post_reset_action(struct redfish *rf, ha_time until, struct fence_err
 
 /*
  * A slow BMC queues commands, and a leftover ForceOff would cut the power of the node while it
- * boots. So a command that the BMC has is not sent again until its effect has been read.
+ * boots. A command that the BMC has received is therefore not sent again until its effect has been
+ * read.
  */
 static int redfish_send_power_command(void *device, enum fence_power_command type, ha_time until,
-			 struct fence_error *error)
+				      struct fence_error *error)
 {
 	struct redfish *rf = device;
 	struct command *command = &rf->command;
@@ -310,8 +316,9 @@ static int redfish_send_power_command(void *device, enum fence_power_command typ
 		return 0;
 	if (command->maybe_delivered >= MAYBE_DELIVERED_MAX ||
 	    (command->maybe_delivered > 0 && rf->system.state == REDFISH_STATE_POWERING_OFF))
-		return fence_set_error(error, false, "%.280s; %s may be pending and is not repeated",
-				  command->last_error.text, redfish_reset_name(command->reset));
+		return fence_set_error(
+			error, false, "%.280s; %s may be pending and is not repeated",
+			command->last_error.text, redfish_reset_name(command->reset));
 	r = rf->has_system ? 0 : read_computer_system(rf, until, error);
 	if (r < 0)
 		return r;
@@ -369,22 +376,25 @@ static int redfish_list_systems(void *device, ha_time until, FILE *out, struct f
 		const json_t *members = json_object_get(reply.json, "Members");
 
 		for (size_t i = 0; i < json_array_size(members); i++) {
-			const char *link = redfish_get_string(json_array_get(members, i), "@odata.id");
+			const char *link =
+				redfish_get_string(json_array_get(members, i), "@odata.id");
 
 			if (redfish_link_to_path(host, link, path) >= 0)
 				(void)fprintf(out, "%s,\n", path);
 		}
-		if (redfish_link_to_path(host, redfish_get_string(reply.json, "Members@odata.nextLink"), path) <
-		    0)
+		if (redfish_link_to_path(host,
+					 redfish_get_string(reply.json, "Members@odata.nextLink"),
+					 path) < 0)
 			return 0;
 		r = get_json_resource(rf, path, until, &reply, error);
 	}
 	return r < 0 ? r
 		     : fence_set_error(error, true, "BMC %.80s lists more than %d pages of systems",
-				  host, PAGES_MAX);
+				       host, PAGES_MAX);
 }
 
-static int redfish_show_certificate(void *device, ha_time until, FILE *out, struct fence_error *error)
+static int redfish_show_certificate(void *device, ha_time until, FILE *out,
+				    struct fence_error *error)
 {
 	struct redfish *rf = device;
 

@@ -38,15 +38,17 @@ extern const struct fence_param fence_redfish_params[FENCE_REDFISH_PARAMS];
 
 /* `ret` keeps pointers into `args`, and is written on success only. Every error is final. */
 _must_check_ int redfish_parse_settings(const struct fence_args *args, struct redfish_settings *ret,
-				  struct fence_error *error);
+					struct fence_error *error);
 
 /* ---- redfish_reply.c ---- */
 
 /*
- * The path that a link or a Location header names on `host`. -EXDEV: it names another host or
- * scheme, which must never get the credentials. -EINVAL: it is NULL, malformed or too long.
+ * Extracts the path that a link or a Location header names on `host`. Returns -EXDEV if it names
+ * another host or scheme, which must never get the credentials, or -EINVAL if it is NULL, malformed
+ * or too long.
  */
-_must_check_ int redfish_link_to_path(const char *host, const char *link, char ret[REDFISH_PATH_SIZE]);
+_must_check_ int redfish_link_to_path(const char *host, const char *link,
+				      char ret[REDFISH_PATH_SIZE]);
 /* Whether `path` belongs to another member of the collection that contains `system`. */
 bool redfish_is_other_system(const char *system, const char *path);
 
@@ -77,7 +79,7 @@ enum redfish_reset {
 	REDFISH_RESET_GRACEFUL_SHUTDOWN,
 	REDFISH_RESET_COUNT
 };
-/* Its value of ResetType. */
+/* Returns the corresponding value of ResetType. */
 const char *redfish_reset_name(enum redfish_reset reset);
 
 /* A ComputerSystem resource. All texts are printable; "" means that the BMC sent none. */
@@ -97,7 +99,7 @@ _must_check_ int redfish_system_parse(const json_t *json, const char *host, cons
 				      struct redfish_system *ret, struct fence_error *error);
 /* The path of the only member of a collection of systems. Fails unless there is exactly one. */
 _must_check_ int redfish_get_only_system(const json_t *json, const char *host,
-				     char ret[REDFISH_PATH_SIZE], struct fence_error *error);
+					 char ret[REDFISH_PATH_SIZE], struct fence_error *error);
 
 /* The most specific message of an error reply or a task, printable; "" if there is none. */
 void redfish_extract_message(const json_t *json, char ret[REDFISH_TEXT_SIZE]);

@@ -45,8 +45,10 @@ static size_t on_body_data(char *data, size_t size, size_t count, void *userdata
 	return n;
 }
 
-/* libcurl silently repeats a request when a reused connection closes. A command may have been
- * executed by then, so the caller must decide that. */
+/*
+ * libcurl silently repeats a request when a reused connection closes. A command may already have
+ * been executed by then, so abort and let the caller decide.
+ */
 static int on_before_request(void *userdata, char *, char *, int, int)
 {
 	struct transfer *transfer = userdata;
@@ -80,7 +82,7 @@ static int open_curl_handle(struct redfish_client *client, struct fence_error *e
 	    curl_easy_setopt(curl, CURLOPT_PREREQFUNCTION, on_before_request) != CURLE_OK) {
 		curl_easy_cleanup(curl);
 		return fence_set_error(error, true, "libcurl cannot be set up for BMC %.80s",
-				  client->settings.host);
+				       client->settings.host);
 	}
 	(void)curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "https");
 	(void)curl_easy_setopt(curl, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
@@ -103,7 +105,7 @@ static const char *get_reply_header(const struct redfish_client *client, const c
 		       : NULL;
 }
 
-/* NULL: out of memory. */
+/* Returns NULL if memory is short. */
 static struct curl_slist *build_request_headers(const char *token, bool has_body)
 {
 	char line[REDFISH_TOKEN_SIZE + 16];
@@ -137,31 +139,35 @@ static int fail_transfer(const struct redfish_client *client, CURLcode code,
 
 	(void)utf8_sanitize(text, sizeof text, cause, strcspn(cause, "\n"));
 	if (code == CURLE_SSL_PINNEDPUBKEYNOTMATCH)
-		return fence_set_error(error, true,
-				  "the certificate of BMC %.80s does not match ssl_pin: it was "
-				  "replaced, or another device has this address; the action "
-				  "certificate shows it",
-				  s->host);
+		return fence_set_error(
+			error, true,
+			"the certificate of BMC %.80s does not match ssl_pin: it was "
+			"replaced, or another device has this address; the action "
+			"certificate shows it",
+			s->host);
 	if (code == CURLE_PEER_FAILED_VERIFICATION)
 		return fence_set_error(error, true,
-				  "the certificate of BMC %.80s is not trusted (%s); %s", s->host,
-				  text,
-				  s->ca_file ? "check ssl_ca_file, and the name in ip"
-					     : "set ssl_pin or ssl_ca_file");
+				       "the certificate of BMC %.80s is not trusted (%s); %s",
+				       s->host, text,
+				       s->ca_file ? "check ssl_ca_file, and the name in ip"
+						  : "set ssl_pin or ssl_ca_file");
 	if (code == CURLE_SSL_CACERT_BADFILE)
-		return fence_set_error(error, true, "cannot load the CA certificates for BMC %.80s: %s",
-				  s->host, text);
+		return fence_set_error(error, true,
+				       "cannot load the CA certificates for BMC %.80s: %s", s->host,
+				       text);
 	if (transfer->too_long)
 		return fence_set_error(error, false, "BMC %.80s sent a reply of more than %u bytes",
-				  s->host, REDFISH_BODY_MAX);
+				       s->host, REDFISH_BODY_MAX);
 	if (transfer->attempts == 0)
-		return fence_set_error(error, false, "cannot connect to BMC %.80s: %s", s->host, text);
+		return fence_set_error(error, false, "cannot connect to BMC %.80s: %s", s->host,
+				       text);
 	return fence_set_error(error, false, "BMC %.80s did not reply: %s", s->host,
-			  code == CURLE_ABORTED_BY_CALLBACK ? "it closed the connection" : text);
+			       code == CURLE_ABORTED_BY_CALLBACK ? "it closed the connection"
+								 : text);
 }
 
-static void set_request_options(struct redfish_client *client, const struct redfish_request *request,
-			enum credentials credentials)
+static void set_request_options(struct redfish_client *client,
+				const struct redfish_request *request, enum credentials credentials)
 {
 	const struct redfish_settings *s = &client->settings;
 	uint64_t connect_us = fence_remaining_us(request->until, s->connect_us);
@@ -182,7 +188,7 @@ static void set_request_options(struct redfish_client *client, const struct redf
 }
 
 static CURLcode perform_transfer(struct redfish_client *client, const char *path, const char *token,
-			struct transfer *transfer)
+				 struct transfer *transfer)
 {
 	struct curl_slist *headers = build_request_headers(token, transfer->is_command);
 	char url[sizeof "https://" + REDFISH_HOST_SIZE + REDFISH_PATH_SIZE];
@@ -210,8 +216,8 @@ void redfish_reply_clear(struct redfish_reply *reply)
 }
 
 static int send_single_request(struct redfish_client *client, const struct redfish_request *request,
-		    enum credentials credentials, struct redfish_reply *reply,
-		    struct fence_error *error)
+			       enum credentials credentials, struct redfish_reply *reply,
+			       struct fence_error *error)
 {
 	struct transfer transfer = {.is_command = request->body != NULL};
 	CURLcode code;
@@ -222,12 +228,12 @@ static int send_single_request(struct redfish_client *client, const struct redfi
 		return r;
 	set_request_options(client, request, credentials);
 	code = perform_transfer(client, request->path,
-		       credentials == CREDENTIALS_TOKEN ? client->token : NULL, &transfer);
+				credentials == CREDENTIALS_TOKEN ? client->token : NULL, &transfer);
 	if (code == CURLE_OK) {
 		(void)curl_easy_getinfo(client->curl, CURLINFO_RESPONSE_CODE, &reply->status);
 		reply->json = redfish_parse_body(transfer.body, transfer.n);
-		if (redfish_link_to_path(client->settings.host, get_reply_header(client, "Location"),
-				 reply->location) < 0)
+		if (redfish_link_to_path(client->settings.host,
+					 get_reply_header(client, "Location"), reply->location) < 0)
 			reply->location[0] = '\0';
 	} else {
 		reply->delivery = code == CURLE_ABORTED_BY_CALLBACK ? REDFISH_MAYBE_LOST
@@ -249,9 +255,10 @@ static bool is_redirect(long status, bool post)
 	       (!post && (status == 302 || status == 303));
 }
 
-static int send_following_redirects(struct redfish_client *client, const struct redfish_request *request,
-		  enum credentials credentials, struct redfish_reply *reply,
-		  struct fence_error *error)
+static int send_following_redirects(struct redfish_client *client,
+				    const struct redfish_request *request,
+				    enum credentials credentials, struct redfish_reply *reply,
+				    struct fence_error *error)
 {
 	struct redfish_request next = *request;
 	char path[REDFISH_PATH_SIZE], text[REDFISH_TEXT_SIZE];
@@ -271,14 +278,14 @@ static int send_following_redirects(struct redfish_client *client, const struct 
 		}
 		location = get_reply_header(client, "Location");
 		(void)utf8_sanitize(text, sizeof text, location ? location : "",
-				 location ? strlen(location) : 0);
+				    location ? strlen(location) : 0);
 		return fence_set_error(error, true,
-				  "BMC %.80s redirects %.80s to \"%.100s\", which is not the "
-				  "configured device; check ip and systems_uri",
-				  client->settings.host, request->path, text);
+				       "BMC %.80s redirects %.80s to \"%.100s\", which is not the "
+				       "configured device; check ip and systems_uri",
+				       client->settings.host, request->path, text);
 	}
 	return fence_set_error(error, true, "BMC %.80s redirects %.100s more than %d times",
-			  client->settings.host, request->path, REDIRECTS_MAX);
+			       client->settings.host, request->path, REDIRECTS_MAX);
 }
 
 /* ---- errors ---- */
@@ -291,12 +298,13 @@ void redfish_reply_message(const struct redfish_client *client, const struct red
 
 	/* The whole reply is searched, because the message may be cut within the password. */
 	redfish_extract_message(reply->json, ret);
-	if (password && password[0] && (!full_text || strstr(full_text, password) || strstr(ret, password)))
+	if (password && password[0] &&
+	    (!full_text || strstr(full_text, password) || strstr(ret, password)))
 		ret[0] = '\0';
 }
 
 int redfish_fail_with_reply(const struct redfish_client *client, const char *what,
-		 const struct redfish_reply *reply, struct fence_error *error)
+			    const struct redfish_reply *reply, struct fence_error *error)
 {
 	const struct redfish_settings *s = &client->settings;
 	long status = reply->status;
@@ -304,10 +312,11 @@ int redfish_fail_with_reply(const struct redfish_client *client, const char *wha
 	const char *advice = "";
 
 	if (redfish_is_session_limit(reply->json))
-		return fence_set_error(error, false,
-				  "BMC %.80s has reached its session limit (HTTP %ld); close idle "
-				  "sessions on the BMC",
-				  s->host, status);
+		return fence_set_error(
+			error, false,
+			"BMC %.80s has reached its session limit (HTTP %ld); close idle "
+			"sessions on the BMC",
+			s->host, status);
 	if (status == 401)
 		return fence_set_error(
 			error, true,
@@ -315,49 +324,53 @@ int redfish_fail_with_reply(const struct redfish_client *client, const char *wha
 			"check username and password",
 			s->host, s->username ? s->username : "");
 	if (status == 200)
-		return fence_set_error(error, false, "BMC %.80s: the reply to %.100s is not valid JSON",
-				  s->host, what);
+		return fence_set_error(error, false,
+				       "BMC %.80s: the reply to %.100s is not valid JSON", s->host,
+				       what);
 	if (status == 403)
 		advice = "; check the privileges of the user";
 	else if (status == 404)
 		advice = s->system[0] ? "; check systems_uri" : "; check that Redfish is enabled";
 	redfish_reply_message(client, reply, message);
-	return fence_set_error(error, status == 403 || status == 404 || status == 405 || status == 501,
-			  "BMC %.80s answered %.100s with HTTP %ld%s%s%s%s", s->host, what, status,
-			  message[0] ? " (" : "", message, message[0] ? ")" : "", advice);
+	return fence_set_error(
+		error, status == 403 || status == 404 || status == 405 || status == 501,
+		"BMC %.80s answered %.100s with HTTP %ld%s%s%s%s", s->host, what, status,
+		message[0] ? " (" : "", message, message[0] ? ")" : "", advice);
 }
 
 /* ---- sessions ---- */
 
-static int get_service_root(struct redfish_client *client, ha_time until, struct redfish_reply *reply,
-		    struct fence_error *error)
+static int get_service_root(struct redfish_client *client, ha_time until,
+			    struct redfish_reply *reply, struct fence_error *error)
 {
 	char path[REDFISH_PATH_SIZE + 1];
 
 	(void)snprintf(path, sizeof path, "%s/", client->settings.root);
-	return send_following_redirects(client, &(struct redfish_request){.path = path, .until = until},
-		      CREDENTIALS_NONE, reply, error);
+	return send_following_redirects(client,
+					&(struct redfish_request){.path = path, .until = until},
+					CREDENTIALS_NONE, reply, error);
 }
 
 static int store_session_token(struct redfish_client *client, const struct redfish_reply *reply,
-			struct fence_error *error)
+			       struct fence_error *error)
 {
 	const char *token = get_reply_header(client, "X-Auth-Token");
 
 	if (!token || !token[0] || strlen(token) >= sizeof client->token ||
 	    !utf8_is_printable(token))
 		return fence_set_error(error, false, "BMC %.80s sent no usable session token",
-				  client->settings.host);
+				       client->settings.host);
 	memcpy(client->token, token, strlen(token) + 1);
 	memcpy(client->session, reply->location, sizeof client->session);
 	if (!client->session[0] &&
-	    redfish_link_to_path(client->settings.host, redfish_get_string(reply->json, "@odata.id"),
-			 client->session) < 0)
+	    redfish_link_to_path(client->settings.host,
+				 redfish_get_string(reply->json, "@odata.id"), client->session) < 0)
 		client->session[0] = '\0';
 	return 0;
 }
 
-static int open_login_session(struct redfish_client *client, ha_time until, struct fence_error *error)
+static int open_login_session(struct redfish_client *client, ha_time until,
+			      struct fence_error *error)
 {
 	const struct redfish_settings *s = &client->settings;
 	_cleanup_(redfish_reply_clear) struct redfish_reply reply = {0};
@@ -373,16 +386,17 @@ static int open_login_session(struct redfish_client *client, ha_time until, stru
 	json = json_object_get(json_object_get(reply.json, "Links"), "Sessions");
 	if (redfish_link_to_path(s->host, redfish_get_string(json, "@odata.id"), path) < 0)
 		return fence_set_error(error, true, "BMC %.80s offers no sessions; use auth=basic",
-				  s->host);
+				       s->host);
 	json = json_pack("{s:s, s:s}", "UserName", s->username, "Password", s->password);
 	body = json ? json_dumps(json, JSON_COMPACT) : NULL;
 	json_decref(json);
 	if (!body)
-		return fence_set_error(error, true,
-				  "BMC %.80s: a session needs a username and a password in UTF-8",
-				  s->host);
-	r = send_following_redirects(client, &(struct redfish_request){.path = path, .body = body, .until = until},
-		   CREDENTIALS_NONE, &reply, error);
+		return fence_set_error(
+			error, true,
+			"BMC %.80s: a session needs a username and a password in UTF-8", s->host);
+	r = send_following_redirects(
+		client, &(struct redfish_request){.path = path, .body = body, .until = until},
+		CREDENTIALS_NONE, &reply, error);
 	explicit_bzero(body, strlen(body));
 	if (r < 0)
 		return r;
@@ -399,7 +413,7 @@ static int open_login_session(struct redfish_client *client, ha_time until, stru
  * BMC are taken, and leaves no session behind if this program is killed.
  */
 int redfish_send_request(struct redfish_client *client, const struct redfish_request *request,
-		 struct redfish_reply *reply, struct fence_error *error)
+			 struct redfish_reply *reply, struct fence_error *error)
 {
 	enum redfish_auth auth = client->settings.auth;
 	bool basic = auth != REDFISH_AUTH_SESSION && !client->use_session;
@@ -407,8 +421,9 @@ int redfish_send_request(struct redfish_client *client, const struct redfish_req
 
 	redfish_reply_clear(reply);
 	if (basic || client->token[0]) {
-		r = send_following_redirects(client, request, basic ? CREDENTIALS_BASIC : CREDENTIALS_TOKEN, reply,
-			   error);
+		r = send_following_redirects(client, request,
+					     basic ? CREDENTIALS_BASIC : CREDENTIALS_TOKEN, reply,
+					     error);
 		if (r < 0 || reply->status != 401)
 			return r;
 		if (auth == REDFISH_AUTH_BASIC || redfish_is_session_limit(reply->json))
@@ -416,14 +431,15 @@ int redfish_send_request(struct redfish_client *client, const struct redfish_req
 		client->token[0] = '\0'; /* it has expired */
 	}
 	r = open_login_session(client, request->until, error);
-	if (r < 0 && basic && error->final) /* the 401 is the more telling error */
+	if (r < 0 && basic && error->final) /* the 401 is the more useful error */
 		return redfish_fail_with_reply(client, request->path, reply, error);
 	if (r < 0)
 		return r;
 	client->use_session = true;
 	r = send_following_redirects(client, request, CREDENTIALS_TOKEN, reply, error);
-	return r >= 0 && reply->status == 401 ? redfish_fail_with_reply(client, request->path, reply, error)
-					      : r;
+	return r >= 0 && reply->status == 401
+		       ? redfish_fail_with_reply(client, request->path, reply, error)
+		       : r;
 }
 
 void redfish_client_close(struct redfish_client *client)
@@ -435,7 +451,8 @@ void redfish_client_close(struct redfish_client *client)
 		struct fence_error ignored; /* the session then expires on the BMC */
 
 		(void)curl_easy_setopt(client->curl, CURLOPT_CUSTOMREQUEST, "DELETE");
-		(void)send_following_redirects(client, &request, CREDENTIALS_TOKEN, &reply, &ignored);
+		(void)send_following_redirects(client, &request, CREDENTIALS_TOKEN, &reply,
+					       &ignored);
 	}
 	curl_easy_cleanup(client->curl);
 	client->curl = NULL;
@@ -443,7 +460,7 @@ void redfish_client_close(struct redfish_client *client)
 
 /* ---- certificates ---- */
 
-/* The certificate of the last TLS handshake in PEM, owned by libcurl; NULL. */
+/* Returns the certificate of the last TLS handshake in PEM, owned by libcurl, or NULL. */
 static char *get_server_certificate(CURL *curl)
 {
 	static const char field[] = "Cert:";
@@ -524,12 +541,14 @@ int redfish_print_certificate(struct redfish_client *client, ha_time until, FILE
 	if (r < 0)
 		return r;
 	if (reply.status != 200 || !json_object_get(reply.json, "Systems"))
-		return fence_set_error(error, true,
-				  "%.80s has no Redfish service for computer systems at %.100s "
-				  "(HTTP %ld)",
-				  s->host, s->root, reply.status);
+		return fence_set_error(
+			error, true,
+			"%.80s has no Redfish service for computer systems at %.100s "
+			"(HTTP %ld)",
+			s->host, s->root, reply.status);
 	pem = get_server_certificate(client->curl);
 	if (!pem || !print_certificate_details(pem, out))
-		return fence_set_error(error, true, "cannot read the certificate of BMC %.80s", s->host);
+		return fence_set_error(error, true, "cannot read the certificate of BMC %.80s",
+				       s->host);
 	return 0;
 }

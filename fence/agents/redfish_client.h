@@ -15,7 +15,7 @@ struct redfish_client {
 	struct redfish_settings settings;
 	CURL *curl;
 	bool use_session;		 /* the BMC has rejected HTTP Basic authentication */
-	bool no_reuse;			 /* it has closed a connection under a command */
+	bool no_reuse;			 /* it has closed a connection during a command */
 	char token[REDFISH_TOKEN_SIZE];	 /* "": no session is open */
 	char session[REDFISH_PATH_SIZE]; /* path of the open session */
 };
@@ -23,7 +23,7 @@ struct redfish_client {
 struct redfish_request {
 	const char *path;
 	const char *body;   /* JSON text of a POST; NULL: a GET */
-	const char *system; /* a redirect must not lead to a sibling of this path; NULL: any */
+	const char *system; /* a redirect must not lead to a sibling of this path; NULL: no limit */
 	ha_time until;	    /* the request is abandoned then */
 };
 
@@ -35,7 +35,7 @@ enum redfish_delivery {
 };
 
 struct redfish_reply {
-	long status;			  /* of HTTP */
+	long status;			  /* HTTP status */
 	json_t *json;			  /* NULL: the body is not a JSON object */
 	char location[REDFISH_PATH_SIZE]; /* "": no Location header that names this BMC */
 	enum redfish_delivery delivery;
@@ -47,12 +47,13 @@ void redfish_reply_clear(struct redfish_reply *reply);
  * any status but 401. `reply` must be zeroed or hold an earlier reply; the caller clears it, also
  * after an error. Errors name the BMC, and are final for wrong certificates and credentials.
  */
-_must_check_ int redfish_send_request(struct redfish_client *client, const struct redfish_request *request,
-			      struct redfish_reply *reply, struct fence_error *error);
-/* Describes an unsuccessful `reply` to `what` in `error`. Returns -EIO. */
+_must_check_ int redfish_send_request(struct redfish_client *client,
+				      const struct redfish_request *request,
+				      struct redfish_reply *reply, struct fence_error *error);
+/* Describes in `error` an unsuccessful `reply` to the request named `what`. Returns -EIO. */
 int redfish_fail_with_reply(const struct redfish_client *client, const char *what,
-		 const struct redfish_reply *reply, struct fence_error *error);
-/* The message of `reply`, as redfish_message(), or "" if it quotes the password. */
+			    const struct redfish_reply *reply, struct fence_error *error);
+/* Like redfish_extract_message(), but the result is "" if the reply quotes the password. */
 void redfish_reply_message(const struct redfish_client *client, const struct redfish_reply *reply,
 			   char ret[REDFISH_TEXT_SIZE]);
 

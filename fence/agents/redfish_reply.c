@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Parsers of Redfish replies. No I/O. Whatever is in doubt yields an error, never "off". */
+/* Parsers of Redfish replies. No I/O. Any doubtful reply yields an error, never "off". */
 #include "fence/agents/redfish.h"
 
 #include "util/utf8.h"
@@ -92,7 +92,7 @@ json_t *redfish_parse_body(char *body, size_t n)
 		if ((unsigned char)body[i] > 0x7f)
 			body[i] = '?';
 	json = json_loadb(body, n, JSON_ALLOW_NUL | JSON_REJECT_DUPLICATES, &error);
-	/* Neither must a repeated key, unless it can be the power state. */
+	/* A duplicate key must not prevent fencing either, unless it may be the power state. */
 	if (!json && json_error_code(&error) == json_error_duplicate_key &&
 	    !occurs_twice(body, n, "\"PowerState\""))
 		json = json_loadb(body, n, JSON_ALLOW_NUL, &error);
@@ -123,7 +123,8 @@ static bool has_prefix(const char *text, const char *prefix)
 }
 
 /* Copies a string up to its first NUL, with which some BMCs pad inventory data. */
-static void copy_printable_member(char ret[REDFISH_TEXT_SIZE], const json_t *object, const char *key)
+static void copy_printable_member(char ret[REDFISH_TEXT_SIZE], const json_t *object,
+				  const char *key)
 {
 	const char *text = json_string_value(json_object_get(object, key));
 
@@ -201,10 +202,11 @@ int redfish_system_parse(const json_t *json, const char *host, const char *path,
 	if (type ? !has_prefix(type, "#ComputerSystem.") : !action) {
 		copy_printable_member(text, json, "@odata.type");
 		/* A reply without a type can come from a BMC that is still starting. */
-		return fence_set_error(error, type != NULL,
-				  "BMC %.80s: %.100s is not a computer system (its type is %.60s); "
-				  "check systems_uri",
-				  host, path, text[0] ? text : "missing");
+		return fence_set_error(
+			error, type != NULL,
+			"BMC %.80s: %.100s is not a computer system (its type is %.60s); "
+			"check systems_uri",
+			host, path, text[0] ? text : "missing");
 	}
 	/* Some BMCs answer for their first system, whichever was requested. */
 	if (json_object_get(json, "@odata.id") &&
@@ -212,9 +214,9 @@ int redfish_system_parse(const json_t *json, const char *host, const char *path,
 	     !is_same_path(id, path))) {
 		copy_printable_member(text, json, "@odata.id");
 		return fence_set_error(error, true,
-				  "BMC %.80s answered the request for %.100s with the system "
-				  "\"%.100s\"; check systems_uri",
-				  host, path, text);
+				       "BMC %.80s answered the request for %.100s with the system "
+				       "\"%.100s\"; check systems_uri",
+				       host, path, text);
 	}
 	parse_power_state(json, &system);
 	if (redfish_link_to_path(host, redfish_get_string(action, "target"), system.reset) < 0 ||
@@ -232,7 +234,7 @@ int redfish_system_parse(const json_t *json, const char *host, const char *path,
 }
 
 int redfish_get_only_system(const json_t *json, const char *host, char ret[REDFISH_PATH_SIZE],
-			struct fence_error *error)
+			    struct fence_error *error)
 {
 	const json_t *members = json_object_get(json, "Members");
 	size_t n = json_array_size(members);
@@ -244,17 +246,20 @@ int redfish_get_only_system(const json_t *json, const char *host, char ret[REDFI
 	copy_printable_member(second, json_array_get(members, 1), "@odata.id");
 	if (n > 1 || json_integer_value(json_object_get(json, "Members@odata.count")) > 1 ||
 	    redfish_get_string(json, "Members@odata.nextLink"))
-		return fence_set_error(error, true,
-				  "BMC %.80s has several systems (%.80s, %.80s%s); set systems_uri "
-				  "to the one of this node",
-				  host, first, second,
-				  n > 2	   ? ", ..."
-				  : n == 1 ? "..."
-					   : "");
-	if (redfish_link_to_path(host, redfish_get_string(json_array_get(members, 0), "@odata.id"), ret) < 0)
-		return fence_set_error(error, true,
-				  "BMC %.80s lists its system under the unusable link \"%.100s\"",
-				  host, first);
+		return fence_set_error(
+			error, true,
+			"BMC %.80s has several systems (%.80s, %.80s%s); set systems_uri "
+			"to the one of this node",
+			host, first, second,
+			n > 2	 ? ", ..."
+			: n == 1 ? "..."
+				 : "");
+	if (redfish_link_to_path(host, redfish_get_string(json_array_get(members, 0), "@odata.id"),
+				 ret) < 0)
+		return fence_set_error(
+			error, true,
+			"BMC %.80s lists its system under the unusable link \"%.100s\"", host,
+			first);
 	return 0;
 }
 
@@ -294,7 +299,8 @@ bool redfish_is_session_limit(const json_t *json)
 	const json_t *messages = get_message_array(json);
 
 	for (size_t i = 0; i < json_array_size(messages); i++)
-		if (is_session_limit_id(redfish_get_string(json_array_get(messages, i), "MessageId")))
+		if (is_session_limit_id(
+			    redfish_get_string(json_array_get(messages, i), "MessageId")))
 			return true;
 	return is_session_limit_id(redfish_get_string(json_object_get(json, "error"), "code"));
 }
@@ -304,5 +310,6 @@ bool redfish_task_failed(long status, const json_t *json)
 	/* When the operation has ended, the monitor returns the reply of the operation itself. */
 	return status == 400 || status == 409 || status == 500 ||
 	       member_equals(json, "TaskState", "Exception") ||
-	       member_equals(json, "TaskState", "Killed") || member_equals(json, "TaskState", "Cancelled");
+	       member_equals(json, "TaskState", "Killed") ||
+	       member_equals(json, "TaskState", "Cancelled");
 }

@@ -6,7 +6,7 @@
 
 #define ALPHANUMERIC "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789"
 
-/* Parameters that fence_redfish has too keep its names. */
+/* Parameters that also exist in fence_redfish have the same names. */
 /* clang-format off */
 const struct fence_param fence_redfish_params[FENCE_REDFISH_PARAMS] = {
 	{.name = "ip", .old_name = "ipaddr", .letter = 'a',
@@ -35,7 +35,10 @@ const struct fence_param fence_redfish_params[FENCE_REDFISH_PARAMS] = {
 	 .text = "Authentication; auto opens a session only if the BMC rejects HTTP Basic"},
 	{.name = "method", .letter = 'm', .kind = FENCE_KIND_SELECT, .default_value = "onoff",
 	 .options = "onoff|cycle", .text = "How to reboot: off and on, or a power cycle"},
-	/* These replace common parameters: replies are slower than IPMI's, polls need no login. */
+	/*
+	 * These override common defaults: replies are slower than with IPMI, and polls need no
+	 * login.
+	 */
 	{.name = "shell_timeout", .kind = FENCE_KIND_SECOND, .default_value = "10",
 	 .text = "Wait X seconds for the reply to a request"},
 	{.name = "stonith_status_sleep", .kind = FENCE_KIND_SECOND, .default_value = "0.05",
@@ -82,30 +85,32 @@ static int parse_host(const struct fence_args *args, char ret[REDFISH_HOST_SIZE]
 	if (consists_of(ip, strlen(ip), ALPHANUMERIC ".-_"))
 		(void)snprintf(ret, REDFISH_HOST_SIZE, "%s:%u", ip, port);
 	else if (strchr(ip, ':') == strrchr(ip, ':') || !format_ipv6_authority(ip, port, ret))
-		return fence_set_error(error, true,
-				  "ip=%.64s is not an address or a hostname; give a port in ipport",
-				  ip);
+		return fence_set_error(
+			error, true,
+			"ip=%.64s is not an address or a hostname; give a port in ipport", ip);
 	return 0;
 }
 
-static int parse_uri_parameter(const struct fence_args *args, const char *name, char ret[REDFISH_PATH_SIZE],
-		      struct fence_error *error)
+static int parse_uri_parameter(const struct fence_args *args, const char *name,
+			       char ret[REDFISH_PATH_SIZE], struct fence_error *error)
 {
 	const char *text = fence_args_get_string(args, name);
 	size_t n;
 
 	if (!text)
 		return 0;
-	if (text[0] != '/' || !text[1] || strchr(text, '?') || redfish_link_to_path("", text, ret) < 0)
+	if (text[0] != '/' || !text[1] || strchr(text, '?') ||
+	    redfish_link_to_path("", text, ret) < 0)
 		return fence_set_error(error, true, "%s=%.100s is not a path such as /redfish/v1%s",
-				  name, text, strcmp(name, "systems_uri") == 0 ? "/Systems/1" : "");
+				       name, text,
+				       strcmp(name, "systems_uri") == 0 ? "/Systems/1" : "");
 	n = strlen(ret);
 	if (ret[n - 1] == '/')
 		ret[n - 1] = '\0';
 	return 0;
 }
 
-/* libcurl would take any other text for the name of a file. */
+/* libcurl would interpret any other text as a file name. */
 static bool is_pin_list(const char *text)
 {
 	static const char prefix[] = "sha256//";
@@ -124,29 +129,31 @@ static bool is_pin_list(const char *text)
 	}
 }
 
-static int check_settings_consistent(const struct fence_args *args, const struct redfish_settings *s,
-		       struct fence_error *error)
+static int check_settings_consistent(const struct fence_args *args,
+				     const struct redfish_settings *s, struct fence_error *error)
 {
 	if (s->pin && !is_pin_list(s->pin))
-		return fence_set_error(error, true,
-				  "ssl_pin=%.64s is not of the form sha256//BASE64; the action "
-				  "certificate prints the pin of a BMC",
-				  s->pin);
+		return fence_set_error(
+			error, true,
+			"ssl_pin=%.64s is not of the form sha256//BASE64; the action "
+			"certificate prints the pin of a BMC",
+			s->pin);
 	if (s->insecure && (s->pin || s->ca_file))
-		return fence_set_error(error, true, "ssl_insecure contradicts %s; remove one of them",
-				  s->pin ? "ssl_pin" : "ssl_ca_file");
+		return fence_set_error(error, true,
+				       "ssl_insecure contradicts %s; remove one of them",
+				       s->pin ? "ssl_pin" : "ssl_ca_file");
 	if (fence_args_get_action(args) == FENCE_ACTION_CERTIFICATE)
 		return 0;
 	if (!s->username || !s->password)
 		return fence_set_error(error, true, "%s is missing for BMC %.100s",
-				  s->username ? "password" : "username", s->host);
+				       s->username ? "password" : "username", s->host);
 	if (strchr(s->username, ':') && s->auth != REDFISH_AUTH_SESSION)
 		return fence_set_error(error, true, "a username with a colon needs auth=session");
 	return 0;
 }
 
 int redfish_parse_settings(const struct fence_args *args, struct redfish_settings *ret,
-		     struct fence_error *error)
+			   struct fence_error *error)
 {
 	struct redfish_settings s = {
 		.username = fence_args_get_string(args, "username"),

@@ -13,19 +13,20 @@
 #define SESSION_MIN_US (50 * USEC_PER_MSEC)
 
 /*
- * The only globals of the drivers: what the signal handler must know. `child` is the process
- * group to be taken along.
+ * The only global variables of the drivers, for the signal handler. `child` is the process group to
+ * kill.
  */
 static volatile pid_t child;
 static volatile sig_atomic_t off_confirmed;
 static char deadline_message[128];
 
-/* Async-signal-safe: a library may be in the middle of anything. */
+/* Must be async-signal-safe, because it can interrupt a library anywhere. */
 static void on_fatal_signal(int signal)
 {
 	if (child > 0)
 		(void)kill(-child, SIGKILL);
-	if (signal == SIGALRM && write(STDERR_FILENO, deadline_message, strlen(deadline_message)) < 0)
+	if (signal == SIGALRM &&
+	    write(STDERR_FILENO, deadline_message, strlen(deadline_message)) < 0)
 		_exit(1);
 	_exit(signal == SIGALRM && off_confirmed ? 0 : 1);
 }
@@ -39,8 +40,8 @@ void fence_deadline_arm(const char *program, uint64_t us)
 	};
 	timer_t timer;
 
-	(void)snprintf(deadline_message, sizeof deadline_message, "%s: deadline of %g s reached\n", program,
-		       (double)us / USEC_PER_SEC);
+	(void)snprintf(deadline_message, sizeof deadline_message, "%s: deadline of %g s reached\n",
+		       program, (double)us / USEC_PER_SEC);
 	(void)sigfillset(&sa.sa_mask);
 	(void)sigaction(SIGALRM, &sa, NULL);
 	(void)sigaction(SIGTERM, &sa, NULL);
@@ -76,7 +77,8 @@ void fence_deadline_set_confirmed(void)
 	off_confirmed = 1;
 }
 
-void fence_run_program(const struct proc_program *program, struct proc_output *output, struct proc_result *ret)
+void fence_run_program(const struct proc_program *program, struct proc_output *output,
+		       struct proc_result *ret)
 {
 	struct proc_watch watch;
 

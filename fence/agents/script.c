@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * fence_holdfast_script: the custom forced-stop script of CLUSTERPRO X as a fence agent. The
- * script gets CLP_FORCESTOP_MODE (0: check, 1: stop), CLP_SERVER_DOWN and CLP_SERVER_LOCAL, and
- * its exit code 0 is all the proof there is: it must wait until the server is off.
+ * fence_holdfast_script runs a custom forced-stop script of CLUSTERPRO X as a fence agent. The
+ * script gets CLP_FORCESTOP_MODE (0: check, 1: stop), CLP_SERVER_DOWN and CLP_SERVER_LOCAL. Its
+ * exit code 0 is the only confirmation, so it must wait until the server is off.
  */
 #include "fence/agents/api.h"
 
@@ -28,11 +28,13 @@ static const struct fence_param params[] = {
 	{.name = "server_local", .text = "Name of this server (default: its hostname)"},
 };
 
-static int script_init_settings(const struct fence_args *args, void *device, struct fence_error *error)
+static int script_init_settings(const struct fence_args *args, void *device,
+				struct fence_error *error)
 {
 	struct script *s = device;
 	const char *path = fence_args_get_string(args, "script");
-	const char *down = fence_args_get_string(args, "plug"), *local = fence_args_get_string(args, "server_local");
+	const char *down = fence_args_get_string(args, "plug"),
+		   *local = fence_args_get_string(args, "server_local");
 	char host[NAME_SIZE] = "";
 
 	if (!path)
@@ -48,31 +50,36 @@ static int script_init_settings(const struct fence_args *args, void *device, str
 	}
 	if ((down && strlen(down) >= NAME_SIZE) || strlen(local) >= NAME_SIZE)
 		return fence_set_error(error, true, "the name of a server is longer than %d bytes",
-				  NAME_SIZE - 1);
+				       NAME_SIZE - 1);
 	(void)snprintf(s->down, sizeof s->down, "CLP_SERVER_DOWN=%s", down ? down : "");
 	(void)snprintf(s->local, sizeof s->local, "CLP_SERVER_LOCAL=%s", local);
 	return fence_check_path_permissions(path, false, s->path, error);
 }
 
-static int run_forced_stop_script(struct script *s, bool stop, ha_time until, struct fence_error *error)
+static int run_forced_stop_script(struct script *s, bool stop, ha_time until,
+				  struct fence_error *error)
 {
 	char mode[] = "CLP_FORCESTOP_MODE=0";
 	char path[] = "PATH=/usr/sbin:/usr/bin:/sbin:/bin";
 	char *const env[] = {path, mode, s->down, s->local, NULL};
 	const struct proc_program program = {.argv = (char *[]){s->path, NULL},
 					     .env = env,
-					     .timeout_us = ha_time_since(until, clock_boottime()) + 1,
+					     .timeout_us =
+						     ha_time_since(until, clock_boottime()) + 1,
 					     .dies_with_parent = true};
 	struct proc_result end;
 
 	mode[sizeof mode - 2] = stop ? '1' : '0';
 	fence_run_program(&program, NULL, &end);
-	return proc_succeeded(&end) ? 0 : fence_set_error(error, true, "%.200s: %s", s->path, end.text);
+	return proc_succeeded(&end) ? 0
+				    : fence_set_error(error, true, "%.200s: %s", s->path, end.text);
 }
 
-static enum fence_confirmation script_power_off(void *device, ha_time until, struct fence_error *error)
+static enum fence_confirmation script_power_off(void *device, ha_time until,
+						struct fence_error *error)
 {
-	return run_forced_stop_script(device, true, until, error) == 0 ? FENCE_CONFIRMED_OFF : FENCE_NOT_CONFIRMED;
+	return run_forced_stop_script(device, true, until, error) == 0 ? FENCE_CONFIRMED_OFF
+								       : FENCE_NOT_CONFIRMED;
 }
 
 static int script_run_check_mode(void *device, ha_time until, struct fence_error *error)

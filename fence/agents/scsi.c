@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * fence_holdfast_scsi: a node is cut off from shared disks by SCSI-3 persistent reservations
- * (docs/disk.md, rules E11 and E12). "On" is that it can write to one of them.
+ * fence_holdfast_scsi cuts a node off from shared disks by SCSI-3 persistent reservations
+ * (docs/disk.md, E11 and E12). A node counts as "on" if it can write to at least one of them.
  */
 #include "fence/agents/api.h"
 
@@ -16,7 +16,7 @@
 struct scsi {
 	const char *devices;
 	char local[NAME_SIZE], target[NAME_SIZE];
-	struct scsi_pr_node node; /* this one */
+	struct scsi_pr_node node; /* this node */
 };
 
 static const struct fence_param params[] = {
@@ -31,7 +31,8 @@ static const struct fence_param params[] = {
 	{.name = "server_local", .text = "Name of this node (default: its hostname)"},
 };
 
-static int scsi_init_settings(const struct fence_args *args, void *device, struct fence_error *error)
+static int scsi_init_settings(const struct fence_args *args, void *device,
+			      struct fence_error *error)
 {
 	struct scsi *s = device;
 	const char *target = fence_args_get_string(args, "plug"),
@@ -42,14 +43,15 @@ static int scsi_init_settings(const struct fence_args *args, void *device, struc
 
 	s->devices = fence_args_get_string(args, "devices");
 	if (!s->devices || !cluster)
-		return fence_set_error(error, true, "%s is missing", s->devices ? "cluster" : "devices");
+		return fence_set_error(error, true, "%s is missing",
+				       s->devices ? "cluster" : "devices");
 	if (!target)
 		target = fence_args_get_string(args, "nodename");
 	if (!local && gethostname(s->local, sizeof s->local - 1) < 0)
 		return fence_set_error(error, true, "no hostname: %s", strerror(errno));
 	if (local)
 		(void)snprintf(s->local, sizeof s->local, "%s", local);
-	/* a monitor may be about no node at all */
+	/* A monitor action need not name a node. */
 	if (!target && (on || off || action == FENCE_ACTION_STATUS))
 		return fence_set_error(error, true, "plug is missing: the name of the node");
 	(void)snprintf(s->target, sizeof s->target, "%s", target ? target : s->local);
@@ -57,15 +59,16 @@ static int scsi_init_settings(const struct fence_args *args, void *device, struc
 		.cluster = cluster, .name = s->local, .nodes = s->target, .fenced = ""};
 	if (off && strcmp(s->target, s->local) == 0)
 		return fence_set_error(error, true, "%s is this node, which cannot cut itself off",
-				  s->local);
+				       s->local);
 	if (on && strcmp(s->target, s->local) != 0)
 		return fence_set_error(error, true,
-				  "%s can get its disks back only by itself: run this there",
-				  s->target);
+				       "%s can get its disks back only by itself: run this there",
+				       s->target);
 	return 0;
 }
 
-static int resolve_configured_disks(const struct scsi *s, struct disk_list *ret, struct fence_error *error)
+static int resolve_configured_disks(const struct scsi *s, struct disk_list *ret,
+				    struct fence_error *error)
 {
 	char errmsg[DISK_ERRMSG_SIZE] = "devices names none";
 
@@ -82,7 +85,8 @@ static int resolve_configured_disks(const struct scsi *s, struct disk_list *ret,
 	return ret->n > 0 ? 0 : fence_set_error(error, true, "%s", errmsg);
 }
 
-static int scsi_read_access_state(void *device, ha_time, enum fence_power *ret_power, struct fence_error *error)
+static int scsi_read_access_state(void *device, ha_time, enum fence_power *ret_power,
+				  struct fence_error *error)
 {
 	const struct scsi *s = device;
 	char errmsg[DISK_ERRMSG_SIZE] = "";
@@ -99,7 +103,8 @@ static int scsi_read_access_state(void *device, ha_time, enum fence_power *ret_p
 	return 0;
 }
 
-static int scsi_register_or_preempt(void *device, enum fence_power_command command, ha_time, struct fence_error *error)
+static int scsi_register_or_preempt(void *device, enum fence_power_command command, ha_time,
+				    struct fence_error *error)
 {
 	const struct scsi *s = device;
 	char errmsg[DISK_ERRMSG_SIZE] = "";
@@ -111,9 +116,10 @@ static int scsi_register_or_preempt(void *device, enum fence_power_command comma
 		return r;
 	done = command == FENCE_CMD_ON ? scsi_pr_register_node(&disks, &s->node, errmsg)
 				       : scsi_pr_preempt_node(&disks, &s->node, s->target, errmsg);
-	if (done == SCSI_PR_TAKEN) /* a resource holds the disk; ours take it at their start */
+	if (done == SCSI_PR_TAKEN) /* a resource holds the disk; ours reserve it at their start */
 		(void)fprintf(stderr, "%s\n", errmsg);
-	return done == SCSI_PR_FAILED ? fence_set_error(error, false, "%s", errmsg) : done == SCSI_PR_TAKEN;
+	return done == SCSI_PR_FAILED ? fence_set_error(error, false, "%s", errmsg)
+				      : done == SCSI_PR_TAKEN;
 }
 
 const struct fence_driver fence_scsi_driver = {

@@ -3,9 +3,9 @@
 #define HF_HB_BPF_ALARM_H
 
 /*
- * The alarm of an agent that sleeps (docs/kernel.md, rule K21): each probe of a pacer sets a timer
- * anew, and a timer that runs out rings the bell. Both maps are of one process: nothing is taken
- * over, and the timers end with it.
+ * The timer that wakes an idle agent (docs/kernel.md, rule K21). Each probe from a prober restarts
+ * the timer, and on expiry it writes to a ring buffer that the agent polls. Both maps belong to one
+ * process: they are never adopted, and the timers end with that process.
  */
 
 #include "hb/bpf/alarm_layout.h"
@@ -25,7 +25,7 @@ struct {
 	__uint(max_entries, 4096);
 } hf_bell SEC(".maps");
 
-/* Set by the loader. With 0 the verifier never sees a timer, which Linux has from 5.15 on. */
+/* Set by the loader. If it is 0, the verifier never sees the timer calls, which need Linux 5.15. */
 const volatile __u32 hf_timers SEC(".rodata.timers") = 0;
 
 static int on_wakeup_timer(void *map, __u32 *node, struct kernel_wakeup_timer *entry)
@@ -37,11 +37,15 @@ static int on_wakeup_timer(void *map, __u32 *node, struct kernel_wakeup_timer *e
 	return 0;
 }
 
-/* The time is noted only if the timer runs: the agent goes to sleep on the strength of it. It is
- * read first: who is woken must find that the probe is late, for the bell rings only once. */
+/*
+ * Records the time only if the timer was started, because the agent relies on it to go idle. The
+ * clock is read before the timer starts: the wake-up comes only once, so the agent must then find
+ * the probe overdue.
+ */
 static __attribute__((noinline)) void arm_wakeup_timer(__u32 node, __u64 us)
 {
-	struct kernel_wakeup_timer *entry = hf_timers ? bpf_map_lookup_elem(&hf_alarms, &node) : NULL;
+	struct kernel_wakeup_timer *entry =
+		hf_timers ? bpf_map_lookup_elem(&hf_alarms, &node) : NULL;
 	__u64 now = filter_now_us();
 
 	if (!entry)

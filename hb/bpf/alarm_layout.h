@@ -4,7 +4,10 @@
 
 #include <linux/bpf.h>
 
-/* Elements of the map "hf_alarms". Not in struct kernel_state: what is mapped may hold no timer. */
+/*
+ * An element of the map "hf_alarms". It is not part of struct kernel_state, because a memory-mapped
+ * map must not contain a timer.
+ */
 struct kernel_wakeup_timer {
 	struct bpf_timer timer;
 	__u64 set_at; /* us; 0: never */

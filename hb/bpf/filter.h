@@ -3,9 +3,9 @@
 #define HF_HB_BPF_FILTER_H
 
 /*
- * The lease filter (docs/kernel.md, rules K3, K12 and K17): whether a packet is to or from a
- * protected address while this node has no lease, or tells neighbours of one that is muted. Nearly
- * all packets end at the hint: two loads and a test.
+ * The lease filter (docs/kernel.md, rules K3, K12 and K17). It drops packets to or from a protected
+ * address while this node has no lease, and ARP and ND for a muted address. Nearly all packets are
+ * cleared by the hint bitmap, at the cost of two loads and a test.
  */
 
 #include "hb/bpf/lease.h"
@@ -19,8 +19,8 @@ struct {
 } hf_addresses SEC(".maps");
 
 enum filter_direction {
-	FILTER_IN,  /* what goes to the address, or asks for it */
-	FILTER_OUT, /* what comes from the address, or announces it */
+	FILTER_IN,  /* packets to the address, and requests for it */
+	FILTER_OUT, /* packets from the address, and announcements of it */
 };
 
 PACKET_INLINE __u64 filter_now_us(void)
@@ -28,22 +28,28 @@ PACKET_INLINE __u64 filter_now_us(void)
 	return bpf_ktime_get_boot_ns() / 1000;
 }
 
-/* Out of line: most packets never come here. The four words of an address. */
-PACKET_GLOBAL int filter_is_address_blocked(const struct kernel_state *s, __u32 a, __u32 b, __u32 c, __u32 d);
-PACKET_GLOBAL int filter_is_address_blocked(const struct kernel_state *s, __u32 a, __u32 b, __u32 c, __u32 d)
+/* Takes the four words of an address. Not inlined, because most packets never get here. */
+PACKET_GLOBAL int filter_is_address_blocked(const struct kernel_state *s, __u32 a, __u32 b, __u32 c,
+					    __u32 d);
+PACKET_GLOBAL int filter_is_address_blocked(const struct kernel_state *s, __u32 a, __u32 b, __u32 c,
+					    __u32 d)
 {
 	__u32 key[4] = {a, b, c, d};
-	int valid = s && lease_is_valid_at(s, filter_now_us()); /* without a state there is no lease */
+	/* without a state there is no lease */
+	int valid = s && lease_is_valid_at(s, filter_now_us());
 	const __u32 *rule = valid ? NULL : bpf_map_lookup_elem(&hf_addresses, key);
 
 	return rule && *rule == KERNEL_ADDRESS_LEASED;
 }
 
-/* The same for what neighbours ask and are told. Other packets of a muted address are let through:
- * this node may be a router on their way (K17). */
+/*
+ * The same for ARP and ND, which are also blocked for muted addresses. Other packets of a muted
+ * address pass, because this node may be routing them (K17).
+ */
 PACKET_GLOBAL int filter_is_arp_nd_blocked(const struct kernel_state *s, __u32 a, __u32 b, __u32 c,
-				   __u32 d);
-PACKET_GLOBAL int filter_is_arp_nd_blocked(const struct kernel_state *s, __u32 a, __u32 b, __u32 c, __u32 d)
+					   __u32 d);
+PACKET_GLOBAL int filter_is_arp_nd_blocked(const struct kernel_state *s, __u32 a, __u32 b, __u32 c,
+					   __u32 d)
 {
 	__u32 key[4] = {a, b, c, d}, min_rule = KERNEL_ADDRESS_LEASED;
 	const __u32 *rule;
@@ -66,7 +72,8 @@ PACKET_INLINE int filter_has_hint_bit(const struct kernel_state *s, __u32 tail)
 
 PACKET_INLINE int filter_blocks_v4_address(const struct kernel_state *s, __u32 address)
 {
-	return filter_has_hint_bit(s, address) && filter_is_address_blocked(s, 0, 0, PACKET_BE32(0xffff), address);
+	return filter_has_hint_bit(s, address) &&
+	       filter_is_address_blocked(s, 0, 0, PACKET_BE32(0xffff), address);
 }
 
 PACKET_INLINE int filter_blocks_v6_address(const struct kernel_state *s, const __u32 address[4])
@@ -78,7 +85,8 @@ PACKET_INLINE int filter_blocks_v6_address(const struct kernel_state *s, const _
 
 PACKET_INLINE int filter_blocks_arp_for(const struct kernel_state *s, __u32 address)
 {
-	return filter_has_hint_bit(s, address) && filter_is_arp_nd_blocked(s, 0, 0, PACKET_BE32(0xffff), address);
+	return filter_has_hint_bit(s, address) &&
+	       filter_is_arp_nd_blocked(s, 0, 0, PACKET_BE32(0xffff), address);
 }
 
 PACKET_INLINE int filter_blocks_nd_for(const struct kernel_state *s, const __u32 address[4])
@@ -89,15 +97,16 @@ PACKET_INLINE int filter_blocks_nd_for(const struct kernel_state *s, const __u32
 }
 
 PACKET_INLINE int filter_drops_ipv4(const struct kernel_state *s, enum filter_direction direction,
-			      const struct packet *p)
+				    const struct packet *p)
 {
 	const struct packet_ipv4 *ip = packet_header_at(p, 0, PACKET_IPV4_BYTES);
 
-	return ip && filter_blocks_v4_address(s, direction == FILTER_IN ? ip->destination : ip->source);
+	return ip &&
+	       filter_blocks_v4_address(s, direction == FILTER_IN ? ip->destination : ip->source);
 }
 
 PACKET_INLINE int filter_drops_ipv6(const struct kernel_state *s, enum filter_direction direction,
-			      const struct packet *p)
+				    const struct packet *p)
 {
 	const struct packet_ipv6 *ip = packet_header_at(p, 0, PACKET_IPV6_BYTES);
 	const struct packet_nd *nd;
@@ -116,7 +125,7 @@ PACKET_INLINE int filter_drops_ipv6(const struct kernel_state *s, enum filter_di
 }
 
 PACKET_INLINE int filter_drops_arp(const struct kernel_state *s, enum filter_direction direction,
-			     const struct packet *p)
+				   const struct packet *p)
 {
 	const struct packet_arp *arp = packet_header_at(p, 0, PACKET_ARP_BYTES);
 	__u32 address, sender;
@@ -128,12 +137,15 @@ PACKET_INLINE int filter_drops_arp(const struct kernel_state *s, enum filter_dir
 	__builtin_memcpy(&sender, arp->sender, sizeof(sender));
 	__builtin_memcpy(&address, direction == FILTER_IN ? arp->target : arp->sender,
 			 sizeof(address));
-	/* Who announces the address does not ask for it: neighbours behind us have to hear that. */
+	/*
+	 * An incoming announcement of the address is not a request for it, and must reach the hosts
+	 * behind us.
+	 */
 	return (direction == FILTER_OUT || address != sender) && filter_blocks_arp_for(s, address);
 }
 
 PACKET_INLINE int filter_drops_packet(const struct kernel_state *s, enum filter_direction direction,
-			       const struct packet *p)
+				      const struct packet *p)
 {
 	if (p->type == PACKET_IPV4)
 		return filter_drops_ipv4(s, direction, p);

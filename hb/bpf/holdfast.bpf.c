@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The programs at tc ingress and egress (docs/kernel.md): they answer probes and enforce the lease
- * on floating IPs, whether or not the agent runs; and one for units of systemd. Plain packets and
- * UAPI only, so that one object loads on every kernel from 5.14 on. For a user-space build,
- * HF_BPF_SHIM is defined and tests/fuzz/bpf_shim.h included before.
+ * The BPF programs (docs/kernel.md). Those at tc ingress and egress answer probes and enforce the
+ * lease on floating IPs, whether or not the agent runs. A further one enforces it for systemd
+ * units. They use only packet data and the UAPI, so one object loads on every kernel from 5.14 on.
+ * A user-space build defines HF_BPF_SHIM and includes tests/fuzz/bpf_shim.h first.
  */
 #ifndef HF_BPF_SHIM
 #include <stddef.h>
@@ -11,7 +11,7 @@
 #include <linux/if_packet.h>
 #include <linux/pkt_cls.h>
 #include <bpf/bpf_helpers.h>
-#undef KERNEL_VERSION /* of programs for other hooks */
+#undef KERNEL_VERSION /* libbpf's macro of this name clashes with ours. */
 #endif
 
 #include "hb/bpf/probe.h"
@@ -41,7 +41,7 @@ int hf_ingress(struct __sk_buff *skb)
 
 	if (!s || !packet_parse_ethernet(skb, &p))
 		return TC_ACT_UNSPEC;
-	/* What is for the hardware address of others is not for our IP stack. */
+	/* Frames for other hardware addresses do not reach our IP stack, so let them pass. */
 	if (filter_drops_packet(s, FILTER_IN, &p) && skb->pkt_type != PACKET_OTHERHOST)
 		return count_and_drop_packet(s, KERNEL_COUNT_DROPPED_IN);
 	if (packet_may_be_probe(s, &p))
@@ -60,7 +60,10 @@ int hf_egress(struct __sk_buff *skb)
 	return count_and_drop_packet(s, KERNEL_COUNT_DROPPED_OUT);
 }
 
-/* At the cgroup of a unit (rule K18): what it sends and receives, by any address and interface. */
+/*
+ * Attached to the cgroup of a unit (rule K18). Filters all of its traffic, on any address and
+ * interface.
+ */
 SEC("cgroup/skb")
 int hf_unit(struct __sk_buff *skb)
 {
@@ -68,14 +71,17 @@ int hf_unit(struct __sk_buff *skb)
 	int passes = s && (LEASE_READ(s->released) || lease_is_valid_at(s, filter_now_us()));
 
 	(void)skb;
-	/* Else clang 19 leaves out what tells the kernel that it is 0 or 1. */
+	/*
+	 * Without this barrier, clang 19 removes the mask that proves to the verifier that the
+	 * result is 0 or 1.
+	 */
 	__asm__ volatile("" : "+r"(passes));
 	return passes & 1;
 }
 
 /*
- * Devices without a link-layer header. Where skb->data is there differs between tunnels and
- * kernels, the network header is known: the heads are read from there into a buffer.
+ * Devices without a link-layer header. The position of skb->data varies between tunnel types and
+ * kernel versions, so the headers are copied into a buffer, starting at the network header.
  */
 #define L3_HEADER_WORDS ((PACKET_IPV6_BYTES + PACKET_ND_BYTES) / 4)
 
@@ -88,8 +94,12 @@ PACKET_INLINE int load_l3_headers(struct __sk_buff *skb, struct l3_headers *head
 	return bpf_skb_load_bytes_relative(skb, 0, headers, bytes, BPF_HDR_START_NET) == 0;
 }
 
-/* What does not fit is not looked at: it is shorter than a probe, and than a solicitation. */
-PACKET_INLINE int parse_l3_packet(struct __sk_buff *skb, struct l3_headers *headers, struct packet *ret)
+/*
+ * If the longer read fails, only the IP header is loaded: such a packet is too short for a probe or
+ * a solicitation.
+ */
+PACKET_INLINE int parse_l3_packet(struct __sk_buff *skb, struct l3_headers *headers,
+				  struct packet *ret)
 {
 	ret->skb = skb;
 	ret->network = 0;
@@ -98,11 +108,11 @@ PACKET_INLINE int parse_l3_packet(struct __sk_buff *skb, struct l3_headers *head
 	if (ret->type == PACKET_IPV4)
 		return load_l3_headers(skb, headers, PACKET_IPV4_BYTES + PACKET_UDP_BYTES) ||
 		       load_l3_headers(skb, headers, PACKET_IPV4_BYTES);
-	return ret->type == PACKET_IPV6 &&
-	       (load_l3_headers(skb, headers, sizeof(*headers)) || load_l3_headers(skb, headers, PACKET_IPV6_BYTES));
+	return ret->type == PACKET_IPV6 && (load_l3_headers(skb, headers, sizeof(*headers)) ||
+					    load_l3_headers(skb, headers, PACKET_IPV6_BYTES));
 }
 
-/* Answers are written by offsets from skb->data. */
+/* Replies are written at offsets from skb->data, so the IP header must start there. */
 PACKET_INLINE int is_ip_header_at_data(struct __sk_buff *skb, const struct l3_headers *headers)
 {
 	__u32 words[PACKET_IPV4_BYTES / 4], differ = 0;

@@ -3,12 +3,13 @@
 #define HF_HB_BPF_LAYOUT_H
 
 /*
- * What the BPF programs and the agent share: the probe's datagram and the state map. Compiled for
- * BPF (vmlinux.h types), for the agent and for the simulator: fixed-width types only, no pointer,
- * no padding that is not named. docs/kernel.md explains the fields; K numbers are its rules.
+ * The data that the BPF programs and the agent share: the probe datagram and the state map. This is
+ * compiled for BPF, the agent and the simulator, so it uses only fixed-width types, no pointers and
+ * no implicit padding. docs/kernel.md explains the fields and defines the K rules.
  */
 
-#define KERNEL_ABI	    1 /* of struct kernel_state: maps of another one are not taken over */
+/* Version of struct kernel_state. Maps of another version are not adopted. */
+#define KERNEL_ABI	    1
 #define KERNEL_NODES_MAX    32
 #define KERNEL_LINKS_MAX    8
 #define KERNEL_KEYS_MAX	    2
@@ -20,36 +21,41 @@
 enum kernel_probe_type { KERNEL_PROBE = 1, KERNEL_REPLY = 2 };
 
 enum kernel_probe_flag {
-	KERNEL_FLAG_GRANT = 0x01, /* probe: `token`, answer: `stamp` is granted for lease_us */
+	/* A grant for lease_us, counted from `token` in a probe and from `stamp` in a reply. */
+	KERNEL_FLAG_GRANT = 0x01,
 	KERNEL_FLAG_OUTSIDE =
-		0x02,		   /* probe: the prober has installed a view without the answerer */
-	KERNEL_FLAG_GONE = 0x04,   /* answer: no agent process is there */
-	KERNEL_FLAG_LEASED = 0x08, /* answer: the answerer's lease is valid */
-	KERNEL_FLAG_FIPS_BLOCKED = 0x10,   /* answer: no lease of a view up to the prober's will be */
+		0x02,		 /* Probe: the prober has installed a view without the responder. */
+	KERNEL_FLAG_GONE = 0x04, /* Reply: no agent process is running. */
+	KERNEL_FLAG_LEASED = 0x08, /* Reply: the responder's lease is valid. */
+	/* Reply: no lease from a view up to the prober's can become valid again. */
+	KERNEL_FLAG_FIPS_BLOCKED = 0x10,
 };
 
-/* A probe or an answer, in host byte order, without magic, version and cluster id. */
+/* A probe or a reply in host byte order, without magic, version and cluster ID. */
 struct kernel_probe {
 	__u8 type; /* enum kernel_probe_type */
 	__u8 from, to;
 	__u8 link;
 	__u8 flags; /* enum kernel_probe_flag, as bits */
 	__u8 pad[3];
-	__u64 incarnation; /* of the prober */
-	__u64 stamp;	   /* of the prober, us */
-	__u64 lease_epoch; /* of the prober */
+	__u64 incarnation; /* The prober's incarnation. */
+	__u64 stamp;	   /* The prober's timestamp, in microseconds. */
+	__u64 lease_epoch; /* The prober's lease epoch. */
 	__u64 installed;   /* epoch of the prober's installed view; 0: none */
 	__u64 to_incarnation;
 	__u64 token;
 	__u64 lease_us;
 	__u64 to_lease_epoch;
-	__u64 progress; /* of a probe: its alarm, us (K21) */
-	__u64 age_us;	/* of a probe: of its token (K22) */
+	__u64 progress; /* In a probe: the timeout of the wake-up timer, in microseconds (K21). */
+	__u64 age_us;	/* In a probe: the age of its token (K22). */
 };
 
-/* Tokens, grants and the agent's word are one number, so that each is read and written whole. */
+/*
+ * Tokens, grants and the agent's lease each pack a generation and a time into one word, so that
+ * they are read and written atomically.
+ */
 #define KERNEL_TIME_BITS 52
-#define KERNEL_TIME_MASK ((1ULL << KERNEL_TIME_BITS) - 1) /* us of the boot clock */
+#define KERNEL_TIME_MASK ((1ULL << KERNEL_TIME_BITS) - 1) /* Microseconds on the boot-time clock. */
 
 enum kernel_count {
 	KERNEL_COUNT_ANSWERED,
@@ -62,10 +68,11 @@ enum kernel_count {
 	KERNEL_COUNT_FORMAT, /* authentic but malformed */
 	KERNEL_COUNT_REPLAY,
 	KERNEL_COUNT_UNVERIFIED, /* answered, but it did not name our incarnation (D1) */
-	KERNEL_COUNT_GRANT,	 /* taken */
-	KERNEL_COUNT_LAPSED,	 /* not taken: of another lease, or the lease is over (K4) */
-	KERNEL_COUNT_GRANTED,	 /* in our agent's name (K8) */
-	KERNEL_COUNT_REFUSAL,	 /* taken (K5) */
+	KERNEL_COUNT_GRANT,	 /* a grant was accepted */
+	/* a grant was ignored: it is for another lease, or the lease has expired (K4) */
+	KERNEL_COUNT_LAPSED,
+	KERNEL_COUNT_GRANTED,	 /* a grant was issued on behalf of our agent (K8) */
+	KERNEL_COUNT_REFUSAL,	 /* a refusal was accepted (K5) */
 	KERNEL_COUNT_DROPPED_IN, /* packets to a floating IP without a lease */
 	KERNEL_COUNT_DROPPED_OUT,
 	KERNEL_COUNT_COUNT_
@@ -73,24 +80,24 @@ enum kernel_count {
 
 struct kernel_peer {
 	/* written by the agent */
-	__u64 grant_incarnation; /* may be granted to in our name (K8); 0: not */
-	__u64 grant_excluded;	 /* newest epoch accepted here without it (L8) */
+	/* The peer's incarnation to which the kernel may grant on our behalf (K8); 0 for none. */
+	__u64 grant_incarnation;
+	__u64 grant_excluded; /* The newest epoch accepted here that excludes the peer (L8). */
 	__u32 votes;
-	__u32 configured; /* not 0: a node of the cluster other than ourselves */
+	__u32 configured; /* Nonzero for a node of the cluster other than this one. */
 	/* network byte order, IPv4 as ::ffff:a.b.c.d; all 0: none on that link */
 	__u8 address[KERNEL_LINKS_MAX][16];
 	/* written by the kernel */
-	__u64 granted_at; /* receipt of the newest probe that was granted to, us */
+	__u64 granted_at; /* Arrival time of the newest probe that got a grant, in microseconds. */
 	__u64 grant;	  /* its newest grant to us: generation << 52 | until */
 	__u64 seen_incarnation;
 	__u64 seen_stamp[KERNEL_LINKS_MAX];
 };
 
 /*
- * Most packets are to be told from those of protected addresses without a look into hf_addresses:
- * each address is of one of 1024 classes, by its last four bytes as they lie in memory. The agent
- * sets the bit of the class before it puts an address into hf_addresses, and clears it only when
- * no address of that class is in there.
+ * The hint bitmap lets most packets skip the lookup in hf_addresses. The last four bytes of an
+ * address hash to one of 1024 classes. The agent sets the bit of a class before it adds an address
+ * to hf_addresses, and clears it only when no address of that class remains.
  */
 #define KERNEL_HINT_WORDS 16
 
@@ -99,10 +106,10 @@ static inline __attribute__((always_inline, unused)) __u32 kernel_hint_class(__u
 	return tail * 0x9e3779b1U >> 22;
 }
 
-/* Elements of hf_addresses. */
+/* The values in hf_addresses. */
 enum kernel_address_rule {
-	KERNEL_ADDRESS_LEASED = 1, /* it answers while the lease is valid (K3) */
-	KERNEL_ADDRESS_MUTED = 2,  /* never (K17) */
+	KERNEL_ADDRESS_LEASED = 1, /* Reachable only while the lease is valid (K3). */
+	KERNEL_ADDRESS_MUTED = 2,  /* Never answers ARP or ND (K17). */
 };
 
 struct kernel_key {
@@ -114,29 +121,31 @@ struct kernel_key {
 /* The one element of the map "hf_state" (BPF_F_MMAPABLE). */
 struct kernel_state {
 	__u32 abi;
-	__u32 bytes; /* sizeof this */
-	/* written by the agent: who we are */
+	__u32 bytes; /* Size of this struct. */
+	/* Written by the agent: configuration. */
 	__u64 cluster_id;
 	__u8 self, n_nodes, n_links;
-	__u8 muted;	/* some address is (K17) */
-	__u16 port;	/* host byte order */
-	__u16 released; /* no agent runs, and nothing of its: units may do what they like (K18) */
+	__u8 muted; /* At least one address is muted (K17). */
+	__u16 port; /* host byte order */
+	/* The agent has exited after stopping everything, so units are not filtered (K18). */
+	__u16 released;
 	__u32 votes_self, votes_total;
-	__u8 address[KERNEL_LINKS_MAX][16]; /* ours */
+	__u8 address[KERNEL_LINKS_MAX][16]; /* This node's address on each link. */
 	struct kernel_key key[KERNEL_KEYS_MAX];
-	/* written by the agent: what it does */
-	__u64 incarnation; /* 0: no agent has started yet, nothing is answered */
+	/* Written by the agent: current state. */
+	__u64 incarnation; /* 0 until an agent has started; no probe is answered before that. */
 	__u64 lease_epoch;
-	__u64 installed;	       /* epoch of the installed view */
-	__u64 lease;		       /* K2: generation << 52 | until */
-	__u64 grant_lease_us;	       /* of what is granted in our name */
-	__u64 progress;		       /* sequence number of the last vector sent */
-	__u64 progress_at;	       /* when, us */
+	__u64 installed;      /* epoch of the installed view */
+	__u64 lease;	      /* The agent's lease, as generation << 52 | until (K2). */
+	__u64 grant_lease_us; /* Duration of the grants that the kernel issues on our behalf. */
+	__u64 progress;	      /* Sequence number of the last heartbeat sent. */
+	__u64 progress_at;    /* When it was sent, in microseconds. */
 	__u64 hint[KERNEL_HINT_WORDS]; /* bit class % 64 of word class / 64 */
 	/* written by the kernel */
-	__u64 refused;	     /* K5: generation << 52 | 1 of the one that was; 0: none */
-	__u64 refused_epoch; /* the newest view that is known to be without us */
-	__u64 refused_by;    /* node */
+	/* generation << 52 | 1 for the generation that was refused (K5); 0 for none. */
+	__u64 refused;
+	__u64 refused_epoch; /* The newest view that is known to exclude us. */
+	__u64 refused_by;    /* The node that reported that view. */
 	struct kernel_peer peer[KERNEL_NODES_MAX];
 	__u64 count[KERNEL_COUNT_COUNT_]; /* enum kernel_count; atomic */
 };

@@ -3,22 +3,24 @@
 #define HF_HB_BPF_LEASE_H
 
 /*
- * What the kernel decides about probes and leases (docs/kernel.md, rules K1 to K9): on plain
- * memory, without a packet, so that BPF, the simulator, the unit tests and the fuzzer run the same
- * source. The includer has defined __u8 to __u64, and the includes of hb/bpf/layout.h.
+ * The kernel's decisions about probes and leases (docs/kernel.md, rules K1 to K9). They work on
+ * plain memory, without a packet, so that BPF, the simulator, the unit tests and the fuzzer share
+ * this source. The including file must define __u8 to __u64 and whatever else hb/bpf/layout.h
+ * needs.
  *
- * Several CPUs run this at once beside the agent. Each word that a decision hangs on is read and
- * written once and whole (LEASE_READ, LEASE_WRITE); the one place where an order matters is
- * lease_delegated(). Lost updates elsewhere only lose a grant, which comes again by the next one.
+ * Several CPUs run this code concurrently with the agent. Each word that a decision depends on is
+ * accessed once and atomically (LEASE_READ, LEASE_WRITE). Ordering matters only in
+ * lease_try_delegated_grant(). Elsewhere a lost update only loses a grant, which the next one
+ * replaces.
  */
 
 #include "hb/bpf/layout.h"
 
 #define LEASE_READ(x)	  (*(const volatile __typeof__(x) *)&(x))
 #define LEASE_WRITE(x, v) (*(volatile __typeof__(x) *)&(x) = (v))
-/* If it is `was`, it becomes `v`. Returns what it was; a full barrier if that is `was`. */
+/* Compare-and-swap. Returns the old value, and is a full barrier if it succeeds. */
 #define LEASE_CMPXCHG(x, was, v) __sync_val_compare_and_swap(&(x), (was), (v))
-#define LEASE_COUNT(s, what)  __sync_fetch_and_add(&(s)->count[what], 1)
+#define LEASE_COUNT(s, what)	 __sync_fetch_and_add(&(s)->count[what], 1)
 
 #define LEASE_INLINE static inline __attribute__((always_inline))
 /* In BPF not static: see PACKET_GLOBAL in hb/bpf/packet.h. */
@@ -28,7 +30,7 @@
 #define LEASE_GLOBAL LEASE_INLINE
 #endif
 
-#define LEASE_US_MAX (1ULL << 42) /* 50 days; a ratio multiplies leases */
+#define LEASE_US_MAX (1ULL << 42) /* 50 days; the timeout multiplier can lengthen leases. */
 
 LEASE_INLINE __u64 lease_unpack_generation(__u64 packed)
 {
@@ -40,7 +42,10 @@ LEASE_INLINE __u64 lease_unpack_time(__u64 packed)
 	return packed & KERNEL_TIME_MASK;
 }
 
-/* Rule K3, second half. */
+/*
+ * Returns true if this node and its unexpired grants make up a majority of the votes (rule K3,
+ * second half).
+ */
 LEASE_INLINE int lease_has_grant_quorum(const struct kernel_state *s, __u64 generation, __u64 now)
 {
 	__u64 votes = s->votes_self;
@@ -54,14 +59,20 @@ LEASE_INLINE int lease_has_grant_quorum(const struct kernel_state *s, __u64 gene
 	return votes * 2 > s->votes_total;
 }
 
-/* Rule K5: that generation was, or the view that the agent has told is over. */
+/*
+ * Returns true if this generation was refused, or if a newer view than the agent's excludes us
+ * (rule K5).
+ */
 LEASE_INLINE int lease_is_refused(const struct kernel_state *s, __u64 generation)
 {
 	return LEASE_READ(s->refused) == (generation << KERNEL_TIME_BITS | 1) ||
 	       LEASE_READ(s->installed) < LEASE_READ(s->refused_epoch);
 }
 
-/* By the word of the agent, or by the grants of a quorum that came since (K3). */
+/*
+ * The lease is valid until the time that the agent wrote, and beyond it while a quorum's grants
+ * last (K3).
+ */
 LEASE_GLOBAL int lease_is_valid_at(const struct kernel_state *s, __u64 now);
 LEASE_GLOBAL int lease_is_valid_at(const struct kernel_state *s, __u64 now)
 {
@@ -72,13 +83,19 @@ LEASE_GLOBAL int lease_is_valid_at(const struct kernel_state *s, __u64 now)
 	return lease_unpack_time(packed) > now || lease_has_grant_quorum(s, generation, now);
 }
 
-/* What peers repeat in grants: an older generation in it makes a grant void (K1). */
+/*
+ * Returns the token that peers echo in their grants. A grant with an older generation is void (K1).
+ */
 LEASE_INLINE __u64 lease_make_token(const struct kernel_state *s, __u64 now)
 {
-	return lease_unpack_generation(LEASE_READ(s->lease)) << KERNEL_TIME_BITS | (now & KERNEL_TIME_MASK);
+	return lease_unpack_generation(LEASE_READ(s->lease)) << KERNEL_TIME_BITS |
+	       (now & KERNEL_TIME_MASK);
 }
 
-/* Raises a number to `least`, with a full barrier. 0: others were faster again and again. */
+/*
+ * Atomically raises *number to at least `minimum`, with a full barrier. Returns 0 if it keeps
+ * losing the race.
+ */
 LEASE_INLINE int lease_atomic_max(__u64 *number, __u64 minimum)
 {
 	__u64 was = LEASE_READ(*number);
@@ -94,9 +111,9 @@ LEASE_INLINE int lease_atomic_max(__u64 *number, __u64 minimum)
 }
 
 /*
- * Rule K5. A quorum has installed a newer view without us: the lease ends, also without the agent;
- * and so does one of an older view that the agent has yet to tell of, whenever it does. 1: it is
- * so, and stays so (Q6).
+ * Handles a probe from a quorum that has installed a newer view without us (rule K5). The lease
+ * ends even if the agent is not running, and so does any lease from an older view that the agent
+ * writes later. Returns 1 if that is now permanently the case (Q6).
  */
 LEASE_INLINE int lease_apply_refusal(struct kernel_state *s, const struct kernel_probe *p)
 {
@@ -116,16 +133,21 @@ LEASE_INLINE int lease_apply_refusal(struct kernel_state *s, const struct kernel
 	return LEASE_READ(s->installed) < p->installed;
 }
 
-/* Only while the lease is valid: a gap in it may have let others take over (K4). */
+/*
+ * Grants are accepted only while the lease is valid, because after a gap other nodes may have taken
+ * over (K4).
+ */
 LEASE_INLINE void lease_apply_grant(struct kernel_state *s, struct kernel_peer *peer,
-				   const struct kernel_probe *p, __u64 now)
+				    const struct kernel_probe *p, __u64 now)
 {
-	__u64 generation = lease_unpack_generation(p->token), from = lease_unpack_time(p->token), until;
+	__u64 generation = lease_unpack_generation(p->token), from = lease_unpack_time(p->token),
+	      until;
 
 	if (!(p->flags & KERNEL_FLAG_GRANT))
 		return;
-	if (generation != lease_unpack_generation(LEASE_READ(s->lease)) || lease_unpack_time(p->token) > now ||
-	    p->lease_us > LEASE_US_MAX || !lease_is_valid_at(s, now)) {
+	if (generation != lease_unpack_generation(LEASE_READ(s->lease)) ||
+	    lease_unpack_time(p->token) > now || p->lease_us > LEASE_US_MAX ||
+	    !lease_is_valid_at(s, now)) {
 		LEASE_COUNT(s, KERNEL_COUNT_LAPSED);
 		return;
 	}
@@ -137,26 +159,28 @@ LEASE_INLINE void lease_apply_grant(struct kernel_state *s, struct kernel_peer *
 	LEASE_COUNT(s, KERNEL_COUNT_GRANT);
 }
 
-/* Rule L8, for a lease of that epoch. */
-LEASE_INLINE int lease_epoch_allows_grant(const struct kernel_peer *peer, const struct kernel_probe *p)
+/* The prober's lease must not predate a view that excluded it (rule L8). */
+LEASE_INLINE int lease_epoch_allows_grant(const struct kernel_peer *peer,
+					  const struct kernel_probe *p)
 {
 	return p->lease_epoch != 0 && p->lease_epoch >= LEASE_READ(peer->grant_excluded);
 }
 
 /*
- * Rules K8, K9: whether the prober's stamp is granted in our agent's name. The agent clears the
- * incarnation, then reads granted_at, with a full barrier between; here it is the other way
- * round, so either it sees our time or we see that it took the delegation back. It may have given
- * it again meanwhile, after a view without the prober: so L8 is looked at once more, after the
- * incarnation (the swap, of a value by itself, is the barrier), which is stored after the epoch.
+ * Decides whether to grant the prober's timestamp on behalf of our agent (rules K8, K9). To revoke,
+ * the agent clears the incarnation and then reads granted_at, with a full barrier in between. We do
+ * the same in reverse, so either the agent sees our time or we see the revocation. The agent may
+ * also have delegated again meanwhile, after a view without the prober. L8 is therefore checked
+ * again after the incarnation, which the agent stores after the epoch. The no-op compare-and-swap
+ * is the barrier.
  */
 LEASE_INLINE int lease_try_delegated_grant(struct kernel_state *s, struct kernel_peer *peer,
-				 const struct kernel_probe *p, __u64 now)
+					   const struct kernel_probe *p, __u64 now)
 {
 	__u64 incarnation = LEASE_READ(peer->grant_incarnation);
 
-	if (incarnation == 0 || incarnation != p->incarnation || !lease_epoch_allows_grant(peer, p) ||
-	    !lease_atomic_max(&peer->granted_at, now) ||
+	if (incarnation == 0 || incarnation != p->incarnation ||
+	    !lease_epoch_allows_grant(peer, p) || !lease_atomic_max(&peer->granted_at, now) ||
 	    LEASE_CMPXCHG(peer->grant_incarnation, incarnation, incarnation) != incarnation ||
 	    !lease_epoch_allows_grant(peer, p))
 		return 0;
@@ -164,8 +188,9 @@ LEASE_INLINE int lease_try_delegated_grant(struct kernel_state *s, struct kernel
 	return 1;
 }
 
-/* What is not newer than all that came from this peer by this link. */
-LEASE_INLINE int lease_is_probe_replayed(const struct kernel_peer *peer, const struct kernel_probe *p)
+/* Returns true unless the probe is newer than all earlier ones from this peer on this link. */
+LEASE_INLINE int lease_is_probe_replayed(const struct kernel_peer *peer,
+					 const struct kernel_probe *p)
 {
 	if (p->incarnation != peer->seen_incarnation)
 		return p->incarnation < peer->seen_incarnation;
@@ -183,11 +208,13 @@ LEASE_INLINE void lease_record_probe_seen(struct kernel_peer *peer, const struct
 }
 
 /*
- * Takes in an authentic probe that came at `now` (us), and makes the answer of it, in place. 0:
- * there is none. `gone`: no agent process is there. The caller has checked MAC, cluster id, type
- * and addresses, and that from, to and link are in range and ours.
+ * Processes an authenticated probe that arrived at `now` (in microseconds), and turns it into the
+ * reply in place. Returns 0 if there is no reply. `gone` means that no agent process is running.
+ * The caller has checked the MAC, cluster ID, type and addresses, and that from, to and link are
+ * valid for this node.
  */
-LEASE_INLINE int lease_process_probe(struct kernel_state *s, struct kernel_probe *p, int gone, __u64 now)
+LEASE_INLINE int lease_process_probe(struct kernel_state *s, struct kernel_probe *p, int gone,
+				     __u64 now)
 {
 	struct kernel_peer *peer = &s->peer[p->from & (KERNEL_NODES_MAX - 1)];
 	__u64 incarnation = LEASE_READ(s->incarnation), at;

@@ -3,8 +3,8 @@
 #define HF_HB_BPF_PACKET_H
 
 /*
- * Where the network header of a packet is, and what stands in it. The first VLAN tag is mostly in
- * the packet's metadata, which redirection keeps; up to two more are looked through here.
+ * Locates and describes the network header of a packet. The first VLAN tag is usually in the
+ * packet's metadata, which redirection preserves; up to two further tags are skipped here.
  */
 
 #define PACKET_IPV4 0x0800
@@ -25,13 +25,13 @@
 #define PACKET_ICMPV6	 58
 #define PACKET_SOLICIT	 135
 #define PACKET_ADVERTISE 136
-#define PACKET_FRAGMENT	 0x1fff /* its offset */
+#define PACKET_FRAGMENT	 0x1fff /* Mask of the fragment offset. */
 
 #define PACKET_INLINE static inline __attribute__((always_inline))
 /*
- * Not static: the verifier looks at such a function once, and not once for each way that leads to a
- * call, which would take ten times as long. It knows nothing of the arguments: a pointer, which has
- * to be to a whole struct, may be NULL.
+ * Marks a global function. The verifier checks it once instead of once per call path, which would
+ * take ten times as long. It assumes nothing about the arguments: a pointer must point to a whole
+ * struct and may be NULL.
  */
 #define PACKET_GLOBAL __attribute__((noinline))
 
@@ -56,7 +56,7 @@ struct packet_ipv4 {
 
 struct packet_ipv6 {
 	__u32 version_flow;
-	__u16 bytes; /* behind this header */
+	__u16 bytes; /* Length of the payload after this header. */
 	__u8 protocol, hop_limit;
 	__u32 source[4], destination[4];
 };
@@ -85,23 +85,28 @@ struct packet_arp {
 };
 
 /*
- * The packet whose heads are looked at. `head`: its first bytes from the network header on, for
- * devices without a link-layer header, zeros behind its end; NULL: they are read in the packet.
+ * A packet under inspection. For devices without a link-layer header, `headers` is a zero-padded
+ * copy that starts at the network header. If it is NULL, the headers are read from the packet
+ * itself.
  */
 struct packet {
 	struct __sk_buff *skb;
 	__u32 network; /* offset of the network header */
-	__u16 type;    /* of it, an EtherType in host byte order */
+	__u16 type;    /* EtherType of the network header, in host byte order. */
 	const char *headers;
 };
 
-/* Read anew each time: the verifier takes no copy that the compiler has kept beside it. */
+/*
+ * Forces a new load each time, because the verifier does not accept a copy that the compiler has
+ * cached.
+ */
 #define PACKET_POINTER(x) ((const char *)(long)*(const volatile __typeof__(x) *)&(x))
 
 /*
- * `bytes` from `offset` on, from the start of the packet; NULL if it ends before. Pointers of
- * before are void afterwards. Heads that a driver has left in fragments are rare, and the IP stack
- * would pull them next. Never more than the heads that there are: they end where fragments start.
+ * Returns a pointer to `bytes` bytes at `offset` from the start of the packet, or NULL if the
+ * packet is too short. Invalidates earlier pointers. Headers that a driver left in fragments are
+ * pulled in; that is rare, and the IP stack would do it next anyway. Request no more than the
+ * headers, since fragments usually start after them.
  */
 PACKET_INLINE const char *packet_pull_bytes(struct __sk_buff *skb, __u32 offset, __u32 bytes)
 {
@@ -115,13 +120,14 @@ PACKET_INLINE const char *packet_pull_bytes(struct __sk_buff *skb, __u32 offset,
 	return data + bytes <= PACKET_POINTER(skb->data_end) ? data : NULL;
 }
 
-/* Likewise, with `offset` from the network header on. */
+/* The same, with `offset` counted from the network header. */
 PACKET_INLINE const void *packet_header_at(const struct packet *p, __u32 offset, __u32 bytes)
 {
-	return p->headers ? p->headers + offset : packet_pull_bytes(p->skb, p->network + offset, bytes);
+	return p->headers ? p->headers + offset
+			  : packet_pull_bytes(p->skb, p->network + offset, bytes);
 }
 
-/* Finds the network header behind an Ethernet header. 0: there is none. */
+/* Finds the network header after the Ethernet header. Returns 0 if there is none. */
 PACKET_INLINE int packet_parse_ethernet(struct __sk_buff *skb, struct packet *ret)
 {
 	const char *at = packet_pull_bytes(skb, PACKET_ETHERNET_BYTES - 2, 2);

@@ -3,9 +3,9 @@
 #define HF_HB_BPF_PROBE_H
 
 /*
- * Probes (docs/kernel.md, Datagram): checks one that came in, and makes the answer of it in place.
- * What is for a port or an address of others is left alone; what is for ours and bad is counted
- * by its reason and dropped; answers go on to the agent.
+ * The probe responder (docs/kernel.md, Datagram). It validates an incoming probe and rewrites it
+ * into the reply. Packets for other ports or addresses are left alone, invalid probes are counted
+ * by reason and dropped, and replies are passed on to the agent.
  */
 
 #include "hb/bpf/filter.h"
@@ -17,7 +17,7 @@
 #define PROBE_UDP_BYTES	 (PACKET_UDP_BYTES + KERNEL_PROBE_BYTES)
 #define PROBE_HOPS	 64
 #define PROBE_FRAGMENTED 0x3fff /* more fragments, or an offset */
-#define PROBE_FIELDS	 10	/* of 64 bits, from `incarnation` on */
+#define PROBE_FIELDS	 10	/* Number of 64-bit fields, starting with `incarnation`. */
 #define PROBE_FLAGS	 (KERNEL_FLAG_GRANT | KERNEL_FLAG_OUTSIDE)
 
 struct probe_mac {
@@ -44,18 +44,18 @@ union probe_buffer {
 	__u64 words[KERNEL_PROBE_BYTES / 8];
 };
 
-/* What of the heads is needed later. */
+/* The header fields that are needed later. */
 struct probe_headers {
 	__u32 network, transport; /* offsets */
 	__u32 source[4], destination[4];
 	__u16 source_port, sum; /* as in the packet */
 	__u8 hops, protocol;
-	__u8 v6, exact; /* exact: the sizes and headers of a probe */
+	__u8 v6, exact; /* exact: the packet has exactly the sizes and headers of a probe */
 };
 
 typedef __u64 __attribute__((may_alias)) probe_word;
 
-/* Of addresses in the state map, which are at multiples of eight. */
+/* Compares 64 bits at a time; addresses in the state map are aligned to eight bytes. */
 PACKET_INLINE int probe_addresses_equal(const __u8 configured[16], const __u32 address[4])
 {
 	const probe_word *a = (const void *)configured, *b = (const void *)address;
@@ -76,7 +76,7 @@ PACKET_INLINE int probe_load_ipv4_header(struct __sk_buff *skb, struct probe_hea
 	h->destination[3] = ip.destination;
 	h->hops = ip.ttl;
 	h->protocol = ip.protocol;
-	/* Options could send the answer elsewhere (source routes). */
+	/* IP options such as source routes could send the reply elsewhere. */
 	h->exact = ip.version_words == 0x45 && !(ip.fragment & PACKET_BE16(PROBE_FRAGMENTED)) &&
 		   ip.bytes == PACKET_BE16(PACKET_IPV4_BYTES + PROBE_UDP_BYTES);
 	return 1;
@@ -97,9 +97,9 @@ PACKET_INLINE int probe_load_ipv6_header(struct __sk_buff *skb, struct probe_hea
 	return 1;
 }
 
-/* 0: not to our port. */
+/* Returns 0 if the packet is not for our port. */
 PACKET_INLINE int probe_load_headers(struct __sk_buff *skb, const struct kernel_state *s,
-				   struct probe_headers *h)
+				     struct probe_headers *h)
 {
 	struct packet_udp udp;
 
@@ -114,7 +114,7 @@ PACKET_INLINE int probe_load_headers(struct __sk_buff *skb, const struct kernel_
 	return 1;
 }
 
-/* Packets that are only forwarded by us, or go on to a bridge, are not ours. */
+/* Packets that we only route or bridge are not for us. */
 PACKET_INLINE int probe_is_for_us(const struct __sk_buff *skb, const struct kernel_state *s,
 				  const struct probe_headers *h)
 {
@@ -126,7 +126,7 @@ PACKET_INLINE int probe_is_for_us(const struct __sk_buff *skb, const struct kern
 	return 0;
 }
 
-/* From a configured peer, from its address to ours on that link. */
+/* The probe must come from a configured peer, from its address to ours on that link. */
 PACKET_INLINE int probe_is_from_peer(const struct kernel_state *s, const struct probe_headers *h,
 				     const struct probe_wire *w)
 {
@@ -140,7 +140,7 @@ PACKET_INLINE int probe_is_from_peer(const struct kernel_state *s, const struct 
 	       probe_addresses_equal(s->address[link], h->destination);
 }
 
-/* Nothing is answered to many, nor to what claims to be many. */
+/* Never reply to a multicast or broadcast frame, or to one with such a source address. */
 PACKET_INLINE int probe_is_unicast(struct __sk_buff *skb, const struct probe_headers *h)
 {
 	__u8 mac = 0;
@@ -158,11 +158,11 @@ PACKET_INLINE const struct kernel_key *probe_find_key(const struct kernel_state 
 	return NULL;
 }
 
-/* 0: never. */
+/* Returns 0 only for a NULL argument, which the verifier requires us to check. */
 PACKET_GLOBAL int probe_compute_mac(const union probe_buffer *b, const struct kernel_key *key,
-			     struct probe_mac *ret);
+				    struct probe_mac *ret);
 PACKET_GLOBAL int probe_compute_mac(const union probe_buffer *b, const struct kernel_key *key,
-			     struct probe_mac *ret)
+				    struct probe_mac *ret)
 {
 	if (!b || !key || !ret)
 		return 0;
@@ -179,12 +179,12 @@ PACKET_GLOBAL int probe_apply_lease_rules(struct kernel_state *s, struct kernel_
 }
 
 /*
- * Out of line, so that it gives its stack back: kernels allow 512 bytes for all functions that call
- * each other, and 6.1 rounds that of each up to 32.
+ * Not inlined, so that its stack space is released on return. The kernel allows 512 bytes for a
+ * whole call chain, and Linux 6.1 rounds each frame up to 32 bytes.
  */
 #define PROBE_NOINLINE static __attribute__((noinline))
 
-/* Whether an agent holds the socket that the probe is for. */
+/* Returns true if a process has the UDP socket that the probe is addressed to. */
 PROBE_NOINLINE int probe_is_agent_listening(struct __sk_buff *skb, const struct probe_headers *h)
 {
 	struct bpf_sock_tuple t = {};
@@ -225,7 +225,7 @@ PACKET_INLINE void probe_decode_fields(const struct probe_wire *w, struct kernel
 	p->age_us = PACKET_BE64(w->age_us);
 }
 
-/* What an answer does not repeat. */
+/* Writes only the fields in which a reply differs from the probe. */
 PACKET_INLINE void probe_encode_reply_fields(const struct kernel_probe *p, struct probe_wire *w)
 {
 	w->type = p->type;
@@ -240,7 +240,10 @@ PACKET_INLINE void probe_encode_reply_fields(const struct kernel_probe *p, struc
 	w->age_us = PACKET_BE64(p->age_us);
 }
 
-/* Back to where it came from. Swapping changes no sum; the ports are the same. */
+/*
+ * Addresses the packet back to its sender. Swapping addresses changes no checksum, and both ports
+ * are equal.
+ */
 PROBE_NOINLINE int probe_swap_addresses(struct __sk_buff *skb, const struct probe_headers *h)
 {
 	__u8 macs[12], hops = PROBE_HOPS;
@@ -269,12 +272,12 @@ PROBE_NOINLINE int probe_swap_addresses(struct __sk_buff *skb, const struct prob
 }
 
 /*
- * Writes the answer and mends the sum of UDP by the difference. The helper leaves alone what the
- * device will sum (CHECKSUM_PARTIAL). Where there is no sum to mend, that of the whole packet,
- * which a device may have taken (CHECKSUM_COMPLETE), changes instead.
+ * Writes the reply and adjusts the UDP checksum by `difference`. The helper leaves a checksum alone
+ * that the device will compute (CHECKSUM_PARTIAL). If the packet has no UDP checksum, the
+ * whole-packet checksum that a device may have computed (CHECKSUM_COMPLETE) is updated instead.
  */
 PACKET_INLINE int probe_store_reply(struct __sk_buff *skb, const struct probe_headers *h,
-			    union probe_buffer *b, __u32 difference)
+				    union probe_buffer *b, __u32 difference)
 {
 	if (bpf_skb_store_bytes(skb, h->transport + PACKET_UDP_BYTES, b, sizeof(*b),
 				h->sum ? 0 : BPF_F_RECOMPUTE_CSUM) < 0)
@@ -288,9 +291,12 @@ PACKET_INLINE int count_and_drop_packet(struct kernel_state *s, enum kernel_coun
 	return TC_ACT_SHOT;
 }
 
-/* All but type and MAC. TC_ACT_OK: go on; a probe that is refused is counted. */
+/*
+ * Checks everything except the type and the MAC. Returns TC_ACT_OK to continue; a rejected probe is
+ * counted.
+ */
 PACKET_INLINE int probe_check_origin(struct __sk_buff *skb, struct kernel_state *s,
-			      const struct probe_headers *h, const struct probe_wire *w)
+				     const struct probe_headers *h, const struct probe_wire *w)
 {
 	if (w->version != KERNEL_VERSION)
 		return count_and_drop_packet(s, KERNEL_COUNT_VERSION);
@@ -302,7 +308,7 @@ PACKET_INLINE int probe_check_origin(struct __sk_buff *skb, struct kernel_state 
 }
 
 PACKET_INLINE int probe_authenticate_and_reply(struct __sk_buff *skb, struct kernel_state *s,
-			       const struct probe_headers *h, union probe_buffer *b)
+					       const struct probe_headers *h, union probe_buffer *b)
 {
 	const struct kernel_key *key = probe_find_key(s, PACKET_BE32(b->wire.key_id));
 	struct kernel_probe p = {};
@@ -318,7 +324,7 @@ PACKET_INLINE int probe_authenticate_and_reply(struct __sk_buff *skb, struct ker
 	if (p.type != KERNEL_PROBE || b->wire.zero || p.flags & ~PROBE_FLAGS || !p.incarnation)
 		return count_and_drop_packet(s, KERNEL_COUNT_FORMAT);
 	if (!probe_apply_lease_rules(s, &p, !probe_is_agent_listening(skb, h)))
-		return TC_ACT_SHOT; /* counted there */
+		return TC_ACT_SHOT; /* Any counter has already been updated. */
 	if (b->wire.progress && p.flags & KERNEL_FLAG_GRANT)
 		arm_wakeup_timer(b->wire.from, PACKET_BE64(b->wire.progress));
 	sum = bpf_csum_diff((__be32 *)b, sizeof(*b), NULL, 0, 0);
@@ -327,13 +333,13 @@ PACKET_INLINE int probe_authenticate_and_reply(struct __sk_buff *skb, struct ker
 		return TC_ACT_SHOT;
 	sum = bpf_csum_diff(NULL, 0, (__be32 *)b, sizeof(*b), (__u32)sum);
 	if (probe_store_reply(skb, h, b, (__u32)sum) < 0 || probe_swap_addresses(skb, h) < 0)
-		return TC_ACT_SHOT; /* no memory: as if it had been lost */
+		return TC_ACT_SHOT; /* Out of memory; the probe is treated as lost. */
 	return bpf_redirect(skb->ifindex, 0);
 }
 
 /*
- * What seems to be for our port. `network`: offset of the IP header, 0 without a link-layer header.
- * Out of line: most packets never come here.
+ * Handles a packet that appears to be for our port. `network` is the offset of the IP header, which
+ * is 0 without a link-layer header. Not inlined, because most packets never get here.
  */
 static __attribute__((noinline)) int probe_receive(struct __sk_buff *skb, struct kernel_state *s,
 						   __u32 network, int v6)
@@ -353,7 +359,7 @@ static __attribute__((noinline)) int probe_receive(struct __sk_buff *skb, struct
 	return r == TC_ACT_OK ? probe_authenticate_and_reply(skb, s, &h, &b) : r;
 }
 
-/* With options: looked at in probe_receive(). */
+/* A fast pre-check. IPv4 packets with options are left to probe_receive(). */
 PACKET_INLINE int packet_may_be_probe(const struct kernel_state *s, const struct packet *p)
 {
 	__u32 at = p->type == PACKET_IPV4 ? PACKET_IPV4_BYTES : PACKET_IPV6_BYTES;

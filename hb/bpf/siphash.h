@@ -3,9 +3,9 @@
 #define HF_HB_BPF_SIPHASH_H
 
 /*
- * SipHash-2-4 with 128 bits of output (Aumasson, Bernstein), of a whole number of 8-byte words, for
- * BPF and user space. The includer has defined __u32 and __u64. Words are in memory as they are in
- * the message; the two halves of the result are as they stand in a datagram, first half first.
+ * SipHash-2-4 with 128-bit output (Aumasson and Bernstein) over whole 8-byte words, for BPF and
+ * user space. The including file must define __u32 and __u64. The input words and both halves of
+ * the result are in wire byte order.
  */
 
 #if __BYTE_ORDER__ == __ORDER_BIG_ENDIAN__

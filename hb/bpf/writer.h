@@ -3,9 +3,9 @@
 #define HF_HB_BPF_WRITER_H
 
 /*
- * What the agent does to the state map (docs/kernel.md, rules K1, K2, K7 to K10), in the orders
- * that the programs rely on. Never compiled for BPF: hb/kernel*.c and the simulator include it.
- * Kernels answer probes all the while.
+ * The agent's updates to the state map (docs/kernel.md, rules K1, K2, K7 to K10). The BPF programs
+ * keep answering probes meanwhile, and rely on the order of these stores. This file is included by
+ * the loader and the simulator, and is never compiled for BPF.
  */
 
 #include "hb/bpf/lease.h"
@@ -13,7 +13,10 @@
 #define LEASE_BARRIER()	      __sync_synchronize()
 #define LEASE_GENERATION_MASK (~0ULL >> KERNEL_TIME_BITS)
 
-/* Rule K10: nothing answered, nothing delegated, no lease; grants and tokens of before are void. */
+/*
+ * Stops answering probes, revokes all delegations and ends the lease. Earlier grants and tokens
+ * become void (rule K10).
+ */
 LEASE_INLINE void lease_reset_state(struct kernel_state *s)
 {
 	__u64 generation = lease_unpack_generation(LEASE_READ(s->lease));
@@ -29,15 +32,19 @@ LEASE_INLINE void lease_reset_state(struct kernel_state *s)
 	LEASE_WRITE(s->installed, 0);
 }
 
-/* Rules K1, K2. `until` in us, 0: no lease. What a kernel sees between two stores is safe. */
+/*
+ * Publishes the agent's lease (rules K1, K2). `until` is in microseconds; 0 means no lease. Every
+ * intermediate state that the kernel can observe is safe.
+ */
 LEASE_INLINE void lease_publish(struct kernel_state *s, __u64 generation, __u64 until, __u64 epoch,
-				 __u64 installed)
+				__u64 installed)
 {
 	generation &= LEASE_GENERATION_MASK;
 	if (until > KERNEL_TIME_MASK)
 		until = KERNEL_TIME_MASK;
-	/* generations come round: a refusal is of the one that it was taken in */
-	if (generation != lease_unpack_generation(LEASE_READ(s->lease)) && lease_is_refused(s, generation))
+	/* Generations wrap around, so clear an old refusal that would match the new one. */
+	if (generation != lease_unpack_generation(LEASE_READ(s->lease)) &&
+	    lease_is_refused(s, generation))
 		LEASE_WRITE(s->refused, 0);
 	LEASE_WRITE(s->lease_epoch, epoch);
 	LEASE_WRITE(s->installed, installed);
@@ -46,13 +53,14 @@ LEASE_INLINE void lease_publish(struct kernel_state *s, __u64 generation, __u64 
 }
 
 /*
- * Rules K8, K9: to whom the kernel may grant in our name; all arrays by node. First all that is
- * not as it was is taken back, and ret_granted_at of those that are left out is read; then the
- * rest is given.
+ * Sets the peers to which the kernel may grant on our behalf (rules K8, K9). All arrays are indexed
+ * by node. It first revokes all changed delegations, then reads ret_granted_at for the peers
+ * without a delegation, and finally writes the new delegations.
  */
-LEASE_INLINE void lease_set_delegations(struct kernel_state *s, const __u64 incarnation[KERNEL_NODES_MAX],
-				 const __u64 excluded[KERNEL_NODES_MAX], __u64 lease_us,
-				 __u64 ret_granted_at[KERNEL_NODES_MAX])
+LEASE_INLINE void lease_set_delegations(struct kernel_state *s,
+					const __u64 incarnation[KERNEL_NODES_MAX],
+					const __u64 excluded[KERNEL_NODES_MAX], __u64 lease_us,
+					__u64 ret_granted_at[KERNEL_NODES_MAX])
 {
 	for (__u32 n = 0; n < KERNEL_NODES_MAX; n++)
 		if (LEASE_READ(s->peer[n].grant_incarnation) != incarnation[n] ||
@@ -69,7 +77,7 @@ LEASE_INLINE void lease_set_delegations(struct kernel_state *s, const __u64 inca
 		LEASE_WRITE(s->peer[n].grant_incarnation, incarnation[n]);
 }
 
-/* Rule K12: `address` is about to be put into hf_addresses. */
+/* Call this before adding `address` to hf_addresses (rule K12). */
 LEASE_INLINE void lease_set_hint_bit(struct kernel_state *s, const __u8 address[16])
 {
 	__u32 tail, class;
@@ -80,7 +88,10 @@ LEASE_INLINE void lease_set_hint_bit(struct kernel_state *s, const __u8 address[
 	LEASE_BARRIER();
 }
 
-/* Rule K12: `n` addresses are left in hf_addresses, each of 16 bytes; the bits of others go. */
+/*
+ * Rebuilds the hint bitmap from the `n` addresses of 16 bytes each that remain in hf_addresses
+ * (rule K12).
+ */
 LEASE_INLINE void lease_rebuild_hints(struct kernel_state *s, const __u8 *addresses, __u32 n)
 {
 	__u64 hint[KERNEL_HINT_WORDS] = {};
@@ -96,13 +107,17 @@ LEASE_INLINE void lease_rebuild_hints(struct kernel_state *s, const __u8 *addres
 		LEASE_WRITE(s->hint[i], hint[i]);
 }
 
-/* Rule K7: until when peer n granted, in the present generation; 0: it did not. */
+/*
+ * Returns when the grant of peer `n` in the current generation expires, or 0 if there is none (rule
+ * K7).
+ */
 LEASE_INLINE __u64 lease_get_grant_expiry(const struct kernel_state *s, __u32 n)
 {
 	__u64 grant = LEASE_READ(s->peer[n].grant);
 
-	return lease_unpack_generation(grant) == lease_unpack_generation(LEASE_READ(s->lease)) ? lease_unpack_time(grant)
-										: 0;
+	return lease_unpack_generation(grant) == lease_unpack_generation(LEASE_READ(s->lease))
+		       ? lease_unpack_time(grant)
+		       : 0;
 }
 
 #endif

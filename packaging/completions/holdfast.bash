@@ -11,7 +11,7 @@ _holdfast() {
 	local words=() word skip='' options='' view='' i
 	COMPREPLY=()
 
-	# What stands before the cursor and is no option.
+	# Collect the non-option arguments before the cursor.
 	for ((i = 1; i < COMP_CWORD; i++)); do
 		word=${COMP_WORDS[i]}
 		if [[ $skip ]]; then

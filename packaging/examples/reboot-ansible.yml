@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# Updates all nodes, one after the other, without an outage: ansible-playbook -i node1,node2,node3 reboot-ansible.yml
-# The groups of a node move away before it reboots, and the next one waits until it is back.
+# Updates all nodes one at a time, without an outage:
+#   ansible-playbook -i node1,node2,node3 reboot-ansible.yml
+# A node's groups move away before it reboots, and the next node waits until it has returned.
 - hosts: all
   serial: 1
   become: true

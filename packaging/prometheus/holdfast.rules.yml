@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# Alerts for clusters of Holdfast, by the metrics of holdfast-rest on every node. Each cluster is a job of its own, as in
-# prometheus.yml beside this file. None of them rings for a move, a stop or a restart by command, or in maintenance mode.
+# Alerts for Holdfast clusters, based on the metrics of holdfast-rest on every node. Each cluster is
+# a separate job, as in prometheus.yml in this directory. No alert fires for a move, stop or restart
+# by command, or in maintenance mode.
 groups:
   - name: holdfast
     rules:

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# An example for /etc/prometheus/prometheus.yml: one job for each cluster, with all of its nodes. The user needs the right to read
-# only (group holdfast-view on the nodes), and holdfast.pem has the certificates of all nodes: man holdfast-rest
+# An example for /etc/prometheus/prometheus.yml, with one job per cluster that lists all its nodes.
+# The user only needs read permission (the group holdfast-view on the nodes). holdfast.pem contains
+# the certificates of all nodes. See holdfast-rest(8).
 scrape_configs:
   - job_name: my-cluster
     scheme: https

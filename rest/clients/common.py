@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What the dialects have in common when they speak of volumes."""
+"""Helpers that the compatibility APIs for storage clients share."""
 import json
 import re
 import time
@@ -9,7 +9,9 @@ NAME_MAX, SALT_DIGITS = 31, 8
 
 
 class Failure(Exception):
-    """Why a request is not done. `kind`: as in rest/failure.h; `reason`: a word for programs, or nothing."""
+    """The reason why a request failed. `kind` is one of the kinds in rest/failure.h, and `reason`
+    is a machine-readable identifier or empty.
+    """
 
     def __init__(self, kind, message, reason=''):
         super().__init__(message)
@@ -17,7 +19,7 @@ class Failure(Exception):
 
 
 def get_str(of, key):
-    """Of an object, which may be missing, too."""
+    """Returns a string member of a JSON object, or '' if the object or the member is missing."""
     value = of.get(key) if isinstance(of, dict) else None
     return value if isinstance(value, str) else ''
 
@@ -28,7 +30,9 @@ def get_int(of, key):
 
 
 def fnv1a_hash(data, salt=None):
-    """64-bit FNV-1a, as in util/hash.c: the same name always becomes the same."""
+    """Returns the 64-bit FNV-1a hash, as in util/hash.c. The result is stable across runs and
+    nodes.
+    """
     value = 0xcbf29ce484222325
     for byte in data.encode() + (salt.to_bytes(8, 'little') if salt is not None else b''):
         value = (value ^ byte) * 0x100000001b3 % 2 ** 64
@@ -36,7 +40,9 @@ def fnv1a_hash(data, salt=None):
 
 
 def make_valid_name(wanted, salt=0):
-    """A name that the agent takes, for what a client calls `wanted`. `salt`: 0, or what tells it from another one of that name."""
+    """Converts the client's name `wanted` to a name that the daemon accepts. A nonzero `salt`
+    distinguishes objects to which the client has given the same name.
+    """
     if salt == 0 and re.fullmatch(r'[A-Za-z0-9_][A-Za-z0-9_.-]{0,30}', wanted) and not wanted.isdigit():
         return wanted
     value = fnv1a_hash(wanted, salt)
@@ -45,7 +51,7 @@ def make_valid_name(wanted, salt=0):
 
 
 def format_timestamp(wall_us):
-    """"2016-06-24T15:21:59Z"; nothing for no time."""
+    """Formats microseconds since 1970 like 2016-06-24T15:21:59Z. Returns '' if no time is given."""
     return time.strftime('%Y-%m-%dT%H:%M:%SZ', time.gmtime(wall_us // 10 ** 6)) if wall_us and wall_us > 0 else ''
 
 
@@ -58,23 +64,23 @@ def new_name_salt():
 
 
 def parse_size(size):
-    """"10G", "1.5 T" or a number of bytes; 0: it is none of them."""
+    """Parses a size such as "10G", "1.5 T" or a number of bytes. Returns 0 if it is invalid."""
     found = re.fullmatch(r'(\d+(?:\.\d*)?) *([KMGTP]?)', size, re.ASCII)
     value = float(found[1]) * 1024 ** ' KMGTP'.index(found[2] or ' ') if found else 0
     return int(value) if value <= 2 ** 60 else 0
 
 
 def decode_notes(thing):
-    """What clients have attached to a volume, pair or site."""
+    """Returns the metadata that clients have attached to a volume, pair or site, as a dict."""
     try:
         notes = json.loads(get_str(thing, 'notes'))
     except ValueError:
-        notes = None  # a person's own, or none
+        notes = None  # the notes are empty, or free text from an administrator
     return notes if isinstance(notes, dict) else {}
 
 
 def encode_notes(notes):
-    """As a parameter of a call."""
+    """Serializes metadata for the `notes` parameter of a call. Raises Failure if it is too long."""
     data = json.dumps(notes, separators=(',', ':'), ensure_ascii=False)
     n = len(data.encode())
     if n > NOTES_MAX:

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""JSON-RPC as NetApp Element speaks it: one request, one method, and errors with its names."""
+"""Implements the JSON-RPC API of NetApp Element, with one method per request and Element's error
+names.
+"""
 import json
 import re
 
@@ -9,21 +11,22 @@ from common import Failure, make_valid_name, decode_notes, now_us, get_int, new_
 PREFIX = '/json-rpc/'
 API_VERSION = '12.3'
 VERSIONS = ['1.0', '5.0', '6.0', '7.0', '8.0', '9.0', '9.6', '10.0', '11.0', '12.0', '12.2', API_VERSION]
-WAIT_S = 25  # for an order; clients give up after 30 s
-SIZE_UNIT = 4 << 20  # the agent rounds sizes up to whole ones
+WAIT_S = 25  # How long to wait for a job. Clients time out after 30 s.
+SIZE_UNIT = 4 << 20  # The daemon rounds sizes up to a multiple of this.
 ACCESS = ('readWrite', 'replicationTarget')
 MODES = ('Async', 'Sync', 'SnapshotsOnly')
-PAIRING_KEY_NOTE = 'pairingKey'  # among the notes of a volume: of the pair that it becomes a part of as soon as it is a target
+# The key in a volume's notes that holds a pairing key until the volume becomes a target.
+PAIRING_KEY_NOTE = 'pairingKey'
 
-# Element's limit for a second, by the bytes of a request; we have none, but clients read it.
+# Element's QoS curve, by request size in bytes. Holdfast has no I/O limits, but clients read it.
 QOS_CURVE = {'4096': 100, '8192': 160, '16384': 270, '32768': 500, '65536': 1000, '131072': 1950, '262144': 3900, '524288': 7600, '1048576': 15000}
-# Counters that we do not have are 0: clients calculate with them.
+# Counters that Holdfast lacks are reported as 0, because clients do arithmetic on them.
 ZERO_COUNTERS = ('activeBlockSpace', 'activeSessions', 'averageIOPS', 'clusterRecentIOSize', 'compressionPercent', 'currentIOPS', 'deDuplicationPercent', 'maxIOPS',
         'maxUsedMetadataSpace', 'nonZeroBlocks', 'peakActiveSessions', 'peakIOPS', 'snapshotNonZeroBlocks', 'thinProvisioningPercent', 'totalOps', 'uniqueBlocks',
         'uniqueBlocksUsedSpace', 'usedMetadataSpace', 'usedMetadataSpaceInSnapshots', 'zeroBlocks')
 PAIR_STATES = {'copying': 'ResumingDataTransfer', 'active': 'Active', 'idle': 'Idle', 'paused': 'PausedManual', 'cut': 'PausedDisconnected', 'slow': 'PausedSlowLink',
           'full': 'PausedClusterFull', 'taken-over': 'PausedDisconnected'}
-# Names that clients act on; they try again after those of a database.
+# Clients act on these error names. They retry after the database errors (xDB...).
 ERRORS_BY_REASON = {'no-method': 'xUnknownAPIMethod', 'missing': 'xMissingParameter', 'no-word': 'xUnrecognizedEnumString', 'no-volume': 'xVolumeIDDoesNotExist',
            'no-snapshot': 'xSnapshotIDDoesNotExist', 'no-account': 'xUnknownAccount', 'same-account': 'xDuplicateUsername', 'no-site': 'xClusterPairIDDoesNotExist',
            'key-refused': 'xInvalidPairingKey', 'already-paired': 'xPairingAlreadyExists', 'too-many': 'xExceededLimit', 'busy': 'xDBVersionMismatch',
@@ -35,7 +38,7 @@ ERRORS_BY_KIND = {'url': 'xInvalidAPIParameter', 'body': 'xInvalidAPIParameter',
 # ---- parameters ----
 
 class Parameters:
-    """What is null is not given."""
+    """The parameters of a JSON-RPC request. A null value counts as absent."""
 
     def __init__(self, given):
         self.given = {k: v for k, v in given.items() if v is not None}
@@ -47,7 +50,7 @@ class Parameters:
         return value
 
     def get_number(self, name, default=None):
-        """May come as text."""
+        """Returns a non-negative integer parameter, which clients may also send as a string."""
         value = self.given.get(name, default)
         if isinstance(value, str) and re.fullmatch('[0-9]+', value):
             value = int(value)
@@ -56,7 +59,7 @@ class Parameters:
         return value
 
     def get_enum(self, name, words, default=None):
-        """One of them, in any case of letters."""
+        """Returns the element of `words` that the parameter matches, ignoring case."""
         if name not in self.given:
             return default
         for word in words:
@@ -86,7 +89,9 @@ def get_api_versions(r, p):
 
 
 def get_cluster_info(r, p):
-    """Storage is not served to the network, so there is no svip; nor is there a uuid before the first order about volumes or sites."""
+    """There is no svip, because storage is not served over the network. The cluster has no UUID
+    before the first command for volumes or sites.
+    """
     status, sites = r.query_daemon('GetStatus')['status'], r.query_daemon('SiteList')
     uuid = get_str(sites, 'cluster_uuid')
     return {'clusterInfo': {'name': get_str(status, 'cluster'), 'uuid': uuid or None, 'uniqueID': uuid[:4], 'mvip': get_str(sites, 'address'), 'svip': '', 'ensemble': [],
@@ -108,7 +113,7 @@ def get_cluster_capacity(r, p):
                                 'provisionedSpace': sum(get_int(v, 'bytes') for v in reply['volumes']), 'timestamp': format_timestamp(now_us()), **dict.fromkeys(ZERO_COUNTERS, 0)}}
 
 
-# ---- accounts: names for owners of volumes, without a right of their own ----
+# ---- accounts: they only name the owners of volumes, and carry no permissions ----
 
 def format_account(number_, name, volumes):
     own = [v['id'] for v in volumes if get_int(decode_notes(v), 'accountID') == number_ and not v.get('deleted_wall_us')]
@@ -146,7 +151,7 @@ def add_account(r, p):
 
 
 def modify_account(r, p):
-    """Clients repeat what an account has already; nothing else of it is kept."""
+    """Accepts an unchanged name, which clients resend. No other account property is stored."""
     found = get_account_by_id(r, p)
     if p.given.get('username', found['account']['username']) != found['account']['username']:
         raise Failure('refused', 'an account cannot get another name')
@@ -161,7 +166,7 @@ def remove_account(r, p):
     return {}
 
 
-# ---- volumes, as such clients see them ----
+# ---- volumes in Element's format ----
 
 def format_volume_pair(pair):
     copying = get_str(pair, 'mode') == 'SnapshotsOnly' and get_str(pair, 'state') == 'copying'
@@ -177,7 +182,9 @@ def format_volume_pair(pair):
 
 
 def format_pending_pair(key):
-    """It has a key, but is no target yet; who is at the other end stands in the key."""
+    """Formats the pair of a volume that has a pairing key but is not a target yet. The key
+    identifies the remote volume.
+    """
     try:
         fields = json.loads(bytes.fromhex(key))
     except ValueError:
@@ -198,7 +205,9 @@ def format_volume(volume):
              'sliceCount': 1, 'fifoSize': 5, 'minFifoSize': 0,
              'status': 'deleted' if volume.get('deleted_wall_us') else 'active' if volume.get('copies') else 'init', 'totalSize': get_int(volume, 'bytes'),
              'virtualVolumeID': None, 'volumeAccessGroups': [], 'volumePairs': pairs}
-    for key in ('name', 'accountID', 'attributes'):  # who is told nothing else takes the name that the agent has
+    # The client's values take precedence over the defaults, such as the daemon's name for the
+    # volume.
+    for key in ('name', 'accountID', 'attributes'):
         if type(notes.get(key)) is type(formatted[key]):  # noqa: E721 (a bool is not an int here)
             formatted[key] = notes[key]
     return formatted
@@ -206,7 +215,7 @@ def format_volume(volume):
 
 def list_volumes(r, p, account=None, status=('active', 'init', 'deleted'), paired=False):
     def listed(name, value):
-        """Numbers may stand there as texts."""
+        """Tests `value` against an optional array parameter, which may hold numbers as strings."""
         wanted = p.get(name, list, 'an array')
         return wanted is None or value in wanted or str(value) in wanted
 
@@ -237,28 +246,30 @@ def list_account_volumes(r, p):
     return list_volumes(r, p, account=p.require_id('accountID'))
 
 
-# ---- orders about volumes ----
+# ---- volume commands ----
 
 def run_job_with_empty_result(r, method, **parameters):
-    """Of which nothing but its success is told."""
+    """Runs a job for a method whose result is an empty object."""
     r.run_job(method, WAIT_S, **parameters)
     return {}
 
 
 def make_volume_result(r, volume):
-    """What clients get back from an order: the volume as it is now."""
+    """Returns the result of a volume command, which contains the current state of the volume."""
     return {'volume': format_volume(r.get_volume(volume)), 'volumeID': volume, 'curve': QOS_CURVE}
 
 
 def update_notes_from_params(notes, p):
-    """What we keep for the client. True: something of it was given."""
+    """Copies the client's metadata parameters to `notes`. Returns True if any was given."""
     given = {key: p.get(key, kind, what) for key, kind, what in (('attributes', dict, 'an object'), ('qos', dict, 'an object'), ('accountID', int, 'a number')) if key in p.given}
     notes.update(given)
     return bool(given)
 
 
 def create_thin_or_thick_volume(r, **parameters):
-    """Such clients expect snapshots; without a thin pool there are none."""
+    """Prefers a thin volume, because clients expect snapshots. Without a thin pool, creates a thick
+    one.
+    """
     try:
         return r.run_job('VolumeCreate', WAIT_S, thin=True, **parameters)
     except Failure as f:
@@ -268,7 +279,7 @@ def create_thin_or_thick_volume(r, **parameters):
 
 
 def create_volume(r, p):
-    """Element lets volumes share a name, so a second one has another name with us."""
+    """Element allows duplicate volume names, so a duplicate gets a salted name in Holdfast."""
     name, size = p.require_string('name'), p.require_id('totalSize')
     notes = {'name': name}
     update_notes_from_params(notes, p)
@@ -283,7 +294,9 @@ def create_volume(r, p):
 
 
 def modify_volume(r, p):
-    """All that the agent has one call for, and then, for a pair, who of the two is the copy."""
+    """Applies all changes that VolumeModify supports, and then any change of the replication
+    direction.
+    """
     volume = r.get_volume(p.require_id('volumeID'))
     target, notes, size, changes = bool(volume.get('target')), decode_notes(volume), get_int(volume, 'bytes'), {}
     access_changes = p.get_enum('access', ACCESS, ACCESS[target]) != ACCESS[target]
@@ -304,7 +317,8 @@ def modify_volume(r, p):
 
 
 def modify_volumes(r, p):
-    """The same for each; none is changed if one is not there."""
+    """Applies the same change to each volume. No volume is changed if one of them does not exist.
+    """
     p.require_param('volumeIDs')
     each = [Parameters({**p.given, 'volumeID': v}) for v in p.get('volumeIDs', list, 'an array')]
     for one in each:
@@ -313,7 +327,7 @@ def modify_volumes(r, p):
 
 
 def delete_volume(r, p):
-    """Clients do not end its pair before."""
+    """Also removes the volume's pair, because clients do not do that first."""
     volume = str(p.require_id('volumeID'))
     try:
         return run_job_with_empty_result(r, 'VolumeDelete', volume=volume)
@@ -329,14 +343,14 @@ def restore_volume(r, p):
 
 
 def purge_volume(r, p):
-    """The agent would purge one that is in use, too."""
+    """Requires a deleted volume, because the daemon would also purge a volume that is in use."""
     volume = r.get_volume(p.require_id('volumeID'))
     if not volume.get('deleted_wall_us'):
         raise Failure('refused', f'volume {volume["name"]} is not deleted: delete it first')
     return run_job_with_empty_result(r, 'VolumeDelete', volume=str(volume['id']), purge=True)
 
 
-# ---- snapshots, which have names with us, and no numbers ----
+# ---- snapshots: Holdfast identifies them by name, Element by number ----
 
 def crc32c(data):
     crc = 0xffffffff
@@ -348,9 +362,12 @@ def crc32c(data):
 
 
 def list_volumes_with_snapshots(r, **about):
-    """Volumes with the snapshots that any node has: the one that is asked may have no copy."""
+    """Lists volumes with their snapshots from all nodes, because the queried node may have no
+    replica.
+    """
     snapshots, volumes = r.query_daemon('VolumeSnapshots', **about)['snapshots'], r.query_daemon('VolumeList', **about)['volumes']
-    newest = {(s['id'], s['name']): s for s in sorted(snapshots, key=lambda s: s.get('created_wall_us') or 0)}  # two may have one name
+    # two snapshots may have the same name
+    newest = {(s['id'], s['name']): s for s in sorted(snapshots, key=lambda s: s.get('created_wall_us') or 0)}
     return [{**v, 'snapshots': [s for s in snapshots if s['id'] == v['id'] and s is newest[s['id'], s['name']]]} for v in volumes]
 
 
@@ -371,7 +388,9 @@ def list_snapshots(r, p):
 
 
 def store_snapshot_name(r, volume, name, given):
-    """What the agent does not take is kept with the volume: clients look for it. Without room there it has only the other name."""
+    """Stores a snapshot name that the daemon does not accept in the volume's notes, because clients
+    search by it. If the notes are full, the snapshot only has its converted name.
+    """
     notes = decode_notes(volume)
     known = {s['name']: get_str(notes.get('snapshots'), s['name']) for s in volume['snapshots']}
     notes['snapshots'] = {k: v for k, v in {**known, name: given}.items() if v}
@@ -383,7 +402,7 @@ def store_snapshot_name(r, volume, name, given):
 
 
 def create_snapshot(r, p):
-    """The name is the client's, or the time."""
+    """Creates a snapshot that is named by the client, or by default after the current time."""
     volume, given = str(p.require_id('volumeID')), p.given.get('name')
     name = make_valid_name(given if isinstance(given, str) else format_timestamp(now_us()))
     run_job_with_empty_result(r, 'VolumeSnapshot', volume=volume, name=name)
@@ -405,7 +424,7 @@ def delete_snapshot(r, p):
     raise Failure('refused', 'there is no such snapshot', 'no-snapshot')
 
 
-# ---- pairs of clusters, which are sites here, and of volumes ----
+# ---- cluster pairs (sites in Holdfast) and volume pairs ----
 
 def start_cluster_pairing(r, p):
     reply = r.send_command('SiteStart')
@@ -437,19 +456,22 @@ def start_volume_pairing(r, p):
 
 
 def store_pairing_key(r, volume, key):
-    """None: it waits for no pair any more."""
+    """Stores the key of a deferred pairing in the volume's notes, or removes it if `key` is None.
+    """
     notes = {**decode_notes(volume), PAIRING_KEY_NOTE: key}
     return run_job_with_empty_result(r, 'VolumeModify', volume=str(volume['id']), notes=encode_notes({k: v for k, v in notes.items() if v is not None}))
 
 
 def complete_volume_pairing(r, p):
-    """Who has made it a replicationTarget has agreed that its data are overwritten. Many clients do that only after this call: until then a key that is good
-    waits with the volume."""
+    """Pairs a volume that is a replicationTarget; setting that access is the consent to overwrite
+    its data. Many clients set it only after this call, so a valid key is stored with the volume
+    until then.
+    """
     key, about = p.require_string('volumePairingKey'), str(p.require_id('volumeID'))
     try:
         volume = r.get_volume(about)
     except Failure:
-        volume = {}  # a wrong key is told first
+        volume = {}  # an invalid key is reported before a missing volume
     if get_str(decode_notes(volume), PAIRING_KEY_NOTE) == key:
         raise Failure('refused', 'the volume has this key: set its access to replicationTarget, and the two are paired', 'already-paired')
     try:
@@ -461,7 +483,7 @@ def complete_volume_pairing(r, p):
 
 
 def complete_deferred_pairing(r, about):
-    """It waited for a pair, and now is a target."""
+    """Uses the stored pairing key, now that the volume is to become a target."""
     volume = r.get_volume(about)
     run_job_with_empty_result(r, 'PairComplete', volume=str(about), key=decode_notes(volume)[PAIRING_KEY_NOTE], overwrite=True)
     store_pairing_key(r, volume, None)
@@ -473,7 +495,7 @@ def modify_volume_pair(r, p):
 
 
 def remove_volume_pair(r, p):
-    """Clients do it to be sure, also where there is no pair."""
+    """Also succeeds if there is no pair, because clients call this method as a precaution."""
     about = str(p.require_id('volumeID'))
     try:
         return run_job_with_empty_result(r, 'PairRemove', volume=about)
@@ -484,7 +506,7 @@ def remove_volume_pair(r, p):
     return store_pairing_key(r, volume, None) if PAIRING_KEY_NOTE in decode_notes(volume) else {}
 
 
-# ---- the way of a request ----
+# ---- request dispatch ----
 
 QUERY_METHODS = {'GetAPI': get_api_versions, 'GetClusterInfo': get_cluster_info, 'GetClusterVersionInfo': get_cluster_version_info, 'GetClusterCapacity': get_cluster_capacity, 'ListAccounts': list_accounts,
              'GetAccountByName': get_account_by_name, 'GetAccountByID': get_account_by_id, 'ListVolumes': list_volumes, 'ListActiveVolumes': list_active_volumes,
@@ -498,7 +520,8 @@ COMMAND_METHODS = {'AddAccount': add_account, 'ModifyAccount': modify_account, '
 
 
 def get_auth_requirements(r):
-    """What a call needs stands in its body, so here it is the least."""
+    """Requires only read permission at this point, because the method is named in the request body.
+    """
     return {'right': 'read'}
 
 
@@ -514,17 +537,19 @@ def dispatch_rpc_method(r, name, given):
     try:
         return function(r, Parameters(given or {}))
     except Failure as f:
-        raise unknown if f.reason == 'no-method' else f  # nor has the agent
+        # the daemon does not know the method either
+        raise unknown if f.reason == 'no-method' else f
 
 
 def format_log_line(name, given):
-    """Which object it is about: keys and secrets stay out of it."""
+    """Logs only the method and the object id, so that keys and secrets stay out of the log."""
     ids = [get_int(given, key) for key in ('volumeID', 'clusterPairID', 'snapshotID')]
     return ' '.join([PREFIX, name, *(str(i) for i in ids if i)][:3])
 
 
 def make_http_error(status, what):
-    """What is no JSON-RPC at all; clients look for this text."""
+    """Builds the response to a request that is not JSON-RPC at all. Clients search for this text.
+    """
     return {'status': status, 'type': 'text/html', 'body': f'<html><body><h1>{status} {what}</h1></body></html>\n'}
 
 

@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The gateway, which asks us what a request of such a client means (rest/clients.c).
+"""Serves the API server, which forwards the requests of storage clients here (rest/clients.c).
 
-Each question comes on a connection of its own, an object in a line. Until it is answered we may ask for calls of the agent there."""
+Each request arrives on its own connection as one line of JSON. Until this program has responded, it
+may call the daemon through the same connection.
+"""
 import json
 import socket
 import sys
@@ -20,17 +22,19 @@ def encode_json(value):
 
 
 class Request:
-    """What one client has sent: method, path, query, headers, body, user, operate, session, failure."""
+    """A client's request, with the attributes method, path, query, headers, body, user, operate,
+    session and failure.
+    """
 
     def __init__(self, lines, out, gateway):
         self.lines, self.out, self.gateway = lines, out, gateway
         self.__dict__.update(self.read_message())
-        self.gone = False  # the client, or we are about to end
+        self.gone = False  # the client has disconnected, or the API server is shutting down
 
     def read_message(self):
         line = self.lines.readline()
         if not line:
-            raise EOFError  # nobody waits for it any more
+            raise EOFError  # the API server no longer waits for a response
         return json.loads(line)
 
     def send_message(self, value):
@@ -45,21 +49,21 @@ class Request:
         return answer['reply']
 
     def query_daemon(self, method, **parameters):
-        """A question to the agent: its reply."""
+        """Sends a read-only query to the daemon and returns the reply."""
         return self.call_daemon(method, False, parameters)
 
     def send_command(self, method, **parameters):
         return self.call_daemon(method, True, parameters)
 
     def get_volume(self, about):
-        """The one with this name or number."""
+        """Returns the volume with this name or id."""
         volumes = self.query_daemon('VolumeList', volume=str(about))['volumes']
         if not volumes:
             raise Failure('analyzing', 'the answer of holdfastd has no volume')
         return volumes[0]
 
     def wait_for_job(self, job, seconds):
-        """The job once it has ended, so much time is over, or nobody waits for it any more."""
+        """Returns the job when it has ended, `seconds` have passed, or the request is cancelled."""
         end, pause = time.monotonic() + seconds, JOB_POLL_S
         while True:
             found = self.query_daemon('JobGet', job=job)['job']
@@ -69,13 +73,15 @@ class Request:
             pause = min(2 * pause, JOB_POLL_MAX_S)
 
     def run_job(self, method, seconds, **parameters):
-        """An order with a job: its reply, as soon as that has ended or so much time is over; then it goes on by itself."""
+        """Sends a command that starts a job, and returns its reply when the job has ended or
+        `seconds` have passed. An unfinished job continues in the background.
+        """
         end = time.monotonic() + seconds
         reply = self.send_command(method, **parameters)
         try:
             job = self.wait_for_job(reply['job'], end - time.monotonic())
         except Failure:
-            return reply  # it was given, also if it cannot be asked for
+            return reply  # the command was accepted, even though its job cannot be queried
         if job['state'] == 'failed':
             raise Failure('refused', job['message'], job['error'])
         return reply
@@ -96,5 +102,5 @@ def main():
     while True:
         data, fds, _, _ = socket.recv_fds(control, 1, 1)
         if not data:
-            return  # the gateway has ended
+            return  # the API server has exited
         threading.Thread(target=serve_connection, args=(socket.socket(fileno=fds[0]), constants), daemon=True).start()

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Paths, logins, jobs and errors as Hitachi Configuration Manager has them; volumes are LDEVs of one pool there, and sites remote storages."""
+"""Implements the REST API of Hitachi Configuration Manager: paths, sessions, jobs and errors.
+
+Volumes appear as LDEVs in a single pool, and sites as remote storages.
+"""
 import re
 
 import remote
@@ -10,8 +13,9 @@ PATH = '/ConfigurationManager'
 BLOCK, MIB, GIB = 512, 1 << 20, 1 << 30
 PORT = 23451
 MODELS = {'836000': 'VSP G800', '832000': 'VSP G200', '834000': 'VSP G600', '800000': 'VSP G1000', '880000': 'VSP G130', '882000': 'VSP G350', '886000': 'VSP G900',
-          '900000': 'VSP 5500', '934000': 'VSP E590', '936000': 'VSP E990'}  # by the first six digits of an id
-# By kind and reason of a failure: the status of HTTP and the number of the message.
+          # keyed by the first six digits of a storage id
+          '900000': 'VSP 5500', '934000': 'VSP E590', '936000': 'VSP E990'}
+# Maps the kind and reason of a failure to the HTTP status and the message id.
 ERRORS = {('refused', 'no-volume'): (404, 'KART30013-E'), ('refused', 'no-object'): (404, 'KART30013-E'), ('refused', 'no-job'): (404, 'KART30013-E'),
           ('refused', 'no-site'): (404, 'KART30070-E'), ('refused', 'too-many'): (503, 'KART00003-E'), ('refused', 'busy'): (503, 'KART00003-E'),
           ('refused', 'no-quorum'): (503, 'KART00003-E'), ('login', 'expired'): (401, 'KART40047-E'), ('login', ''): (401, 'KART30085-E'),
@@ -20,7 +24,9 @@ ERRORS = {('refused', 'no-volume'): (404, 'KART30013-E'), ('refused', 'no-object
 
 
 class Call:
-    """A request: where links in the reply begin (clients have two layouts), and the object that the path names."""
+    """A routed request, with the object that its path names and the base of the links in the
+    response. The base depends on which of two URL layouts the client uses.
+    """
 
     def __init__(self, r):
         self.r, self.body = r, r.body or {}
@@ -39,11 +45,13 @@ def refusal_error(reason, message):
 
 # ---- jobs ----
 
-# Those that are over when they are answered need no memory: their number tells all.
-DONE, DONE_SHIFT = 1 << 40, 32  # the agent's are smaller
+# A job that has already finished when the response is sent needs no storage, because its number
+# encodes the result.
+DONE, DONE_SHIFT = 1 << 40, 32  # the daemon's job numbers are smaller
 DONE_NOTHING, DONE_REMOTE, DONE_PAIR = 0, 1, 2
 JOB_KINDS = (('VolumeCreate', 'POST', 'ldevs'), ('VolumeDelete', 'DELETE', 'ldevs'), ('Volume', 'PATCH', 'ldevs'), ('SiteRemove', 'DELETE', 'remote-storages'),
-         ('Pair', 'POST', 'ldevs'), ('', 'POST', 'resource-groups'))  # by how the agent's kind begins
+         # matched against the beginning of the daemon's job kind
+         ('Pair', 'POST', 'ldevs'), ('', 'POST', 'resource-groups'))
 JOB_STATES = {'queued': ('Initializing', 'Queued'), 'running': ('Running', 'Started'), 'succeeded': ('Completed', 'Succeeded'), 'failed': ('Completed', 'Failed')}
 
 
@@ -69,7 +77,9 @@ def format_job(c, job, link=None):
 
 
 def find_created_resource_link(c, job):
-    """The link to what has been made; None: it is gone."""
+    """Returns the link to the resource that a finished job has created, or None if it no longer
+    exists.
+    """
     what, about = (job ^ DONE) >> DONE_SHIFT, job % (1 << DONE_SHIFT)
     if what == DONE_PAIR:
         return next((f'{c.base}/remote-mirror-copypairs/{p["remoteMirrorCopyPairId"]}' for p in list_copy_pairs(c) if p['ldevId'] == about), None)
@@ -79,13 +89,15 @@ def find_created_resource_link(c, job):
 
 
 def synthesize_job(c, job):
-    """Of which we know no more than that it was accepted, or is over."""
+    """Builds a job record when it is only known that the job was accepted or has finished."""
     finished = bool(job & DONE)
     return {'number': job, 'user': c.r.user, 'state': 'succeeded' if finished else 'running', 'began_wall_us': now_us(), 'ended_wall_us': now_us() if finished else 0}
 
 
 def parse_wait_headers(c):
-    """A client that asks to wait repeats its order if it gets a job that is not done."""
+    """Returns how many seconds the client wants to wait. Such a client repeats its command if it
+    receives an unfinished job.
+    """
     if not c.r.headers.get('response-job-status', '').startswith('Completed'):
         return 0
     wait = c.r.headers.get('response-max-wait', '')
@@ -93,7 +105,9 @@ def parse_wait_headers(c):
 
 
 def wait_and_format_job(c, job, given=False):
-    """`given`: by this request, so there is an answer in any case: with an error the client would order it again."""
+    """`given` means that this request has started the job. The response must then not be an error,
+    because the client would repeat the command.
+    """
     try:
         found = synthesize_job(c, job) if job & DONE else c.r.wait_for_job(job, parse_wait_headers(c))
     except Failure:
@@ -116,12 +130,12 @@ def get_jobs(c):
 
 
 def ignore_lock_request(c):
-    """The cluster carries orders out one after the other, so there is nothing to lock."""
+    """The cluster executes commands one at a time, so there is nothing to lock."""
     return make_finished_job(DONE_NOTHING)
 
 
 def get_empty_list(c):
-    """Clients look whether an LDEV is in use there before they delete it."""
+    """Clients check that no NVM subsystem uses an LDEV before they delete it."""
     return {'data': []}
 
 
@@ -129,10 +143,12 @@ def get_query_int(c, name, default):
     return int(c.r.query[name]) if re.fullmatch('[0-9]{1,18}', c.r.query.get(name, '')) else default
 
 
-# ---- this cluster as a storage system, and other sites, which are remote ones ----
+# ---- this cluster as the local storage system, and other sites as remote storages ----
 
 def derive_storage_id(cluster):
-    """For a cluster that was given none: the same on all its nodes, and at both sites."""
+    """Returns the default storage id of a cluster, which is the same on all nodes and at both
+    sites.
+    """
     return f'836000{fnv1a_hash(cluster) % 10 ** 6:06}'
 
 
@@ -161,7 +177,9 @@ def get_storages(c):
 
 
 def make_endpoint(storage, address, port):
-    """Where such clients find it: what they say of a site is kept with it under the same names."""
+    """Describes where clients reach a storage system. The values that a client supplies for a site
+    are stored in the site's notes under the same keys.
+    """
     return {'storageDeviceId': storage, 'restServerIp': address, 'restServerPort': port}
 
 
@@ -195,7 +213,7 @@ def get_remote_storage(c):
 
 
 def remove_site(r, uuid):
-    """It may be gone."""
+    """Removes the site with this UUID, if it still exists."""
     for site in r.query_daemon('SiteList')['sites']:
         if site['uuid'] == uuid:
             return r.send_command('SiteRemove', site=str(site['id']))
@@ -203,7 +221,8 @@ def remove_site(r, uuid):
 
 
 def delete_remote_storage(c):
-    """Mutual: there first, since here is who can be asked again."""
+    """A mutual deletion starts at the remote site, so that the client can retry here if that fails.
+    """
     site = find_site(c, c.object)
     if c.body.get('isMutualDeletion') is True:
         remote.call_remote_site(c.r, site_endpoint(site), 'SiteRemove', uuid=site['uuid'])
@@ -211,7 +230,8 @@ def delete_remote_storage(c):
 
 
 def register_remote_storage(c):
-    """With our key at the other site; without success nothing of it stays here."""
+    """Starts site pairing here and completes it at the remote site. A failure is rolled back here.
+    """
     storage, address, port = get_str(c.body, 'storageDeviceId'), get_str(c.body, 'restServerIp'), get_int(c.body, 'restServerPort')
     if not address or not re.fullmatch('[0-9]{12}', storage) or not 0 <= port < 65536:
         raise bad_request_error('"storageDeviceId" must have 12 digits, "restServerIp" an address or name, "restServerPort" a port')
@@ -228,7 +248,9 @@ def register_remote_storage(c):
 
 
 def serve_remote_site_call(c):
-    """What the gateway of another site asks in the name of this user: only what a client could not have done with one of the two alone."""
+    """Executes a call that another site's API server makes on behalf of this user. Only the steps
+    of operations that involve both sites are allowed.
+    """
     method, given, own = get_str(c.body, 'method'), c.body.get('parameters') or {}, local_storage_id(c.r)
     try:
         if get_str(c.body, 'storage') != own:
@@ -245,7 +267,9 @@ def serve_remote_site_call(c):
 # ---- volumes ----
 
 def format_ldev(volume):
-    """Clients pair only what can be reached through a port: here it is the device on a node."""
+    """Reports one port, standing for the device on a node, because clients only pair LDEVs that
+    have a port.
+    """
     size = get_int(volume, 'bytes')
     return {'ldevId': volume['id'], 'clprId': 0, 'emulationType': 'OPEN-V-CVS', 'byteFormatCapacity': f'{size / GIB:.2f} G', 'blockCapacity': size // BLOCK,
             'numOfPorts': 1, 'ports': [], 'attributes': ['CVS', 'HDP', *(['HORC'] if volume.get('pair') else [])],
@@ -255,7 +279,7 @@ def format_ldev(volume):
 
 def get_ldevs(c):
     reply, first = c.r.query_daemon('VolumeList'), get_query_int(c, 'headLdevId', 0)
-    if c.r.query.get('ldevOption') == 'undefined':  # which number can a new one have?
+    if c.r.query.get('ldevOption') == 'undefined':  # the client asks for an unused id
         return {'data': [{'ldevId': max(first, get_int(reply, 'next_id')), 'emulationType': 'NOT DEFINED', 'resourceGroupId': 0}]}
     volumes = sorted((v for v in reply['volumes'] if v['id'] >= first and not v.get('deleted_wall_us')), key=lambda v: v['id'])
     return {'data': [format_ldev(v) for v in volumes[:get_query_int(c, 'count', 100)]]}
@@ -273,7 +297,9 @@ def get_ldev(c):
 
 
 def parse_capacity(given, size, blocks):
-    """A size as text, or a number of blocks: one client has 2097152.0 of them."""
+    """Reads a size that is given as a string or as a block count. One client sends the count as a
+    float, such as 2097152.0.
+    """
     n = given.get(blocks) if isinstance(given, dict) else 0
     value = parse_size(get_str(given, size)) or (int(n) * BLOCK if type(n) in (int, float) and 1 <= n < 2 ** 54 else 0)
     if not value:
@@ -282,7 +308,7 @@ def parse_capacity(given, size, blocks):
 
 
 def create_ldev(c):
-    """They have no names with such clients, but with us."""
+    """Generates a volume name, because clients do not name LDEVs but Holdfast requires a name."""
     size, label, pool = parse_capacity(c.body, 'byteFormatCapacity', 'blockCapacity'), get_str(c.body, 'label'), c.body.get('poolId')
     if type(c.body.get('ldevId', 0)) is not int or isinstance(pool, str) or get_int(c.body, 'poolId'):
         raise bad_request_error('"ldevId" must be a number, "poolId" 0')
@@ -324,20 +350,24 @@ def get_pools(c):
     return {'data': [format_pool(c)]}
 
 
-# ---- pairs of volumes, which such clients name themselves, in groups ----
+# ---- copy pairs and copy groups, whose names the client chooses ----
 
-# By state: of the volume that was the source, and of its copy.
+# Maps the state of a pair to the status of its original source and of its replica.
 PAIR_STATES = {'copying': ('COPY', 'COPY'), 'active': ('PAIR', 'PAIR'), 'idle': ('PSUS', 'SSUS'), 'paused': ('PSUS', 'SSUS'), 'cut': ('PSUE', 'PSUE'),
                'slow': ('PSUE', 'PSUE'), 'full': ('PSUE', 'PSUE'), 'switching': ('PSUS', 'SSUS'), 'taken-over': ('PSUS', 'SSWS'), 'split': ('PSUE', 'SSWS'),
                'broken': ('PSUE', 'PSUE')}
-INTERNAL_FIELDS = ('ldevId', 'source', 'localDeviceGroupName', 'remoteDeviceGroupName')  # there are clients that fail with any member that they do not know
+# Removed from responses, because some clients fail on unknown members.
+INTERNAL_FIELDS = ('ldevId', 'source', 'localDeviceGroupName', 'remoteDeviceGroupName')
 
 
 def format_copy_pair(volume, here, there):
-    """Names are the client's, kept with the pair; one that was made by other means has its volume's."""
+    """Uses the names that the client has stored with the pair. A pair that was created by other
+    means is named after its volume.
+    """
     pair, name = volume['pair'], volume['name']
     source, sync, own, other = bool(pair.get('source')), get_str(pair, 'mode') == 'Sync', volume['id'], get_int(pair, 'remote_id')
-    first = source != (get_str(pair, 'state') == 'taken-over')  # whoever has taken over is still the copy, until they copy the other way
+    # After a takeover, the volume remains the secondary until replication is reversed.
+    first = source != (get_str(pair, 'state') == 'taken-over')
     primary, secondary = PAIR_STATES.get(get_str(pair, 'state'), ('SMPL', 'SMPL'))
     formatted = {'ldevId': own, 'source': source, 'replicationType': 'TC' if sync else 'UR', 'pvolLdevId': own if first else other, 'svolLdevId': other if first else own,
              'pvolStatus': primary, 'svolStatus': secondary, 'pvolStorageDeviceId': here if first else there, 'svolStorageDeviceId': there if first else here,
@@ -352,7 +382,8 @@ def list_copy_pairs(c):
     storages = {s['id']: site_storage_id(s) for s in c.r.query_daemon('SiteList')['sites']}
     here = local_storage_id(c.r)
     return [format_copy_pair(v, here, storages[v['pair']['site_id']]) for v in c.r.query_daemon('VolumeList')['volumes']
-            if v.get('pair') and v['pair'].get('site_id') in storages]  # else its key waits
+            # skip pairs whose key is still unused
+            if v.get('pair') and v['pair'].get('site_id') in storages]
 
 
 def strip_internal_fields(pairs):
@@ -364,7 +395,9 @@ def get_copy_pairs(c):
 
 
 def find_copy_pairs(c):
-    """The one that the path names, or those of its group. Clients that do not know a part between two commas write something else there."""
+    """Returns the pair that the path names, or the pairs of the named group. Only the group and
+    pair names are compared, because clients fill unknown parts of the id with placeholders.
+    """
     parts, one = [*c.object.split(','), '', '', '', ''], '/remote-mirror-copypairs/' in c.r.path
     found = [p for p in list_copy_pairs(c) if p['copyGroupName'] == parts[1] and (not one or p['copyPairName'] == parts[4])]
     if not found:
@@ -392,7 +425,7 @@ def get_copy_groups(c):
 
 
 def send_command_to_pairs(c, method, **value):
-    """One pair, or each of a group."""
+    """Sends a command for one pair, or for each pair of a group, and returns the last reply."""
     return [c.r.send_command(method, volume=str(pair['ldevId']), **value) for pair in find_copy_pairs(c)][-1]
 
 
@@ -401,7 +434,9 @@ def delete_pair(c):
 
 
 def make_local_site_source(c, accept):
-    """What this site has in use already stays: clients repeat an order that took them too long, and a second switch would give the volume back."""
+    """Skips pairs whose source is already local. Clients repeat a command after a timeout, and a
+    second switch would hand the volume back.
+    """
     pairs = find_copy_pairs(c)
     reply = make_finished_job(DONE_PAIR, pairs[0]['ldevId'])
     for pair in pairs:
@@ -411,7 +446,7 @@ def make_local_site_source(c, accept):
 
 
 def split_pair(c):
-    """SSWS: the copy is to be used, whatever the source does."""
+    """Pauses replication. In the mode SSWS, takes the replica into use regardless of the source."""
     if get_str(c.body.get('parameters'), 'svolOperationMode') == 'SSWS':
         return make_local_site_source(c, True)
     return send_command_to_pairs(c, 'PairModify', paused=True)
@@ -426,7 +461,9 @@ def take_over_pair(c):
 
 
 def create_copy_pair(c):
-    """With our key at the other site, whose volume is overwritten; without success none is paired."""
+    """Starts pairing here and completes it at the remote site, whose volume is overwritten. After a
+    failure neither volume is paired.
+    """
     group, name, kind = get_str(c.body, 'copyGroupName'), get_str(c.body, 'copyPairName'), get_str(c.body, 'replicationType')
     if (type(c.body.get('pvolLdevId')) is not int or type(c.body.get('svolLdevId')) is not int or kind not in ('TC', 'UR') or not group or not name or
             re.search('[,/]', group + name)):
@@ -447,10 +484,11 @@ def create_copy_pair(c):
     return make_finished_job(DONE_PAIR, c.body['pvolLdevId'])
 
 
-# ---- paths ----
+# ---- routing ----
 
 GROUP, PAIR = '/remote-mirror-copygroups/*', '/remote-mirror-copypairs/*'
-# Below objects, without the storage. Whatever needs the right to operate is an order, and answered with a job.
+# Method, path below "objects" without the storage, permission and handler. A route that requires
+# the permission to operate is a command, and responds with a job.
 ROUTES = [
     ('GET', '/configuration/version', 'none', get_api_version), ('GET', '/storages', 'none', get_storages), ('GET', '/storage', 'read', get_storage),
     ('POST', '/holdfast/proof', 'none', remote.serve_certificate_proof), ('POST', '/holdfast', 'operate', serve_remote_site_call),
@@ -470,7 +508,9 @@ ROUTES = [
 
 
 def split_storage_path(path):
-    """Storage and resource, the same in all layouts: .../objects/ldevs, .../objects/storages/ID/ldevs, /v1/ID/services/..."""
+    """Returns the storage id and the resource path, for any of these layouts: .../objects/ldevs,
+    .../objects/storages/ID/ldevs and /v1/ID/services/...
+    """
     rest = path[len(PATH):]
     found = re.match('/v1/objects(?:/storages/([^/]+))?(/.*|$)', rest) or re.match('/v1/([^/]*)/services(/.*)', rest)
     if not found:
@@ -479,7 +519,7 @@ def split_storage_path(path):
 
 
 def find_route(resource, method=None):
-    """With the name in the path; (None, ''): there is none."""
+    """Returns the matching route and the object name in the path, or (None, '')."""
     for route in ROUTES:
         found = re.fullmatch(re.escape(route[1]).replace(r'\*', '([^/]+)'), resource)
         if found and (not method or method in route[0].split()):
@@ -488,7 +528,7 @@ def find_route(resource, method=None):
 
 
 def get_auth_requirements(r):
-    """Who shows a token need not give his password again."""
+    """Returns the permission that the request requires. A session token replaces the password."""
     route, _ = find_route(split_storage_path(r.path)[1], r.method)
     session = sessions.touch_session(r.session) if r.session else None
     return {'right': route[2] if route else 'read', 'challenge': f'{"Session" if r.session else "Basic"} realm="Block storage"',
@@ -500,7 +540,8 @@ def dispatch_route(c):
         raise Failure('method', f'this path does not take {c.r.method}')
     if not c.row or len(c.object) > 255 or not c.object.isprintable():
         raise refusal_error('no-object', f'there is no path "{c.r.path}"')
-    if c.storage not in ('', 'instance') and c.storage != local_storage_id(c.r):  # "instance" is whoever is asked
+    # "instance" means the storage that receives the request
+    if c.storage not in ('', 'instance') and c.storage != local_storage_id(c.r):
         raise refusal_error('no-site', f'storage {c.storage} is not served here: this is {local_storage_id(c.r)}')
     return c.row[3](c)
 

@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What concerns two sites is done by both gateways: ours asks the other one in the name of a client that has shown us a token of it.
+"""Calls the API server of another site, on behalf of a client that has a session token for it.
 
-Nobody checks certificates there. So the other gateway first proves that it knows the token and has the certificate of this connection; whoever stands between
-the two has another one. Only then the token is sent."""
+Storage clients have no trusted certificates. The remote API server therefore first proves that it
+knows the token and owns the certificate of this TLS connection; a man in the middle would have a
+different certificate. The token is only sent after that proof.
+"""
 import hashlib
 import hmac
 import http.client
@@ -22,7 +24,9 @@ def hmac_with_token(token, use):
 
 
 def derive_session_name(token):
-    """Tells who has the token which one is meant, and nobody else anything."""
+    """Returns a name that identifies the session to a holder of the token and reveals nothing to
+    others.
+    """
     return hmac_with_token(token, b'holdfast name 2')
 
 
@@ -50,7 +54,7 @@ def verify_peer_and_send(where, token, question):
     connection = http.client.HTTPSConnection(where['restServerIp'], where['restServerPort'], timeout=CONNECT_TIMEOUT_S, context=context)
     try:
         connection.connect()
-        connection.auto_open = 0  # a second connection might lead elsewhere
+        connection.auto_open = 0  # a second connection might reach a different server
         response = post_json(connection, f'{PATH}/proof', {'session': derive_session_name(token)})
         if not hmac.compare_digest(get_str(response, 'proof'), compute_certificate_proof(token, connection.sock.getpeercert(binary_form=True))):
             return None
@@ -61,7 +65,7 @@ def verify_peer_and_send(where, token, question):
 
 
 def call_remote_site(r, where, method, **parameters):
-    """Has the gateway there do it: the reply."""
+    """Asks the API server at `where` to call `method`, and returns the reply."""
     token = re.fullmatch('Session ([0-9a-f-]{36})', r.headers.get('remote-authorization', ''), re.IGNORECASE)
     if not token:
         raise Failure('url', 'the header Remote-Authorization must have a session of the other storage')

@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Logins of Configuration Manager's clients. Who has given his password gets a token to show instead of it.
+"""Sessions of Configuration Manager clients, which exchange a password for a token.
 
-What stands behind a token is the login itself, sealed by the gateway, which checks it again each time: so it ends with the account, its rights or its password."""
+Each token refers to the credentials, encrypted by the API server. The API server checks them on
+every request, so a session ends with the account, its permissions or its password.
+"""
 import hmac
 import threading
 import time
@@ -10,15 +12,16 @@ from types import SimpleNamespace
 
 from common import Failure, now_us, format_timestamp
 
-MAX_SESSIONS, MAX_SESSIONS_PER_USER = 64, 16  # user: one program that never ends its own leaves room for others
-IDLE_TIMEOUT_S = 300  # since it was last used, at most
-MAX_LIFETIME_S = 3600  # then all have to log in anew
+# The per-user limit keeps a client that never closes its sessions from locking out other users.
+MAX_SESSIONS, MAX_SESSIONS_PER_USER = 64, 16
+IDLE_TIMEOUT_S = 300  # the longest allowed time since the last use
+MAX_LIFETIME_S = 3600  # after this time the client must log in again
 
 sessions_by_id, lock, last = {}, threading.Lock(), 0
 
 
 def list_live_sessions():
-    """Forgets those that are over."""
+    """Discards expired sessions and returns the others. The caller must hold the lock."""
     now = time.monotonic()
     for key, s in list(sessions_by_id.items()):
         if now >= min(s.end, s.used + s.alive):
@@ -57,7 +60,7 @@ def get_session(c):
 
 
 def create_session(c):
-    """With a name and a password: else who has got hold of a token had another one after it, and so on."""
+    """Requires a user name and password. Otherwise a stolen token could be renewed indefinitely."""
     global last
     wanted = c.body.get('aliveTime', IDLE_TIMEOUT_S)
     login = c.r.query_daemon('Seal', until=int(time.time()) + MAX_LIFETIME_S)['login']
@@ -74,7 +77,7 @@ def create_session(c):
 
 
 def delete_session(c):
-    """One's own, or with the right to operate any."""
+    """Users may delete their own sessions, and operators may delete any session."""
     s = find_session(c)
     if s.user != c.r.user and not c.r.operate:
         raise Failure('right', 'this session is of another user')

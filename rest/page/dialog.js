@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-3.0-or-later
-// The dialog about one thing, and the way of an order: what it will cause, whether it is meant, what the cluster answers, and when it is done.
+// The dialog for one object, and the stages of a command: predicted effects, confirmation, the
+// cluster's reply, and completion.
 import {h, sentence, span} from './dom.js';
 import {focusMoved, redraw} from './main.js';
 import * as net from './net.js';
@@ -7,10 +8,11 @@ import {kinds} from './orders.js';
 import {dot, foresee, stateOf} from './view.js';
 
 const SHOWN_MS = 6000;      // an order that has ended
-const FOLLOWED_MS = 120000; // one that has not: the verdict says by then what is wrong
+// An unfinished command is shown for this long. By then the health status explains the problem.
+const FOLLOWED_MS = 120000;
 
 let open = null;  // {kind, name}
-let asked = null; // the order that is to be confirmed
+let asked = null; // the command that awaits confirmation
 const given = [];
 
 function show(what) {
@@ -33,11 +35,12 @@ function closed({target}) {
 
 function close() {
 	const box = document.querySelector('dialog');
-	box?.close(); // gives the focus back
-	closed({target: box}); // its event comes later: it would be drawn, and opened, once more
+	box?.close(); // restores the focus
+	// The close event arrives later. Until then a redraw would reopen the dialog.
+	closed({target: box});
 }
 
-// ---- an order ----
+// ---- commands ----
 
 async function ask(order) {
 	asked = {...order, error: '', busy: false};
@@ -66,7 +69,8 @@ async function give(order) {
 
 const isShown = o => Date.now() < (o.ended ? o.ended + SHOWN_MS : o.began + FOLLOWED_MS);
 
-// The status may show the end before the answer to the order is here.
+// Shows the progress of commands. The status may show completion before the command's reply
+// arrives.
 export function orders({status}) {
 	for (const order of given)
 		if (!order.ended && status && order.ends(status))
@@ -75,7 +79,7 @@ export function orders({status}) {
 		h('b', null, o.title), ' ', o.ended ? `done in ${span(o.ended - o.began)}` : 'under way \u2026')));
 }
 
-// ---- what is shown ----
+// ---- rendering ----
 
 function causes({causes: question, foreseen}) {
 	if (!question)

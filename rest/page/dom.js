@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-3.0-or-later
-// Draws what is described: h('p', {class: 'x'}, 'text') says how a part is to be, draw() makes it so and leaves alone what is so already,
-// with its focus and its place. Text is always text: nothing that comes from the cluster can become an element or a script.
+// A minimal virtual DOM. h('p', {class: 'x'}, 'text') describes an element, and draw() updates the
+// document to match. Unchanged elements keep their focus and position. Strings always become text
+// nodes, so data from the cluster cannot inject elements or scripts.
 
 const SVG = new Set(['svg', 'g', 'path', 'line', 'circle', 'rect', 'text', 'title']);
 
@@ -17,7 +18,8 @@ function make(tag) {
 function setProp(node, name, value) {
 	if (name.startsWith('on'))
 		node[name] = value ? event => {
-			value(event); // what it returns is no answer: false would undo the click
+			// discard the return value, because false would cancel the click
+			value(event);
 		} : null;
 	else if (name === 'style')
 		for (const [k, v] of Object.entries(value ?? {}))
@@ -43,7 +45,8 @@ function setProps(node, props) {
 
 const keyOf = node => node?.drawn?.props.key;
 
-// The element that is to become `kid`: the one with its key, else the next one of its kind without any.
+// Returns the element to reuse for `kid`: the one with the same key, or else the next element if it
+// has the same tag and no key. Otherwise creates a new element.
 function match(kid, next, keyed) {
 	const key = kid.props.key;
 	const found = key != null ? keyed.get(key) : keyOf(next) == null ? next : null;
@@ -79,7 +82,7 @@ export function draw(parent, ...kids) {
 	}
 }
 
-// ---- numbers as people say them ----
+// ---- human-readable formats ----
 
 export function span(ms) {
 	if (ms == null)
@@ -97,7 +100,7 @@ const two = n => String(n).padStart(2, '0');
 export const clock = ms => (d => `${two(d.getHours())}:${two(d.getMinutes())}:${two(d.getSeconds())}`)(new Date(ms));
 export const day = ms => (d => `${d.getFullYear()}-${two(d.getMonth() + 1)}-${two(d.getDate())}`)(new Date(ms));
 
-// Of today without the day.
+// Formats a timestamp, omitting the date if it is today.
 export const when = ms => day(ms) === day(Date.now()) ? clock(ms) : `${day(ms)} ${clock(ms)}`;
 
 export function size(bytes) {
@@ -107,7 +110,7 @@ export function size(bytes) {
 	return `${bytes < 10 ? Number(bytes.toFixed(1)) : Math.round(bytes)} ${['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'][unit]}`;
 }
 
-// Sentences of the cluster end with the command that helps: it stands out, and can be copied.
+// Messages from the cluster often end with a suggested command. Marks it as code, for easy copying.
 export function sentence(text) {
 	return text.split(/((?:holdfast|systemctl) [a-z][^.,:()']*(?:\.[^ .,:()']+)*)/).map((part, i) => i % 2 ? h('code', null, part) : part);
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-3.0-or-later
-// Login, and the page as it is now. What is shown stands in `state`, and is drawn anew when that changes.
+// The entry point of the web UI: login and rendering. The UI is redrawn whenever `state` changes.
 import {dialog, orders} from './dialog.js';
 import {draw, h} from './dom.js';
 import * as net from './net.js';
@@ -10,16 +10,16 @@ import {layCables, map, top, verdict} from './view.js';
 const EVENTS_MAX = 300;
 
 export const state = {status: null, sites: [], roles: null, events: [], node: '',
-	heard: 0, // when the newest word came that all is as it is shown
-	lost: '', why: '', // the node that was shown, while none is heard
-	before: ''}; // the one that was lost last
+	heard: 0, // when the API server last confirmed the displayed status
+	lost: '', why: '', // while no node responds: the node that was displayed, and the error
+	before: ''}; // the node that was lost most recently
 
 const page = document.getElementById('page');
 const entry = document.getElementById('entry'), form = document.getElementById('login');
 
-// ---- drawing ----
+// ---- rendering ----
 
-// Where things are that may move from one place to another: they are seen to go.
+// Returns the positions of the elements that can move between containers, to animate their moves.
 function positions() {
 	return new Map([...page.querySelectorAll('[data-moves]')].map(e => [e.dataset.moves, {home: e.parentNode, at: e.getBoundingClientRect()}]));
 }
@@ -35,10 +35,11 @@ function animate(before) {
 	}
 }
 
-// The keyboard goes with it.
+// Lets the keyboard focus follow an element that has moved.
 export const focusMoved = what => page.querySelector(`[data-moves="${CSS.escape(what)}"]`)?.focus({preventScroll: true});
 
-// What the keyboard and screen readers go on from, as soon as it is there: what had the focus is gone.
+// The selector of the element that gets the focus as soon as it exists. Keyboard and screen reader
+// users need this when the focused element has been removed.
 let goal = '';
 
 function arrive() {
@@ -89,12 +90,12 @@ export function redraw() {
 	});
 }
 
-// ---- news ----
+// ---- status updates ----
 
 function hear(news) {
 	state.heard = Date.now();
 	if (state.lost || state.node !== net.presentNode())
-		state.events = []; // each node counts its own
+		state.events = []; // each node numbers its events independently
 	state.lost = '';
 	state.node = net.presentNode();
 	if (news.status) {
@@ -102,7 +103,8 @@ function hear(news) {
 		Object.assign(state, {status: news.status, sites: news.sites ?? [], roles: news.roles, source: news.node});
 	}
 	if (news.events) {
-		const known = new Set(state.events.map(e => e.number)); // who comes back is told them again
+		// events are sent again after a reconnect
+		const known = new Set(state.events.map(e => e.number));
 		state.events = [...state.events, ...news.events.filter(e => !known.has(e.number))].slice(-EVENTS_MAX);
 		forgetStories();
 	}
@@ -141,7 +143,7 @@ form.onsubmit = async event => {
 	event.preventDefault();
 	const button = form.querySelector('button');
 	button.disabled = true;
-	button.textContent = 'Logging in \u2026'; // it may take a while, after a wrong password
+	button.textContent = 'Logging in \u2026'; // a login can be slow after a wrong password
 	try {
 		await net.logIn(form.elements.user.value, form.elements.password.value);
 		form.elements.password.value = '';
@@ -166,7 +168,7 @@ addEventListener('hashchange', () => {
 });
 document.addEventListener('visibilitychange', redraw);
 addEventListener('resize', () => layCables(state.status));
-setInterval(redraw, 30000); // "5 min ago"
+setInterval(redraw, 30000); // refreshes relative times such as "5 min ago"
 if (net.login)
 	begin();
 else

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-3.0-or-later
-// What is said to the gateways, and heard from them: to one at a time, and when that is silent, to the next.
+// Communication with the API servers. The UI uses one at a time, and tries the next when it fails.
 
-export const SILENT_MS = 3500; // it says something each second, or two
+export const SILENT_MS = 3500; // an API server sends a message every one or two seconds
 const PAUSE_MS = 700;
 const HIDDEN_MS = 10000;
 const RENEW_MS = 3600 * 1000;
@@ -16,11 +16,14 @@ export class Refused extends Error {
 	}
 }
 
-// {token, user, may_operate, pages, from}: of this tab alone, and gone with it. There is no password in it that a script could read.
+// {token, user, may_operate, pages, from}. The login belongs to this tab and ends with it. It
+// contains no password that a script could read.
 export let login = JSON.parse(sessionStorage.getItem(STORE) ?? 'null');
-let present = location.origin; // whom we ask
-let talk = new AbortController(); // with him: a node that is gone would let us wait for minutes
-const names = new Map(); // of the nodes, by address, as they have said it: a floating IP is now this one's, now that one's
+let present = location.origin; // the URL of the API server in use
+// Aborts the requests to that server, which would otherwise hang for minutes if its node is down.
+let talk = new AbortController();
+// The node name that each URL last reported. A floating IP leads to different nodes over time.
+const names = new Map();
 
 function keep(reply) {
 	login = reply;
@@ -61,14 +64,15 @@ export const ask = async path => read(await request(present, path, bearer(), {si
 export const order = async (path, body) => read(await request(present, path, bearer(),
 	{signal: talk.signal, method: 'POST', body: JSON.stringify(body ?? {}), headers: {'content-type': 'application/json'}}));
 
-// A page that stays open stays logged in.
+// Renew the token, so that an open tab stays logged in.
 setInterval(async () => {
 	const from = present, reply = login && await ask('login').catch(() => null);
 	if (reply && login)
 		keep({...reply, from});
 }, RENEW_MS);
 
-// A browser has six connections to a node, and would have none left after six tabs: those that are not seen ask now and then.
+// A browser allows six connections per server, which six tabs would exhaust. Hidden tabs therefore
+// poll occasionally instead of keeping a stream open.
 const isSeen = () => new Promise(done => {
 	if (!document.hidden)
 		done();
@@ -76,7 +80,8 @@ const isSeen = () => new Promise(done => {
 	document.addEventListener('visibilitychange', done, {once: true});
 });
 
-// Calls tell(news) with each word of one gateway, {} if nothing has changed. Ends when it ends, or nobody sees the page.
+// Calls tell(news) for each message from one API server, with {} if nothing has changed. Returns
+// when the stream ends or the tab is hidden.
 async function listen(url, tell) {
 	const control = new AbortController();
 	let timer;
@@ -113,15 +118,17 @@ async function listen(url, tell) {
 	}
 }
 
-// The present one first: it may only have restarted.
+// Returns the URLs to try. The current one comes first, because its server may only have restarted.
 function candidates() {
 	return [...new Set([present, location.origin, ...(login.pages ?? []).map(p => p.url)])];
 }
 
-// A node whose key is another one cannot know this login; who has given it can.
+// Only a rejection by the node that issued the token ends the login. Another node may reject the
+// token because it has a different cluster key.
 const isOver = (error, url) => error instanceof Refused && [401, 403].includes(error.status) && url === login?.from;
 
-// Goes on until the login does not hold any more; that is thrown. Calls lost(node, why) for each that has nothing to say.
+// Follows the status until the login becomes invalid, and then throws that error. Calls lost(node,
+// why) for each node that fails to deliver a status.
 export async function follow(tell, lost) {
 	for (let urls = []; login;) {
 		if (!urls.length)
@@ -129,7 +136,7 @@ export async function follow(tell, lost) {
 		const url = urls.shift();
 		try {
 			await listen(url, tell);
-			urls = []; // it has ended in good order: again
+			urls = []; // the stream ended normally, so reconnect
 			await isSeen();
 		} catch (error) {
 			if (isOver(error, url))

@@ -1,7 +1,12 @@
 // SPDX-License-Identifier: GPL-3.0-or-later
-// What is known of a group, resource, monitor or node, and of the cluster, and what can be ordered of it. An order has, as the REST API,
-// `path` and `body`; `title` and `label`; `causes`: what to ask `holdfast simulate` about it; `says`: what else to know before; `sure`: what has to be
-// ticked; `ends(status)`: whether it has come to its end, without which it has when it is accepted.
+// The details and the available commands for groups, resources, monitors, nodes and the cluster. A
+// command has these properties:
+//   path, body     the REST API request
+//   title, label   the texts of the dialog and the button
+//   causes         the query for `holdfast simulate` that predicts its effects
+//   says           an additional note that is shown before confirmation
+//   sure           the text of a checkbox that the user must tick
+//   ends(status)   tests for completion; without it, a command is complete once it is accepted
 import {h, span} from './dom.js';
 import {foretold, stateOf} from './view.js';
 
@@ -41,7 +46,7 @@ const resourceFacts = r => [fact('Status', r.status), fact('Type', r.type), fact
 
 // ---- monitors ----
 
-// What it says of a node; null: it does not run there.
+// Returns the monitor's status on a node, or null if the monitor does not run there.
 export function monitorOn(monitor, node) {
 	if (monitor.nodes ? !monitor.nodes.includes(node.name) : !node.hosts)
 		return null;

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-3.0-or-later
-// The lists: events, groups with their resources, monitors, volumes, and what decides between halves of the cluster.
+// The list sections of the web UI: events, groups and resources, monitors, volumes, databases,
+// sites, tiebreakers and fencing.
 import {about} from './dialog.js';
 import {day, h, size, span, when} from './dom.js';
 import {redraw} from './main.js';
@@ -92,13 +93,13 @@ export function databases({status}) {
 			d.message && h('p', {class: 'bad'}, d.message), h('ul', null, d.copies.map(copy))))));
 }
 
-// ---- sites, the quorum disk, arbiters, watchdogs ----
+// ---- sites, quorum disk, arbiters and fencing ----
 
 const row = (key, word, text, how) => h('li', {key}, dot(how ?? word), h('b', null, key), ' ', h('span', null, word), text && h('small', null, ` ${text}`));
 const SITE = {connected: 'Normal', waiting: 'Unknown', disconnected: 'Error', misconfigured: 'Error'};
 const ROLE = {active: 'good', passive: 'off', switching: 'warn', unknown: 'bad'};
 
-// Of two sites one is active; then the roles say more than that they are connected.
+// With an active and a passive site, the roles are listed before the connection states.
 function siteRows(sites, roles) {
 	const two = roles?.sites.length > 1 ? roles.sites : [];
 	return [...two.map(s => row(`site ${s.name}`, s.status, [s.self && 'this site', s.self && roles.message].filter(Boolean).join(': '), ROLE[s.status])),

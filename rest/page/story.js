@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: GPL-3.0-or-later
-// What happened: all failovers as dots, and the story of one, as `holdfast explain` tells it.
+// The failover history: a chart of all failovers, and the timeline of one as in `holdfast explain`.
 import {clock, day, h, sentence, span, when} from './dom.js';
 import {redraw} from './main.js';
 import * as net from './net.js';
 
 const NEWEST = 4;
 
-// ---- many ----
+// ---- list of failovers ----
 
 let rows = null, asking = false, stale = true, all = false;
 
-// After an event there may be one more.
+// Invalidates the cached list, because a new event may belong to a new failover.
 export const forgetStories = () => {
 	stale = true;
 };
@@ -63,11 +63,12 @@ export function failovers(state) {
 			}}, all ? 'Only the newest' : `All ${list.length} failovers`)]);
 }
 
-// ---- one ----
+// ---- timeline of one failover ----
 
 let open = {hash: '', story: null, error: ''};
 
-// A link names what is the same on all nodes; each has numbers of its own.
+// Resolves a link to an event number. Links identify a failover by origin and time, because each
+// node numbers its events independently.
 async function find(hash) {
 	const [, kind, a, b] = /^#(\w+)\/([^/]*)\/?(.*)$/.exec(hash);
 	if (kind === 'event')
@@ -86,7 +87,7 @@ function tell(hash) {
 
 const at = (ms, end) => `${10 + 88 * ms / end}%`;
 
-// A lane for each node that had a part in it; the time in which nobody was served runs through all.
+// Draws one lane for each node involved, with the outage as a band across all lanes.
 function lanes({steps, down_ms, up_ms}) {
 	const nodes = [...new Set(steps.map(s => s.origin))].sort();
 	const end = Math.max(1, ...steps.map(s => s.at_ms)), down = down_ms ?? 0, bottom = 34 * nodes.length + 8;

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: GPL-3.0-or-later
-// What is seen first: the verdict, and the nodes with what runs on them and the cables between them.
+// The top of the web UI: the health status, and the nodes with their groups and heartbeat links.
 import {about} from './dialog.js';
 import {clock, draw, h, sentence} from './dom.js';
 import {leave, redraw} from './main.js';
 import * as net from './net.js';
 
-// ---- the verdict ----
+// ---- health status ----
 
-// As `holdfast status` begins: the word, then the sentence, which may begin with it. `briefly`: something else is looked at.
+// Shows the health level and its summary like `holdfast status`, without repeating the level if the
+// summary begins with it. `briefly` omits the details while a timeline is displayed.
 export function verdict(status, briefly) {
 	const {level, text, reasons} = status.verdict;
 	const rest = text.toLowerCase().startsWith(level) ? text.slice(level.length).replace(/^[:, ]+/, '') : text;
@@ -20,7 +21,7 @@ export function verdict(status, briefly) {
 			h('ul', null, status.warnings.map(w => h('li', {key: w}, sentence(w))))));
 }
 
-// Whose word it is, and of when. What is old says so before all else.
+// Shows which node supplies the status. If the status is stale, shows a warning with its time.
 function source(state) {
 	const time = state.heard ? clock(state.heard) : '';
 	if (state.lost)
@@ -51,7 +52,7 @@ export const look = word => WELL.includes(word) ? 'good' : /Pending|Caution|Susp
 
 export const dot = word => h('span', {class: `dot ${['good', 'warn', 'bad', 'off'].includes(word) ? word : look(word)}`, 'aria-hidden': 'true'});
 
-// A node that has failed is not one that somebody has stopped.
+// Labels and styles of node states. They distinguish a failed node from one that was stopped.
 const STATES = {silent: ['Unreachable', 'bad'], unknown: ['Not seen yet', 'bad'], 'cut-off': ['Cut off', 'bad'], isolated: ['Cannot join', 'bad'],
 	mismatch: ['Another configuration', 'bad'], quarantined: ['Kept out for a while', 'warn'], stalled: ['Not responding', 'warn'], heard: ['Joining', 'warn'],
 	left: ['Stopped', 'off']};
@@ -61,13 +62,13 @@ export function stateOf({state, status}) {
 	return {word, look: how};
 }
 
-let foreseen = {node: '', groups: []}; // what happens if it fails
+let foreseen = {node: '', groups: []}; // the predicted effects of a failure of this node
 
 export const foretold = () => foreseen;
 
 let pointing;
 
-// Who only passes by does not ask.
+// Delays the prediction, so that a pointer that only passes over a node sends no request.
 function point(node) {
 	clearTimeout(pointing);
 	if (!document.querySelector('dialog'))
@@ -127,18 +128,20 @@ export function map({status}) {
 		h('div', {id: 'cables', key: 'cables'}),
 		nowhere.length > 0 && h('div', {class: 'nowhere'}, h('span', null, 'On no node: '), h('div', {class: 'pills'}, nowhere.map(pill))),
 		h('p', {class: 'faint future'}, !foreseen.node && 'Point at a node, or go to it with the Tab key, to see what happens if it fails.',
-			h('span', {key: 'told', 'aria-live': 'polite', 'aria-busy': String(!foreseen.groups)}, foreseen.node && future()))); // read aloud when it is known
+			// screen readers announce the prediction when it arrives
+			h('span', {key: 'told', 'aria-live': 'polite', 'aria-busy': String(!foreseen.groups)}, foreseen.node && future())));
 }
 
-// ---- cables ----
+// ---- heartbeat links ----
 
 const AWAY = ['unknown', 'silent', 'left', 'cut-off'];
 const hears = (a, b, link) => a.paths?.[b.name]?.includes(link) ?? false;
 const together = (a, b, link) => hears(a, b, link) && hears(b, a, link);
 
 /*
- * Of each link, how each node is connected to it: 'good'; 'cut', if it is connected to nobody there; 'part', if only some connections are
- * missing and that is nobody's cable; 'off', if the node is not there to be heard.
+ * Returns the state of each node on each link: 'good'; 'cut' if the node reaches no peer on it;
+ * 'part' if some connections are missing and no single cut cable explains that; 'off' if the node
+ * is absent.
  */
 export function cables(status) {
 	const count = Math.max(0, ...status.servers.flatMap(n => [n.links?.length ?? 0, ...Object.values(n.paths ?? {}).flat().map(k => k + 1)]));
@@ -162,7 +165,8 @@ function drop(x, y, how, text) {
 		h('circle', {cx: x, cy: y, r: 3}));
 }
 
-// Below the cards, where these stand in one row; else those say it in words that miss one.
+// Draws the links below the node cards if the cards fit in one row. Otherwise each card with a link
+// problem describes it in text.
 export function layCables(status) {
 	const place = document.getElementById('cables');
 	const cards = [...document.querySelectorAll('.node')];

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The least that a lease costs: asks the kernels of its peers as often as the agent of an active
- * node does in a lull, by ping, takes in the answers, and knows nothing. What it needs, the kernel
- * needs. Without peers it sleeps, as a standby may.
+ * Baseline for the CPU cost of a lease. This program pings its peers as often as the daemon of an
+ * active node probes them during heartbeat offload, and discards the replies. It has no other
+ * logic, so all of its cost is kernel overhead. Without peers it only sleeps, like an idle standby
+ * node.
  *
- *   beats [PEER...]     each 10 ms, until it is killed
+ * Usage: beats [PEER...]    pings every 10 ms until it is killed
  */
 #include <arpa/inet.h>
 #include <netinet/ip_icmp.h>
@@ -17,10 +18,11 @@
 
 #define PEERS_MAX      31
 #define INTERVAL_NS    10000000L
-#define PROBE_SIZE	       120 /* bytes */
+#define PROBE_SIZE     120 /* bytes */
 #define AGENT_PRIORITY 10
 
-static unsigned char out[PROBE_SIZE] = {ICMP_ECHO, 0, 0xff - ICMP_ECHO, 0xff}; /* with its checksum */
+/* includes the checksum */
+static unsigned char out[PROBE_SIZE] = {ICMP_ECHO, 0, 0xff - ICMP_ECHO, 0xff};
 static unsigned char in[2 * PROBE_SIZE];
 static struct sockaddr_in address[PEERS_MAX];
 static struct mmsghdr sent[PEERS_MAX], received[PEERS_MAX];

@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""docs/benchmarks.md: a bench writes its own section there, with a plot, machine and versions. Nobody else does, but for what stands
-below LIMITS in a section: that is written by people, and stays."""
+"""Updates docs/benchmarks.md.
+
+Each benchmark generates its own section, with a plot, the machine and the software versions. Only
+the text below the LIMITS heading of a section is written by hand, and it is preserved.
+"""
 import json
 import os
 import re
@@ -14,7 +17,7 @@ LIMITS = '### What limits it\n'
 
 
 def save_results(name, figures):
-    """For tests/bench/publish."""
+    """Saves the results of a benchmark for tests/bench/publish."""
     directory = os.path.join(os.environ.get('BUILD', 'build'), 'bench')
     os.makedirs(directory, exist_ok=True)
     write(f'{directory}/{name}.json', json.dumps(figures, indent=1))
@@ -27,7 +30,7 @@ def first_match(path, pattern):
 
 
 def first_output_line(*command):
-    """The first line; empty if the program is not installed or fails."""
+    """Returns the first line of the command's output, or '' if the program is missing or fails."""
     try:
         return subprocess.run(command, capture_output=True, text=True, check=True).stdout.partition('\n')[0].strip()
     except (OSError, subprocess.CalledProcessError):
@@ -35,7 +38,7 @@ def first_output_line(*command):
 
 
 def describe_machine():
-    """One line: when, on what, which version."""
+    """Returns one line with the date, the hardware and the software versions."""
     return (f'{time.strftime("%-d %B %Y")}; {os.cpu_count()} processors ({first_match("/proc/cpuinfo", r"^model name.*: (.*)$")}), '
             f'Linux {os.uname().release}, {first_match("/etc/os-release", r"^PRETTY_NAME=.(.*).$")}, Holdfast {first_output_line("git", "-C", TOP, "rev-parse", "--short=8", "HEAD") or "of an unknown commit"}')
 
@@ -46,7 +49,9 @@ def write(path, text):
 
 
 def publish(titles, title, text, plot, versions=''):
-    """Puts the section in the place of its former one, or where `titles`, of all sections, have it. `plot`: (name, SVG)."""
+    """Replaces the section `title`, or inserts it if it is new.\\n\\n`titles` lists all sections in
+    order. `plot` is (name, SVG text).
+    """
     with open(PAGE, encoding='utf-8') as f:
         intro, *sections = re.split(r'^(?=## )', f.read(), flags=re.M)
     previous = next((s for s in sections if s.startswith(f'## {title}\n')), '')

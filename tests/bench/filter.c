@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * What the kernel path costs other traffic: `make bench-filter [ROUNDS=30]`, as root. A veth pair
- * in two namespaces of its own; only the near end carries the programs. One thread on one CPU sends
- * and receives, so that softirqs run in its time, and its CPU time is what is compared: other
- * load does not count. All variants take turns in each round; a round's ratios are to its own run
- * without the programs. The second table is the programs alone (BPF_PROG_TEST_RUN).
+ * Measures the overhead of the BPF datapath on unrelated traffic. Run `make bench-filter
+ * [ROUNDS=30]` as root.
+ *
+ * The benchmark uses a veth pair between two private network namespaces, with the programs attached
+ * to the local end only. One thread on one CPU both sends and receives, so softirqs are charged to
+ * that thread. Its CPU time is compared, which makes the result independent of other load. Each
+ * round runs every variant, and ratios are relative to the run without programs in the same round.
+ * A second table shows the cost of the programs in isolation (BPF_PROG_TEST_RUN).
  */
 #include "tests/unit/kernel_world.h"
 
@@ -43,8 +46,8 @@ static const char *const TRAFFICS[] = {
 
 struct bench {
 	struct bpf_net_fixture *k;
-	int empty_prog_fd;	    /* program */
-	int udp[2], tcp[2]; /* here, there; connected to each other */
+	int empty_prog_fd;
+	int udp[2], tcp[2]; /* local and remote end, connected to each other */
 };
 
 static uint64_t thread_cpu_ns(void)
@@ -86,7 +89,7 @@ static void open_sockets(struct bench *b)
 	close(listener);
 }
 
-/* A batch from one end to the other. */
+/* Sends one batch of datagrams from fd[from] and receives it at the other end. */
 static void transfer_udp_batch(const int fd[2], unsigned int from, size_t size)
 {
 	static uint8_t data[BATCH][1500];
@@ -125,14 +128,14 @@ static void transfer_tcp_batch(const int fd[2], unsigned int from)
 	}
 }
 
-/* ns of CPU for each packet (of TCP: each write), both ways alike. */
+/* Returns the CPU time in ns per packet (per write for TCP), averaged over both directions. */
 static double measure_traffic_ns(struct bench *b, enum traffic t)
 {
 	const unsigned int batches = t == TCP ? 400 : 300;
 	uint64_t start = 0;
 
 	for (unsigned int i = 0; i < batches + 20; i++) {
-		if (i == 20) /* warm */
+		if (i == 20) /* the warm-up is over */
 			start = thread_cpu_ns();
 		if (t == TCP)
 			transfer_tcp_batch(b->tcp, i & 1);
@@ -152,7 +155,10 @@ static uint32_t address_hint_class(const uint8_t ip[4])
 	return kernel_hint_class(tail);
 }
 
-/* Protected ones that share no class with the two ends, but for the last one if it is to. */
+/*
+ * Protects `n` addresses whose hint class differs from that of both ends. With `same_class`, the
+ * last address shares a class with one end.
+ */
 static void protect_addresses(struct hb_bpf *kernel, unsigned int n, bool same_class)
 {
 	const uint8_t local[4] = {10, 0, 0, 1}, remote[4] = {10, 0, 0, 2};
@@ -164,7 +170,8 @@ static void protect_addresses(struct hb_bpf *kernel, unsigned int n, bool same_c
 		ip[1] = (uint8_t)(1 + (i >> 16));
 		ip[2] = (uint8_t)(i >> 8);
 		ip[3] = (uint8_t)i;
-		same = address_hint_class(ip) == address_hint_class(local) || address_hint_class(ip) == address_hint_class(remote);
+		same = address_hint_class(ip) == address_hint_class(local) ||
+		       address_hint_class(ip) == address_hint_class(remote);
 		if (same != (same_class && n == 1))
 			continue;
 		assert_int_equal(hb_bpf_protect_address(kernel, AF_INET, ip), 0);
@@ -179,7 +186,7 @@ static void unprotect_all(struct hb_bpf *kernel)
 	(void)hb_bpf_prune_addresses(kernel);
 }
 
-/* What the hooks and the harness cost by themselves: a program that does nothing. */
+/* Loads a program that does nothing, to measure the cost of the hooks and of the harness. */
 static int load_empty_program(void)
 {
 	const struct bpf_insn code[] = {
@@ -199,7 +206,7 @@ static void attach_empty(struct bench *b, bool attached)
 		struct bpf_tc_opts opts = {.sz = sizeof opts, .handle = 1, .priority = 1};
 		int r;
 
-		if (!attached) { /* it may not be there */
+		if (!attached) { /* the program may not be attached */
 			(void)bpf_tc_detach(&hook, &opts);
 			continue;
 		}
@@ -222,7 +229,7 @@ static void set_variant(struct bench *b, enum variant v)
 		fail_msg("%s", error);
 }
 
-/* ---- figures ---- */
+/* ---- statistics ---- */
 
 static int compare_doubles(const void *a, const void *b)
 {
@@ -240,7 +247,8 @@ static double compute_median(const double *values, unsigned int n)
 	return n % 2 ? sorted[n / 2] : (sorted[n / 2 - 1] + sorted[n / 2]) / 2;
 }
 
-static void print_variant_result(enum variant v, const double *ns, const double *without, unsigned int n)
+static void print_variant_result(enum variant v, const double *ns, const double *without,
+				 unsigned int n)
 {
 	double ratio[ROUNDS_MAX], min, max, best = ns[0], best_without = without[0];
 
@@ -254,7 +262,8 @@ static void print_variant_result(enum variant v, const double *ns, const double 
 		best_without = without[i] < best_without ? without[i] : best_without;
 	}
 	printf("  %-30s %9.1f ns   %.4f  (%.4f to %.4f)   %9.1f ns   %.4f\n", VARIANTS[v],
-	       compute_median(ns, n), compute_median(ratio, n), min, max, best, best / best_without);
+	       compute_median(ns, n), compute_median(ratio, n), min, max, best,
+	       best / best_without);
 }
 
 static void benchmark_traffic(struct bench *b, enum traffic t, unsigned int rounds)
@@ -263,7 +272,7 @@ static void benchmark_traffic(struct bench *b, enum traffic t, unsigned int roun
 
 	for (unsigned int i = 0; i < rounds; i++) {
 		for (unsigned int j = 0; j < VARIANT_COUNT_; j++) {
-			enum variant v = (i + j) % VARIANT_COUNT_; /* each comes first in turn */
+			enum variant v = (i + j) % VARIANT_COUNT_; /* rotate the order */
 
 			set_variant(b, v);
 			ns[v][i] = measure_traffic_ns(b, t);
@@ -276,7 +285,7 @@ static void benchmark_traffic(struct bench *b, enum traffic t, unsigned int roun
 		print_variant_result(v, ns[v], ns[WITHOUT], rounds);
 }
 
-/* ---- the programs alone ---- */
+/* ---- the programs in isolation ---- */
 
 static void make_frame(uint8_t frame[142])
 {
@@ -292,7 +301,7 @@ static void make_frame(uint8_t frame[142])
 	memcpy(frame + 34, &udp, sizeof udp);
 }
 
-/* Median ns of one run; -1: the kernel cannot. */
+/* Returns the median duration of one run in ns, or -1 if the kernel cannot test-run it. */
 static double measure_program_ns(int fd)
 {
 	uint8_t frame[142];
@@ -348,8 +357,8 @@ static void run_filter_benchmark(void **state)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup_teardown(run_filter_benchmark, bpf_net_setup, bpf_net_teardown)};
+	const struct CMUnitTest tests[] = {cmocka_unit_test_setup_teardown(
+		run_filter_benchmark, bpf_net_setup, bpf_net_teardown)};
 
 	if (!bpf_tests_allowed())
 		return 77;

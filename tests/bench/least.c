@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The least that a server can do, beside the gateway: it takes whatever comes for a request, reads
- * none of it, and sends a reply that is ready. What it needs, the kernel and the client need.
+ * Minimal single-threaded server, the baseline for benchmarks of the API server. It treats any
+ * input as a request, does not parse it, and sends a prepared reply. Its cost is therefore that of
+ * the kernel and the client.
  *
- *   least PORT REPLY [CERTIFICATE KEY]     the latter two: by TLS. One thread
+ * Usage: least PORT REPLY [CERTIFICATE KEY]    with a certificate and key it uses TLS
  */
 #include <errno.h>
 #include <gnutls/gnutls.h>
@@ -20,7 +21,7 @@
 
 #define REPLY_MAX   65536
 #define REQUEST_MAX 16384
-#define EVENTS_MAX	    64
+#define EVENTS_MAX  64
 
 static char reply[REPLY_MAX];
 static size_t reply_n;
@@ -45,7 +46,8 @@ static int open_listener(const char *port)
 	const int on = 1;
 
 	(void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
-	(void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on); /* accepted ones, too */
+	/* inherited by accept_view() */
+	(void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
 	if (bind(fd, (const struct sockaddr *)&address, sizeof address) < 0 ||
 	    listen(fd, SOMAXCONN) < 0)
 		die_errno(port);
@@ -60,7 +62,7 @@ static void close_client(struct client *c)
 	free(c);
 }
 
-/* The handshake is waited for: a bench connects once. */
+/* The TLS handshake may block, because a benchmark client connects only once. */
 static void accept_client(int epoll, int listener)
 {
 	struct client *c = calloc(1, sizeof *c);

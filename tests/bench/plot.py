@@ -1,8 +1,12 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Bars as SVG. The same figures give the same file. It has its own background, so that it can be read wherever it is shown."""
+"""Draws bar charts as SVG.
+
+The output is deterministic. The chart has its own background, so that it is legible on any page.
+"""
 from xml.sax.saxutils import escape
 
-WIDTH, LEFT, RIGHT = 760, 130, 620  # of all; of the bars: the widest ends where its figures begin
+# total width, and left and right edge of the bars; the value label follows the bar
+WIDTH, LEFT, RIGHT = 760, 130, 620
 BAR, ROW, HEAD, GAP = 12, 20, 24, 12  # heights
 COMPETITORS = ('keepalived', 'Node.js', 'fence_redfish')
 STYLE = """
@@ -21,7 +25,7 @@ svg { --paper: #fff; --text: #1f2328; --own: #0969da; --other: #818b98; --goal: 
 
 
 def format_number(value):
-    """As short as it can be told apart."""
+    """Formats a value with two or three significant digits."""
     digits = 0 if value >= 100 else 1 if value >= 10 else 2 if value >= 0.1 else 3
     return f'{value:,.{digits}f}'.rstrip('0').rstrip('.') if digits else f'{value:,.0f}'
 
@@ -32,7 +36,7 @@ def format_bar_label(bar, unit):
 
 
 def draw_panel(top, what, unit, goal, bars):
-    """One comparison to its own scale; `bars` are (name, figure, longest or None)."""
+    """Draws one comparison with its own scale. `bars` are (name, value, maximum or None)."""
     widest = max([*(longest or value for _, value, longest in bars), goal or 0]) or 1
     x = lambda value: round(LEFT + (RIGHT - LEFT) * value / widest, 1)
     goal_text = f' (goal: {format_number(goal)} {unit}'.rstrip() + ')' if goal is not None else ''
@@ -53,7 +57,7 @@ def draw_panel(top, what, unit, goal, bars):
 
 
 def draw(title, panels):
-    """`panels`: (what, unit, goal or None, bars)."""
+    """Returns the SVG text. `panels` is a list of (caption, unit, goal or None, bars)."""
     body, y = [], 44
     for p in panels:
         lines, y = draw_panel(y, *p)

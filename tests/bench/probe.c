@@ -1,15 +1,16 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Measures for the failover bench (harness.py), with times of the wall clock, as products log them.
+ * Measurement tool of the failover benchmark (harness.py). Timestamps are wall-clock times, like
+ * those in the logs of the products under test.
  *
- *   probe respond NAME VIP PORT LOG   answers every UDP datagram with NAME, from the address asked;
- *                                     logs "NANOSECONDS +" and "-" when VIP comes to or leaves this
- *                                     network namespace
- *   probe client ADDR PORT US LOG     asks ADDR every US microseconds; logs "NANOSECONDS NAME" for
- *                                     each reply
+ * probe respond NAME VIP PORT LOG
+ *     Replies to every UDP datagram with NAME, from the datagram's destination address.
+ *     Logs "NANOSECONDS +" when VIP is added in this network namespace, "-" when removed.
+ * probe client ADDR PORT US LOG
+ *     Sends a request to ADDR every US microseconds. Logs "NANOSECONDS NAME" per reply.
  *
- * Both run with real-time priority, so that an overload starves the product and not them. They end
- * on SIGTERM.
+ * Both modes use real-time priority, so that an overload starves the product and not the
+ * measurement. Both exit on SIGTERM.
  */
 #include <arpa/inet.h>
 #include <errno.h>
@@ -90,7 +91,7 @@ static void run_client(const struct sockaddr_in *to, int64_t period, FILE *log)
 		if (t >= next) {
 			(void)sendto(p.fd, "?", 1, 0, (const struct sockaddr *)to, sizeof *to);
 			next += period;
-			if (next < t) /* late: no burst */
+			if (next < t) /* skip missed periods instead of sending a burst */
 				next = t + period;
 		}
 		if (t - flushed > FLUSH_NS) {
@@ -126,7 +127,7 @@ static void read_address_events(int fd, struct in_addr vip, FILE *log)
 			log_address_change(h, vip, log);
 }
 
-/* From the address that was asked. Returns false when nobody asks any more. */
+/* Replies from the request's destination address. Returns false if no request is pending. */
 static bool reply_to_datagram(int fd, const char *name)
 {
 	struct sockaddr_in from;
@@ -151,7 +152,7 @@ static bool reply_to_datagram(int fd, const char *name)
 	}
 	io = (struct iovec){(void *)(uintptr_t)name, strlen(name)};
 	m.msg_flags = 0;
-	(void)sendmsg(fd, &m, 0); /* the address may just have gone */
+	(void)sendmsg(fd, &m, 0); /* the address may just have been removed */
 	return true;
 }
 

@@ -1,30 +1,32 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * What it costs to watch resources beyond what their agents cost: 512 of them, 5,000 checks a
- * minute, by a program that does nothing but has the environment of an OCF agent. Counted is the
- * time of the monitor process and of those that wait for the programs. BENCH_SECONDS (30).
+ * Measures the overhead of resource monitoring beyond the cost of the resource agents. 512
+ * resources are checked 5,000 times a minute by a program that does nothing but receives the
+ * environment of an OCF agent. The result is the CPU time of the monitor process and of the
+ * processes that wait for the agents. BENCH_SECONDS sets the duration (default 30).
  */
 #include "tests/unit/monitor_world.h"
 
 #include "include/resource.h"
 #include "resource/ocf.h"
 
-#define INTERVAL_S 6
-#define CPU_LIMIT_PERCENT	   10.0 /* percent of a core */
+#define INTERVAL_S	  6
+#define CPU_LIMIT_PERCENT 10.0 /* percent of a core */
 
 static char program[] = "/bin/true", verb[] = "monitor";
 
 static int list_fake_checks(const struct resource_config *,
-		 struct resource_check ret[static RESOURCE_CHECKS_MAX], char[static EVENT_TEXT_SIZE])
+			    struct resource_check ret[static RESOURCE_CHECKS_MAX],
+			    char[static EVENT_TEXT_SIZE])
 {
 	ret[0] = (struct resource_check){.interval_s = INTERVAL_S, .timeout_s = 20};
 	return 1;
 }
 
 static enum resource_probe_result run_fake_check(const struct resource_config *resource,
-				    const struct resource_check *check,
-				    const struct resource_runner *runner,
-				    char text[static EVENT_TEXT_SIZE])
+						 const struct resource_check *check,
+						 const struct resource_runner *runner,
+						 char text[static EVENT_TEXT_SIZE])
 {
 	char **env =
 		ocf_env_new(resource, 20 * USEC_PER_SEC, check,
@@ -39,7 +41,7 @@ static enum resource_probe_result run_fake_check(const struct resource_config *r
 
 static const struct resource_type fake_type = {.name = "toy", .has_monitor = true};
 
-/* In the place of resource/looks.c. */
+/* Replaces the function of the same name in resource/looks.c. */
 const struct resource_monitor_ops *resource_get_monitor_ops(const struct resource_type *)
 {
 	static const struct resource_monitor_ops watcher = {list_fake_checks, run_fake_check};
@@ -48,7 +50,7 @@ const struct resource_monitor_ops *resource_get_monitor_ops(const struct resourc
 }
 
 struct cpu_usage {
-	double monitor_s, agents_s; /* seconds; of what was reaped: those are the programs */
+	double monitor_s, agents_s; /* agents_s is the time of reaped children */
 };
 
 static void add_tree_cpu_usage(pid_t pid, struct cpu_usage *spent)
@@ -114,7 +116,7 @@ static void run_monitor_benchmark(void **state)
 	start_monitors(w);
 	for (uint16_t i = 0; i < RESOURCES_MAX; i++)
 		monitor_set_running(w->monitors, i, true, false);
-	run_loop_for(w, (INTERVAL_S + 2) * USEC_PER_SEC); /* the first ones come close together */
+	run_loop_for(w, (INTERVAL_S + 2) * USEC_PER_SEC); /* skip the initial burst of checks */
 	n = count_checks(w);
 	add_tree_cpu_usage(await_worker(w), &before);
 	begin = clock_boottime();

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: GPL-3.0-or-later
-/* Preloaded into the demo's holdfast-rest, so that the user "demo" can log in without a change to
- * /etc. The PAM configuration comes from the demo's directory, and "demo" is an alias of nobody. */
+/*
+ * Preloaded into the demo's holdfast-rest, so that the user "demo" can log in without a change to
+ * /etc. The PAM configuration comes from the demo's directory, and "demo" is an alias of the
+ * system's unprivileged account.
+ */
 #include <dlfcn.h>
 #include <pwd.h>
 #include <security/pam_appl.h>

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Preloaded: adds the seconds written in $CLOCKSTEP_FILE to the wall clock of one program. */
+/*
+ * LD_PRELOAD library that shifts the wall clock of one program by the number of seconds stored in
+ * the file $CLOCKSTEP_FILE.
+ */
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <stdlib.h>

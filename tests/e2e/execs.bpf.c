@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Tells the arguments of every program that is started on this machine (execs.c). */
+/* Reports the arguments of every execve() on this machine to execs.c. */
 #include <linux/bpf.h>
 #include <bpf/bpf_helpers.h>
 
 #define ARGS_MAX 40
-#define ARG_SIZE  512 /* of a word */
+#define ARG_SIZE 512 /* bytes per argument */
 
 char _license[] SEC("license") = "GPL";
 
@@ -13,7 +13,7 @@ struct {
 	__uint(max_entries, 1 << 24);
 } words SEC(".maps");
 
-/* events/syscalls/sys_enter_execve/format */
+/* The layout is given by events/syscalls/sys_enter_execve/format in tracefs. */
 struct attr_call {
 	__u64 common;
 	long number;
@@ -35,7 +35,7 @@ int note(struct attr_call *call)
 			break;
 		}
 		if (bpf_probe_read_user_str(word, ARG_SIZE, at) < 0)
-			bpf_ringbuf_discard(word, 0); /* it was not in memory */
+			bpf_ringbuf_discard(word, 0); /* the argument was not paged in */
 		else
 			bpf_ringbuf_submit(word, 0);
 	}

@@ -1,6 +1,10 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* execs OBJECT: prints the arguments of every program that is started on this machine, each on a
- * line, until it is ended. "ready" comes first. OBJECT: of execs.bpf.c. */
+/*
+ * Usage: execs OBJECT, where OBJECT is the compiled execs.bpf.c.
+ *
+ * Prints "ready", and then the arguments of every program that is executed on this machine, one per
+ * line, until it is killed.
+ */
 #include <bpf/libbpf.h>
 #include <stdio.h>
 
@@ -17,8 +21,8 @@ int main(int argc, char **argv)
 	if (!object || bpf_object__load(object) ||
 	    !bpf_program__attach(bpf_object__find_program_by_name(object, "note")))
 		return 1;
-	ring = ring_buffer__new(bpf_object__find_map_fd_by_name(object, "words"), print_argument, NULL,
-				 NULL);
+	ring = ring_buffer__new(bpf_object__find_map_fd_by_name(object, "words"), print_argument,
+				NULL, NULL);
 	puts("ready");
 	while (ring && fflush(stdout) == 0 && ring_buffer__poll(ring, -1) >= 0)
 		;

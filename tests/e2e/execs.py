@@ -1,26 +1,31 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The arguments of all programs that are started while scenarios run: every local user can read them, so none may be a secret."""
+"""Records the arguments of every program that is started during the tests.
+
+Every local user can read program arguments, so they must never contain a secret.
+"""
 import contextlib
 import os
 import subprocess
 import tempfile
 import time
 
-secrets = {}  # of the current test: the secret and its description
+secrets = {}  # secret -> description, for the current test
 
 
 def record_path():
-    """Returns the log of the current pytest session. Scripts that use lib.py have none."""
+    """Returns the path of the exec log. Only pytest sessions have one; standalone scripts do not.
+    """
     return os.path.join(os.environ['HOLDFAST_TEST_SESSION'], 'execs')
 
 
 @contextlib.contextmanager
 def record_execs(program, source):
-    """Logs to record_path(). `program` is built from execs.c, and `source` is execs.bpf.c."""
+    """Logs all execs to record_path(). `program` is built from execs.c; `source` is execs.bpf.c."""
     with open(record_path(), 'wb') as log, tempfile.NamedTemporaryFile(suffix='.o') as code:
         subprocess.run(['clang', '-target', 'bpf', '-mcpu=v3', '-O2', '-g', f'-idirafter/usr/include/{os.uname().machine}-linux-gnu',
                         '-c', '-o', code.name, source], check=True)
-        traced = 'mount -t tracefs none /sys/kernel/tracing; exec "$@"'  # for itself, where no systemd has done it
+        # Mount tracefs privately, in case systemd has not mounted it.
+        traced = 'mount -t tracefs none /sys/kernel/tracing; exec "$@"'
         with subprocess.Popen(['unshare', '-m', 'sh', '-c', traced, 'sh', program, code.name], stdout=log, stderr=subprocess.DEVNULL) as recorder:
             while not os.path.getsize(log.name) and recorder.poll() is None:
                 time.sleep(0.01)
@@ -37,7 +42,7 @@ def log_size():
 
 
 def find_secret(since):
-    """What a program was told since the record had this size; None: nothing."""
+    """Returns the description of a secret logged after byte offset `since`, or None."""
     if not secrets or not os.path.exists(record_path()):
         return None
     with open(record_path(), 'rb') as f:

@@ -1,14 +1,13 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * A hostile neighbour, at the door of one node.
+ * Simulates an attacker on the LAN who floods the heartbeat port of one node.
  *
- *   flood PORT_IF MAC NODE_IP PEER_IP STRANGER_IP PORT SECONDS KIND...
+ * Usage: flood PORT_IF MAC NODE_IP PEER_IP STRANGER_IP PORT SECONDS KIND...
  *
- * Listens on the switch port PORT_IF of a node (NODE_IP, whose interface has MAC) until it has
- * recorded some heartbeats of the node and of its peer PEER_IP, then sends it, as fast as one
- * core can, the KINDs of datagrams in turn. Prints how many of each. A line "recorded" on
- * standard output tells that the recording is done; the flood starts when standard input has a
- * line or ends.
+ * The program listens on PORT_IF, the switch port of the node with NODE_IP and MAC, until it
+ * has recorded some heartbeats of that node and of its peer PEER_IP, and prints "recorded".
+ * After a line or EOF on standard input, it sends the node the given KINDs of datagrams in
+ * rotation, as fast as one core can. Finally it prints the number sent of each kind.
  */
 #include <arpa/inet.h>
 #include <errno.h>
@@ -38,7 +37,7 @@
 struct recording {
 	uint8_t data[RECORDED_MAX][PAYLOAD_MAX];
 	uint16_t n[RECORDED_MAX];
-	unsigned int count; /* of all; the newest RECORDED_MAX are kept */
+	unsigned int count; /* total seen; the newest RECORDED_MAX are kept */
 };
 
 struct datagram {
@@ -53,7 +52,7 @@ struct flood {
 	uint8_t mac[6];
 	in_addr_t node, peer, unknown_peer;
 	uint16_t port;
-	struct recording from_node, from_peer; /* what the node sent; what its peer sent */
+	struct recording from_node, from_peer;
 	uint32_t random;
 };
 
@@ -127,7 +126,7 @@ static void record_heartbeats(struct flood *f)
 	}
 }
 
-/* ---- the kinds ---- */
+/* ---- kinds of hostile datagrams ---- */
 
 static void pick_recorded(struct flood *f, const struct recording *r, struct datagram *d)
 {
@@ -195,7 +194,7 @@ static void make_unknown_source(struct flood *f, struct datagram *d)
 	d->source = f->unknown_peer;
 }
 
-/* Says another length than it has. */
+/* The length field does not match the size of the datagram. */
 static void make_bad_length(struct flood *f, struct datagram *d)
 {
 	pick_recorded(f, &f->from_peer, d);
@@ -207,11 +206,16 @@ static const struct attack_kind {
 	const char *name;
 	void (*make)(struct flood *, struct datagram *);
 } kinds[] = {
-	{"junk", make_junk},	       {"truncated", make_truncated},
-	{"oversized", make_oversized}, {"replayed", make_replayed},
-	{"reflected", make_reflected}, {"flipped", make_bit_flipped},
-	{"version", make_bad_version},     {"key", make_bad_key_id},
-	{"stranger", make_unknown_source},   {"length", make_bad_length},
+	{"junk", make_junk},
+	{"truncated", make_truncated},
+	{"oversized", make_oversized},
+	{"replayed", make_replayed},
+	{"reflected", make_reflected},
+	{"flipped", make_bit_flipped},
+	{"version", make_bad_version},
+	{"key", make_bad_key_id},
+	{"stranger", make_unknown_source},
+	{"length", make_bad_length},
 };
 #define KINDS (sizeof kinds / sizeof kinds[0])
 
@@ -256,7 +260,8 @@ static bool send_datagram(const struct flood *f, const struct datagram *d)
 		      (struct sockaddr *)&to, sizeof to) >= 0;
 }
 
-static void send_flood(struct flood *f, const struct attack_kind **chosen, unsigned int n, int64_t us)
+static void send_flood(struct flood *f, const struct attack_kind **chosen, unsigned int n,
+		       int64_t us)
 {
 	unsigned long long sent[KINDS] = {0}, total = 0;
 	struct datagram d;
@@ -283,7 +288,8 @@ static void open_packet_socket(struct flood *f, const char *interface)
 	f->ifindex = (int)if_nametoindex(interface);
 	f->packet_fd = socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC, 0);
 	at.sll_ifindex = f->ifindex;
-	if (f->packet_fd < 0 || !f->ifindex || bind(f->packet_fd, (struct sockaddr *)&at, sizeof at) < 0)
+	if (f->packet_fd < 0 || !f->ifindex ||
+	    bind(f->packet_fd, (struct sockaddr *)&at, sizeof at) < 0)
 		die_errno(interface);
 	(void)setsockopt(f->packet_fd, SOL_PACKET, PACKET_QDISC_BYPASS, &one, sizeof one);
 }
@@ -292,7 +298,7 @@ static void stop_listening(struct flood *f)
 {
 	struct sockaddr_ll at = {.sll_family = AF_PACKET, .sll_ifindex = f->ifindex};
 
-	/* A socket without protocol sends only: its own flood need not come back to it. */
+	/* A socket without a protocol only sends, so it does not receive its own flood. */
 	(void)close(f->packet_fd);
 	f->packet_fd = socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC, 0);
 	if (f->packet_fd < 0 || bind(f->packet_fd, (struct sockaddr *)&at, sizeof at) < 0)

@@ -1,16 +1,18 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Forged probes of the kernel path (docs/kernel.md), written from the description alone.
+"""Forges eBPF heartbeat probes. The format is implemented from docs/kernel.md alone.
 
-  forge.py send IF MAC KEY_FILE CLUSTER PORT SELF PEER STRANGER_IP COUNT
+ forge.py send IF MAC KEY_FILE CLUSTER PORT SELF PEER STRANGER_IP COUNT
 
-At the switch port IF of node number SELF, whose interface has MAC: records genuine probes of node number PEER to it and
-of it to PEER, says "recorded", and at a line of input sends COUNT of each kind of bad probe, and as many more as fit into
-a second as a flood. Prints a JSON object: how many were sent, by the counter that is to count them.
+Runs on switch port IF of node number SELF, whose interface has the address MAC. It
+captures genuine probes between SELF and node number PEER, prints "recorded", and waits
+for a line of input. It then sends COUNT invalid probes of each kind, followed by a flood
+of one second. It prints a JSON object with the number sent for each expected counter.
 
-  forge.py count IF
+ forge.py count IF
 
-Counts probes and answers that pass the switch port IF until its input ends, as a JSON object: "from to type" -> number.
+Counts the probes and replies on switch port IF until the end of its input, and prints a
+JSON object that maps "from to type" to the count.
 """
 import hashlib
 import hmac
@@ -92,17 +94,20 @@ def ip_checksum(data):
 
 
 class SwitchPort:
-    """The switch port of a node: sees what the node sends and gets, and can send it frames."""
+    """The switch port of a node, on which frames are captured and injected."""
 
     def __init__(self, interface, mac, port):
         self.port = port
         self.mac = bytes.fromhex(mac.replace(':', ''))
-        self.sock = socket.socket(socket.AF_PACKET, socket.SOCK_RAW, 0)  # nothing of other interfaces
+        # Protocol 0 prevents the capture of frames from other interfaces before bind().
+        self.sock = socket.socket(socket.AF_PACKET, socket.SOCK_RAW, 0)
         self.sock.setsockopt(socket.SOL_SOCKET, 33, 1 << 24)  # SO_RCVBUFFORCE
         self.sock.bind((interface, 3))
 
     def hear(self, seconds):
-        """Probes and answers as (to the node?, source address, destination, payload), for that time."""
+        """Captures probes and replies for `seconds`, and yields (inbound, source, destination,
+        payload).
+        """
         end = time.monotonic() + seconds
         while (remaining := end - time.monotonic()) > 0:
             self.sock.settimeout(remaining)
@@ -111,7 +116,8 @@ class SwitchPort:
             except TimeoutError:
                 return
             if frame[12:14] == b'\x08\x00' and frame[23] == 17 and frame[42:46] == MAGIC.to_bytes(4, 'big'):
-                yield address[2] == 4, frame[26:30], frame[30:34], frame[42:]  # 4: PACKET_OUTGOING, to the node
+                # 4 is PACKET_OUTGOING: from the switch to the node.
+                yield address[2] == 4, frame[26:30], frame[30:34], frame[42:]
 
     def frame(self, source, destination, payload, port=None):
         ports = struct.pack('>HHHH', port or self.port, self.port, 8 + len(payload), 0)
@@ -121,7 +127,10 @@ class SwitchPort:
 
 
 def bad_probes(seen, key, self_, peer, stranger):
-    """(counter, source address or None for the peer's, payload), made of a genuine probe and a genuine answer."""
+    """Derives invalid probes from a genuine probe and a genuine reply.
+
+    Returns a list of (drop counter, source address or None for that of the peer, payload).
+    """
     genuine, own, answer = decode_probe(seen['probe']), seen['own'], seen['answer']
 
     def changed(**fields):
@@ -137,18 +146,21 @@ def bad_probes(seen, key, self_, peer, stranger):
         ('size', None, seen['probe'] + b'\0'),
         ('size', None, seen['probe'] + bytes(1000)),
         ('size', None, seen['probe'][:60]),
-        ('sender', stranger, changed(stamp=future)),               # a third party would get the answer
-        ('sender', None, changed(**{'from': self_}, stamp=future)),  # of itself
+        # the reply would go to a third party
+        ('sender', stranger, changed(stamp=future)),
+        # claims to come from the receiver
+        ('sender', None, changed(**{'from': self_}, stamp=future)),
         ('sender', None, changed(**{'from': 31}, stamp=future)),
         ('sender', None, changed(to=peer, stamp=future)),
         ('sender', None, changed(link=7, stamp=future)),
-        ('sender', None, own),                                     # reflected: what it sent itself
+        ('sender', None, own),                                     # the node's own probe, reflected
         ('format', None, changed(type=3, stamp=future)),
         ('format', None, changed(zero=1, stamp=future)),
         ('replay', None, seen['probe']),
         ('replay', None, changed(stamp=genuine['stamp'] - 1)),
         ('format', None, changed(incarnation=0, stamp=future)),
-        (None, None, answer),                                      # replayed: user space is to drop it
+        # a replayed reply, which user space must drop
+        (None, None, answer),
     ]
 
 

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Clients of a PostgreSQL that write numbered rows, and remember which of them were acknowledged. Each server has its name in the setting ledger.node."""
+"""PostgreSQL clients that insert numbered rows and record which inserts were acknowledged.
+
+Each server identifies itself through the setting ledger.node.
+"""
 import contextlib
 import ctypes
 import itertools
@@ -12,18 +15,21 @@ CLONE_NEWNET = 0x40000000
 
 
 class ServerError(OSError):
-    """By the server, in words."""
+    """The server returned an error or closed the connection."""
 
 
 def enter_netns(namespace):
-    """For the calling thread alone."""
+    """Moves the calling thread, and no other, into a network namespace."""
     with open(f'/run/netns/{namespace}', 'rb') as f:
         if ctypes.CDLL(None, use_errno=True).setns(f.fileno(), CLONE_NEWNET):
             raise OSError(ctypes.get_errno(), 'setns')
 
 
 class Session:
-    """Simple queries, as a user whom the server trusts. It waits no longer than it is told, which libpq cannot promise."""
+    """A minimal client for simple queries with trust authentication.
+
+    Unlike libpq, it guarantees that no wait exceeds its timeout.
+    """
 
     def __init__(self, address, patience, port=5432):
         self.sock = socket.create_connection((address, port), min(patience, 0.05) if patience < 1 else patience)
@@ -44,7 +50,7 @@ class Session:
             if len(header) < 5:
                 raise ServerError(error or 'the server has closed the connection')
             body = self.stream.read(struct.unpack('!I', header[1:])[0] - 4)
-            if header[:1] == b'D':  # its first column
+            if header[:1] == b'D':  # DataRow: keep the first column
                 rows.append(body[6:6 + max(struct.unpack('!i', body[2:6])[0], 0)].decode())
             elif header[:1] == b'E':
                 error = next(field[1:] for field in body.split(b'\0') if field[:1] == b'M').decode()
@@ -64,7 +70,7 @@ class Session:
 
 
 def run_query(namespace, address, text, patience=60):
-    """The first column of what it answers."""
+    """Runs a query from the given namespace and returns the first column of the result."""
     result = []
 
     def work():
@@ -87,19 +93,22 @@ class Ledger:
 
     def __init__(self):
         self.numbers = itertools.count(1)
-        self.acknowledged = []  # (number, when, by which server, to whom)
+        self.acknowledged = []  # (row number, time, server, writer name)
         self.ended = threading.Event()
         self.threads = []
 
     def add_writer(self, name, namespace, address, patience=0.2, pause=0.01):
-        """`patience`: then it gives a row up, which may or may not be there, and connects anew."""
+        """Starts a writer thread. After `patience` seconds without a reply it abandons the row,
+        which may or may not be committed, and reconnects.
+        """
         self.threads.append(threading.Thread(target=self.write, args=(name, namespace, address, patience, pause), daemon=True))
         self.threads[-1].start()
 
     def write(self, name, namespace, address, patience, pause):
         while not self.ended.wait(pause):
             with contextlib.suppress(OSError):
-                enter_netns(namespace)  # anew, since a node that boots has another one
+                # Enter it on every attempt, because a rebooted node has a new namespace.
+                enter_netns(namespace)
                 with contextlib.closing(Session(address, patience)) as session:
                     while not self.ended.wait(pause):
                         n = next(self.numbers)
@@ -114,7 +123,7 @@ class Ledger:
         return max(b - a for a, b in zip(times, times[1:])) * 1000
 
     def lost(self, read):
-        """Rows that were acknowledged before `read` gives all that are there."""
+        """Returns the acknowledged rows that are missing. `read` runs a query on the database."""
         acked_rows = {row[0] for row in list(self.acknowledged)}
         return sorted(acked_rows - set(map(int, read('SELECT n FROM ledger'))))
 

@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Real agents in network namespaces: one a node, a switch per link, and a client that counts who answers.
+"""Test clusters of real daemons in network namespaces.
 
-Everything lives in a folder of its own under /tmp and in namespaces named after this process; close() ends
-the processes that were started here, by pid, and removes both.
+A cluster has one namespace per node, one bridge per link, and a client that records which node
+answers for the floating IP. Its files are in a private directory under /tmp, and its namespaces are
+named after this process. close() kills the processes of the cluster by pid and removes the
+directory and the namespaces.
 """
 import atexit
 import bisect
@@ -30,15 +32,19 @@ from trouble import ManagerFaultInjector
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 BUILD = os.path.join(TOP, os.environ.get('BUILD', 'build'))
 BIN = os.path.join(BUILD, 'bin')
-os.umask(0o022)  # other users read what is made here, whatever the shell has
+# Other users must be able to read the test files, regardless of the caller's umask.
+os.umask(0o022)
 PORT = 7777
 VIP = '10.90.0.200'
 VIP6 = 'fd90::200'
 EXIT_HOT_RESTART = 79
-STATE_LOCK_OFFSET = 113    # where the file `memory` says so: struct head of agent/resume.c
-SETTLE_TIME = 0.5  # seconds of undisturbed service to look at, where "nothing happens" is the point
-WAIT_TIMEOUT = 60  # seconds; a generous limit for every wait
-POLL_LAG = float(os.environ.get('E2E_LAG', '0'))  # seconds by which wait() may look too late: finds tests that wait for a mere moment
+# The offset of the lock flag in the file `memory`; see the file header in agent/resume.c.
+STATE_LOCK_OFFSET = 113
+SETTLE_TIME = 0.5  # The observation time, in seconds, for tests that assert that nothing happens.
+WAIT_TIMEOUT = 60  # seconds; the generous default timeout of wait()
+# The maximum random delay, in seconds, before each poll in wait(). It exposes tests that wait for a
+# transient state.
+POLL_LAG = float(os.environ.get('E2E_LAG', '0'))
 
 
 SERVICE = """#!/bin/sh
@@ -61,11 +67,13 @@ esac
 
 
 STATES = {'Unknown', 'Normal', 'Caution', 'Error', 'Unused', 'Suspend', 'Online', 'Offline', 'Online Pending',
-          'Offline Pending', 'Online Failure', 'Offline Failure'}  # all that a client knows
+          # every status value that clients know
+          'Offline Pending', 'Online Failure', 'Offline Failure'}
 seen_states = set()
 SEEN_STATES_FILE = os.path.join(BUILD, 'seen-states')  # for test_whole_run.py
 cluster_numbers = itertools.count(1)
-open_clusters = []  # the test fixtures close these if a test fails before it has taken ownership
+# The fixtures close these clusters if a test fails before it has registered them for cleanup.
+open_clusters = []
 
 
 class Failure(AssertionError):
@@ -78,14 +86,15 @@ class Skipped(Failure):
 
 @functools.lru_cache(None)
 def require_dependency(part):
-    """Installs a part of packaging/install-deps, or raises Skipped."""
+    """Installs a dependency set with packaging/install-deps, or raises Skipped."""
     result = subprocess.run([f'{TOP}/packaging/install-deps', part], capture_output=True, text=True, check=False)
     if result.returncode:
         raise Skipped(result.stderr.strip().split('\n')[-1])
 
 
 def record_states(part):
-    """Every status of anything is one of the twelve; which of them were seen is asked at the end of a run."""
+    """Checks that every status in a reply is one of STATES, and records it for test_whole_run.py.
+    """
     if isinstance(part, list):
         for p in part:
             record_states(p)
@@ -119,7 +128,7 @@ def report(figures):
 
 
 def build_helper(name, *libraries):
-    """A program of this folder, of one file."""
+    """Compiles tests/e2e/NAME.c if it has changed, and returns the path of the program."""
     program = os.path.join(BUILD, 'test', name)
     source = os.path.join(TOP, f'tests/e2e/{name}.c')
     if not os.path.exists(program) or os.path.getmtime(program) < os.path.getmtime(source):
@@ -130,7 +139,7 @@ def build_helper(name, *libraries):
 
 
 class Varlink:
-    """A client of the local socket without the cost of a process for each call."""
+    """A client of the local socket that avoids starting a process for each call."""
 
     def __init__(self, path):
         self.sock = socket.socket(socket.AF_UNIX)
@@ -209,8 +218,10 @@ class Watch:
         return [(t, int(n)) for t, n in self.read('#', since)]
 
     def lost(self, since, until):
-        """Of the ordinary client's questions, how many had no reply; and how many there were. Those that are under
-        way at the two edges may be counted by one or two."""
+        """Returns the number of unanswered requests and the number of all requests of the client.
+
+        Requests in flight at either end of the period can cause an error of one or two.
+        """
         inside = [(t, n) for t, n in self.questions(since) if t <= until]
         if len(inside) < 2:
             raise Failure('the client asked nothing')
@@ -226,18 +237,21 @@ class Watch:
         return self.read('~', since + 1)
 
     def outage_ms(self, since, until):
-        """The longest time without a reply to the ordinary client, while it asked."""
+        """Returns the longest gap between replies to the client, excluding its own stalls."""
         times = [t for t, sender in self.replies(since, until) if sender[0] != '=']
         edges = [since] + times + [until]
         stalls = [(t, us) for t, us in self.client_stalls() if since < t <= until]
         return max(b - a - sum(us for t, us in stalls if a < t <= b) for a, b in zip(edges, edges[1:])) / 1000
 
     def outage_span(self, since, until):
-        """The same, as the least and the most that it can have been, in ms. What the client could not see counts only where
-        the outage may have begun or ended meanwhile: it did not ask, or an answer was under way for long."""
+        """Returns a lower and an upper bound for the longest outage, in ms.
+
+        The bounds differ only if the outage may have begun or ended while the client was stalled or
+        while a delayed reply was in flight.
+        """
         times = sorted(t for t, sender in self.replies(since, until) if sender[0] != '=')
         first, last = max(zip([since] + times, times + [until]), key=lambda pair: pair[1] - pair[0])
-        near = 2500  # in microseconds: so soon it asks again, and is answered
+        near = 2500  # microseconds within which the client sends its next request and gets a reply
         unseen = sum(us for t, us in self.client_stalls() if abs(t - last) < near or abs(t - us - first) < near)
         unseen += max((int(what.partition(',')[2]) for t, what in self.late(first) if abs(t - last) < near), default=0)
         return (last - first - unseen) / 1000, (last - first) / 1000
@@ -246,10 +260,13 @@ class Watch:
         return sorted({sender[1:] for _, sender in self.replies(since, until) if sender[0] == '='})
 
     def overlap_ms(self, since, until, hole_us=12500):
-        """How long more than one node really answered. A node answers from one reply to its next, if that is not
-        more than hole_us away (it is asked each 5 ms); a handover, one ending before the other begins, counts zero.
-        So does one there and back, which takes 14 ms at least."""
-        runs = {}  # who -> [[from, to], ...]
+        """Returns the total time for which more than one node answered for the floating IP.
+
+        Each node is probed every 5 ms, and counts as answering between two replies that are at most
+        `hole_us` apart. A handover without overlap therefore counts as zero. So does a move to
+        another node and back, which takes at least 14 ms.
+        """
+        runs = {}  # node -> [[from, to], ...]
         for t, sender in self.replies(since, until):
             if sender[0] != '=':
                 continue
@@ -279,23 +296,23 @@ class Cluster:
         self.detection = detection
         self.extra = extra
         self.groups = groups
-        self.more = more      # monitors, exclusions
-        self.agent = agent    # more keys of `agent`
+        self.more = more      # additional configuration sections, such as monitors and exclusions
+        self.agent = agent    # additional keys of the `agent` section
         self.manager_killer, self.exempt_from_manager_faults = None, False
         self.agents = {}      # node -> Popen
-        self.programs = {}  # nodes of another version, and where its programs are
+        self.programs = {}  # node -> program directory, for nodes that run another version
         self.responders = {}  # node -> Popen
         self.processes = []
-        self.frozen = False  # an agent, by the test
+        self.frozen = False  # whether the test has ever sent SIGSTOP to a daemon
         self.env = dict(os.environ)
         self.macs = {}
         self.client = self.watch = None  # the process of `probe watch`, and its log
-        self.others = ['c', 'sw']  # namespaces that are no nodes
-        self.heartbeat = list(range(links))  # links that the agents are told of
+        self.others = ['c', 'sw']  # namespaces other than those of the nodes
+        self.heartbeat = list(range(links))  # the links that are configured for heartbeats
         self.probe = build_helper('probe')
         open_clusters.append(self)
 
-    # ---- set-up ----
+    # ---- Setup ----
     def ns(self, name):
         return self.prefix + name
 
@@ -306,7 +323,7 @@ class Cluster:
         return self.spawn_on_host(['ip', 'netns', 'exec', self.ns(name), *args], log, stdin)
 
     def spawn_on_host(self, args, log, stdin='/dev/null'):
-        """On this machine, outside of the cluster."""
+        """Starts a process on the host, outside the namespaces of the cluster."""
         out = open(os.path.join(self.dir, log), 'ab')
         with open(stdin, 'rb') as stdin_file:
             p = subprocess.Popen(args, stdout=out, stderr=out, stdin=stdin_file, env=self.env, start_new_session=True)
@@ -315,7 +332,7 @@ class Cluster:
         return p
 
     def number(self, name):
-        """The last part of its addresses."""
+        """Returns the host part of the IP addresses of `name`."""
         return 254 if name == 'c' else int(name[len(self.STEM):])
 
     def address(self, node, link):
@@ -333,7 +350,10 @@ class Cluster:
             self.make_host(name)
 
     def make_host(self, name):
-        """A node keeps its MAC address across boots, so that the client can still address it."""
+        """Creates the namespace and links of a host.
+
+        A node keeps its MAC address across reboots, so that the client can still address it.
+        """
         sh('ip', 'netns', 'add', self.ns(name))
         self.run_in(name, 'sysctl', '-qw', 'net.ipv6.conf.all.accept_dad=0', 'net.ipv6.conf.default.accept_dad=0')
         mac = self.macs.get(name) or ':'.join(f'{byte:02x}' for byte in b'\2' + os.urandom(5))
@@ -372,7 +392,8 @@ class Cluster:
             links = ', '.join(f'"{self.address(n, k)}"' for k in self.heartbeat)
             entries.append(f'{{ name = "{n}"; links = [ {links} ];{" witness = true;" if n in self.witnesses else ""} '
                         f'{self.more_of_node(n)} }}')
-        timing = f'detection_time = "{self.detection}";' if self.detection else ''  # else the default one
+        # If no detection time is given, the default applies.
+        timing = f'detection_time = "{self.detection}";' if self.detection else ''
         return f'''cluster = {{ name = "e2e"; port = 7410; {timing} {self.extra} }};
 agent = {{ key_file = "{self.dir}/key"; state_directory = "{self.dir}/{node}/state";
   run_directory = "{self.dir}/{node}/run"; socket = "{self.socket(node)}"; {self.agent} }};
@@ -382,7 +403,7 @@ groups = {self.groups or self.default_groups()};
 '''
 
     def more_of_node(self, node):
-        """More keys of its row."""
+        """Returns additional configuration keys for the node. Subclasses override this."""
         return ''
 
     def socket(self, node):
@@ -414,24 +435,26 @@ groups = {self.groups or self.default_groups()};
 
     def start(self, node, programs=None):
         programs = programs or self.programs.get(node, BIN)
-        # `ip netns exec` has hidden the cgroups
+        # `ip netns exec` remounts /sys, which hides the cgroup hierarchy.
         mounts = f'mount -t cgroup2 -o {self.cgroups()[1]} cgroup2 /sys/fs/cgroup; {self.own_mounts(node)}'
         self.agents[node] = self.spawn(node, ['sh', '-c', f'{mounts} exec "$@"',
                                               'sh', os.path.join(programs, 'holdfastd'), '--config', f'{self.dir}/{node}/conf',
                                               '--node', node], f'{node}.log')
 
     def own_mounts(self, node):
-        """Commands that give a node files of its own."""
+        """Returns shell commands that set up private mounts for the node."""
         return ''
 
     @staticmethod
     def cgroups():
-        """Where this machine has them, and its options, which each mount sets for all."""
+        """Returns the mount point and options of cgroup2. Any new mount changes the options
+        globally.
+        """
         with open('/proc/mounts', encoding='utf-8') as f:
             return next((line.split()[1::2][:2] for line in f if line.split()[2] == 'cgroup2'), ['/none', 'rw'])
 
     def remove_cgroups(self):
-        """Killed agents leave theirs."""
+        """Removes the cgroups that killed daemons have left behind."""
         for n in self.names:
             with contextlib.suppress(OSError):
                 run = os.stat(f'{self.dir}/{n}/run')
@@ -440,11 +463,16 @@ groups = {self.groups or self.default_groups()};
                     os.rmdir(directory)
 
     def for_all(self, *programs):
-        """Copies of programs that any user can run, who goes through here to the socket, too: the tree may lie in root's home."""
+        """Copies programs to where every user can run them, and returns the path of the first one.
+
+        The build tree may be in root's home directory. The sockets also become reachable for all
+        users.
+        """
         os.chmod(self.dir, 0o711)
         for name in programs:
             source = os.path.realpath(os.path.join(BIN, name))
-            if os.path.islink(os.path.join(BIN, name)):  # it finds its parts beside itself
+            # The program locates its helpers relative to its real path.
+            if os.path.islink(os.path.join(BIN, name)):
                 shutil.copytree(os.path.dirname(source), f'{self.dir}/{name}.parts')
                 os.symlink(f'{name}.parts/{name}', f'{self.dir}/{name}')
             else:
@@ -454,7 +482,7 @@ groups = {self.groups or self.default_groups()};
 
     def start_watch(self, arp='router'):
         """Starts the client. `arp` is 'router' or 'host': see PROBE_ARP in probe.c."""
-        if self.client:  # a new client replaces it, and needs its ports
+        if self.client:  # The previous client must release its ports.
             self.client.terminate()
             self.client.wait()
         path = f'{self.dir}/watch-{len(self.processes)}'
@@ -468,9 +496,9 @@ groups = {self.groups or self.default_groups()};
         self.client, self.watch = p, Watch(path)
         return self.watch
 
-    # ---- faults ----
+    # ---- Fault injection ----
     def tree(self, node):
-        """The agent and all its descendants."""
+        """Returns the pids of the daemon and all its descendants."""
         children = {}
         for pid, stat in read_all_processes('stat'):
             with contextlib.suppress(IndexError):
@@ -500,17 +528,24 @@ groups = {self.groups or self.default_groups()};
                 os.kill(pid, sig)
 
     def is_updating_state(self, node):
-        """Then the next agent does not go on where this one was, which killed_in_a_decision() tries."""
+        """Returns whether the daemon is in the middle of updating its state.
+
+        If it is killed then, its successor cannot resume from that state. test_hot_restart.py
+        covers this case separately.
+        """
         with contextlib.suppress(FileNotFoundError), open(f'{self.dir}/{node}/run/memory', 'rb') as f:
             f.seek(STATE_LOCK_OFFSET)
             return f.read(1) == b'\1'
         return False
 
     def stop_between_updates(self, node):
-        """As about all that are killed are: it decides a thousandth of the time."""
+        """Stops the daemon with SIGSTOP while it is not updating its state.
+
+        This is the typical case for a killed daemon, because updates take about 0.1 % of the time.
+        """
         pid = self.agents[node].pid
 
-        def state():  # Z: it has ended
+        def state():  # 'Z' means that the process has exited
             with contextlib.suppress(FileNotFoundError), open(f'/proc/{pid}/stat', encoding='latin-1') as f:
                 return f.read().rpartition(')')[2].split()[0]
             return 'Z'
@@ -522,7 +557,7 @@ groups = {self.groups or self.default_groups()};
                 self.wait('it to go on', lambda: state() != 'T')
 
     def kill_agent(self, node):
-        """The agent and its helpers die at once; the kernel and the responder live on."""
+        """Kills the daemon and its helpers. The network stack and the responder keep running."""
         self.stop_between_updates(node)
         self.signal(node, signal.SIGKILL)
         self.agents[node].wait()
@@ -545,12 +580,13 @@ groups = {self.groups or self.default_groups()};
             self.port(node, k, True)
 
     def block(self, node, blocked=True):
-        """Like a cut, but the node keeps its carrier: the switch forwards nothing to or from it."""
+        """Makes the switch drop all frames to and from the node, which keeps its carrier."""
         for k in range(self.links):
             sh('bridge', '-n', self.ns('sw'), 'link', 'set', 'dev', f'p{node}-{k}', 'state', '0' if blocked else '3')
 
     def deafen(self, node, to=None):
-        """`node` does not hear `to` (all nodes if None) any more; nothing else changes."""
+        """Drops the heartbeats that `node` receives from `to`, or from all nodes if `to` is None.
+        """
         self.run_in(node, 'nft', 'add', 'table', 'inet', 'deaf')
         self.run_in(node, 'nft', 'add', 'chain', 'inet', 'deaf', 'in', '{ type filter hook input priority 0; }')
         for k in range(self.links):
@@ -562,14 +598,14 @@ groups = {self.groups or self.default_groups()};
         self.run_in(node, 'nft', 'delete', 'table', 'inet', 'deaf')
 
     def power_off(self, node):
-        """All processes and the links: what a dead server is."""
+        """Simulates a power failure by cutting the links and killing the processes of the node."""
         self.cut(node)
         self.kill_agent(node)
         self.responders[node].kill()
         self.responders[node].wait()
 
     def boot(self, node):
-        """After power_off(): a fresh kernel (namespace), the same disk."""
+        """Boots a node after power_off(), with a new namespace and the same state directory."""
         sh('ip', 'netns', 'del', self.ns(node))
         for k in range(self.links):  # the veth pair may outlive the namespace for a moment
             sh('ip', '-n', self.ns('sw'), 'link', 'del', f'p{node}-{k}', check=False)
@@ -579,10 +615,13 @@ groups = {self.groups or self.default_groups()};
         self.start_responder(node)
         self.start(node)
 
-    # ---- services made of scripts ----
+    # ---- Fake services ----
     def make_service(self):
-        """A program that plays a service on any node: it keeps a file while it runs, writes down what it was told,
-        and notices when it is started while it runs on another node."""
+        """Creates the script of a fake service.
+
+        The script keeps a marker file while the service runs, logs its actions, and detects a start
+        while the service runs on another node.
+        """
         path = f'{self.dir}/svc'
         with open(path, 'w', encoding='ascii') as f:
             f.write(SERVICE.replace('STEM', self.STEM).replace('NET', str(self.NET)).replace('DIR', self.dir))
@@ -598,11 +637,11 @@ groups = {self.groups or self.default_groups()};
                 f'stop_timeout = "{stop_timeout or timeout}"; {extra} }}')
 
     def running(self, name):
-        """Nodes on which the service runs."""
+        """Returns the nodes on which the service runs."""
         return [n for n in self.names if os.path.exists(f'{self.dir}/{name}.on.{n}')]
 
     def told(self, name):
-        """What the service was told, as (node, verb), oldest first."""
+        """Returns the actions invoked on the service as (node, action), oldest first."""
         try:
             with open(f'{self.dir}/{name}.log', encoding='ascii') as f:
                 return [tuple(line.split()) for line in f]
@@ -613,8 +652,9 @@ groups = {self.groups or self.default_groups()};
         return [f for f in os.listdir(self.dir) if f.endswith('.double')]
 
     def order(self, name, verb, node=None):
-        """Makes the service fail at this verb from now on, on one node or all; 'hang-start': hang for ever; 'slow-start':
-        wait for repair()."""
+        """Makes an action of the service fail from now on, on one node or on all.\\n\\n'hang-start'
+        makes the start hang indefinitely, and 'slow-start' delays it until repair().
+        """
         with open(f'{self.dir}/{name}.bad-{verb}' + (f'.{node}' if node else ''), 'w', encoding='ascii'):
             pass
 
@@ -622,7 +662,7 @@ groups = {self.groups or self.default_groups()};
         with contextlib.suppress(FileNotFoundError):
             os.unlink(f'{self.dir}/{name}.bad-{verb}' + (f'.{node}' if node else ''))
 
-    # ---- looking ----
+    # ---- Queries and waits ----
     def group(self, node, name):
         return next(g for g in self.status(node)['groups'] if g['name'] == name)
 
@@ -642,7 +682,8 @@ groups = {self.groups or self.default_groups()};
             m = s and next((m for m in s['monitors'] if m['name'] == name), None)
             if not m:
                 return None
-            seen = m['status'] if not server else next(  # only those that differ are named
+            # The status lists only the nodes whose state differs from `elsewhere`.
+            seen = m['status'] if not server else next(
                 (x['status'] for x in m['servers'] if x['server'] == server), m['elsewhere'])
             return m if seen == status else None
         return self.wait(f'monitor {name} to be {status} on {server or "all"}', so)
@@ -651,19 +692,22 @@ groups = {self.groups or self.default_groups()};
         return sh(os.path.join(BIN, 'holdfast'), '--socket', self.socket(node), *args, check=check)
 
     def key(self, text):
-        """The option that has a command read this key of another site."""
+        """Writes the key of another site to a file, and returns the --key option for it."""
         with tempfile.NamedTemporaryFile('w', dir=self.dir, prefix='key.', delete=False) as f:
             f.write(text)
         execs.secrets[text.strip().encode()] = 'the key of another site'
         return f'--key={f.name}'
 
     def status(self, node):
-        """What `holdfast status --json` shows, without a process for each look: most of a wait would go into that."""
+        """Returns the equivalent of `holdfast status --json`, or None if the daemon is unreachable.
+
+        It uses the socket directly, because starting a process would dominate the cost of polling.
+        """
         try:
             with Varlink(self.socket(node)) as agent:
                 status = agent.call('GetStatus')['parameters']['status']
         except (OSError, KeyError, ValueError):
-            return None  # no agent
+            return None
         record_states(status)
         return status
 
@@ -672,7 +716,7 @@ groups = {self.groups or self.default_groups()};
         return [e for e in events if name is None or e['name'] == name]
 
     def has_address(self, node):
-        """Whether the node has the floating IP configured; its responder shows without a new process."""
+        """Returns whether the node has the floating IP, if possible without starting a process."""
         responder = self.responders.get(node)
         if responder and responder.poll() is None:
             with contextlib.suppress(OSError), open(f'/proc/{responder.pid}/net/fib_trie', encoding='ascii') as f:
@@ -681,7 +725,7 @@ groups = {self.groups or self.default_groups()};
         return f' {VIP}/' in sh('ip', '-n', self.ns(node), '-4', '-o', 'addr', 'show', check=False).stdout
 
     def address_owners(self):
-        """Nodes that have the floating IP configured."""
+        """Returns the nodes that have the floating IP configured."""
         return [n for n in self.names if self.has_address(n)]
 
     def wait(self, what, condition, limit=WAIT_TIMEOUT):
@@ -706,7 +750,9 @@ groups = {self.groups or self.default_groups()};
                 a, '-h', b, 'group', 'list', check=False).returncode == 0)
 
     def wait_agreed(self):
-        """What a command did is carried out where it is, but others are told only by the next beats."""
+        """Waits until all nodes report the same state. The effect of a command reaches the other
+        nodes only with the next heartbeats.
+        """
         def same():
             statuses = [s for s in map(self.status, self.names) if s and s.get('view')]
             return len({json.dumps([s['view']['epoch'], s['ratio'], s['mode'], *(
@@ -721,20 +767,24 @@ groups = {self.groups or self.default_groups()};
         return self.wait(f'{node} to be in a view of {members}', same)
 
     def wait_owner(self, among=None):
-        def one():  # a dead node may have it configured for ever: its kernel lets it answer nobody
+        # A dead node can keep the address configured indefinitely; its eBPF lease filter blocks the
+        # traffic.
+        def one():
             h = [n for n in self.address_owners() if among is None or n in among]
             return h[0] if len(h) == 1 else None
         return self.wait(f'one of {among or self.names} alone to hold {VIP}', one)
 
     def wait_stable(self):
-        """Everybody in one view and the group online."""
+        """Waits until all nodes are in one view and the group is online. Returns the owner."""
         owner = self.wait_owner()
         for n in self.names:
             self.wait_members(n, self.names)
         return owner
 
     def fence_devices(self, node, of=None):
-        """The fence devices of the other nodes, as `node` knows them; None if it does not answer."""
+        """Returns the fence devices of the other nodes as `node` sees them, or None without a
+        reply.
+        """
         try:
             with Varlink(self.socket(node)) as agent:
                 targets = agent.call('FenceStatus')['parameters']['servers']
@@ -744,7 +794,7 @@ groups = {self.groups or self.default_groups()};
                 for level in target['levels'] for device in level['devices']]
 
     def wait_fencing_verified(self):
-        """Every node has judged every device: it is trusted or faulty."""
+        """Waits until every node has classified every fence device as trusted or faulty."""
         def judged(node):
             devices = self.fence_devices(node)
             return devices is not None and all(
@@ -766,8 +816,11 @@ groups = {self.groups or self.default_groups()};
         print(f'agents had no processor for {self.starvation_ms()} ms', file=sys.stderr)  # harness/stalls.py reads this
 
     def starvation_ms(self):
-        """The longest time for which an agent could not run, in ms, though no test has stopped it. Where memory is taken back from a virtual
-        machine that comes to a second, and the stall detector of harness/stalls.py, which is small and in use, does not notice."""
+        """Returns the longest time, in ms, for which a daemon was not scheduled; 0 after a SIGSTOP.
+
+        This can reach a second when the hypervisor reclaims memory. The stall detector of
+        harness/stalls.py misses such stalls, because its few pages stay resident.
+        """
         longest = 0
         for n in [] if self.frozen else self.names:
             with contextlib.suppress(FileNotFoundError), open(f'{self.dir}/{n}.log', encoding='utf-8', errors='replace') as f:
@@ -776,7 +829,7 @@ groups = {self.groups or self.default_groups()};
         return longest
 
     def kill_all_processes(self):
-        """Processes of the agents, and whatever these left in the namespaces that were made here."""
+        """Kills the daemons, their helpers and all other processes in the cluster's namespaces."""
         for n in list(self.agents):
             with contextlib.suppress(Exception):
                 self.thaw(n)
@@ -796,7 +849,7 @@ groups = {self.groups or self.default_groups()};
         return sh('ip', '-force', '-batch', '-', input=batch, check=False).stdout
 
     def leftovers(self):
-        """What is still there of this cluster."""
+        """Returns the namespaces, loop devices, mounts and processes of the cluster that remain."""
         out = glob.glob(f'/run/netns/{self.prefix}*')
         out += loop_device.attached_below(self.dir)
         with open('/proc/mounts', encoding='utf-8') as f:
@@ -854,7 +907,8 @@ def check_lost_requests(c, w, since, most):
     until, counts = w.now(), []
     c.wait('the client to send requests', lambda: len(w.questions(until)) > 1)
 
-    def answered():  # a later sample includes every earlier loss, but no earlier delay
+    # A later sample includes every earlier loss, but not the replies that were only delayed.
+    def answered():
         counts.append(w.lost(since, w.now()))
         return counts[-1][0] <= most
     with contextlib.suppress(Failure):
@@ -880,7 +934,10 @@ def realtime_priority():
 
 
 def trigger_failover(c, fault, **kw):
-    """Injects `fault(owner)` and waits until another node alone serves. Returns owner, heir, outage, since."""
+    """Injects `fault(owner)` and waits until exactly one other node serves the floating IP.
+
+    Returns (old owner, new owner, outage in ms, time of the fault).
+    """
     owner = c.wait_stable()
     w = c.watch or c.start_watch()
     c.wait('replies', lambda: w.replies(w.now() - 200000))

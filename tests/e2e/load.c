@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * An overload at normal priority, for a time.
+ * Overloads the machine at normal priority for a limited time.
  *
- *   load LOOPS MEGABYTES SECONDS
+ * Usage: load LOOPS MEGABYTES SECONDS
  *
- * LOOPS processes that only compute, each in a session of its own (with autogroup each weighs as
- * much as a service), and one that writes to MEGABYTES of memory over and over. They end after
- * SECONDS, or with this process, however that ends. Says "loaded" once all of them run.
+ * Starts LOOPS busy loops, each in its own session (with autogroup scheduling, each then has
+ * the weight of a service), and one process that keeps writing to MEGABYTES of memory.
+ * Prints "loaded" once all are running. They exit after SECONDS, or when this process dies.
  */
 #include <signal.h>
 #include <stdio.h>
@@ -68,5 +68,5 @@ int main(int argc, char **argv)
 	(void)puts("loaded");
 	(void)fflush(stdout);
 	(void)sleep((unsigned int)seconds);
-	return 0; /* the children end with us */
+	return 0; /* PR_SET_PDEATHSIG kills the children */
 }

@@ -52,7 +52,7 @@ def remove_unused():
     for path in glob.glob('/sys/block/loop*'):
         number = int(os.path.basename(path).removeprefix('loop'))
         if number in NUMBERS:
-            with contextlib.suppress(OSError):  # the kernel refuses a device that is in use
+            with contextlib.suppress(OSError):  # the kernel does not remove a device that is in use
                 loop_control(LOOP_CTL_REMOVE, number)
 
 

@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Nodes with power: each has a BMC (ipmi_sim) and two outlets of a power strip (fence_pdu, Modbus).
+"""Clusters with power control: each node has a BMC (ipmi_sim) and two PDU outlets (fence_pdu,
+Modbus).
 
-Both are in a network of their own, so the interconnect can be cut while they are reached. Off means off: all processes
-of the node die, and its namespace with all links and addresses goes, before anybody reads "off". On boots it again, with
-the same disk.
+The devices are on a separate management network, so they stay reachable when the interconnect is
+cut. Powering a node off kills all its processes and deletes its namespace, links and addresses
+before any device reports "off". Powering it on boots it with the same state directory.
 """
 import contextlib
 import fcntl
@@ -63,13 +64,13 @@ fi
 
 
 class Bmc:
-    """The BMC of one node. Its behaviours are those of tests/fence/bmc-power."""
+    """The BMC of one node. tests/fence/bmc-power defines its behaviours."""
 
     def __init__(self, cluster, node):
         self.cluster, self.node = cluster, node
         self.dir = f'{cluster.dir}/{node}.bmc'
         self.address, self.process = f'10.80.0.{100 + int(node[1:])}', None
-        # Like most BMCs, ipmi_sim sends it with the first three fields in little-endian order.
+        # Like most BMCs, ipmi_sim sends the first three fields of the UUID in little-endian order.
         self.uuid = uuid.uuid5(uuid.NAMESPACE_DNS, node)
         os.makedirs(self.dir, exist_ok=True)
         peers.write(self.dir + '/lan.conf', peers.LAN.format(address=self.address, port=623, more='', here=peers.HERE,
@@ -109,20 +110,20 @@ class Bmc:
 
 
 class PoweredCluster(Cluster):
-    """A cluster whose link 0 is the clients' network, link 1 the interconnect; takeover = "fence"."""
+    """A cluster with takeover = "fence". Link 0 is the client network, link 1 the interconnect."""
 
     def __init__(self, nodes=2, fencing='', boot_delay=0.5, extra='', **kw):
-        self.levels = {}      # node -> levels, each a list of devices; what more_of_node() writes
+        self.levels = {}      # node -> fencing levels, each a list of device names
         self.delays = {}      # node -> fence_delay
         self.fencing = fencing if 'priority_delay' in fencing else fencing + ' priority_delay = "1s";'
-        self.devices = {}     # name -> text of the device
+        self.devices = {}     # device name -> configuration text
         super().__init__(nodes=nodes, links=2, extra='takeover = "fence"; ' + extra, **kw)
         self.heartbeat = [1]
         self.others.append('bmc')
         self.boot_delay = boot_delay
         self.bmc, self.pdu = {}, None
         self.with_redfish = set()  # nodes whose BMC also serves Redfish
-        self.trouble = []     # what went wrong in the thread
+        self.trouble = []     # errors in the boot thread
         self.ended = threading.Event()
         self.boot_thread = threading.Thread(target=self.boot_powered_nodes, daemon=True)
         peers.write(f'{self.dir}/bmc.secret', 'secret\n')
@@ -131,13 +132,14 @@ class PoweredCluster(Cluster):
             self.devices[f'bmc-{n}'] = self.ipmi(n)
             self.levels[n] = [[f'bmc-{n}']]
 
-    # ---- configuration ----
+    # ---- Configuration ----
     def ipmi(self, node, timeout='10s', agent=f'{BUILD}/bin/fence_holdfast_ipmi', more='workaround_flags = "opensesspriv";'):
         return (f'agent = "{agent}"; timeout = "{timeout}"; parameters = {{ ip = "10.80.0.{100 + int(node[1:])}"; '
                 f'username = "admin"; cipher = "3"; {more} }}; secrets = {{ password = "{self.dir}/bmc.secret"; }};')
 
     def redfish(self, node):
-        """A device for the Redfish service of the BMC of `node`, which up() then starts."""
+        """Returns the device configuration for the node's Redfish service, which up() then starts.
+        """
         self.with_redfish.add(node)
         pin = redfish_emulator.Certificate(f'{self.dir}/{node}.bmc').pin
         return (f'agent = "{BUILD}/bin/fence_holdfast_redfish"; parameters = {{ '
@@ -157,7 +159,7 @@ class PoweredCluster(Cluster):
         devices = ', '.join(f'{{ name = "{name}"; {text} }}' for name, text in self.devices.items())
         return super().config_text(node) + f'fencing = {{ {self.fencing} devices = ( {devices} ); }};\n'
 
-    # ---- set-up ----
+    # ---- Setup ----
     def up(self, start=True):
         super().up(start)
         if start:
@@ -188,7 +190,7 @@ class PoweredCluster(Cluster):
         self.boot_thread.start()
 
     def connect_management(self, name, address):
-        """An interface in the network of BMCs and power strip."""
+        """Connects a host to the management network of the BMCs and the PDU."""
         sh('ip', '-n', self.ns('sw'), 'link', 'add', f'p{name}-m', 'type', 'veth', 'peer', 'name', 'mgmt', 'netns', self.ns(name))
         sh('ip', '-n', self.ns('sw'), 'link', 'set', f'p{name}-m', 'master', 'brm', 'up')
         sh('ip', '-n', self.ns(name), 'link', 'set', 'mgmt', 'up')
@@ -196,13 +198,14 @@ class PoweredCluster(Cluster):
 
     def make_host(self, name):
         super().make_host(name)
-        if name in self.names:  # after a boot it is the same for who watches
+        if name in self.names:  # A fixed MAC address lets the client reach the node after a reboot.
             self.macs[name] = f'02:5a:00:00:00:{int(name[1:]):02x}'
             sh('ip', '-n', self.ns(name), 'link', 'set', 'eth0', 'address', self.macs[name])
 
     def make_machine(self, node):
         self.bmc[node] = Bmc(self, node)
-        ports = ' '.join(f'p{node}-{k}' for k in (1, 'm', 0))  # the interconnect first: it must not hand over in order
+        # The interconnect is cut first, so that the node cannot hand over gracefully.
+        ports = ' '.join(f'p{node}-{k}' for k in (1, 'm', 0))
         self.program(f'{self.bmc[node].dir}/machine', MACHINE_SCRIPT, node=node, ports=ports)
 
     def program(self, path, text, node='', ports=''):
@@ -215,10 +218,10 @@ class PoweredCluster(Cluster):
         self.program(f'{self.dir}/strip', PDU_SCRIPT)
         self.pdu = self.spawn('bmc', [f'{BUILD}/test/fence_pdu', 'tcp', '10.80.0.100', '502', f'{self.dir}/strip'], 'pdu.log')
 
-    # ---- power ----
+    # ---- Power control ----
     @contextlib.contextmanager
     def locked(self, node):
-        """Nobody else switches this node meanwhile."""
+        """Holds the lock that serializes power operations on the node."""
         with open(f'{self.dir}/{node}.lock', 'w', encoding='ascii') as f:
             fcntl.flock(f, fcntl.LOCK_EX)
             yield
@@ -240,7 +243,7 @@ class PoweredCluster(Cluster):
         except FileNotFoundError:  # powered off again
             return
         with self.locked(node):
-            if not os.path.exists(flag):  # off again meanwhile
+            if not os.path.exists(flag):  # powered off again while this thread waited for the lock
                 return
             os.unlink(flag)
             if os.path.exists(f'/run/netns/{self.ns(node)}'):
@@ -253,7 +256,7 @@ class PoweredCluster(Cluster):
             self.start(node)
 
     def power_log(self, node):
-        """What happened to its power, as (microseconds as of Watch.now(), off|on|crash), oldest first."""
+        """Returns the power history as (Watch.now() time, 'off' | 'on' | 'crash'), oldest first."""
         with contextlib.suppress(FileNotFoundError), open(f'{self.dir}/{node}.power', encoding='ascii') as f:
             return [(int(float(line.split()[0]) * 1e6), line.split()[1]) for line in f]
         return []
@@ -262,16 +265,16 @@ class PoweredCluster(Cluster):
         return [t for t, action in self.power_log(node) if action == 'off']
 
     def power_cuts(self, node):
-        """Like offs(), without the repetitions of a command that a slow device did not answer."""
+        """Like offs(), but omits the retries of a command that a slow device did not answer."""
         runs = itertools.groupby(self.power_log(node), key=lambda entry: entry[1])
         return [next(entries)[0] for action, entries in runs if action == 'off']
 
     def die(self, node):
-        """Its mains fail: off as by its BMC, which still answers, and says so if it is asked."""
+        """Simulates a mains failure. The BMC stays reachable and reports "off"."""
         self.switch_mains(node, '0')
 
     def press_power_button(self, node):
-        """Somebody presses its button."""
+        """Powers the node on, as if its power button had been pressed."""
         self.switch_mains(node, '1')
 
     def switch_mains(self, node, state):
@@ -279,11 +282,11 @@ class PoweredCluster(Cluster):
         sh(f'{bmc}/machine', state, env={**os.environ, 'BMC_READING': f'{bmc}/power'})
 
     def crash(self, node):
-        """The kernel is gone, the power is not: nothing runs or answers any more, and the BMC reads on."""
+        """Simulates a kernel crash: the node stops responding, but its BMC still reports "on"."""
         sh(f'{self.bmc[node].dir}/machine', 'crash')
 
     def cut_interconnect(self, up=False):
-        """Of all nodes at once; BMCs and clients stay reachable."""
+        """Cuts or restores the interconnect of all nodes. BMCs and clients stay reachable."""
         sh('ip', '-n', self.ns('sw'), 'link', 'set', 'br1', 'up' if up else 'down')
 
     def has_address(self, node):

@@ -1,25 +1,30 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Counts who answers on a floating IP, from the outside.
+ * Observes from outside the cluster which nodes reply on a floating IP.
  *
- *   probe respond NAME PORT            answers every UDP datagram with NAME, from the address asked
- *   probe watch IF SELF VIP PORT [NAME=MAC ...]
- *   probe still                        tells when a processor stood still, as "MICROSECONDS !N"
+ * probe respond NAME PORT
+ *     Replies to every UDP datagram with NAME, from the datagram's destination address.
+ * probe watch IF SELF VIP PORT [NAME=MAC ...]
+ *     See below.
+ * probe still
+ *     Prints "MICROSECONDS !N" whenever a CPU has stalled for N microseconds.
  *
- * `watch` asks VIP once a millisecond as any client would ("client") and, each 5 ms, every named
- * node directly by its MAC address, so that two owners are seen even when the network shows one.
- * PROBE_PERIOD_US in the environment is another period of the client.
+ * `watch` sends a request to VIP every millisecond, like an ordinary client; PROBE_PERIOD_US
+ * overrides this period. Every 5 ms it also sends a request directly to the MAC address of
+ * each listed node, which reveals two owners even if the network forwards to only one.
  *
- * PROBE_ARP selects how the client finds the MAC address of VIP. "router", the default, resolves it
- * once and then learns only from gratuitous ARP, like a router whose cache entries last for hours.
- * "host" uses the kernel's neighbour table. That hides a missed announcement, because the ARP
- * requests that nodes send to answer the direct requests refresh the table.
+ * PROBE_ARP selects how the client finds the MAC address of VIP. "router", the default,
+ * resolves it once and then learns only from gratuitous ARP, like a router whose cache
+ * entries last for hours. "host" uses the kernel's neighbour table. That hides a missed
+ * announcement, because the ARP requests that nodes send to answer the direct requests
+ * refresh the table.
  *
- * It prints "MICROSECONDS WHO" for each reply: WHO is the answering name for the client's own
- * questions and "=NAME" for replies to the requests by MAC. "MICROSECONDS #N" says now and then
- * that the client has asked N times so far, and has read what came back; "MICROSECONDS !N" that for
- * N microseconds it could not ask, since the whole machine stood still; "MICROSECONDS ~N,M" that
- * the answer after it came late: the question took N microseconds, the answer M. Ends on SIGTERM.
+ * `watch` exits on SIGTERM. Each line of its output is "MICROSECONDS" followed by one of:
+ *     NAME   a reply to a client request
+ *     =NAME  a reply to a direct request
+ *     #N     the client has sent N requests so far and has read all pending replies
+ *     !N     the client could not send for N microseconds, because the machine stalled
+ *     ~N,M   the next reply was late: the request took N microseconds, the reply M
  */
 #include <arpa/inet.h>
 #include <errno.h>
@@ -43,13 +48,13 @@
 #include <time.h>
 #include <unistd.h>
 
-#define NODES_MAX	 40
-#define CLIENT_PERIOD_US 1000
-#define NODE_PERIOD_US	 5000
-#define STALL_THRESHOLD_US	 10000 /* so late is no real-time program that only waits its turn */
-#define PORT_BASE	 41000
-#define CLIENT_PORT	 (PORT_BASE - 1)
-#define ARP_RETRY_US	 20000
+#define NODES_MAX	   40
+#define CLIENT_PERIOD_US   1000
+#define NODE_PERIOD_US	   5000
+#define STALL_THRESHOLD_US 10000 /* more than any normal real-time scheduling delay */
+#define PORT_BASE	   41000
+#define CLIENT_PORT	   (PORT_BASE - 1)
+#define ARP_RETRY_US	   20000
 
 struct watched_node {
 	unsigned char mac[6];
@@ -94,12 +99,12 @@ static int open_udp_socket(const char *address, uint16_t port)
 	return fd;
 }
 
-/* When a question was sent and answered, which stands behind the name in the answer. */
+/* Timestamps of a request and its reply, in microseconds. They follow the name in the reply. */
 struct stamp {
 	int64_t sent_at, replied_at;
 };
 
-/* Replies from the address that was asked. */
+/* Replies from the request's destination address. */
 static void reply_to_request(int fd, const char *name)
 {
 	struct stamp stamp = {0};
@@ -130,7 +135,7 @@ static void reply_to_request(int fd, const char *name)
 	m.msg_iov = answer;
 	m.msg_iovlen = 2;
 	m.msg_flags = 0;
-	(void)sendmsg(fd, &m, 0); /* the address may just have gone */
+	(void)sendmsg(fd, &m, 0); /* the address may just have been removed */
 }
 
 static int run_responder(const char *name, uint16_t port)
@@ -275,7 +280,7 @@ static void print_late_reply(const struct stamp *stamp)
 	       (long long)(t - stamp->replied_at));
 }
 
-/* A reply counts for the node that sent it: a router forwards a direct request to the owner. */
+/* A reply is attributed to its sender, because a router forwards a direct request to the owner. */
 static void read_replies(int fd, bool is_direct)
 {
 	struct stamp stamp;
@@ -321,7 +326,7 @@ static void open_packet_socket(struct probe_target *q, const char *interface)
 	memcpy(q->mac, at.sll_addr, 6);
 }
 
-/* Between two of these lines are as many replies as questions, but for those under way. */
+/* Between two such lines, replies and requests are equal in number, except for those in flight. */
 static void print_request_count(uint64_t n_requests, int client)
 {
 	read_replies(client, false);
@@ -329,7 +334,7 @@ static void print_request_count(uint64_t n_requests, int client)
 	(void)fflush(stdout);
 }
 
-/* Many clients beside each other take turns more slowly. */
+/* Tests with many concurrent clients set a longer period. */
 static int64_t client_period_us(void)
 {
 	const char *text = getenv("PROBE_PERIOD_US");
@@ -394,7 +399,7 @@ static int run_watcher(int argc, char **argv)
 	return 0;
 }
 
-/* One process a processor: each may be held up alone by what else runs on the host. */
+/* Runs one process per CPU, because other load on the host may stall each CPU separately. */
 static int report_cpu_stalls(void)
 {
 	long cpus = sysconf(_SC_NPROCESSORS_ONLN);
@@ -425,7 +430,7 @@ int main(int argc, char **argv)
 
 	signal(SIGTERM, on_sigterm);
 	signal(SIGINT, on_sigterm);
-	/* so that an overload starves the product and not the measurement */
+	/* An overload should starve the product, not the measurement. */
 	if (sched_setscheduler(0, SCHED_FIFO, &priority) < 0 && errno != EPERM)
 		perror("probe: no real-time priority");
 	(void)mlockall(MCL_CURRENT | MCL_FUTURE);

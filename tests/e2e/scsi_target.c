@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: GPL-3.0-or-later
-/* For LD_PRELOAD: one disk with persistent reservations for the programs of all nodes, in the place
- * of what libsgutils2 would ask. SCSI_TARGET: a file with its state; SCSI_HOST: who, from 0. */
+/*
+ * LD_PRELOAD library that replaces the SCSI commands of libsgutils2 with one emulated disk, which
+ * supports persistent reservations and is shared by all nodes. SCSI_TARGET names the file that
+ * holds the disk's state. SCSI_HOST is the number of the calling host, from 0.
+ */
 #define sg_ll_persistent_reserve_out target_out
 #define do_scsi_pt		     target_do
 #include "tests/unit/scsi_target.h"
@@ -36,7 +39,8 @@ int sg_ll_persistent_reserve_out(int fd, int action, int scope, unsigned int typ
 {
 	int file = lock_and_load_target();
 
-	return save_and_unlock_target(file, target_out(fd, action, scope, type, param, size, noisy, verbose));
+	return save_and_unlock_target(
+		file, target_out(fd, action, scope, type, param, size, noisy, verbose));
 }
 
 int do_scsi_pt(struct sg_pt_base *command, int fd, int timeout_s, int verbose)

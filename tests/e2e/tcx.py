@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Ids of the programs at tcx of an interface of this namespace, as JSON: {"ingress": [..], "egress": [..]}.
+"""Prints the IDs of the tcx programs of an interface as JSON: {"ingress": [..], "egress": [..]}.
 
-By the system call itself: the tools of Debian 12 do not know tcx. null: nor does the kernel.
+It calls bpf(2) directly, because the tools of Debian 12 do not support tcx. A value of null means
+that the kernel does not support it either.
 """
 import ctypes
 import json
@@ -11,7 +12,7 @@ import socket
 import struct
 import sys
 
-SYS_BPF = {'x86_64': 321, 'aarch64': 280}[platform.machine()]  # of bpf()
+SYS_BPF = {'x86_64': 321, 'aarch64': 280}[platform.machine()]  # the system call number of bpf(2)
 BPF_PROG_QUERY = 16
 ATTACH_TYPES = {'ingress': 46, 'egress': 47}
 

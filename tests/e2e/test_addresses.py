@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Others have the floating IP: servers behind a load balancer, people who type `ip addr add`, strangers."""
+"""Tests duplicates of a floating IP: on `lo` behind a load balancer, added manually on another
+node, or configured on a host outside the cluster.
+"""
 import signal
 import time
 
@@ -16,7 +18,7 @@ GROUPS = '''( {{ name = "web"; nodes = [ {nodes} ]; accept_split_brain_risk = tr
 
 
 class Eth0Cluster(Cluster):
-    """The address is looked for where clients reach it."""
+    """A cluster that looks for the floating IP only on eth0, where clients reach it."""
 
     def has_address(self, node):
         return f' {VIP}/' in sh('ip', '-n', self.ns(node), '-4', '-o', 'addr', 'show', 'dev', 'eth0', check=False).stdout
@@ -27,7 +29,8 @@ class Eth0Cluster(Cluster):
 
 
 def test_address_on_loopback_is_kept(use_cluster):
-    """LVS with direct routing: every node has the address on `lo`, before its agent starts, and keeps it there."""
+    """With LVS direct routing, every node has the address on `lo` from the start and must keep it.
+    """
     c = Eth0Cluster(nodes=4, witnesses=('n4',), groups=GROUPS)
     use_cluster(c.up(start=False))
     for n in c.names:
@@ -44,9 +47,9 @@ def test_address_on_loopback_is_kept(use_cluster):
         check(all(c.on_lo()), f'on lo: {c.on_lo()}')
     moved = w.outage_ms(since, w.now())
     c.wait('a quiet status', lambda: c.status(owner)['verdict']['level'] == 'healthy')
-    other = 'n4'  # it never runs the group
+    other = 'n4'  # the witness never runs the group
     c.run_in(other, 'sysctl', '-qw', 'net.ipv4.conf.all.arp_ignore=0')
-    for n in c.names:  # without that it answers its neighbours for the address on lo
+    for n in c.names:  # Without arp_ignore, the node answers ARP requests for the address on lo.
         c.wait('all to name the setting', lambda: find_status_reason(c, n, f'on {other}', f'{VIP} on lo', 'net.ipv4.conf.all.arp_ignore=1'))
     event_count = c.wait('the event', lambda: sum(
         e['origin'] == other for e in c.events(other, 'group-obstacle')))
@@ -58,7 +61,7 @@ def test_address_on_loopback_is_kept(use_cluster):
 
 
 def count_missed_requests(c, owner, since):
-    """Of the client's questions, one each millisecond, how many did not reach the owner, whoever else answered."""
+    """Returns how many client requests (one per ms) were lost or answered by a non-owner."""
     now = c.watch.now()
     return max(0, c.watch.lost(since, now)[0]) + len([w for _, w in c.watch.replies(since, now) if w[0] != '=' and w != owner])
 
@@ -79,14 +82,14 @@ def node_has_address(c, node, address):
 
 
 def find_status_reason(c, node, *words):
-    """A reason of its status in which all of them are."""
+    """Returns a reason from an unhealthy status that contains all of `words`."""
     s = c.status(node) or {'verdict': {'level': '', 'reasons': []}}
     return s['verdict']['level'] not in ('', 'healthy') and next(
         (r for r in s['verdict']['reasons'] if all(w in r for w in words)), None)
 
 
 def test_manually_added_duplicate_is_removed(use_cluster):
-    """Somebody types `ip addr add` on another node, which announces it: ended there at once."""
+    """An address that is added manually on another node, which announces it, is removed at once."""
     c = use_cluster(Eth0Cluster(groups=GROUPS).up())
     owner, since = start_stable_watch(c)
     for n in [n for n in c.names if n != owner]:
@@ -111,7 +114,7 @@ def test_manually_added_duplicate_is_removed(use_cluster):
     c.wait('it to be gone', lambda: not node_has_address(c, other, VIP))
     c.wait('a healthy status', lambda: c.status(owner)['verdict']['level'] == 'healthy')
 
-    def insist():  # as keepalived does, which tells the whole network each time
+    def insist():  # Keep adding the address as keepalived does, which announces it each time.
         add_address(c, other, f'{VIP}/24', False)
         return find_status_reason(c, owner, f'on {other}', 'another program keeps adding it. It is blocked')
     since = c.watch.now()
@@ -124,7 +127,7 @@ def test_manually_added_duplicate_is_removed(use_cluster):
 
 
 class ClusterWithForeignHost(Eth0Cluster):
-    """`s` is a host of the network, and no node."""
+    """A cluster whose network has an additional host `s` that is not a node."""
 
     def number(self, name):
         return 253 if name == 's' else super().number(name)
@@ -136,7 +139,9 @@ class ClusterWithForeignHost(Eth0Cluster):
 
 
 def test_duplicate_on_other_host_is_reported(use_cluster):
-    """Another machine has the address, and says nothing: found within a second, named, and nothing moves."""
+    """A duplicate on another host that does not announce it is reported within a second, and the
+    group does not move.
+    """
     c = use_cluster(ClusterWithForeignHost(groups=GROUPS).up())
     owner, since = start_stable_watch(c)
     found = 0
@@ -154,7 +159,7 @@ def test_duplicate_on_other_host_is_reported(use_cluster):
     check(found < 1000, f'found after {found:.0f} ms')
     c.wait('the event group-clear', lambda: c.events(owner, 'group-clear'))
     check(c.address_owners() == [owner] and not c.events(owner, 'group-offline'), 'the group must not notice')
-    # one of our nodes, whose agent is stopped: it is left alone there, and named
+    # A duplicate on a node whose daemon is stopped is reported, but not removed.
     other = next(n for n in c.names if n != owner)
     c.signal(other, signal.SIGTERM, tree=False)
     c.agents[other].wait()

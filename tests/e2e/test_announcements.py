@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A router keeps an ARP entry for hours, so a missed announcement of a floating IP is an outage."""
+"""Tests the announcement of floating IPs by gratuitous ARP and neighbour advertisements.
+
+A router keeps an ARP entry for hours, so a missed announcement causes an outage.
+"""
 import time
 
 import pytest
@@ -27,7 +30,8 @@ def client_is_served_by(c, node, limit):
 
 
 def test_router_client_needs_an_announcement(cluster):
-    """Tests the test client: ordinary ARP traffic of the new owner must not update its entry."""
+    """Validates the test client: ordinary ARP traffic of the new owner must not update its entry.
+    """
     c = cluster
     c.wait_stable()
     c.start_watch()
@@ -41,21 +45,24 @@ def test_router_client_needs_an_announcement(cluster):
 
 
 def end_early_announcements(c, node):
-    """Waits until the intervals of the owner's series have grown to two seconds."""
+    """Waits until the announcement interval has grown to 2 s. Returns the number of
+    fips-reannounced events so far.
+    """
     time.sleep(EARLY_SERIES_S)
     return len(c.events(node, 'fips-reannounced'))
 
 
 def drop_all_but_new_series(c):
-    """The switch drops announcements unless they come in the burst with which a series begins, so
-    that the test does not pass by a periodic repetition."""
+    """Makes the switch drop announcements except the initial burst of a series, so that a periodic
+    repetition cannot make the test pass.
+    """
     c.run_in('sw', 'nft', 'table bridge burst { chain f { type filter hook forward priority 0; '
              f'oifname pc-0 arp saddr ip {VIP} arp daddr ip {VIP} '
              'limit rate 2/second burst 5 packets drop; }; }')
 
 
 class DualStack(Cluster):
-    """The group has an IPv6 address as well."""
+    """A cluster whose group also has an IPv6 floating IP."""
 
     def default_groups(self):
         return super().default_groups().replace(
@@ -65,7 +72,8 @@ class DualStack(Cluster):
         return self.ip('c', f'neigh show {address}').stdout
 
     def seed_client(self, address, node):
-        """An entry that the client's kernel does not verify, but updates from an announcement."""
+        """Adds a neighbour entry that the client does not verify, but updates from an announcement.
+        """
         self.ip('c', f'neigh replace {address} lladdr {self.macs[node]} dev eth0 nud stale')
 
 
@@ -77,8 +85,9 @@ class DualStackPair(DualStack, Pair):
 
 @pytest.mark.parametrize('kind', [DualStack, pytest.param(DualStackPair, marks=pytest.mark.slow)])
 def test_client_is_served_after_partition_heals(use_cluster, kind):
-    """The owner and the client are split from the other nodes, and from the arbiter of a pair,
-    while the new owner announces."""
+    """The owner and the client are partitioned from the other nodes and the arbiter, if any, while
+    the new owner announces the address.
+    """
     c = use_cluster(kind()).up()
     owner = c.wait_stable()
     w = c.start_watch()
@@ -100,8 +109,11 @@ def test_client_is_served_after_partition_heals(use_cluster, kind):
 
 @pytest.mark.slow
 def test_switch_forwards_long_after_carrier(use_cluster):
-    """The client is the gateway. Heartbeats use another network, so only its answer shows that
-    the ports forward again."""
+    """The switch ports start to forward long after they have carrier.
+
+    Heartbeats use another network, so only a reply from the gateway (the client) reveals the
+    change.
+    """
     c = Cluster(links=2)
     c.heartbeat = [1]
     use_cluster(c).up()
@@ -146,7 +158,8 @@ def test_client_behind_neigh_suppress(use_cluster):
     owner = c.wait_stable()
     new_owner, third = (n for n in c.names if n != owner)
 
-    # The new owner has never talked to the client: only IPv4 can reach it.
+    # The new owner has never communicated with the client, so only the IPv4 announcement can reach
+    # it.
     c.seed_client(VIP, owner)
     c.cli(owner, 'group', 'move', 'web', new_owner, '--wait')
     c.wait('the ARP entry to change', lambda: c.macs[new_owner] in c.client_entry(VIP), RECOVERY_S)

@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Two nodes without a third, and the gateway of their network as the arbiter (docs/protocol.md, rules A1 to A9).
+"""Tests two-node clusters that use their gateway as the arbiter (docs/protocol.md, A1 to A9).
 
-A case is a fault and the node that it strikes, such as `frozen:n1`. Each node runs a group with a floating IP; a client on the
-same switch asks one of them, and each node directly, so that two owners are seen. FAULTS says for each fault where the groups
-are to be while it lasts; afterwards all must be well again, by itself. The times that are allowed are those that `holdfast
-config check` prints.
+A case names a fault and the affected node, such as `frozen:n1`. Each node runs a group with a
+floating IP. A client on the same switch sends requests to one floating IP, and also to each node
+directly in order to detect two owners. FAULTS defines where the groups must run during each fault.
+After the repair, the cluster must recover automatically within the times that `holdfast config
+check` prints.
 """
 import collections
 import json
@@ -21,13 +22,13 @@ from test_configuration import kill_during_apply
 
 pytestmark = pytest.mark.netns
 
-STRESS_CLUSTERS = 3  # of `make stress-two-node`
+STRESS_CLUSTERS = 3  # the number of clusters in `make stress-two-node`
 
 GATEWAY = '10.90.0.253'
 VIPS = {'web': VIP, 'db': '10.90.0.201'}
 HEARTBEATS = 'udp dport 7410 drop'
 EVERYTHING = 'drop'
-SLACK_MS = 1000  # programs that look and clients that ask are no real-time agents
+SLACK_MS = 1000  # Allowance for the test programs and the client, which lack real-time priority.
 
 
 class Pair(Cluster):
@@ -36,7 +37,7 @@ class Pair(Cluster):
                          f'startup_wait = "2s"; flap_limit = 8; flap_window = "5s"; {extra}')
         self.others = self.others + ['g']
         fip = '{{ type = "fip"; name = "ip-{0}"; address = "{1}/24"; check = "100ms"; }}'
-        # many cables are pulled here within minutes
+        # The tests cause many failovers within minutes, so failover_limit is disabled.
         self.groups = f'''( {{ name = "web"; failover_limit = 0; resources = ( {fip.format("web", VIPS["web"])} ); }},
   {{ name = "db"; failover_limit = 0; nodes = [ "n2", "n1" ]; resources = ( {fip.format("db", VIPS["db"])} ); }} )'''
 
@@ -51,7 +52,9 @@ class Pair(Cluster):
         return next(n for n in self.names if n != node)
 
     def filter_between_nodes(self, rule=None, to=None):
-        """What the switch does with frames between the two nodes, or only with those to one of them."""
+        """Applies an nftables rule to the frames between the two nodes, or only to those sent to
+        `to`.
+        """
         rules = ''.join(f'iifname "p{self.peer(n)}-0" oifname "p{n}-0" {rule}\n' for n in self.names if rule and to in (None, n))
         sh('ip', 'netns', 'exec', self.ns('sw'), 'nft', '-f', '-', input=f'''table bridge apart
 delete table bridge apart
@@ -63,7 +66,7 @@ type filter hook forward priority 0
 ''')
 
     def group_locations(self):
-        """Group -> nodes that have its address."""
+        """Returns a dict that maps each group to the nodes that have its address."""
         out = {g: [] for g in VIPS}
         for node in self.names:
             try:
@@ -77,12 +80,13 @@ type filter hook forward priority 0
         return out
 
     def budget(self):
-        """What config check promises, in ms, and the lease."""
+        """Returns the time budget and lease duration that `holdfast config check` reports."""
         result = json.loads(sh(os.path.join(BIN, 'holdfast'), 'config', 'check', '--json', f'{self.dir}/n1/conf').stdout)
         return result['budget']
 
     def whole(self):
-        """Group -> node, if all is well."""
+        """Returns a dict that maps each group to its node if the cluster is healthy, or else None.
+        """
         result = [self.status(n) for n in self.names]
         if any(not s or not s.get('view') or len(s['view']['members']) != 2 for s in result):
             return None
@@ -91,7 +95,7 @@ type filter hook forward priority 0
         return where if agreed and len(where) == len(VIPS) else None
 
     def watch_anew(self):
-        """A client whose notes begin now."""
+        """Starts a new client with an empty log, and waits until it receives replies."""
         w = self.start_watch()
         self.wait('the client to be answered', lambda: w.outage_ms(w.now() - 100000, w.now()) < 50)
         return w
@@ -104,12 +108,12 @@ type filter hook forward priority 0
         self.cli(node, 'server', 'stop', node, '--wait', '--yes')
 
 
-# Where the groups are while it lasts.
-STAY = 'stay'        # nothing moves
-PEER = 'peer'        # all of them on the other node
+# The expected placement of the groups during a fault.
+STAY = 'stay'        # no group moves
+PEER = 'peer'        # all groups run on the other node
 NOWHERE = 'nobody'
-ANY = 'any'          # each on one node
-BOTH = 'both'        # each on both nodes: the network is two, and no rule can help
+ANY = 'any'          # each group runs on exactly one node
+BOTH = 'both'        # split brain: each group runs on both nodes, which no rule can prevent
 
 Fault = collections.namedtuple('Fault', 'begin end wanted limit')
 
@@ -135,7 +139,7 @@ FAULTS = {
 
 
 def outage_limits(c):
-    """The longest outage of each kind, in ms."""
+    """Returns the longest permitted outage for each kind of fault, in ms."""
     result = c.budget()
     takeover = result['takeover']['worst_us'] / 1000
     return {'takeover': takeover, 'stalled': takeover + 1000, 'alone': result['alone_us'] / 1000 + 1000, 'left': 500, None: 200}
@@ -153,7 +157,7 @@ def is_placed_as_expected(c, wanted, before, victim):
 
 
 def expected_nodes_answer(c, w, wanted, before, victim):
-    """Who answers the client's group is who should."""
+    """Returns whether the expected nodes answer for the group that the client uses."""
     seen = w.answering_nodes(w.now() - 200000, w.now())
     if wanted in (NOWHERE, BOTH):
         return len(seen) == (0 if wanted == NOWHERE else 2)
@@ -161,7 +165,7 @@ def expected_nodes_answer(c, w, wanted, before, victim):
 
 
 def run_fault_case(c, name):
-    """Returns the longest outage of the client and the longest time with two answering nodes, in ms, and what was allowed."""
+    """Injects and repairs a fault. Returns the outage, the overlap and the outage limit, in ms."""
     kind, victim = name.split(':')
     fault, allowed = FAULTS[kind], outage_limits(c)
     before = c.wait('all to be well', c.whole)
@@ -172,8 +176,8 @@ def run_fault_case(c, name):
         for node in c.names:
             if c.agents[node].poll() is None:
                 c.wait(f'holdfastd to answer on {node}', lambda node=node: c.status(node))
-        since = w.now()  # the time that the host needs to start a process is not in the budget
-    if fault.wanted == STAY:  # long enough for whoever would take something
+        since = w.now()  # The budget does not include the time needed to start a process.
+    if fault.wanted == STAY:  # Observe for longer than a takeover would take.
         end = time.monotonic() + allowed['takeover'] / 1000 + 0.3
         while time.monotonic() < end:
             check(is_placed_as_expected(c, STAY, before, victim), f'{name}: groups moved: {before}, {c.group_locations()}')
@@ -185,7 +189,7 @@ def run_fault_case(c, name):
     overlap = 0 if fault.wanted == BOTH else w.overlap_ms(since, repaired_at)
     fault.end(c, victim)
     if fault.wanted == BOTH:
-        repaired_at = w.now()  # until then it is what must be
+        repaired_at = w.now()  # two owners are expected until the repair
     c.wait(f'{name}: all to be well again', c.whole)
     c.wait('one node to answer', lambda: len(w.answering_nodes(w.now() - 200000, w.now())) == 1)
     time.sleep(0.2)
@@ -225,7 +229,7 @@ def test_pair_fails_over_on_dead_or_hung_daemon():
 @pytest.mark.root
 @pytest.mark.slow
 def test_pair_keeps_groups_on_heartbeat_loss():
-    """They cannot hear each other, and nothing else is wrong."""
+    """The nodes lose each other's heartbeats, and there is no other fault."""
     report(check_fault_cases('heartbeats:n1', 'deaf:n1', 'deaf:n2'))
 
 
@@ -248,12 +252,12 @@ def test_pair_boot():
 @pytest.mark.root
 @pytest.mark.slow
 def test_pair_split_with_gateway_on_both_sides():
-    """Not prevented, and over as soon as they meet."""
+    """This split brain cannot be prevented, but ends as soon as the nodes reconnect."""
     report(check_fault_cases('isolated:n1'))
 
 
 def test_pair_simulation_predicts_failover(use_cluster):
-    """`holdfast simulate` foretells what the other scenarios see."""
+    """`holdfast simulate` predicts the results of the other tests in this file."""
     c = use_cluster(Pair().up())
     if c.wait('all to be well', c.whole)['web'] != 'n1':  # n1 started later than startup_wait
         c.cli('n1', 'group', 'move', 'web', 'n1', '--wait')
@@ -267,7 +271,8 @@ def test_pair_simulation_predicts_failover(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_pair_reports_unreachable_arbiter(use_cluster):
-    """Said in the status, as an event, and by the check of a configuration, each time with the command that helps."""
+    """The status, an event and `config check` report an unreachable arbiter and suggest a command.
+    """
     c = use_cluster(Pair().up())
     c.wait('all to be well', c.whole)
     c.cut('g')
@@ -281,8 +286,10 @@ def test_pair_reports_unreachable_arbiter(use_cluster):
 
 
 def irregular_loss():
-    """An nftables match for 65 of every 100 packets, up to 13 in a row. The pattern is fixed,
-    because truly random loss occasionally lasts for a whole lease."""
+    """Returns an nftables match for 65 of every 100 packets, at most 13 in a row.
+
+    The pattern is fixed, because truly random loss occasionally lasts for a whole lease.
+    """
     lost = sorted(random.Random(4).sample(range(100), 65))
     return f'numgen inc mod 100 {{ {", ".join(map(str, lost))} }}'
 
@@ -293,17 +300,21 @@ def irregular_loss():
                                               ('1s', irregular_loss())],
                          ids=['rate-limit', 'random-loss'])
 def test_pair_tolerates_lossy_gateway(use_cluster, detection, drops):
-    """The gateway answers a third of the pings: status reports it, and the last node serves without
-    a break. At 25 pings a second, random loss needs the longer detection time (rule A20)."""
+    """The gateway answers a third of the pings. The status reports this, and the surviving node
+    serves without interruption.
+
+    At 25 pings per second, random loss requires the longer detection time (A20).
+    """
     c = Pair(detection)
-    c.extra = f'arbiter = "{GATEWAY}";'  # the short waits of Pair do not fit a timeout of 1 s
+    # The short timeouts of the base class are invalid with a detection time of 1 s.
+    c.extra = f'arbiter = "{GATEWAY}";'
     use_cluster(c.up())
     c.wait('all to be well', c.whole)
     rules = ' '.join(f'ip saddr {c.address(n, 0)} icmp type echo-request {drops} drop;'
                      for n in c.names)
     c.run_in('g', 'nft',
              f'table ip busy {{ chain input {{ type filter hook input priority 0; {rules} }}; }}')
-    # Its few pings can all be lost, or mostly be answered.
+    # The check sends only a few pings, which may all be lost or mostly be answered, so retry it.
     c.wait('config check to warn', lambda: f'arbiter = "{GATEWAY}" answers only' in c.run_in(
         'n1', os.path.join(BIN, 'holdfast'), 'config', 'check', f'{c.dir}/n1/conf').stderr)
     c.wait('the status to tell it', lambda: f'arbiter {GATEWAY} answers only' in c.cli('n2', 'status', check=False).stdout)
@@ -318,7 +329,9 @@ def test_pair_tolerates_lossy_gateway(use_cluster, detection, drops):
 
 
 class FreshMachines(Cluster):
-    """Two machines as the manual has them: each with its own /etc, /var/lib, /run and host name. The client is the gateway."""
+    """Two newly installed machines, each with its own /etc, /var/lib, /run and host name. The
+    client acts as the gateway.
+    """
     NET = 0
     ADDRESS = '10.0.0.100'
 
@@ -330,7 +343,7 @@ class FreshMachines(Cluster):
         shutil.copytree('/etc', f'{root}/etc', symlinks=True, ignore=lambda *_: ['holdfast', 'netns'])
         for path in ('etc/holdfast', 'var', 'run'):
             os.makedirs(f'{root}/{path}')
-        # what it was told to run last keeps the machine
+        # The final sleep keeps the namespaces of the machine alive.
         boot = (f'hostname {name}; mount --bind {root}/etc /etc; mount --bind {root}/var /var/lib; mount --bind {root}/run /run; '
                 'exec sleep infinity')
         self.responders[name] = self.spawn(name, ['unshare', '-m', '-u', 'sh', '-c', boot], f'{name}.machine')
@@ -345,7 +358,7 @@ class FreshMachines(Cluster):
 
 
 def manual_examples():
-    """The commands and files of the page, in their order."""
+    """Returns the example commands and files of the manual page, in order."""
     with open(os.path.join(TOP, 'docs/man/holdfast-two-nodes.7'), encoding='utf-8') as f:
         text = f.read().replace('\\-', '-')
     return [part.partition('\n.EE')[0] for part in text.split('.EX\n')[1:]]
@@ -353,7 +366,7 @@ def manual_examples():
 
 @pytest.mark.root
 def test_pair_setup_from_manual(use_cluster):
-    """holdfast-two-nodes(7) to the letter, but for the package, scp and systemd."""
+    """Follows holdfast-two-nodes(7) exactly, except for the package, scp and systemd."""
     page = manual_examples()
     config = next(e for e in page if e.startswith('cluster'))
     check(len(config.splitlines()) <= 12, 'too long')
@@ -394,15 +407,17 @@ def test_pair_setup_from_manual(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_pair_completes_interrupted_config_apply():
-    """The one that is left ends what the other one had begun."""
+    """The surviving node completes a configuration change that the killed node had begun."""
     kill_during_apply(Pair())
 
 
 @pytest.mark.root
 @pytest.mark.slow
 def test_pair_arbiter_replaced(use_cluster):
-    """While the other node is off: an arbiter that does not answer is never put in force, and when the one in force has gone for good
-    there is a way to another one."""
+    """Replaces the arbiter while the other node is off.
+
+    An unreachable arbiter is never accepted, and a permanently failed one can still be replaced.
+    """
     other = '10.90.0.252'
     c = use_cluster(Pair())
     c.up()

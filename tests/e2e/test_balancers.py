@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What load balancers and operators hear of two sites with etcd, from the gateways of real agents: never of two that are active,
-and never of one that cannot know."""
+"""Tests the site role that the API servers of two sites with etcd report to load balancers.
+
+They must never report two active sites, nor report a site as active when its role is unknown.
+"""
 import json
 import signal
 import threading
@@ -17,7 +19,7 @@ pytestmark = [pytest.mark.root, pytest.mark.slow]
 
 
 class Site(rig.ApiServerMixin, test_site_failover.Site):
-    """With a gateway on each node."""
+    """A site with an API server on each node."""
 
 
 class SitesWithApi(test_site_failover.SitesWithEtcd):
@@ -36,12 +38,12 @@ class SitesWithApi(test_site_failover.SitesWithEtcd):
         return self
 
     def ask(self, node, path, method='GET', user=None):
-        """The reply, and its status."""
+        """Sends a federation request, and returns the body and the HTTP status of the reply."""
         reply = self.gateways[node].ask(method, f'/tcf/{path}', user=user, look=False)
         return reply.body.decode(), reply.status
 
     def heard(self):
-        """At each node, as a load balancer does."""
+        """Returns the HTTP status of is_active on each node, as a load balancer would see it."""
         return {n: self.ask(n, 'is_active')[1] for n in self.gateways}
 
     def wait_is_active(self, **wanted):
@@ -49,7 +51,9 @@ class SitesWithApi(test_site_failover.SitesWithEtcd):
 
 
 def poll_for_two_active(w, ends, seen):
-    """Both sites, one right after the other: a switch may lie between two questions, but not two of them."""
+    """Polls site A, site B and site A again. One switchover can occur between the requests, but not
+    two, so three positive replies indicate two active sites.
+    """
     while not ends.is_set():
         first, there, again = (w.ask(n, 'is_active')[1] for n in ('n2', 'm2', 'n2'))
         seen.append((first, there, again) == (200, 200, 200))
@@ -60,12 +64,14 @@ def site_roles(text):
 
 
 def run_documented_examples(w):
-    """Each example of the document of TCF-worker as it is printed, at the active site."""
+    """Runs each example of the TCF-worker documentation verbatim on the active site."""
     rig.lib.sh('ip', '-n', w.here.ns('n1'), 'addr', 'add', f'{document.ADDRESS}/32', 'dev', 'lo')
     rig.lib.sh('ip', '-n', w.here.ns('c'), 'route', 'add', document.ADDRESS, 'via', w.here.address('n1', 0))
     with rig.ApiServer(w.here, 'n1', 8080, anonymous_role='admin'):
         for command, text, status in document.EXAMPLES:
-            if text[0] == '[':  # names and identities are those of the clusters; one may just be stopping
+            # Names and IDs differ from the example, and a site may still be stopping, so compare
+            # only the roles and retry.
+            if text[0] == '[':
                 w.here.wait(f'{command} to say what the document says', lambda c=command, t=text: site_roles(document.run_curl(c)[0]) == site_roles(t))
                 continue
             reply_body, got = document.run_curl(command)
@@ -73,8 +79,11 @@ def run_documented_examples(w):
 
 
 def test_is_active_follows_site_role(use_cluster):
-    """Orders by HTTP switch the sites, and what load balancers hear follows: also of a site without etcd, and of a frozen agent."""
-    w = use_cluster(SitesWithApi('lease = "8s";'))  # etcd may take a tenth of that to answer, also while other tests take processor time
+    """HTTP commands switch the sites, and is_active follows, also without etcd or with a hung
+    daemon.
+    """
+    # etcd must reply within a tenth of the lease, even while other tests load the CPUs.
+    w = use_cluster(SitesWithApi('lease = "8s";'))
     check(200 not in w.heard().values(), 'a site is active that nobody has promoted')
     check(w.ask('n1', 'promote', 'POST')[1] == 401, 'anybody may promote')
     check(w.ask('n1', 'promote', 'POST', 'user') == ('active', 200), 'not promoted')
@@ -121,7 +130,8 @@ class Service(http.server.BaseHTTPRequestHandler):
 http.server.ThreadingHTTPServer(('', 80), Service).serve_forever()
 """
 
-# Each site by its floating IP; its health by the gateway of one of its nodes.
+# HAProxy reaches each site at its floating IP, and checks its health through the API server of one
+# node.
 BALANCER = """defaults
   mode http
   timeout connect 1s
@@ -141,7 +151,9 @@ backend sites
 
 
 def test_haproxy_routes_to_active_site(use_cluster):
-    """HAProxy with is_active as its check sends clients to the active site, whichever that is, and to nobody if none can know."""
+    """With is_active as its health check, HAProxy sends clients to the active site, and to neither
+    site if the role is unknown.
+    """
     w = use_cluster(SitesWithApi())
     for c in (w.here, w.there):
         for n in c.names:

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""`holdfast changeover` with the real keepalived, there and back, while a client asks each 10 ms; also killed in between, and begun anew."""
+"""Tests `holdfast changeover` and its rollback with the real keepalived and Pacemaker.
+
+A client sends a request every 10 ms. The command is also killed midway and run again.
+"""
 import contextlib
 import json
 import os
@@ -18,7 +21,7 @@ from test_network_managers import NetworkManagerCluster
 
 pytestmark = [pytest.mark.root, pytest.mark.slow]
 
-MAX_OUTAGE_MS = 1000  # ms without service, each way
+MAX_OUTAGE_MS = 1000  # the longest permitted outage in each direction, in ms
 TRIES = 4
 SYSTEMCTL = """#!/bin/sh
 # is-active, enable, disable, start or stop, in this order of arguments: who obeys is the test
@@ -98,7 +101,7 @@ CIB = """<cib crm_feature_set="3.0.14" validate-with="pacemaker-3.0" epoch="5" n
 
 
 class Old(NetworkManagerCluster):
-    """A pair of keepalived, and the cluster of ours that is made of its configuration. In the place of systemd stands a thread."""
+    """A keepalived pair and the Holdfast cluster imported from it. A thread emulates systemd."""
     PRIORITIES = {'n1': '200', 'n2': '100'}
 
     def __init__(self):
@@ -135,7 +138,9 @@ class Old(NetworkManagerCluster):
         return sh(f'{BIN}/holdfast', 'import', '--stopped', *files, check=False).stdout.replace('192.0.2.254', '10.90.0.254')
 
     def install_holdfast(self):
-        """As the manual says: imported, completed, and started on all nodes, where nothing changes by it."""
+        """Imports and completes the configuration and starts Holdfast on all nodes, as the manual
+        describes. This must not affect the service.
+        """
         text = self.imported()
         sh(f'{BIN}/holdfast', 'keygen', f'{self.dir}/key')
         for node in self.names:
@@ -184,14 +189,16 @@ agent = {{ key_file = "{self.dir}/key"; state_directory = "{self.dir}/{node}/sta
         return [node for node in self.names if os.path.exists(f'{self.unit_directory(node)}/active')]
 
     def begin(self, node, *options):
-        """The command, as root types it on a node."""
+        """Starts a holdfast command as root on a node."""
         mounts = (f'mount --bind {self.unit_directory(node)}/etc /etc/keepalived && hostname {node} && '
                   f'mount --bind {self.unit_directory(node)}/usr/bin/systemctl /usr/bin/systemctl && exec "$@"')
         return self.spawn(node, self.inside('sh', '-c', mounts, 'sh', f'{BIN}/holdfast', '--socket', self.socket(node), *options, node=node),
                           f'{node}.changeover')
 
     def change(self, *options, kill_when=None):
-        """What it tells as JSON. With `kill_when` it is killed at that moment, and run again."""
+        """Runs the cutover and returns its JSON output. If `kill_when` is given, a first run is
+        killed when that condition holds.
+        """
         if kill_when:
             self.kill_when = kill_when
             process = self.begin('n1', 'changeover', '--yes', *options)
@@ -209,8 +216,11 @@ agent = {{ key_file = "{self.dir}/key"; state_directory = "{self.dir}/{node}/sta
 
 
 class OldPacemaker(Old):
-    """Pacemaker and Corosync on two nodes, each with its own view of this machine, which Holdfast shares. The group has an address, a disk,
-    a program of an OCF agent, and a unit: that answers the client. In the place of systemd stands units.c."""
+    """Pacemaker and Corosync on two nodes, each in a mount namespace that Holdfast shares.
+
+    The group has an address, a file system, an OCF resource, and a systemd unit that answers the
+    client. units.c emulates systemd.
+    """
     DISK = '/var/lib/web'
 
     def __init__(self):
@@ -273,7 +283,9 @@ class OldPacemaker(Old):
         return self.spawn_on_host(self.enter(node, f'{BIN}/holdfast', '--socket', self.socket(node), *options), f'{node}.changeover')
 
     def imported(self):
-        """That a program may run twice is accepted here: there is no watchdog and no shared disk."""
+        """Returns the imported configuration. It accepts the risk of split brain, because there is
+        no watchdog and no shared disk.
+        """
         self.begin('n1', 'import', '--stopped', '--output', f'{self.dir}/new.conf').wait(60)
         with open(f'{self.dir}/new.conf', encoding='utf-8') as f:
             text = re.sub(r'(?ms)^(agent|quorum_disk) = {.*?^};', '', f.read())
@@ -281,7 +293,7 @@ class OldPacemaker(Old):
         return text.replace('autostart = false;', 'autostart = false; accept_split_brain_risk = true;')
 
     def mounted(self):
-        """Where the disk is."""
+        """Returns the nodes on which the disk is mounted."""
         found = []
         for node in self.names:
             with open(f'{self.here(node)}/holder', encoding='ascii') as f, open(f'/proc/{f.read().strip()}/mounts', encoding='utf-8') as mounts:
@@ -289,7 +301,7 @@ class OldPacemaker(Old):
         return found
 
     def served(self):
-        """Where the unit runs, and how often it was started there."""
+        """Returns the nodes on which the unit runs, each with its number of starts."""
         output = {}
         for node in self.names:
             with open(f'{self.dir}/{node}.units', encoding='utf-8') as f:
@@ -297,26 +309,31 @@ class OldPacemaker(Old):
         return {node: words.count('started') for node, words in output.items() if words[-1:] == ['started']}
 
     def watch_for_duplicates(self):
-        """Notes when two have the disk or the unit, twice in a row: it may have moved between a look at one node and at the other."""
+        """Records when the disk or the unit is active on two nodes.
+
+        Two consecutive samples must agree, because the resource can move while one sample is taken.
+        """
         while not self.ended:
-            with contextlib.suppress(OSError):  # of a cluster that is cleared away
+            with contextlib.suppress(OSError):  # the cluster may be in the middle of its teardown
                 self.duplicates += [sample.__name__ for sample in (self.mounted, self.served) if len(sample()) > 1 and len(sample()) > 1]
             time.sleep(0.01)
 
     def close(self):
-        if self.loop:  # it ends with its last mount
+        if self.loop:  # the device is released with its last unmount
             sh('losetup', '-d', self.loop, check=False)
         super().close()
 
     def owners(self):
-        """Where the group is, by what each of its resources leaves behind."""
+        """Returns the nodes that run the group, and checks that all its resources agree."""
         found = [node for node in self.names if os.path.exists(f'{self.here(node)}/run/resource-agents/Dummy-app.state')]
         check(found == self.mounted() == list(self.served()), f'the program runs on {found}, the disk is on {self.mounted()}, the unit on {self.served()}')
         return found
 
 
 def follow(c, owner):
-    """`holdfast beside` tells what Pacemaker does, why, and what Holdfast would have done."""
+    """Checks that `holdfast beside` reports Pacemaker's actions, their reasons, and the actions
+    that Holdfast would have taken.
+    """
     def result():
         with open(f'{c.dir}/n1.beside', encoding='utf-8') as f:
             return f.read()
@@ -333,7 +350,7 @@ def follow(c, owner):
 
 @pytest.mark.serial
 def test_cutover_from_keepalived(use_cluster):
-    """Each way it is killed half done, and run again."""
+    """In each direction, the command is killed midway and run again."""
     require_dependency('daemons')
     c = use_cluster(Old())
     c.set_up()
@@ -353,7 +370,8 @@ def test_cutover_from_keepalived(use_cluster):
         check(c.active() == active, f'keepalived runs on {c.active()}')
         check(result['addresses'][0]['measured'] and not result['addresses'][0]['two'], f'it tells {result}')
         check(bool(c.group('n2', 'web')['current']) == (by == 'holdfast'), 'Holdfast has the group' if by == 'old' else 'Holdfast has no group')
-    c.signal('n1', signal.SIGTERM)  # the address is not its own any more
+    # Holdfast no longer manages the address, so stopping it must not remove the address.
+    c.signal('n1', signal.SIGTERM)
     c.agents['n1'].wait(20)
     c.start('n1')
     c.wait_members('n1', c.names)
@@ -365,7 +383,10 @@ def test_cutover_from_keepalived(use_cluster):
 
 @pytest.mark.serial
 def test_cutover_from_pacemaker(use_cluster):
-    """The program goes on when Holdfast takes over. On the way back, where nobody has the group for a moment, the command is killed."""
+    """The service keeps running when Holdfast takes over.
+
+    The rollback is killed at the moment when neither cluster manager runs the group.
+    """
     require_dependency('pacemaker')
     c = use_cluster(OldPacemaker())
     c.set_up()
@@ -391,15 +412,18 @@ def test_cutover_from_pacemaker(use_cluster):
     check(result['done'] and result['groups'][0]['by'] == 'old', f'it tells {result}')
     check(len(c.owners()) == 1 and not c.group('n1', 'web')['current'], f'the program runs on {c.owners()}')
     outages.append(watch.outage_ms(since, watch.now()))
-    check(outages[0] <= MAX_OUTAGE_MS and outages[1] <= 4 * MAX_OUTAGE_MS, f'without service for {outages} ms')  # back, Pacemaker alone takes 5 s
-    for _ in range(TRIES):  # its agents are scripts that a busy machine slows down: the best of some has to keep the limit
+    # Without assistance, Pacemaker needs 5 s for the rollback.
+    check(outages[0] <= MAX_OUTAGE_MS and outages[1] <= 4 * MAX_OUTAGE_MS, f'without service for {outages} ms')
+    # Pacemaker's agents are scripts that slow down under load, so only the best of several attempts
+    # must meet the limit.
+    for _ in range(TRIES):
         if outages[1] > MAX_OUTAGE_MS:
             check(c.change()['done'], 'Holdfast does not take it again')
             since = watch.now()
             check(c.change('--back')['done'] and len(c.owners()) == 1, f'the program runs on {c.owners()}')
             outages[1] = watch.outage_ms(since, watch.now())
     check(outages[1] <= MAX_OUTAGE_MS, f'back: without service for {outages[1]} ms')
-    # It must not have learnt from a failed check that the group is its own again.
+    # Pacemaker must not have taken the group back as the result of a failed monitor.
     seen = c.ask('n1', 'crm_mon', '-1').stdout
     check('Failed' not in seen, f'Pacemaker took the way back for a failure: {seen}')
     check(not watch.overlap_ms(0, watch.now()), f'two had the address for {watch.overlap_ms(0, watch.now())} ms')

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Services that run on all nodes, and are promoted where their group is (docs/protocol.md, G40 to G47)."""
+"""Tests promotable clones: services that run on all nodes and are promoted on the node that owns
+their group (docs/protocol.md, G40 to G47).
+"""
 import os
 import signal
 
@@ -11,8 +13,9 @@ from test_groups import ServiceCluster, group_config
 
 pytestmark = pytest.mark.root
 
-# NAME start|stop|promote|demote: a daemon that may run anywhere, and a file that says who is promoted. A process that was
-# promoted counts for as long as it lives.
+# Usage: NAME start|stop|promote|demote. The script manages a daemon that may run on any node, and
+# records the promoted instance in a file. An instance counts as promoted for as long as its process
+# is alive.
 DAEMON = """#!/bin/sh
 node=n$(ip -4 -o addr show eth0 | sed -n '1s/.*inet 10[.]90[.]0[.]\\([0-9]*\\)[/].*/\\1/p')
 mine=DIR/$1.pid.$node top=DIR/$1.top
@@ -45,7 +48,7 @@ def read_or_empty(path):
 
 
 def is_process_alive(pid):
-    """Of a number in a file."""
+    """Returns whether a process is alive. `pid` is the text of a pid file."""
     state = read_or_empty(f'/proc/{pid.strip()}/stat').rpartition(')')[2].split() if pid.strip() else []
     return bool(state) and state[0] not in 'ZX'
 
@@ -60,7 +63,8 @@ def clone_resource(c, name='db', extra=''):
 
 
 def running_instances(c, name='db'):
-    pids = {n: read_or_empty(f'{c.dir}/{name}.pid.{n}') for n in c.names}  # a start removes the file
+    # a start removes the pid file
+    pids = {n: read_or_empty(f'{c.dir}/{name}.pid.{n}') for n in c.names}
     return {n: int(pid) for n, pid in pids.items() if is_process_alive(pid)}
 
 
@@ -81,7 +85,9 @@ def clone_group_resources(c, depends='db'):
 
 
 def test_promotable_clone_lifecycle(use_cluster):
-    """One instance on each node, one of them promoted; failures, commands, another configuration, agents that are killed."""
+    """One instance runs on each node and one is promoted, across failures, commands, a
+    configuration change and killed daemons.
+    """
     c = use_cluster(ServiceCluster(lambda c: [group_config('app', clone_group_resources(c), extra='failback = "manual";')]))
     c.up()
     c.ready('app')
@@ -90,18 +96,18 @@ def test_promotable_clone_lifecycle(use_cluster):
     c.wait('the others to be told', lambda: standby_nodes(c, 'n1') == ['n2', 'n3'])
     c.cli('n3', 'group', 'move', 'app', 'n2', '--wait')
     check(promoted_nodes(c) == ['n2'] and len(running_instances(c)) == 3, f'{promoted_nodes(c)}, {running_instances(c)}')
-    # a standby fails: started again there, and nobody moves
+    # A failed standby is restarted in place, and the group does not move.
     first = running_instances(c)
     os.kill(first['n3'], signal.SIGKILL)
     c.wait('it to run again', lambda: running_instances(c).get('n3', first['n3']) != first['n3'])
     c.wait('the event instance-failed', lambda: c.events('n3', 'instance-failed'))
     check(promoted_nodes(c) == ['n2'], 'the group stays')
-    # the promoted one: started and promoted again where it was
+    # A failed promoted instance is restarted and promoted again on the same node.
     os.kill(first['n2'], signal.SIGKILL)
     c.wait('it to be promoted again', lambda: running_instances(c).get('n2', first['n2']) != first['n2'] and promoted_nodes(c) == ['n2'])
     for n in ('n2', 'n3'):
         c.wait_group(n, 'app', current=['n2'])
-    # what cannot be demoted is stopped, and starts as a standby
+    # An instance that cannot be demoted is stopped and restarted as a standby.
     c.order('db', 'demote', 'n2')
     before = running_instances(c)
     c.cli('n3', 'group', 'move', 'app', 'n1', '--wait')
@@ -109,7 +115,8 @@ def test_promotable_clone_lifecycle(use_cluster):
     check(promoted_nodes(c) == ['n1'], promoted_nodes(c))
     c.repair('db', 'demote', 'n2')
     c.wait('both standbys to be recorded', lambda: standby_nodes(c, 'n1') == ['n2', 'n3'])
-    # a killed agent, whose successor takes over what runs; one that left stops its own
+    # The successor of a killed daemon adopts the running instance. A node that leaves the cluster
+    # stops its instance.
     before = running_instances(c)
     c.kill_agent('n1')
     c.start('n1')
@@ -120,7 +127,7 @@ def test_promotable_clone_lifecycle(use_cluster):
     c.wait('it to stop there', lambda: sorted(running_instances(c)) == ['n1', 'n2'])
     c.cli('n2', 'server', 'start', 'n3')
     c.wait('it to start there', lambda: len(running_instances(c)) == 3)
-    # another program: it is a standby somewhere, so its group must stop
+    # Changing the resource requires stopping its group, because standby instances are running.
     text = c.config_text('n1').replace('name = "db";', 'name = "db"; watch_processes = true; user = "root";')
     c.wait('all to be told', lambda: len(standby_nodes(c, 'n1')) == 2)
     c.apply(text, '--stop-groups')
@@ -132,7 +139,7 @@ def test_promotable_clone_lifecycle(use_cluster):
 
 
 class PoweredServices(PoweredCluster):
-    """Three nodes with fencing: what cannot be told to demote is switched off."""
+    """Three nodes with fencing. A node that cannot be told to demote is powered off."""
 
     def __init__(self, **kw):
         super().__init__(nodes=3, extra='stall_timeout = "1s";', **kw)
@@ -141,7 +148,9 @@ class PoweredServices(PoweredCluster):
 
 @pytest.mark.slow
 def test_promotion_waits_for_fencing(use_cluster):
-    """The node of the promoted one is cut off, loses its power, hangs: another one is promoted when it is off, not before."""
+    """The node of the promoted instance is isolated, loses power or hangs. Another instance is
+    promoted only after that node is off.
+    """
     c = use_cluster(PoweredServices().up())
     owner = c.wait_stable()
     w = c.start_watch()

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The commands of CLUSTERPRO X as scripts in the field use them: their output goes through grep, awk and cut."""
+"""Tests the CLUSTERPRO X commands as real scripts use them, with grep, awk and cut on the output.
+"""
 import os
 
 import pytest
@@ -13,7 +14,7 @@ MONITORS = 'monitors = ( { name = "gate1"; type = "script"; command = [ "/bin/tr
 
 
 def test_clusterpro_commands(use_cluster):
-    """The questions and orders of public scripts are answered as there."""
+    """The queries and commands from published scripts give the same results as with CLUSTERPRO."""
     c = use_cluster(Cluster(more=MONITORS).up())
     os.mkdir(f'{c.dir}/bin')
     for name in COMMAND_NAMES:

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Another configuration for a cluster that runs: `holdfast config apply` on three real agents, and other nodes' agents
-asked through the channel."""
+"""Tests `holdfast config apply` on a running cluster, and the forwarding of commands between nodes.
+"""
 import contextlib
 import json
 import os
@@ -23,7 +23,7 @@ def check(condition, what):
 
 
 class DaemonConnection:
-    """A connection to an agent's socket that speaks Varlink."""
+    """A Varlink connection to the local socket of a daemon."""
 
     def __init__(self, cluster, node):
         self.socket = socket.socket(socket.AF_UNIX)
@@ -32,7 +32,7 @@ class DaemonConnection:
         self.buffer = b''
 
     def call(self, method, **parameters):
-        """The reply's parameters, or the error's name and parameters as a Failure."""
+        """Returns the parameters of the reply. An error reply raises Failure."""
         message = {'method': f'io.holdfast.Agent.{method}', 'parameters': parameters}
         self.socket.sendall(json.dumps(message).encode() + b'\0')
         while b'\0' not in self.buffer:
@@ -73,7 +73,7 @@ class ConfigCluster(Cluster):
         return {s['config_hash'] if s else None for s in map(self.status, nodes or self.names)}
 
     def wait_config_applied(self, generation, nodes=None):
-        """All work by the same configuration, of this generation, and have it in their files."""
+        """Waits until all nodes use the same configuration of this generation and have saved it."""
         def done():
             for n in nodes or self.names:
                 s = self.status(n)
@@ -89,7 +89,7 @@ class ConfigCluster(Cluster):
         return self.wait(f'configuration {generation} everywhere', done)
 
     def applied(self, node):
-        """When the node's configuration was applied, in microseconds."""
+        """Returns the time when the node applied its configuration, in microseconds."""
         return self.status(node)['config_applied_wall_us']
 
     def written(self, node):
@@ -105,14 +105,14 @@ def wait_nothing_pending(c):
 
 
 def with_group(text, name='extra', more=''):
-    """A group of a program before all others: every index changes."""
+    """Inserts a group with an exec resource before all others, so that every index changes."""
     return text.replace('groups = (', f'''groups = ( {{ name = "{name}"; nodes = [ "n2", "n3" ]; {more}
   accept_split_brain_risk = true;
   resources = ( {{ type = "exec"; name = "{name}-p"; start = [ "/bin/true" ]; stop = [ "/bin/true" ]; }} ); }},''', 1)
 
 
 def test_apply_keeps_unchanged_groups_running(use_cluster):
-    """What does not change goes on running, though every index does."""
+    """Unchanged resources keep running, even though all their indices change."""
     c = use_cluster(ConfigCluster().up())
     base = c.config_text('n1')
     w = c.start_watch()
@@ -136,7 +136,7 @@ def test_apply_keeps_unchanged_groups_running(use_cluster):
     c.apply(text.replace('detection_time = "1s"', 'detection_time = "800ms"').replace('check = "100ms"', 'check = "200ms"; refresh = "30s"'), 'n3')
     c.wait_config_applied(3)
     check(c.address_owners() == owner, 'the address has moved')
-    # and the old group can still be moved, stopped and started by its new numbers
+    # The existing group can still be moved under its new index.
     target = next(n for n in c.names if n != owner[0])
     until = w.now()
     c.cli('n1', 'group', 'move', 'web', target, '--wait')
@@ -153,7 +153,7 @@ def test_apply_keeps_unchanged_groups_running(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_apply_restarts_changed_groups(use_cluster):
-    """A resource that changes is stopped before, and started after."""
+    """A changed resource is stopped before the change and started after it."""
     c = use_cluster(ConfigCluster().up())
     base = c.config_text('n1')
     text = base.replace(VIP, '10.90.0.201')
@@ -168,7 +168,7 @@ def test_apply_restarts_changed_groups(use_cluster):
     check(c.address_owners() == [], 'the old address has gone')
     has = [n for n in c.names if '10.90.0.201/' in sh('ip', '-n', c.ns(n), '-4', '-o', 'addr').stdout]
     check(len(has) == 1, f'{has} have the new address')
-    # a group that goes away: stopped, and gone
+    # A group that is removed from the configuration is stopped first.
     c.apply(with_group(text), 'n1')
     c.wait('both groups', lambda: [g['status'] for g in c.status('n1')['groups']] == ['Online', 'Online'])
     c.apply(text, 'n2', '--stop-groups')
@@ -179,7 +179,7 @@ def test_apply_restarts_changed_groups(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_apply_retries_after_lost_heartbeat(use_cluster):
-    """A node has it ready, but the heartbeat that says so is lost: it is asked again, not refused."""
+    """If the heartbeat that reports a prepared configuration is lost, the commit is retried."""
     c = ConfigCluster()
     c.detection = '8s'
     use_cluster(c.up())
@@ -198,10 +198,10 @@ def test_apply_retries_after_lost_heartbeat(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_apply_waits_for_restarting_proxy(use_cluster):
-    """A node takes part, but does not listen for commands yet, as just after a start of its agent: it is waited for, not refused."""
+    """The apply waits for a member that does not accept commands yet, as just after a restart."""
     c = use_cluster(ConfigCluster().up())
     c.wait('n1 to reach n3', lambda: c.cli('n1', '-h', 'n3', 'group', 'list', check=False).returncode == 0)
-    for pid in c.tree('n3'):  # the next one comes a second later
+    for pid in c.tree('n3'):  # the proxy is restarted one second later
         with contextlib.suppress(OSError), open(f'/proc/{pid}/cmdline', 'rb') as f:
             if b'holdfast-channel' in f.read():
                 os.kill(pid, signal.SIGKILL)
@@ -213,7 +213,9 @@ def test_apply_waits_for_restarting_proxy(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_apply_with_read_only_config_file(use_cluster):
-    """A node that cannot write its configuration file uses the new configuration all the same, says so, and does after a restart."""
+    """A node that cannot write its configuration file reports that, but uses the new configuration,
+    also after a restart.
+    """
     c = use_cluster(ConfigCluster().up())
     home = f'{c.dir}/n2'
     parts = ''.join(f'mount --bind {d} {d} && ' for d in (home, f'{home}/state', f'{home}/run'))
@@ -231,7 +233,7 @@ def test_apply_with_read_only_config_file(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_aborted_apply_restarts_groups(use_cluster):
-    """Who gives up while groups stop for his configuration has them back."""
+    """If the apply is aborted while groups are stopping for it, the groups are started again."""
     c = ConfigCluster()
     c.make_service()
     c.groups = c.default_groups().replace('resources = (', f'resources = ( {c.service("svc")},', 1)
@@ -253,7 +255,7 @@ def test_aborted_apply_restarts_groups(use_cluster):
 
 
 def start_slow_apply(c, at, address):
-    """`config apply` from this node, while the group it has to stop takes its time; the process."""
+    """Starts `config apply` on node `at`, and returns its process while the group is stopping."""
     with open(f'{c.dir}/new.conf', 'w', encoding='utf-8') as f:
         f.write(c.config_text('n1').replace(VIP, address))
     c.order('svc', 'slow-stop')
@@ -268,8 +270,11 @@ def test_killed_apply_restarts_groups():
 
 
 def kill_during_apply(c):
-    """Whoever applies a configuration is killed, or his node loses its power, while a group is stopped for it: it runs again, where it
-    ran. A person's stop stays."""
+    """Kills the applying command, or powers off its node, while a group is stopping for the change.
+
+    That group must restart on the same node. A group that an administrator stopped must stay
+    stopped.
+    """
     c.make_service()
     idle = c.service('idle')
     c.groups = c.default_groups().replace('resources = (', f'resources = ( {c.service("svc")},', 1).replace(
@@ -295,7 +300,7 @@ def kill_during_apply(c):
 @pytest.mark.root
 @pytest.mark.slow
 def test_concurrent_apply_is_rejected():
-    """Of two that are applied at once one is refused before any group is stopped for it."""
+    """One of two concurrent applies is rejected before any group is stopped for it."""
     c = ConfigCluster()
     c.make_service()
     c.groups = c.default_groups().replace('resources = (', f'resources = ( {c.service("svc")},', 1)
@@ -321,7 +326,7 @@ def test_concurrent_apply_is_rejected():
 @pytest.mark.root
 @pytest.mark.slow
 def test_apply_fails_if_one_node_rejects(use_cluster):
-    """What one server cannot accept is applied nowhere."""
+    """A configuration that one node rejects is not applied on any node."""
     c = use_cluster(ConfigCluster().up())
     base = c.config_text('n1')
     before = c.hashes()
@@ -353,7 +358,9 @@ ConfigCluster.apply_bytes = apply_bytes
 @pytest.mark.root
 @pytest.mark.slow
 def test_rejected_config_command_is_not_retried(use_cluster):
-    """An order that agents write into the configuration: what a node has against it is said at once."""
+    """A command that changes the configuration fails at once, without retries, if a node rejects
+    it.
+    """
     c = use_cluster(ConfigCluster().up())
     for n in c.names:
         sh('ip', '-n', c.ns(n), 'link', 'add', 'extra0', 'type', 'veth', 'peer', 'name', 'extra1')
@@ -379,7 +386,7 @@ def test_rejected_config_command_is_not_retried(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_manual_edit_causes_warning(use_cluster):
-    """A file that was changed by hand, and an old copy of it, are told of before they do harm."""
+    """Holdfast warns about a manually edited file, and about an apply based on an outdated copy."""
     c = use_cluster(ConfigCluster().up())
 
     def warned(node):
@@ -398,7 +405,8 @@ def test_manual_edit_causes_warning(use_cluster):
     check('n2: ' in out and 'was changed by hand on this node' in out, out)
     c.wait_config_applied(1)
     c.wait('its end', lambda: not warned('n2'))
-    out = c.apply(with_group(base), 'n3')  # by somebody who has not seen that
+    # An administrator applies a copy that lacks the previous change.
+    out = c.apply(with_group(base), 'n3')
     check('takes back what configuration 1 changed' in out and 'failback: "auto" -> "manual"' in out, out)
     out = c.apply(with_group(base).replace('name = "web";', 'name = "web"; comment = "x";'), 'n3')
     check('takes back' not in out, out)
@@ -407,7 +415,9 @@ def test_manual_edit_causes_warning(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_config_warnings_appear_in_status(use_cluster):
-    """What is hardly meant, and what a machine lacks, is said when it is applied, and in the status for as long as it is so."""
+    """Suspicious settings and missing programs cause a warning on apply, and in the status for as
+    long as they persist.
+    """
     c = use_cluster(ConfigCluster().up())
 
     def warned():
@@ -419,7 +429,7 @@ def test_config_warnings_appear_in_status(use_cluster):
     check(all(part in out for part in (*parts, 'group empty added')), out)
     c.wait('both warnings', lambda: len(warned()) == 2)
     c.wait_config_applied(1)
-    c.for_all('holdfast')  # which has no holdfast-tool beside it
+    c.for_all('holdfast')  # this copy of the CLI has no holdfast-tool next to it
     with open(f'{c.dir}/base.conf', 'w', encoding='utf-8') as f:
         f.write(base)
     outcome = sh(f'{c.dir}/holdfast', '--socket', c.socket('n1'), 'config', 'apply', f.name, '--yes')
@@ -430,10 +440,13 @@ def test_config_warnings_appear_in_status(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_returning_node_fetches_config(use_cluster):
-    """A server that was away gets what it missed; one whose file was changed by hand is only shown."""
+    """A returning node fetches the configuration that it missed. A manually edited file is only
+    reported.
+    """
     c = use_cluster(ConfigCluster().up())
     base = c.config_text('n1')
-    DaemonConnection(c, 'n3').prepare(with_group(base, 'never'))  # by somebody who did not go on: it must not be in the way
+    # An abandoned prepare must not block later changes.
+    DaemonConnection(c, 'n3').prepare(with_group(base, 'never'))
     c.kill_agent('n3')
     c.wait_members('n1', ['n1', 'n2'])
     out = c.apply(with_group(base, 'aaa'))
@@ -448,7 +461,7 @@ def test_returning_node_fetches_config(use_cluster):
         check('name = "bbb"' in f.read(), 'the file of n3')
     with open(f'{c.dir}/n3/conf.previous', encoding='utf-8') as f:
         check('name = "bbb"' not in f.read(), 'its former file is kept')
-    # by hand: left alone and shown
+    # A manually edited file is reported but not replaced.
     c.kill_agent('n2')
     with open(f'{c.dir}/n2/conf', encoding='utf-8') as f:
         text = f.read()
@@ -461,7 +474,7 @@ def test_returning_node_fetches_config(use_cluster):
     c.wait('n1 to reach n2', lambda: c.cli('n1', '-h', 'n2', 'group', 'list', check=False).returncode == 0)
     r = c.cli('n1', 'config', 'diff', 'n2', check=False)
     check(r.returncode == 1 and 'n2: group' in r.stdout and 'failback' in r.stdout, r.stdout + r.stderr)
-    time.sleep(3)  # a moment in which it could be replaced
+    time.sleep(3)  # allow time for an incorrect replacement
     check(len(c.hashes()) == 2, 'a file that was changed by hand must not be replaced')
     c.apply(base, 'n1', '--stop-groups')
     c.wait_config_applied(3)
@@ -471,7 +484,7 @@ def test_returning_node_fetches_config(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_returning_node_rejects_invalid_config(use_cluster):
-    """A node that was away does not take what is an error only with its own watchdog."""
+    """A returning node rejects a configuration that conflicts with its own watchdog setting."""
     c = use_cluster(ConfigCluster().up(start=False))
     own = 'watchdog = {{ device = "{}"; timeout = "60s"; }}; key_file'
     texts = {n: c.config_text(n).replace('key_file', own.format('/dev/none' if n != 'n3' else '/dev/none3')) for n in c.names}
@@ -493,7 +506,9 @@ def test_returning_node_rejects_invalid_config(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_node_dies_between_prepare_and_commit(use_cluster):
-    """A server that dies between the two steps has it when it comes back; two operators cannot mix theirs."""
+    """A node that dies between prepare and commit applies the configuration when it returns, and
+    the changes of two administrators cannot be mixed.
+    """
     c = use_cluster(ConfigCluster().up())
     base = c.config_text('n1')
     first, second = with_group(base, 'aaa'), with_group(base, 'bbb')
@@ -510,7 +525,7 @@ def test_node_dies_between_prepare_and_commit(use_cluster):
     c.kill_agent('n2')
     try:
         agents['n1'].call('ConfigCommit', hash=replies['n1']['hash'])
-    except Failure as error:  # it may still count as a member
+    except Failure as error:  # n2 may still count as a member
         check('not-ready' in str(error) or 'timeout' in str(error), str(error))
         c.wait_members('n1', ['n1', 'n3'])
         agents['n1'].call('ConfigCommit', hash=replies['n1']['hash'])
@@ -526,7 +541,7 @@ def test_node_dies_between_prepare_and_commit(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_vote_change_requires_stopped_cluster(use_cluster):
-    """Votes change only while all are stopped; the agents start again by themselves, in the same processes."""
+    """Votes can change only while all nodes are stopped. The daemons then re-execute themselves."""
     c = use_cluster(ConfigCluster().up())
     base = c.config_text('n1')
     text = base.replace('{ name = "n1";', '{ name = "n1"; votes = 2;')
@@ -548,7 +563,7 @@ def test_vote_change_requires_stopped_cluster(use_cluster):
             check(f'\nwall_us {c.applied(n)}\n' in f.read(), 'the date stays after a start')
     c.wait_stable()
     c.wait_forwarding()
-    # without an agent
+    # Export the configuration, and apply it while the daemon is not running.
     c.cli('n1', 'config', 'export', f'{c.dir}/exported')
     with open(f'{c.dir}/exported', encoding='utf-8') as f:
         check('votes = 2' in f.read(), 'what was exported')
@@ -571,7 +586,9 @@ def test_vote_change_requires_stopped_cluster(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_commands_are_forwarded_between_nodes(use_cluster):
-    """-h: every agent from every other one; a channel that dies is started again; a cut link costs a try."""
+    """With -h, every node reaches every other node. A dead proxy is restarted, and a cut link only
+    costs one attempt.
+    """
     c = use_cluster(ConfigCluster(links=2).up())
     for a in c.names:
         for b in c.names:
@@ -586,7 +603,8 @@ def test_commands_are_forwarded_between_nodes(use_cluster):
     c.mend('n2', 0)
     parents = {int(p.split()[0]): int(p.split()[1]) for p in sh('ps', '-eo', 'pid,ppid,args').stdout.splitlines()[1:]
                if 'holdfast-channel' in p and int(p.split()[0]) in c.tree('n2')}
-    victims = [pid for pid, parent in parents.items() if parent not in parents]  # the process of a connection may not have ended yet
+    # The child process of a connection may not have exited yet.
+    victims = [pid for pid, parent in parents.items() if parent not in parents]
     check(len(victims) == 1, f'channels of n2: {victims}')
     os.kill(victims[0], signal.SIGKILL)
     c.wait('an event', lambda: c.events('n2', 'channel-ended'))
@@ -600,9 +618,11 @@ def test_commands_are_forwarded_between_nodes(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_forwarding_with_mtu_mismatch_and_firewall(use_cluster):
-    """Nodes with jumbo frames at a switch without: commands pass. A closed port is told before somebody needs it."""
+    """Commands work when the nodes use jumbo frames and the switch does not. A blocked command port
+    is reported before it is needed.
+    """
     c = use_cluster(ConfigCluster().up())
-    for n in c.names:  # nor does the kernel cut long segments for its neighbour
+    for n in c.names:  # gso_max_segs also prevents the kernel from splitting long segments later.
         sh('ip', '-n', c.ns(n), 'link', 'set', 'eth0', 'mtu', '9000', 'gso_max_segs', '1')
     for n in c.names[1:]:
         remote_status = json.loads(c.cli('n1', '-h', n, 'status', '--json', check=False).stdout)

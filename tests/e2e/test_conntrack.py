@@ -1,9 +1,12 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A pair of firewalls with NAT, whose connections survive each of them (holdfast-connections(7)), with Debian's conntrackd.
+"""Tests that connections survive the failover of a NAT firewall pair with Debian's conntrackd
+(holdfast-connections(7)).
 
-Clients are behind link 0, a server is behind link 1. A router would send on what is meant for the address of the other one, as if it
-answered itself, so nothing goes back to where it came from. The others let nothing pass that does not belong to a known connection, and each
-gets a port by chance, so that a node that was not told of one cannot carry it on."""
+The client is on link 0 and the server on link 1. The firewalls never forward a packet back to its
+source network; otherwise the standby would forward packets for the floating IP and appear to answer
+them itself. They accept only packets of known connections and choose NAT ports at random, so a node
+cannot continue a connection whose state was not replicated to it.
+"""
 import contextlib
 import hashlib
 import json
@@ -31,7 +34,7 @@ oifname eth1 ip saddr 10.90.0.254 meta l4proto tcp snat to {OUTSIDE}:20000-29999
 }}
 }}
 '''
-# Says a number, and waits until it comes back. After each it notes the time.
+# An echo client. It sends a number, waits for the echo, and prints the time.
 ECHO_CLIENT = f'''import socket, time
 s = socket.create_connection(('{SERVER}', 7), 20)
 n = 0
@@ -90,7 +93,7 @@ monitors = ( {{ type = "script"; name = "copying"; interval = "1s"; nodes = [ "n
         sh('ip', '-n', self.ns('c'), 'route', 'add', '10.91.0.0/24', 'via', VIP)
 
     def start_responder(self, node):
-        """Before the agent."""
+        """Also sets up the firewall and conntrackd, before the daemon starts."""
         super().start_responder(node)
         if node in self.witnesses:
             return
@@ -98,7 +101,8 @@ monitors = ( {{ type = "script"; name = "copying"; interval = "1s"; nodes = [ "n
         self.copy(node)
 
     def copy(self, node):
-        """By the configuration of the manual page, with addresses and paths of our own."""
+        """Starts conntrackd with the configuration from the manual page, adapted to this cluster.
+        """
         with open(f'{TOP}/docs/man/holdfast-connections.7', encoding='utf-8') as f:
             text = 'Sync {' + f.read().partition('\nSync {')[2].partition('\n.EE')[0]
         here, there = self.address(node, 0), self.address(other_node(self, node), 0)
@@ -110,7 +114,8 @@ monitors = ( {{ type = "script"; name = "copying"; interval = "1s"; nodes = [ "n
         with open(f'{self.dir}/{node}/conntrackd', 'w', encoding='ascii') as f:
             f.write(text)
         with contextlib.suppress(FileNotFoundError):
-            os.unlink(f'{self.dir}/{node}/conntrackd.lock')  # as the page has systemd do it
+            # The manual page has systemd remove the lock file.
+            os.unlink(f'{self.dir}/{node}/conntrackd.lock')
         self.conntrackd_processes[node] = self.spawn(node, ['conntrackd', '-C', f'{self.dir}/{node}/conntrackd'], f'{node}.conntrackd')
 
     def own_mounts(self, node):
@@ -124,7 +129,7 @@ monitors = ( {{ type = "script"; name = "copying"; interval = "1s"; nodes = [ "n
         self.conntrackd_processes[node].wait()
 
     def wait_replicated(self, node, n):
-        """It could carry on so many connections to the server."""
+        """Waits until `n` connections to the server have been replicated to the node."""
         def ask(*what):
             return sh('conntrackd', '-C', f'{self.dir}/{node}/conntrackd', *what, check=False).stdout
         try:
@@ -138,12 +143,12 @@ monitors = ( {{ type = "script"; name = "copying"; interval = "1s"; nodes = [ "n
 
 
 def last_online_event_contains(c, node, what):
-    """Of the connections, when it took the addresses over."""
+    """Returns whether the node's latest resource-online event for "flows" contains `what`."""
     return what in [json.dumps(e) for e in c.events(node, 'resource-online') if '"flows"' in json.dumps(e)][-1]
 
 
 def test_connections_survive_failover(use_cluster):
-    """A talk and a download go on while their firewall is cut off, the next one dies, and the first one is back and left again."""
+    """An echo session and a download survive a link cut, a power failure and a manual move."""
     c = use_cluster(FirewallPair(wait='10s'))  # a commit takes more than the default 1 s on a busy host
     c.up()
     owner = c.wait_owner()
@@ -188,7 +193,8 @@ def test_connections_survive_failover(use_cluster):
     check_single_owner(w, 0, w.now())
 
     c.wait_group(owner, 'wall')
-    c.conntrackd_processes[standby].kill()  # without it the service moves all the same, and everybody is told
+    # Without conntrackd the group still moves, and the loss of the connections is reported.
+    c.conntrackd_processes[standby].kill()
     c.conntrackd_processes[standby].wait()
     result = sh('ip', 'netns', 'exec', c.ns(standby), 'sh', '-c', f'{c.own_mounts(standby)} {BIN}/holdfast-connections check', check=False)
     check(result.returncode == 1 and 'does not run' in result.stdout, f'check: {result.stdout}')

@@ -1,20 +1,23 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Every set of directed cuts between three nodes: who must serve, and how to see whether it did.
+"""Tests every set of one-way link cuts among three nodes against the expected outcome.\\n\\nA case
+consists of a mode, an owner and a set of cuts. In `fence:n1:21+31`, takeover is "fence", n1 runs
+the group, and the packets from n2 and n3 to n1 are dropped. Six directions give 63 sets; with three
+owners and two modes, there are 378 cases.\\n\\n`fence:n3:32,12` applies its cuts in two steps, a
+third of the detection time apart, because nodes rarely miss each other's heartbeats at the same
+instant. Cases whose first step leaves two majorities with the owner, and whose second step breaks
+either of them, are excluded: no choice can be right there.\\n\\nTwo nodes are *connected* if neither
+direction between them is cut. A *majority* is a set of two or three nodes that are all connected.
+The expected outcomes are:
 
-A case is a mode, an owner and a set of cuts, such as `fence:n1:21+31`: with takeover = "fence", n1 runs the group, and what
-n2 and n3 say does not reach n1 any more. Six directions make 63 sets; with three owners and two modes these are 378 cases.
-`fence:n3:32,12` is one in two steps, a third of the detection time apart: nodes rarely miss each other's first beat at once.
-(Not one whose first step leaves two majorities with the owner and whose second one ends either: nobody can choose well then.)
+- stays: The owner is in a majority. The group does not move, and clients see no outage.
+  Of two majorities, the one with the owner must win.
+- moves: There is a majority, but the owner is not in one. The group moves there once,
+  within the takeover time that `holdfast config check` prints. Only the owner may be
+  fenced.
+- dark: There is no majority. No node serves the group, and no node is fenced.
 
-What is wanted follows from who hears whom. Two nodes *hear each other* while neither direction between them is cut. A
-*majority* is two or three nodes that all hear each other.
-- stays: the owner is in a majority. The group stays where it is and no client notices. If there are two majorities, the one
-  with the owner counts: with only n1 and n2 cut apart, n3 goes on with either of them.
-- moves: there is a majority, but the owner is in none. The group moves into it, once, within the time that `holdfast config
-  check` prints for a node that is cut off. The owner may be fenced for it, nobody else.
-- dark: there is no majority. Nobody serves, nobody is fenced.
-After the cuts are healed everybody is a member again, nobody has to help, a group that ran stays where it is and is not
-interrupted, and one that did not is started. At no time do two nodes answer.
+After the cuts are healed, all nodes must rejoin automatically. A running group must not
+move or be interrupted, and a stopped one must start. Two nodes must never answer at once.
 """
 import contextlib
 import itertools
@@ -30,26 +33,34 @@ from power import PoweredCluster
 
 pytestmark = [pytest.mark.root, pytest.mark.slow]
 
-LINKS = tuple(itertools.permutations((1, 2, 3), 2))  # (1, 2): what n1 says reaches n2
+LINKS = tuple(itertools.permutations((1, 2, 3), 2))  # (1, 2) is the direction from n1 to n2
 MODES = ('lease', 'fence')
-NOTICEABLE_OUTAGE_MS = 200  # a client's shortest timeouts; the clients' programs are real-time, so the load of the machine adds little
-SLACK_MS = 2000   # beyond the printed time: on two cores with dozens of agents, fence agents and shells take turns
-GIVE_UP_S = 5     # more: then it is down and not late
-REJOIN_TIMEOUT_S = 20      # until all are members again: one may be booting, and waits for the others when it does
+# The shortest timeout of a typical client. The test client has real-time priority, so machine load
+# adds little.
+NOTICEABLE_OUTAGE_MS = 200
+# Allowance beyond the printed budget, because dozens of daemons, fence agents and shells share two
+# cores.
+SLACK_MS = 2000
+GIVE_UP_S = 5     # After this additional time, the service counts as down rather than late.
+# The time for all nodes to rejoin. One may be booting, and then waits for the others.
+REJOIN_TIMEOUT_S = 20
 STEP_S = 0.1
-QUIET_S = 0.8     # more than two detection times: time for second thoughts, since "nothing happens" is the point
+QUIET_S = 0.8     # More than two detection times, so that a delayed wrong decision would be seen.
 
 
 class CuttableLinks:
-    """The heartbeats' network, any direction of which can be cut: at the switch, or by a firewall of the node that is to
-    hear, which the heartbeats in the kernel pass. The clients' network is another one. ARP is never cut: a deaf node would
-    fall silent after some seconds, when it does not find the others any more, and who only waited for that would pass."""
+    """A mixin that can cut any direction of the heartbeat network. Clients use another network.
+
+    The cut is made in the switch, or in a firewall on the receiving node, which eBPF probes bypass.
+    ARP is never cut. Otherwise a node that cannot receive would also stop sending after some
+    seconds, and an implementation that merely waited for that would pass.
+    """
 
     cuts = frozenset()
     firewall = False
 
     def cut_links(self, cuts):
-        """All at once; those that are not in `cuts` are whole."""
+        """Atomically cuts exactly the directions in `cuts` and restores all others."""
         self.cuts = frozenset(cuts)
         if self.firewall:
             for node in self.names:
@@ -65,7 +76,7 @@ class CuttableLinks:
         self.filter(node, 'inet', 'input', rules)
 
     def filter(self, name, family, hook, rules):
-        """In one transaction."""
+        """Replaces the nftables rules of a namespace in one transaction."""
         sh('ip', 'netns', 'exec', self.ns(name), 'nft', '-f', '-', input=f'''table {family} cuts
 delete table {family} cuts
 table {family} cuts {{
@@ -77,7 +88,8 @@ type filter hook {hook} priority 0
 
     def make_host(self, name):
         super().make_host(name)
-        if self.firewall and self.cuts and name in self.names:  # it was fenced, and boots with the rules that it had
+        # A fenced node boots with its previous firewall rules.
+        if self.firewall and self.cuts and name in self.names:
             self.apply_firewall_cuts(name)
 
     def start_responder(self, node):
@@ -87,7 +99,7 @@ type filter hook {hook} priority 0
                    f'{node}.addresses')
 
     def address_removals(self):
-        """How often the floating IP was taken off a node, however briefly."""
+        """Returns how often the floating IP was removed from a node, however briefly."""
         count = 0
         for node in self.names:
             with contextlib.suppress(FileNotFoundError), open(f'{self.dir}/{node}.addresses', encoding='utf-8') as f:
@@ -98,7 +110,7 @@ type filter hook {hook} priority 0
         return {n for n in self.names for t in self.offs(n) if t > since}
 
     def budget_ms(self):
-        """The longest time without service when the owner is cut off, as the product itself says it."""
+        """Returns the worst-case outage for an isolated owner that `config check` reports."""
         result = sh(os.path.join(BIN, 'holdfast'), 'config', 'check', '--json', f'{self.dir}/n1/conf').stdout
         return json.loads(result)['budget']['takeover']['worst_us'] / 1000
 
@@ -110,7 +122,7 @@ type filter hook {hook} priority 0
 
 
 class LeaseCluster(CuttableLinks, Cluster):
-    """takeover = "lease"."""
+    """A cluster with takeover = "lease"."""
 
     def __init__(self, **kw):
         super().__init__(nodes=3, links=2, **kw)
@@ -121,7 +133,7 @@ class LeaseCluster(CuttableLinks, Cluster):
 
 
 class FencedCluster(CuttableLinks, PoweredCluster):
-    """takeover = "fence"; the BMCs have a network of their own, which is never cut."""
+    """A cluster with takeover = "fence". The BMCs are on a separate network that is never cut."""
 
     def __init__(self, **kw):
         super().__init__(nodes=3, **kw)
@@ -130,17 +142,18 @@ class FencedCluster(CuttableLinks, PoweredCluster):
 
 
 def make_cluster(mode, firewall=False, quarantine=False):
-    """Without quarantines a node may come and go in every case as if it were the first."""
-    os.environ['PROBE_PERIOD_US'] = '5000'  # no outage here is so short that a client must ask more often
+    """Creates a cluster. Without quarantine, earlier cases do not affect later ones."""
+    # No outage in these tests is short enough to need a higher request rate.
+    os.environ['PROBE_PERIOD_US'] = '5000'
     c = {'lease': LeaseCluster, 'fence': FencedCluster}[mode](extra='' if quarantine else 'flap_limit = 8; flap_window = "5s";')
     c.firewall = firewall
     return c
 
 
-# ---- what is wanted ----
+# ---- Expected outcomes ----
 
 def majorities(cuts):
-    """Sets of two or three nodes that all hear each other."""
+    """Returns the sets of two or three nodes that are all connected."""
     def hear(group):
         return not any((a, b) in cuts for a, b in itertools.permutations(group, 2))
     return [{f'n{n}' for n in group} for size in (2, 3) for group in itertools.combinations((1, 2, 3), size) if hear(group)]
@@ -154,7 +167,7 @@ def expected_outcome(owner, cuts):
 
 
 def isolating_cuts(node):
-    """The cuts that leave a node alone, as a cable that is pulled out does."""
+    """Returns the cuts that isolate a node, as an unplugged cable does."""
     return frozenset(x for x in LINKS if int(node[1:]) in x)
 
 
@@ -167,7 +180,7 @@ def case_name(mode, owner, cuts):
 
 
 def parse_case(name):
-    """The mode, the owner, and what is cut after each step."""
+    """Returns the mode, the owner, and the cumulative set of cuts after each step."""
     mode, owner, text = name.split(':')
     steps = [{(int(x[0]), int(x[1])) for x in step.split('+')} for step in text.split(',')]
     if mode not in MODES or owner not in ('n1', 'n2', 'n3') or not set().union(*steps) <= set(LINKS):
@@ -175,17 +188,17 @@ def parse_case(name):
     return mode, owner, [frozenset().union(*steps[:k + 1]) for k in range(len(steps))]
 
 
-# ---- what came ----
+# ---- Observed outcomes ----
 
 def serving_node(c):
-    """Who serves, with a majority behind it."""
+    """Returns the node that serves the group as a member of a majority, or None."""
     holders = c.address_owners()
     view = len(holders) == 1 and ((c.status(holders[0]) or {}).get('view') or {}).get('members')
     return holders[0] if view and holders[0] in view and set(view) in majorities(c.cuts) else None
 
 
 def healthy_owner(c):
-    """Who serves in a cluster where all is well."""
+    """Returns the owner if all nodes are members and agree on it, or else None."""
     result = [c.status(n) for n in c.names]
     if any(not s or not s.get('view') or len(s['view']['members']) != 3 for s in result):
         return None
@@ -196,7 +209,7 @@ def healthy_owner(c):
 
 
 def poll_until(condition, seconds):
-    """Like Cluster.wait(), but not to come is an answer as well."""
+    """Like Cluster.wait(), but returns a false value on timeout instead of failing."""
     end = time.monotonic() + seconds
     while not (value := condition()) and time.monotonic() < end:
         time.sleep(0.03)
@@ -204,7 +217,7 @@ def poll_until(condition, seconds):
 
 
 def place_group(c, owner):
-    """The case begins with all well and the group on `owner`."""
+    """Waits for a healthy cluster and moves the group to `owner`."""
     now = c.wait('all to be well', lambda: healthy_owner(c))
     if now != owner:
         c.cli(now, 'group', 'move', 'web', owner, '--wait')
@@ -212,7 +225,7 @@ def place_group(c, owner):
 
 
 class Case:
-    """One set of cuts, from before them until all is well again. `wrong` has what was not as wanted."""
+    """Runs one case, from the cuts until full recovery. `wrong` lists the deviations."""
 
     def __init__(self, c, owner, steps, well=True):
         self.c, self.owner, self.steps, self.want = c, owner, steps, expected_outcome(owner, steps[-1])
@@ -231,7 +244,7 @@ class Case:
             self.wrong.append(what)
 
     def check_uninterrupted(self, since, off, when):
-        """The group is where it was, and was there all the time."""
+        """Checks that the group has neither moved nor been interrupted."""
         outage = self.watch.outage_ms(since, self.watch.now())
         moved = self.c.address_owners() != [self.holder]
         self.expect(not moved, f'needless move {when}, from {self.holder} to {" ".join(self.c.address_owners()) or "nowhere"}, '
@@ -293,16 +306,18 @@ class Case:
         return f'{text}, {self.check_uninterrupted(since, off, "after healing")}' if self.holder else text
 
     def story(self):
-        """What all nodes noted since the cuts, for who looks for the cause."""
+        """Yields the events of all nodes, for diagnosing a failure."""
         for node in self.c.names:
             if self.c.status(node):
                 yield from (f'{node}: {json.dumps(e)}' for e in self.c.events(node) if e['origin'] == node)
 
 
-# ---- scenarios ----
+# ---- Tests ----
 
 def run_cases(mode, names, firewall=False):
-    """Cases in the same cluster, named without their mode. All are tried, also when one fails."""
+    """Runs all the cases, named without their mode, on one cluster, and reports failures at the
+    end.
+    """
     wrong = []
     with make_cluster(mode, firewall).up() as c:
         for name in names:
@@ -316,22 +331,27 @@ def run_cases(mode, names, firewall=False):
 
 
 def test_owner_that_cannot_receive_fails_over():
-    """A firewall keeps the owner from hearing the others, who hear it: served again as fast as after a cut."""
+    """A firewall drops the heartbeats to the owner only. The failover is as fast as after a link
+    cut.
+    """
     report(run_cases('fence', ['n1:21+31', 'n3:13+23'], firewall=True))
 
 
 def test_standby_that_cannot_receive_is_harmless():
-    """Who runs no group becomes deaf, to one of the others first: nobody else notices."""
+    """A standby stops receiving, first from one node and then from both. The service is unaffected.
+    """
     report(run_cases('fence', ['n3:32,12', 'n3:31,21', 'n3:12+32'], firewall=True))
 
 
 def test_group_stays_in_connected_majority():
-    """One hears nobody, and another does not hear it. The owner and the third hear each other: the group stays."""
+    """One node receives nothing, and its heartbeats do not reach a second node. The owner and the
+    remaining node are connected, so the group stays.
+    """
     report(run_cases('lease', ['n1:12+23+32', 'n1:12+32,23', 'n3:23+32,12', 'n3:32,12+23']))
 
 
 def test_partitions_with_leases():
-    """One case of each kind (make stress-partitions has all of them)."""
+    """Runs one case of each kind. `make stress-partitions` runs all of them."""
     report(run_cases('lease', ['n2:12', 'n3:23+32', 'n3:13+23', 'n1:12+13+21+31', 'n1:12+23+31', 'n2:12+13+21+23+31+32']))
 
 
@@ -340,7 +360,7 @@ def test_partitions_with_fencing():
 
 
 def flap_until_quarantined(c, node, witness, times=5):
-    """Its cable is loose, until the others keep it out."""
+    """Disconnects and reconnects a node until the others quarantine it."""
     for _ in range(times):
         c.cut_links(isolating_cuts(node))
         c.wait(f'{node} to be out', lambda: node not in c.status(witness)['view']['members'])
@@ -352,7 +372,9 @@ def flap_until_quarantined(c, node, witness, times=5):
 
 @pytest.mark.parametrize('mode', MODES)
 def test_quarantined_node_is_admitted_when_needed(mode):
-    """n2 is in quarantine when it is needed: it is let in and takes the group over. Who comes back leaves it alone."""
+    """The quarantined n2 is admitted when it is needed, and the group fails over. A returning node
+    does not move the group.
+    """
     with make_cluster(mode, quarantine=True).up() as c:
         place_group(c, 'n1')
         w, off = c.watch_anew(), c.address_removals()
@@ -369,7 +391,9 @@ def test_quarantined_node_is_admitted_when_needed(mode):
 
 @pytest.mark.parametrize('mode', MODES)
 def test_random_partitions_keep_single_owner(mode, seconds=10):
-    """Cuts that change faster than anybody can agree on, and quarantines: never two, and served as soon as it ends."""
+    """The cuts change faster than views can form, with quarantine enabled. There are never two
+    owners, and the service returns when the cuts end.
+    """
     seed = int(os.environ.get('SEED') or 1)
     rng = random.Random(seed)
     with make_cluster(mode, quarantine=True).up() as c:
@@ -385,7 +409,7 @@ def test_random_partitions_keep_single_owner(mode, seconds=10):
         owner = poll_until(lambda: serving_node(c), REJOIN_TIMEOUT_S)
         check(owner, f'seed {seed}: nobody serves {REJOIN_TIMEOUT_S} s after the last cut')
         took, off = (w.now() - healed) / 1000, c.address_removals()
-        time.sleep(3 * QUIET_S)  # whoever comes back meanwhile leaves it alone
+        time.sleep(3 * QUIET_S)  # nodes that rejoin meanwhile must not move the group
         check(c.address_owners() == [owner] and c.address_removals() == off, f'seed {seed}: a needless move from {owner}')
         both = w.overlap_ms(since, w.now())
         check(both == 0, f'seed {seed}: two nodes answered at once for {both} ms')
@@ -405,7 +429,8 @@ def shared_clusters():
 @pytest.mark.parametrize('name', os.environ.get('CASES', '').split() or [
     case_name(*case) for case in itertools.product(MODES, ('n1', 'n2', 'n3'), all_cut_sets())])
 def test_every_partition(shared_clusters, name):
-    """CASES names other cases, such as fence:n1:21+31. FIREWALL=1 cuts by the nodes' own rules."""
+    """CASES selects other cases, such as fence:n1:21+31. FIREWALL=1 cuts in the nodes' firewalls.
+    """
     mode, owner, steps = parse_case(name)
     c = shared_clusters.pop(mode, None) or make_cluster(mode, firewall=bool(os.environ.get('FIREWALL'))).up()
     case = Case(c, owner, steps)

@@ -12,7 +12,9 @@ pytestmark = pytest.mark.root
 
 
 def test_missing_device_is_refused(use_cluster):
-    """A missing device stops no group, and is an error only on a node."""
+    """A missing device is rejected without stopping a group, and is an error only on a cluster
+    node.
+    """
     c = use_cluster(DiskCluster())
     c.up()
     c.ready('db')
@@ -35,7 +37,7 @@ def test_missing_device_is_refused(use_cluster):
     check(c.group('n1', 'db')['current'] == owner and c.mounted() == [owner], 'the group moved')
     check(not c.events(owner, 'resource-offline'), 'a resource was stopped')
 
-    # The first node has the address of this machine's loopback interface, or none has.
+    # This machine counts as a node only if the first node has its loopback address.
     def check_file(first_address, *options):
         addresses = iter([first_address, '203.0.113.2', '203.0.113.3'])
         new = re.sub(r'links = \[.*?\]', lambda _: f'links = [ "{next(addresses)}" ]', missing)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""File systems on a disk that all nodes reach: a loop device, and mounts of its own for each node."""
+"""Tests file systems on a shared disk, simulated by a loop device and per-node mount namespaces."""
 import os
 import pathlib
 import shutil
@@ -16,7 +16,7 @@ pytestmark = pytest.mark.root
 
 
 class DiskCluster(ServiceCluster):
-    """One file system, mounted at DIR/data of the node that has it."""
+    """A cluster with one file system, which the owner mounts at DIR/data."""
 
     MORE = ''
 
@@ -32,12 +32,12 @@ class DiskCluster(ServiceCluster):
         return [group_config('db', [disk, self.service('sdb', 'depends = [ "data" ];')])]
 
     def close(self):
-        if self.loop:  # it ends with its last mount
+        if self.loop:  # the device is released with its last unmount
             sh('losetup', '-d', self.loop, check=False)
         super().close()
 
     def mounted(self):
-        """The nodes that have it, by what their agents see."""
+        """Returns the nodes in whose mount namespace the file system is mounted."""
         found = []
         for n in self.names:
             for pid in self.tree(n):
@@ -51,14 +51,18 @@ class DiskCluster(ServiceCluster):
         return found
 
     def within(self, node, script):
-        """Runs a script that sees what the agent of a node sees. Its process, which may go on."""
+        """Starts a shell script in the mount namespace of the node's daemon, and returns its
+        process.
+        """
         return subprocess.Popen(['nsenter', '-t', str(self.daemon_pid(node)), '-m', 'sh', '-c', script],
                                 stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True)
 
 
 @pytest.mark.slow
 def test_file_system_moves_with_group(use_cluster):
-    """Goes with its group, also if a shell stands in it; is mounted again when a person unmounts it."""
+    """The file system moves with its group even while a shell uses it, and is remounted after a
+    manual unmount.
+    """
     c = use_cluster(DiskCluster())
     c.up()
     c.ready('db')
@@ -87,7 +91,7 @@ def test_file_system_moves_with_group(use_cluster):
 
 @pytest.mark.slow
 def test_full_disk_is_reported(use_cluster):
-    """There is no room left where a service writes: the first line says so on every node, as long as it is so."""
+    """Every node reports a full file system in the first status line for as long as it is full."""
     c = use_cluster(DiskCluster())
     c.up()
     c.ready('db')
@@ -105,7 +109,7 @@ def test_full_disk_is_reported(use_cluster):
 
 @pytest.mark.slow
 def test_mount_on_standby_blocks_takeover(use_cluster):
-    """Mounted on a standby as well: told at once, and nobody takes the group over before it is gone there."""
+    """A mount on a standby is reported at once, and blocks a takeover until it is removed."""
     c = use_cluster(DiskCluster())
     c.up()
     c.ready('db')
@@ -126,17 +130,19 @@ def test_mount_on_standby_blocks_takeover(use_cluster):
     c.within(borrower, f'umount {c.dir}/peek').wait()
     c.wait_group(free, 'db', current=[borrower, free])
     c.wait('the warning to end', lambda: 'umount' not in str(c.status(free)['verdict']['reasons']))
-    # on its own mount point it is unmounted
+    # A stray mount on the configured mount point is unmounted automatically.
     owner = c.group(free, 'db')['current']
     borrower = free if owner == borrower else borrower
     c.within(borrower, f'mount {c.loop} {c.dir}/data').wait()
     c.wait('it to be found', lambda: any(e['node'] == borrower for e in c.events(owner, 'resource-found')))
     c.wait('it to be unmounted', lambda: c.mounted() == [owner])
-    c.power_off(borrower)  # all nodes have one kernel here, so that it finds its disk in use for ever
+    # All test nodes share one kernel, so this node would consider its disk in use indefinitely.
+    c.power_off(borrower)
 
 
 class NestedDiskCluster(DiskCluster):
-    """One disk mounted within another one; the inner one stands first, and nothing says on what it depends."""
+    """Two nested file systems. The inner one is configured first, and has no explicit dependency.
+    """
 
     def make_groups(self, _):
         super().make_groups(_)
@@ -151,12 +157,13 @@ class NestedDiskCluster(DiskCluster):
         super().close()
 
     def disks(self, node):
-        """The devices that paths lead to on a node, the outer one first."""
+        """Returns the devices behind the outer and the inner mount point on a node."""
         return self.within(node, f'cd {self.dir}; findmnt -n -o SOURCE -T data; findmnt -n -o SOURCE -T data/log').communicate()[0].split()
 
 
 def test_nested_mounts(use_cluster):
-    """The outer one first, without a word about it; and the inner one is found again when the outer one hides it."""
+    """The outer file system is mounted first, and the inner one is unmounted even if it is hidden.
+    """
     c = use_cluster(NestedDiskCluster())
     c.up()
     c.ready('db')
@@ -171,11 +178,11 @@ def test_nested_mounts(use_cluster):
 
 
 class ReservedDiskCluster(DiskCluster):
-    """The same, and the disk refuses what others write: a stand-in for libsgutils2 is the target."""
+    """A disk with SCSI reservations. A fake libsgutils2 simulates the SCSI target."""
     MORE = 'reservation = true;'
 
     def own_mounts(self, node):
-        """Its programs that speak with the disk do so as a host of their own."""
+        """Wraps the programs that send SCSI commands, so that each node is a separate initiator."""
         commands = ''
         for name in ('holdfast-disk', 'fence_holdfast_scsi'):
             wrapper = f'{self.dir}/{node}/{name}'
@@ -194,19 +201,21 @@ class ReservedDiskCluster(DiskCluster):
         return super().up(start)
 
     def fence(self, node, action, target):
-        """Exit status of the fence agent, run on a node."""
+        """Runs the fence agent on a node and returns its exit status."""
         agent = self.within(node, f'{BIN}/fence_holdfast_scsi --action={action} --plug={target} --cluster=e2e '
                                   f'--server-local={node} --devices={self.loop} 2>&1')
         print(end=agent.communicate()[0] if agent.wait() == 1 else '')
         return agent.returncode
 
     def writers(self):
-        """Who can write to the disk, by the word of n1."""
+        """Returns the nodes that can write to the disk, according to n1."""
         return [n for n in self.names if self.fence('n1', 'status', n) == 0]
 
 
 def test_scsi_reservation(use_cluster):
-    """Only the owner can write. Who loses the disk ends its group at once, and says to whom."""
+    """Only the owner can write. A node that loses the reservation stops its group at once and names
+    the new holder.
+    """
     c = use_cluster(ReservedDiskCluster())
     c.up()
     c.ready('db')
@@ -217,7 +226,8 @@ def test_scsi_reservation(use_cluster):
     check(c.writers() == [target], f'{target} has the group, and {c.writers()} can write')
     check(c.fence(owner, 'off', target) == 0, 'it is not cut off')
     c.wait('the loss to be noticed', lambda: any(f'{owner} has taken the disk' in e['text'] for e in c.events('n1', 'resource-lost')))
-    # mostly there; elsewhere if it was taken away once more while it was mounted again
+    # The group usually restarts in place, but moves if the reservation is lost again while
+    # mounting.
     c.wait('it to be back', lambda: c.writers() == [c.group('n1', 'db')['current']])
     c.wait_group('n1', 'db')
     c.cli('n1', 'group', 'stop', 'db', '--wait')
@@ -225,7 +235,7 @@ def test_scsi_reservation(use_cluster):
 
 
 class SlowToStop(ReservedDiskCluster):
-    """The calls of holdfast-disk are logged, and the service stops only while no file holds it."""
+    """Logs the calls of holdfast-disk, and blocks the stop of the service while DIR/hold exists."""
 
     def service(self, name, extra=''):
         stop = f'while [ -e {self.dir}/hold ]; do sleep 0.1; done'
@@ -245,7 +255,7 @@ class SlowToStop(ReservedDiskCluster):
 
 
 def test_incomplete_stop(use_cluster):
-    """A node is dangerous until it has released the disk (docs/disk-stop.md)."""
+    """A node can still write to the disk until it has released it (docs/disk-stop.md)."""
     c = use_cluster(SlowToStop())
     c.up()
     c.ready('db')
@@ -265,7 +275,7 @@ def test_incomplete_stop(use_cluster):
     c.wait('queued I/O to be failed', lambda: c.calls(owner, 'unblock'))
     check(len(c.calls(owner, 'stop')) == stops, 'the disk stopped before its service')
 
-    # E15: the disk is on no map, so the test adds one to the journal.
+    # The disk is not part of a multipath map, so the test adds a map to the journal (E15).
     note = c.calls(owner, 'unblock')[0].split('note=')[1].split()[0]
     check(c.within(owner, f'echo dm-9999 >{note}:queueing').wait() == 0, 'no journal')
     c.cli(owner, 'group', 'start', 'db')
@@ -274,7 +284,7 @@ def test_incomplete_stop(use_cluster):
     hold.unlink()
     c.ready('db')
 
-    # E13: a file system that the kernel uses cannot be unmounted, so the group stays.
+    # A file system that the kernel uses cannot be unmounted, so the group must stay (E13).
     image = f'{c.dir}/data/inner'
     check(c.within(owner, f'truncate -s 1M {image}').wait() == 0, 'no file')
     inner = loop_device.attach(f'/proc/{c.daemon_pid(owner)}/root{image}')
@@ -291,7 +301,7 @@ def test_incomplete_stop(use_cluster):
     c.cli(owner, 'group', 'start', 'db')
     c.ready('db')
 
-    # E8: the reservation outlasts a stop while the former owner is not known to be off.
+    # The reservation outlasts a stop while the previous owner is not known to be off (E8).
     lost = c.group(target, 'db')['current']
     left = other_node(c, lost)
     c.power_off(lost)
@@ -301,7 +311,7 @@ def test_incomplete_stop(use_cluster):
 
 
 class StorageFencedCluster(ReservedDiskCluster):
-    """Nodes that can only be cut off from the disk, not from power."""
+    """A cluster with storage fencing only, and no power fencing."""
 
     def __init__(self):
         super().__init__(extra='takeover = "fence";')
@@ -318,13 +328,13 @@ class StorageFencedCluster(ReservedDiskCluster):
 
 @pytest.mark.slow
 def test_takeover_after_storage_fencing(use_cluster):
-    """Who is cut off from its disk, and whose lease is over, is taken over without power being cut."""
+    """After storage fencing and lease expiry, the group is taken over without a power cut."""
     c = use_cluster(StorageFencedCluster())
     c.up()
     c.ready('db')
     owner = c.group('n1', 'db')['current']
     left = other_node(c, owner)
-    for n in c.names:  # also of the standby nodes, which the reservation keeps out
+    for n in c.names:  # This includes the standby nodes, which the reservation excludes.
         c.wait(f'{n} to verify the fencing of the other nodes', lambda n=n: {
             d['verification'] for d in c.fence_devices(n) or []} == {'seen-on'})
     c.power_off(owner)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""`holdfast drill` makes a real fault: whatever becomes of who runs it, that fault ends."""
+"""Tests `holdfast drill`. The fault that it injects must end even if the command is killed."""
 import json
 import os
 import signal
@@ -33,7 +33,7 @@ def goes_on(c, drill):
 
 
 def is_cluster_healthy(c, names):
-    """Everybody takes part, no monitor fails, and the group is online."""
+    """Returns whether all nodes are online, no monitor fails, and the group is online."""
     seen = [c.status(n) for n in names]
     return all(s and all(x['status'] == 'Online' for x in s['servers'] if x['name'] in names) and
                all(m['status'] == 'Normal' for m in s['monitors']) and s['groups'][0]['status'] == 'Online' for s in seen)
@@ -46,8 +46,11 @@ def node_mode(c, node):
 @pytest.mark.root
 @pytest.mark.slow
 def test_killed_drill_leaves_no_fault(use_cluster):
-    """Killed at any point, it leaves no node stopped and no monitor failing; likewise if its node loses its power, or the node that it has
-    stopped gets another agent. What a person stops meanwhile stays so."""
+    """A drill that is killed at any point leaves no node stopped and no monitor failing.
+
+    The same holds if its node loses power, or if the daemon of the stopped node restarts. A node
+    that an administrator stops meanwhile stays stopped.
+    """
     def monitors(_):
         return [script_monitor('watch', ['/bin/true'], 'target = "sapp"; restarts = 0; failovers = "nodes"; recovery = "app";')]
     done = []
@@ -59,7 +62,7 @@ def test_killed_drill_leaves_no_fault(use_cluster):
         at = owner if here else next(n for n in c.names if n != owner)
         if before:
             before()
-        c.order('sapp', 'slow-start')  # until then the drill has not ended
+        c.order('sapp', 'slow-start')  # keeps the drill from finishing
         p = start_drill(c, at, way)
         c.wait(what, lambda: point(owner) or not goes_on(c, p))
         if left:
@@ -93,21 +96,22 @@ def test_killed_drill_leaves_no_fault(use_cluster):
     c.order('sapp', 'slow-start')
     p = start_drill(c, at, 'server')
     c.wait('it to have stopped', lambda: stopped(owner) or not goes_on(c, p))
-    p.send_signal(signal.SIGSTOP)  # it orders no more
+    p.send_signal(signal.SIGSTOP)  # the drill sends no further commands
     c.repair('sapp', 'slow-start')
     c.cli(at, 'server', 'start', owner, '--wait')
     c.wait('it to be back', lambda: is_cluster_healthy(c, c.names))
     c.cli(at, 'server', 'stop', owner, '--yes', '--wait')
     p.kill()
     p.wait()
-    c.cli(at, 'group', 'move', 'app', '--wait')  # longer than a node needs to come back
+    # This takes longer than a node would need to rejoin.
+    c.cli(at, 'group', 'move', 'app', '--wait')
     check(stopped(owner), 'a node that a person has stopped was started')
     check(not c.double_starts(), f'{c.double_starts()}')
     report(f'ended by itself {len(done)} times')
 
 
 def run_scheduled_drill(c, *names):
-    """What holdfast-drill.timer starts, on these nodes. Returns the exit statuses."""
+    """Runs the script of holdfast-drill.timer on these nodes, and returns the exit statuses."""
     program, ends = os.path.join(TOP, 'packaging/holdfast-drill'), []
     for n in names:
         env = dict(os.environ, PATH=f'{BIN}:{os.environ["PATH"]}', HOLDFAST_SOCKET=c.socket(n), STATE_DIRECTORY=f'{c.dir}/drills',
@@ -117,7 +121,9 @@ def run_scheduled_drill(c, *names):
 
 
 def test_scheduled_drill_reports_regressions(use_cluster):
-    """Every group moves and comes back, by one of the nodes, and only what is worse than before is told."""
+    """One node moves each group away and back. A notification is sent only if the result is worse
+    than before.
+    """
     c = use_cluster(ServiceCluster(lambda c: [group_config('app', [c.service('sapp')])]).up().ready('app'))
 
     def told():
@@ -137,14 +143,15 @@ def test_scheduled_drill_reports_regressions(use_cluster):
     check(not os.path.exists(f'{c.dir}/told'), 'nothing was to be told')
     with open(f'{c.dir}/drills/app', encoding='ascii') as f:
         took = int(f.read().split()[1])
-    # what the nodes have measured, not what a look now and then has seen
+    # The recorded outage must be the one that the nodes measured, not one obtained by polling.
     coordinator = c.status('n1')['view']['coordinator']
     known = [(f['outage_us'] or 0) // 1000 for f in json.loads(c.cli(coordinator, 'explain', '--list', '--json').stdout)['failovers']]
     # The two figures are computed at different times and rounded down separately.
     check(took > 0 and any(abs(took - ms) <= 1 for ms in known), f'{took} ms were kept, of {known}')
     well()
     with open(f'{c.dir}/drills/app', 'w', encoding='ascii') as f:
-        f.write('2026-01-01T04:30:00 -9000\n' * 3)  # by which any drill is slow
+        # A negative history makes every drill count as slow.
+        f.write('2026-01-01T04:30:00 -9000\n' * 3)
     check(sorted(run_scheduled_drill(c, *c.names)) == [0, 0, 1], 'it took longer')
     check(len(told()) == 1 and 'group app took ' in told()[0], f'{told()}')
     c.cli('n1', 'cluster', 'suspend', '--wait')

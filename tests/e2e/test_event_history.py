@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What the cluster tells of its past: the right failover, in its order, by the names of then."""
+"""Tests the event history: it must show the right failover, in the right order, with the names that
+were valid at the time.
+"""
 import json
 import os
 
@@ -12,10 +14,11 @@ pytestmark = [pytest.mark.root, pytest.mark.slow]
 
 
 class ClockSkewCluster(ConfigCluster):
-    """Each node has a wall clock of its own, which can be set, and a boot-time clock that begins anew when it boots."""
+    """Each node has its own adjustable wall clock, and a boot-time clock that restarts on boot."""
 
     def __init__(self, **kw):
-        super().__init__(extra='kernel_support = "off";', **kw)  # the kernel knows nothing of other boot-time clocks
+        # The eBPF programs do not support time namespaces.
+        super().__init__(extra='kernel_support = "off";', **kw)
         self.shim = f'{self.dir}/clockstep.so'
         sh('gcc', '-shared', '-fPIC', '-O2', '-D_GNU_SOURCE', '-o', self.shim,
            os.path.join(os.path.dirname(os.path.abspath(__file__)), 'clockstep.c'), '-ldl')
@@ -29,7 +32,7 @@ class ClockSkewCluster(ConfigCluster):
     def spawn(self, name, args, log):
         if name not in self.names or log != f'{name}.log':
             return super().spawn(name, args, log)
-        # A later boot has run for a shorter time than the one before.
+        # Each boot has a lower uptime than the previous one.
         self.boots[name] += 1
         offset = str(100000 - 10000 * self.boots[name])
         clock = ['env', f'LD_PRELOAD={self.shim}', f'CLOCKSTEP_FILE={self.dir}/{name}/step']
@@ -53,7 +56,9 @@ def complete_timeline(c, node, owner, heir):
 
 
 def check_timeline_order(told, owner, heir):
-    """The story of a node that lost its power: what must come in it, in this order, and nothing of another one."""
+    """Checks that the timeline of a power failure has the required events in order, and no events
+    of another failover.
+    """
     title, steps = told['title'], told['steps']
     check(title.startswith(f'group web failed over from {owner} to {heir} in '), title)
     names = [s['event']['name'] for s in steps]
@@ -67,7 +72,7 @@ def check_timeline_order(told, owner, heir):
 
 
 def test_timeline_order(use_cluster):
-    """Reboots, wrong clocks and other groups lie between two failovers."""
+    """Timelines stay correct across reboots, wrong clocks and configuration changes."""
     c = ClockSkewCluster()
     for n, hours in zip(c.names, (0, 3, -20)):
         c.set_clock(n, hours)
@@ -84,7 +89,7 @@ def test_timeline_order(use_cluster):
     c.boot(first)
     c.wait_stable()
     c.wait_forwarding()
-    c.apply(with_group(base, 'aaa'))  # all groups have other numbers now
+    c.apply(with_group(base, 'aaa'))  # this changes the indices of all groups
     c.wait_config_applied(1)
     c.set_clock(second, -1000)
     c.wait('the group aaa', lambda: c.group('n1', 'aaa')['status'] == 'Online')

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What `explain` and the list of failovers tell, beside a client who was there: which fault it was, and how long it had no
-answer. Faults by chance, on real agents; `make stress-explain` runs many."""
+"""Compares the cause and outage that `explain` and the failover list report with what a client saw.
+
+Random faults are injected into real daemons. `make stress-explain` runs many of them.
+"""
 import collections
 import os
 import random
@@ -14,13 +16,16 @@ from test_hostile import start_served_watch
 
 pytestmark = pytest.mark.netns
 
-TOLERANCE_MS, TOLERANCE_RATIO = 50, 0.1  # what may be between the two times
-FAULTS_PER_CLUSTER = 12  # faults for one cluster: a link that is lost again and again is trusted later each time
+# The tolerated difference between the reported and the observed outage: absolute and relative.
+TOLERANCE_MS, TOLERANCE_RATIO = 50, 0.1
+# The number of faults per cluster. A link that fails repeatedly takes longer to be trusted each
+# time.
+FAULTS_PER_CLUSTER = 12
 
-# How it is made, how it ends, and words for it, one of which the title has; None: nobody ever told the cluster that clients were cut off
+# The functions that inject and repair a fault, and the text that its title must contain.
 Fault = collections.namedtuple('Fault', 'begin end words')
-QUORUM_LOSS_S = 1.5  # seconds without a quorum
-LINK_BLINK_S = 0.2  # and without a link: less than link_timeout
+QUORUM_LOSS_S = 1.5  # seconds without quorum
+LINK_BLINK_S = 0.2  # seconds without a link; less than link_timeout
 
 
 def other_nodes(c, node):
@@ -28,25 +33,25 @@ def other_nodes(c, node):
 
 
 def set_all_links(c, node, state):
-    """All its cables at one instant."""
+    """Sets the state of all links of a node at once."""
     ports = ''.join(f'link set p{node}-{k} {state}\n' for k in range(c.links))
     sh('ip', '-n', c.ns('sw'), '-batch', '-', input=ports)
 
 
 def set_client_link(c, node, state):
-    """That of the clients; heartbeats have another one."""
+    """Sets the state of the client link. Heartbeats also have a second link."""
     sh('ip', '-n', c.ns('sw'), 'link', 'set', f'p{node}-0', state)
 
 
 def blink_client_link(c, owner):
-    """For a moment that moves nothing."""
+    """Interrupts the client link too briefly to cause a failover."""
     port = f'ip -n {c.ns("sw")} link set p{owner}-0'
     # At normal priority, a scheduling delay could stretch the interruption beyond link_timeout.
     sh('chrt', '--fifo', '1', 'sh', '-ec', f'{port} down; sleep {LINK_BLINK_S}; {port} up')
 
 
 def set_forwarding(c, node, state):
-    """What the switch does with its frames; the node keeps its carrier."""
+    """Sets the forwarding state of the node's switch ports. The node keeps its carrier."""
     ports = ''.join(f'link set dev p{node}-{k} state {state}\n' for k in range(c.links))
     sh('bridge', '-n', c.ns('sw'), '-batch', '-', input=ports)
 
@@ -74,7 +79,7 @@ def start_node(c, owner):
 
 
 def break_quorum(c, owner):
-    """All others are gone for a while. Clients still reach the owner."""
+    """Disconnects all other nodes for a while. Clients can still reach the owner."""
     for n in other_nodes(c, owner):
         set_all_links(c, n, 'down')
     time.sleep(QUORUM_LOSS_S)
@@ -120,7 +125,7 @@ def call_method(c, node, method, **parameters):
 
 
 def wait_steady_service(c, w):
-    """One node alone answers, without a gap, and all are members."""
+    """Waits until all nodes are members and one serves without gaps. Returns that node."""
     for n in c.names:
         c.wait_members(n, c.names)
     c.wait('each node to be able to serve it', lambda: (lambda g: g['status'] == 'Online' and not g['obstacles'])(c.group(c.names[0], 'web')))
@@ -133,14 +138,16 @@ def wait_steady_service(c, w):
 
 
 def are_events_replicated(c, node):
-    """Whether this node has the last word of each: copies of events are under way for a moment."""
+    """Returns whether the latest event of every node has been replicated to `node`."""
     known = [(e['origin'], e['boot_us']) for e in call_method(c, node, 'GetEvents')['events']]
     newest = [[e['boot_us'] for e in call_method(c, n, 'GetEvents', limit=200)['events'] if e['origin'] == n][-1:] for n in c.names]
     return all((n, at) in known for n, last in zip(c.names, newest) for at in last)
 
 
 def run_fault(c, w, name):
-    """Returns what a client saw in ms, from and to, and the rows that the cluster tells of it."""
+    """Injects and repairs one fault. Returns the owner, the bounds of the observed outage in ms,
+    and the new entries of the failover list.
+    """
     fault = FAULTS[name]
     owner = wait_steady_service(c, w)
     before = {(r['origin'], r['wall_us'], r['group']) for r in call_method(c, owner, 'GetFailovers')['failovers']}
@@ -166,7 +173,7 @@ def run_fault(c, w, name):
 
 
 def compare_report(name, seen, told):
-    """Of the rows that are this fault the time that is nearest to the client's, and what is wrong, if anything is."""
+    """Returns the reported outage that is closest to the observed one, and an error text or ''."""
     words = FAULTS[name].words
     rows = [(r['outage_us'] / 1000 if r['outage_us'] is not None else None, r['title']) for r in told]
     if not any(words in title for _, title in rows):
@@ -182,7 +189,8 @@ def compare_report(name, seen, told):
 
 
 def format_diagnosis(c, w, since, node, told):
-    """For who looks for the reason of a wrong story: what the client and the cluster saw, in ms after the fault."""
+    """Formats what the client and the cluster saw, in ms since the fault, for diagnosing a failure.
+    """
     at = [t for t, source in w.replies(since) if source[0] != '=']
     last, first = max(zip([since, *at], at), key=lambda pair: pair[1] - pair[0])
     lines = [((last - since) / 1000, 'client', 'last answer'), ((first - since) / 1000, 'client', 'answer again')]
@@ -200,7 +208,7 @@ def format_diagnosis(c, w, since, node, told):
 
 
 def check_fault_reports(c, w, names):
-    """Makes these faults one after the other. Returns the wrong stories."""
+    """Injects the faults in sequence, and returns a list of the wrong reports."""
     wrong = []
     for name in names:
         since = w.now()
@@ -218,7 +226,7 @@ def check_fault_reports(c, w, names):
 @pytest.mark.slow
 @pytest.mark.serial
 def test_timeline_matches_client():
-    """A short run: each kind of fault that takes no minutes, in an order by chance. FAULTS=300 is a long one."""
+    """Injects each short fault once, in random order. Set FAULTS=300 for a long run."""
     rng = random.Random(int(os.environ.get('SEED') or 1))
     names = rng.sample(SHORT_FAULTS, len(SHORT_FAULTS))
     if os.environ.get('FAULTS'):
@@ -233,7 +241,8 @@ def test_timeline_matches_client():
 
 
 def test_returning_node_causes_one_event(cluster):
-    """A node that stopped cleanly comes back: that is one event to the others, and none that says the contrary."""
+    """The return of a gracefully stopped node causes exactly one notable event on the other nodes.
+    """
     c = cluster
     c.wait_stable()
     c.cli('n1', 'server', 'stop', 'n3', '--wait', '--yes')
@@ -247,7 +256,7 @@ def test_returning_node_causes_one_event(cluster):
     report(notable[0])
 
 
-# ---- the first line ----
+# ---- The first line of the status ----
 
 def first_line(c, node):
     result = c.cli(node, 'status', check=False)
@@ -257,7 +266,9 @@ def first_line(c, node):
 @pytest.mark.root
 @pytest.mark.slow
 def test_unknown_is_not_online(use_cluster):
-    """One of three nodes is stopped, another one hangs: the third one cannot know that the groups there are served, and they are not."""
+    """One of three nodes is stopped and another hangs. The third must not report the groups of the
+    hung node as online.
+    """
     c = Cluster(extra='stall_timeout = "1s";')
     fip = '{{ type = "fip"; name = "ip{0}"; address = "10.90.0.{1}/24"; }}'
     rows = [f'{{ name = "g{i}"; nodes = [ "n{i}", "n{i % 3 + 1}", "n{(i + 1) % 3 + 1}" ]; resources = ( {fip.format(i, 199 + i)} ); }}'
@@ -290,7 +301,7 @@ def test_unknown_is_not_online(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_stop_is_reported(cluster):
-    """A group, all of its resources, or one of them is stopped by command: that is not healthy, and the first line says so."""
+    """If a group or a resource is stopped by command, the first line reports "degraded"."""
     c = cluster
     c.wait_stable()
     c.wait('all to be well', lambda: first_line(c, 'n1')[0] == 0)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Fence devices that are connected to nothing, or to another machine."""
+"""Tests the detection of fence devices that control no machine or the wrong machine."""
 import concurrent.futures
 import contextlib
 import json
@@ -16,7 +16,7 @@ pytestmark = [pytest.mark.netns, pytest.mark.root]
 
 
 class ClusterWithDmi(PoweredCluster):
-    """Each node has DMI data of its own, with the UUID that its BMC reports."""
+    """Each node has its own DMI data, with the UUID that its BMC reports."""
 
     def start(self, node, programs=None):
         directory = f'{self.dir}/{node}/dmi'
@@ -40,7 +40,9 @@ def wait_verdict(c, node, text):
 
 
 def is_saved(c, node):
-    """Looks for the levels in the ledger by their last fields (docs/disk-formats.md)."""
+    """Returns whether the verification file has the expected levels, identified by their last
+    fields (docs/disk-formats.md).
+    """
     failed_with_two_outlets, seen_on = '000000010202', '00000000000105'
     with contextlib.suppress(FileNotFoundError):
         ledger = pathlib.Path(c.dir, node, 'state/fence-verification').read_text(encoding='ascii')
@@ -60,7 +62,7 @@ def apply_config(c):
 
 
 def test_device_reads_off(use_cluster):
-    """The BMC of the owner begins to read off. That is reported, and nothing is taken over."""
+    """The owner's BMC starts to report "off" wrongly. This is reported, and causes no takeover."""
     c = use_cluster(PoweredCluster().up())
     owner = c.wait_stable()
     standby = other_node(c, owner)
@@ -77,7 +79,8 @@ def test_device_reads_off(use_cluster):
     check(c.cli(standby, 'fence', 'off', owner, '--yes', check=False).returncode != 0,
           'fence off succeeds')
 
-    c.bmc[standby].set_behaviour('lie')  # the standby must survive to draw the wrong conclusion
+    # The standby must survive in order to have a chance of taking over wrongly.
+    c.bmc[standby].set_behaviour('lie')
     c.cut_interconnect()
     wait_fencing_failed(c, standby, owner)
     check_no_takeover(c, owner, 0.3)
@@ -85,7 +88,8 @@ def test_device_reads_off(use_cluster):
 
 
 def test_swapped_bmcs(use_cluster):
-    """Both machines are named. Corrected settings are verified, and pass a power-cycle test."""
+    """The status names both affected nodes. Corrected settings are verified and pass a power cycle.
+    """
     c = ClusterWithDmi()
     c.devices = {'bmc-n1': c.ipmi('n2'), 'bmc-n2': c.ipmi('n1')}
     use_cluster(c.up())
@@ -141,7 +145,7 @@ def test_node_survives_its_fencing(use_cluster):
 
 @pytest.mark.slow
 def test_swapped_outlets_and_cold_start(use_cluster):
-    """Only the power-cycle test finds swapped outlets. What is known survives a cold start."""
+    """Only the power-cycle test detects swapped outlets. Its result survives a cold start."""
     c = PoweredCluster(nodes=3, extra='startup_wait = "1s";')
     c.devices['pdu'] = c.strip()
     c.levels.update(n2=[['pdu:4,5'], ['bmc-n2']], n3=[['pdu:2,3'], ['bmc-n3']])
@@ -160,7 +164,7 @@ def test_swapped_outlets_and_cold_start(use_cluster):
         c.wait(f'{n} to save the failed test and both BMCs', lambda n=n: is_saved(c, n))
 
     for n in c.names:
-        c.freeze(n)  # or the last ones would fence the first
+        c.freeze(n)  # otherwise the remaining nodes would fence the first one
     for n in c.names:
         c.crash(n)
     for n in ('n1', 'n3'):

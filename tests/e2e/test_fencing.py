@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Nodes that fence each other, by BMCs and a power strip of their own network (power.py). What is asserted of each takeover:
-the former owner was off before the heir answered anybody, and two nodes never answered at once."""
+"""Tests fencing through BMCs and a PDU on a management network (power.py).
+
+Each takeover is checked for two properties: the previous owner was off before the new owner
+answered a client, and two nodes never answered at the same time.
+"""
 import contextlib
 import itertools
 import os
@@ -16,11 +19,12 @@ from power import PoweredCluster
 pytestmark = pytest.mark.netns
 
 BENCHMARK_REPS = int(os.environ.get('REPS', '0'))
-SHORT_BMC_TIMEOUTS = 'login_timeout = "1"; power_timeout = "2"; workaround_flags = "opensesspriv";'  # of a BMC that may be dead
+# short timeouts, for a BMC that may be dead
+SHORT_BMC_TIMEOUTS = 'login_timeout = "1"; power_timeout = "2"; workaround_flags = "opensesspriv";'
 
 
 def wait_fencing_ready(c, nodes=None):
-    """In one view, the group online, all devices checked. The owner."""
+    """Waits until the cluster is stable and all devices are checked. Returns the owner."""
     owner = c.wait_stable()
     for n in nodes or c.names:
         c.wait(f'{n} to know all devices', lambda n=n: all(f['check'] != 'Unknown' for f in (c.status(n) or {'fencing': [{'check': 'Unknown'}]})['fencing']))
@@ -38,7 +42,7 @@ def other_node(c, node):
 
 
 def fencing_entry(c, node, target):
-    """The order's row as `holdfast status` has it."""
+    """Returns the fencing entry for `target` in the status of `node`."""
     return next((f for f in (c.status(node) or {'fencing': []})['fencing'] if f['server'] == target), None)
 
 
@@ -47,19 +51,22 @@ def first_reply(c, node, since):
 
 
 def check_fenced_takeover(c, owner, since, among=None):
-    """Waits until another node serves, and checks that it had the proof. The heir, and the outage in ms."""
+    """Waits until another node serves, and checks that the owner was off first. Returns the new
+    owner and the outage in ms.
+    """
     heir = c.wait_owner(among or [n for n in c.names if n != owner])
     c.wait('the heir to answer', lambda: first_reply(c, heir, since))
     off = [t for t in c.offs(owner) if t > since]
     check(off, f'{heir} took over, but {owner} was never off: {c.power_log(owner)}')
-    check(first_reply(c, heir, since) > off[0] - 10000, f'{heir} answered before {owner} was off')  # 10 ms: of /proc/uptime
+    # The resolution of /proc/uptime is 10 ms.
+    check(first_reply(c, heir, since) > off[0] - 10000, f'{heir} answered before {owner} was off')
     outage = c.watch.outage_ms(since, c.watch.now())
     check_single_owner(c.watch, since, c.watch.now())
     return heir, outage
 
 
 def check_rejoin(c, owner, heir, since):
-    """Switched on again, it joins, and nobody notices."""
+    """Checks that the fenced node is powered on and rejoins without disturbing the service."""
     c.wait(f'{owner} to be switched on', lambda: [x for x in c.power_log(owner) if x[1] == 'on' and x[0] > since])
     before = c.watch.now()
     wait_fencing_ready(c)
@@ -70,7 +77,7 @@ def check_rejoin(c, owner, heir, since):
 
 
 def check_no_takeover(c, owner, seconds):
-    """Looks on for a while. Nobody else has or announces the address."""
+    """Checks for `seconds` that no other node has the address or answers for it."""
     since, end = c.watch.now(), time.monotonic() + seconds
     while time.monotonic() < end:
         check(not [n for n in c.address_owners() if n != owner], f'taken over without a proof: {c.address_owners()}')
@@ -83,23 +90,27 @@ def wait_fencing_failed(c, node, target):
                   lambda: (fencing_entry(c, node, target) or {}).get('state') == 'failed')
 
 
-# ---- two nodes, the interconnect is cut ----
+# ---- Two nodes whose interconnect is cut ----
 
 def run_fence_race(c):
-    """Exactly one survives, and it is the owner. How long nobody answered, the time to off, and what went wrong."""
+    """Runs one fence race, which only the owner should survive. Returns the measurements and
+    outcome.
+    """
     w, owner = c.watch, c.address_owners()[0]
     loser = other_node(c, owner)
-    time.sleep(random.random() * 0.1)  # any phase of the beats
+    time.sleep(random.random() * 0.1)  # cut at a random phase of the heartbeat interval
     since = w.now()
     c.cut_interconnect()
     c.wait('a node to be fenced', lambda: [n for n in c.names for t in c.offs(n) if t > since])
-    c.wait('the survivor to know it', lambda: all([t for t in c.offs(n) if t > since] for n in c.names) or  # there is none
+    # there is no survivor
+    c.wait('the survivor to know it', lambda: all([t for t in c.offs(n) if t > since] for n in c.names) or
            any((fencing_entry(c, n, other_node(c, n)) or {}).get('off') for n in c.names))
     offs = {n: [t for t in c.offs(n) if t > since] for n in c.names}
-    if all(offs.values()):  # nobody is left to switch the other on
+    if all(offs.values()):  # no node is left to power the other on
         for n in c.names:
             c.press_power_button(n)
-    elif not offs[owner]:  # the one that was shot must not shoot back when it boots alone: X4
+    # The fenced node must not fence its peer when it boots in isolation (X4).
+    elif not offs[owner]:
         c.wait(f'{loser} to boot', lambda: c.agents[loser].poll() is None and c.status(loser))
     c.cut_interconnect(up=True)
     wait_fencing_ready(c)
@@ -113,14 +124,14 @@ def run_fence_race(c):
 @pytest.mark.root
 @pytest.mark.slow
 def test_fence_race():
-    """Two nodes and fencing only: exactly one survives, and owns the group."""
+    """With two nodes and only fencing, exactly one node survives a split and owns the group."""
     # The owner does not wait. Its fence agent must finish within the delay of the other node.
     with PoweredCluster(fencing=f'priority_delay = "{2 if BENCHMARK_REPS else 30}s";').up() as c:
         wait_fencing_ready(c)
         rows = []
         start_served_watch(c)
         for k in range(BENCHMARK_REPS or 2):
-            if k % 2:  # the higher of the two owns it: what it does is not only a matter of order
+            if k % 2:  # Alternate the owner, to show that the node order does not decide the race.
                 c.cli('n1', 'group', 'move', 'web', other_node(c, c.address_owners()[0]), '--wait')
                 wait_fencing_ready(c)
             rows.append(run_fence_race(c))
@@ -141,10 +152,10 @@ def summarize_races(rows):
             f'longest silence {most("outage")}')
 
 
-# ---- an owner that is gone ----
+# ---- Loss of the owner ----
 
 def start_drbd_fence_handler(c, node, peer):
-    """The handler of a DRBD that has lost the other node; the tools of DRBD are played."""
+    """Starts the fence-peer handler as DRBD does when it loses its peer, with fake DRBD tools."""
     tools = f'{c.dir}/tools'
     os.mkdir(tools)
     for name, text in (('drbdsetup', 'fencing resource-and-stonith;'), ('drbdadm', 'UpToDate/DUnknown')):
@@ -156,7 +167,7 @@ def start_drbd_fence_handler(c, node, peer):
 
 
 def test_fence_test_does_not_switch_power(use_cluster):
-    """`holdfast fence test` queries the devices, and switches nothing."""
+    """`holdfast fence test` queries the devices without switching power."""
     c = use_cluster(PoweredCluster().up())
     wait_fencing_ready(c)
     result = c.run_in('n1', f'{BIN}/holdfast', '--socket', c.socket('n1'), 'fence', 'test')
@@ -165,7 +176,9 @@ def test_fence_test_does_not_switch_power(use_cluster):
 
 
 def test_crashed_owner_is_fenced(use_cluster):
-    """Two nodes; the owner halts with its power on: fenced, taken over, switched on again, joins."""
+    """The owner of a pair crashes. It is fenced, its group is taken over, and it reboots and
+    rejoins.
+    """
     c = use_cluster(PoweredCluster().up())
     owner = wait_fencing_ready(c)
     w = start_served_watch(c)
@@ -175,14 +188,14 @@ def test_crashed_owner_is_fenced(use_cluster):
     heir, outage = check_fenced_takeover(c, owner, since)
     check_rejoin(c, owner, heir, since)
     check(drbd.wait(60) == 7, f'DRBD is told {drbd.returncode}')
-    orders = c.bmc[owner].orders()  # one that was not answered in time is repeated
+    orders = c.bmc[owner].orders()  # A command that is not answered in time is repeated.
     check([order for order, _ in itertools.groupby(orders)] == ['power 0', 'power 1'], f'{orders}')
     check(not c.offs(heir), 'and nobody else was fenced')
     report(f'outage {outage:.0f} ms, joined again')
 
 
 def check_power_loss_takeover(fail):
-    """Two nodes; the owner loses its power by `fail`. It is taken over without the wait that a fight of two would need."""
+    """`fail` cuts the power of the owner of a pair. The takeover must skip the fence race delay."""
     with PoweredCluster(fencing='priority_delay = "20s";').up() as c:
         owner = wait_fencing_ready(c)
         w = start_served_watch(c)
@@ -198,14 +211,14 @@ def check_power_loss_takeover(fail):
 @pytest.mark.root
 @pytest.mark.slow
 def test_powered_off_owner_needs_no_delay():
-    """Its BMC has power, and says so."""
+    """The BMC still has power and reports that the node is off."""
     report(check_power_loss_takeover(PoweredCluster.die))
 
 
 @pytest.mark.root
 @pytest.mark.slow
 def test_delayed_off_reading_ends_fence_delay():
-    """Its BMC notices only a while later: it is read again."""
+    """The BMC reports "off" only after a delay, so it must be queried again."""
     def fail(c, owner):
         c.crash(owner)
         other = next(n for n in c.names if n != owner)
@@ -217,7 +230,7 @@ def test_delayed_off_reading_ends_fence_delay():
 @pytest.mark.root
 @pytest.mark.slow
 def test_hung_owner_is_fenced(use_cluster):
-    """Of the agent, then of all processes: fenced first, then taken over."""
+    """First the daemon hangs, then all processes. The node is fenced before each takeover."""
     c = use_cluster(PoweredCluster(extra='stall_timeout = "1s";', fencing='priority_delay = "1s";').up())
     wait_fencing_ready(c)
     w, outages = start_served_watch(c), []
@@ -238,7 +251,7 @@ def test_hung_owner_is_fenced(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_majority_fences_without_delay(use_cluster):
-    """Three nodes, the owner alone is cut off: the others fence it at once."""
+    """If the owner is isolated from the other two nodes, they fence it without delay."""
     c = use_cluster(PoweredCluster(nodes=3, fencing='priority_delay = "20s";').up())
     owner = wait_fencing_ready(c)
     w = start_served_watch(c)
@@ -253,7 +266,7 @@ def test_majority_fences_without_delay(use_cluster):
     report(f'off after {off:.0f} ms, outage {outage:.0f} ms')
 
 
-# ---- devices that fail ----
+# ---- Failing devices ----
 
 def add_pdu_level(c):
     c.devices['pdu'] = c.strip()
@@ -267,7 +280,7 @@ def add_pdu_level(c):
 @pytest.mark.root
 @pytest.mark.slow
 def test_pdu_is_used_when_bmc_is_dead(use_cluster):
-    """The BMC died with its server: both outlets of the power strip are switched off, then it is taken over."""
+    """The BMC fails with its node, so both PDU outlets are switched off before the takeover."""
     c = use_cluster(add_pdu_level(PoweredCluster(fencing='retries = 0;')).up())
     owner = wait_fencing_ready(c)
     w = start_served_watch(c)
@@ -275,14 +288,16 @@ def test_pdu_is_used_when_bmc_is_dead(use_cluster):
     since = w.now()
     c.crash(owner)
     heir, outage = check_fenced_takeover(c, owner, since)
-    check_rejoin(c, owner, heir, since)  # with both outlets on again
+    check_rejoin(c, owner, heir, since)  # both outlets are switched on again
     report(f'outage {outage:.0f} ms with a dead BMC')
 
 
 @pytest.mark.root
 @pytest.mark.slow
 def test_failed_fencing_needs_confirmation(use_cluster):
-    """Nothing answers: no takeover, everybody is told so, and a person's word ends it."""
+    """If no device responds, the failure is reported and the takeover waits for an administrator's
+    confirmation.
+    """
     c = PoweredCluster(fencing='retries = 0; retry_wait = "30s";')
     for n in c.names:
         c.devices[f'bmc-{n}'] = c.ipmi(n, timeout='3s', more=SHORT_BMC_TIMEOUTS)
@@ -315,9 +330,12 @@ def test_failed_fencing_needs_confirmation(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_false_bmc_success_prevents_takeover(use_cluster):
-    """A BMC that says ok while its server stays on: no takeover by it. Once it is honest again it is tried again."""
+    """A BMC that reports success while its node stays on permits no takeover. It is retried until
+    it works.
+    """
     c = PoweredCluster(fencing='retries = 0; retry_wait = "1s";')
-    for n in c.names:  # only the wait for "off" is short: this BMC answers, if slowly under load
+    # Only the wait for "off" is short, because this BMC does reply, if slowly under load.
+    for n in c.names:
         c.devices[f'bmc-{n}'] = c.ipmi(
             n, timeout='20s', more='power_timeout = "2"; workaround_flags = "opensesspriv";')
     use_cluster(c.up())
@@ -337,7 +355,7 @@ def test_false_bmc_success_prevents_takeover(use_cluster):
 
 @pytest.mark.root
 def test_fencing_with_fence_ipmilan(use_cluster):
-    """The fence-agents package's fence_ipmilan as a device."""
+    """Uses fence_ipmilan from the fence-agents package as the device."""
     c = PoweredCluster()
     for n in c.names:
         c.devices[f'bmc-{n}'] = c.ipmi(n, timeout='20s', agent='fence_ipmilan', more='lanplus = "1"; power_wait = "0";')
@@ -351,12 +369,13 @@ def test_fencing_with_fence_ipmilan(use_cluster):
     report(f'outage {outage:.0f} ms')
 
 
-# ---- nobody is fenced ----
+# ---- Cases without fencing ----
 
 @pytest.mark.root
 @pytest.mark.slow
 def test_graceful_shutdown_is_not_fenced(use_cluster):
-    """One of two stops in good order, then the owner: no answer is lost, and nobody is fenced."""
+    """The standby stops gracefully without any lost reply, and later the owner. No node is fenced.
+    """
     c = use_cluster(PoweredCluster().up())
     owner = wait_fencing_ready(c)
     heir, w = other_node(c, owner), start_served_watch(c)
@@ -364,9 +383,10 @@ def test_graceful_shutdown_is_not_fenced(use_cluster):
     c.agents[heir].send_signal(signal.SIGTERM)
     c.agents[heir].wait(30)
     c.wait_members(owner, [owner])
-    time.sleep(1)  # nothing happens
+    time.sleep(1)  # allow time for unwanted fencing
     lost, asked = w.lost(since, w.now())
-    check(lost <= 2, f'{lost} of {asked} answers were lost')  # those under way at the edges
+    # Requests in flight at both ends of the period may be counted as lost.
+    check(lost <= 2, f'{lost} of {asked} answers were lost')
     c.start(heir)
     wait_fencing_ready(c)
     since = w.now()
@@ -383,12 +403,12 @@ def test_graceful_shutdown_is_not_fenced(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_node_booting_alone_does_not_fence(use_cluster):
-    """Both are off, one is switched on: it fences nobody and waits, until a person says that the other is off."""
+    """A node that boots while its peer is off does not fence it, and waits for a confirmation."""
     c = use_cluster(PoweredCluster().up())
     wait_fencing_ready(c)
     start_served_watch(c)
     for n in c.names:
-        c.freeze(n)  # or the last one would fence the first
+        c.freeze(n)  # otherwise the second node would fence the first
     for n in c.names:
         c.die(n)
     c.press_power_button('n1')

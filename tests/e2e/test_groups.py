@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Groups, monitors and cluster operations on three real agents. Services are scripts that write down what they were told."""
+"""Tests groups, monitors and cluster operations on three nodes.
+
+The services are scripts that log the actions invoked on them.
+"""
 import json
 import os
 import signal
@@ -36,7 +39,8 @@ def script_monitor(name, command, extra='', timeout='5s'):
 
 
 class ServiceCluster(Cluster):
-    """A cluster whose groups are made of services; `make` gets the cluster and returns their text."""
+    """A cluster with fake services. `make(cluster)` returns the configuration text of each group.
+    """
 
     def __init__(self, make, monitors=None, exclusions=None, power=True, **kw):
         super().__init__(**kw)
@@ -48,7 +52,7 @@ class ServiceCluster(Cluster):
         os.chmod(f'{self.dir}/power.sh', 0o755)
         os.makedirs(f'{self.dir}/scripts')
         self.agent += f' script_directory = "{self.dir}/scripts";'
-        if power:  # else nothing in the configuration may be able to switch it
+        if power:  # Without power_command, the configuration has no way to switch power.
             self.agent += f' power_command = "{self.dir}/power.sh";'
         self.groups = '( ' + ',\n'.join(make(self)) + ' )'
         if monitors:
@@ -76,7 +80,7 @@ class ServiceCluster(Cluster):
         return r
 
     def power_off(self, node):
-        """What ran there is gone with it, before anybody else can know."""
+        """The services of the node end before any other node can detect the failure."""
         self.freeze(node)
         for f in os.listdir(self.dir):
             if f.endswith(f'.on.{node}'):
@@ -100,10 +104,11 @@ def check_rejected(c, node, *args, code=None, says=''):
     check(says in r.stderr, f'{args}: "{r.stderr.strip()}" does not say "{says}"')
 
 
-# ---- groups ----
+# ---- Groups ----
 
 def test_exclusion_rules(use_cluster):
-    """An absolute rule holds a group back while its only place is taken; a normal one gives way."""
+    """An absolute exclusion blocks a group whose only node is occupied; a normal one is overridden.
+    """
     rules = ['{ name = "apart"; kind = "absolute"; groups = [ "a", "b" ]; }',
              '{ name = "rather"; kind = "normal"; groups = [ "a", "d" ]; }']
     c = use_cluster(ServiceCluster(lambda c: [group_config(g, [c.service(f's{g}')], nodes=('n1', 'n2')) for g in ('a', 'b', 'd')],
@@ -123,7 +128,9 @@ def test_exclusion_rules(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_group_ordering(use_cluster):
-    """Starts and stops that wait for other groups; resources of a group that is stopped; two operations at once."""
+    """Tests start and stop ordering between groups, commands on single resources, and concurrent
+    moves.
+    """
     def make(c):
         app = 'start_after = [ "db" ]; start_after_same_node = true; start_wait = "60s";'
         db = 'stop_after = [ "app" ]; stop_wait_on = [ "cluster", "group" ]; stop_wait = "60s";'
@@ -165,11 +172,11 @@ def check_single_resource_commands(c):
 
 
 def check_concurrent_moves(c):
-    """Two servers are told to move one group to different places."""
+    """Asks two nodes at once to move the same group to different targets."""
     c.cli('n1', 'group', 'move', 'three', 'n1', '--wait', check=False)
     c.wait_group('n1', 'three', current=['n1'])
     c.order('base', 'slow-stop')
-    moves = {'n2': 'n3', 'n3': 'n2'}  # told at -> moves to
+    moves = {'n2': 'n3', 'n3': 'n2'}  # node that receives the command -> target of the move
 
     def answers(node):
         return sum(e['origin'] == node for e in c.events(node, 'request-answered'))
@@ -212,12 +219,14 @@ def test_manual_failover_and_auto_failback(use_cluster):
     c.check_no_double_start()
 
 
-# ---- failures ----
+# ---- Failures ----
 
 @pytest.mark.root
 @pytest.mark.slow
 def test_start_and_stop_failures(use_cluster):
-    """Limit of failovers, a start that hangs, final actions by the stand-in, a stop that fails or hangs."""
+    """Tests the failover limit, a hung start, a hung stop, and final actions with a fake power
+    command.
+    """
     def make(c):
         return [group_config('bad', [c.service('sbad')], extra='failover_limit = 1;'),
                 group_config('slow', [c.service('sslow', start_timeout='4s')]),
@@ -252,7 +261,7 @@ def check_failover_limit(c):
     c.order('sbad', 'start')
     c.cli('n2', 'group', 'move', 'bad', '--wait', '--timeout', '30', check=False)
     c.wait('the limit', lambda: (c.group('n2', 'bad').get('blocked') or {}).get('word') == 'limit')
-    for n in c.names:  # down for good by a failure is an error, once it is down
+    for n in c.names:  # A group that has stopped permanently after a failure has the status Error.
         c.wait_group(n, 'bad', 'Error')
     tried = [n for n, v in c.told('sbad') if v == 'start'][2:]
     check(len(tried) == 2, f'again one failover, not more: {tried}')
@@ -262,7 +271,7 @@ def check_failover_limit(c):
 
 
 def check_hung_stop(c):
-    """A stop that fails or hangs is tried again, and never followed by a start elsewhere."""
+    """Checks that a hung stop is retried, and is never followed by a start on another node."""
     at = c.group('n1', 'app')['current']
     starts = [e for e in c.told('sapp') if e[1] == 'start']
     c.order('sapp', 'hang-stop')
@@ -279,7 +288,7 @@ def check_hung_stop(c):
     c.wait_group('n1', 'app', current=[n for n in c.names if n != at])
 
 
-# ---- real programs ----
+# ---- Real resource agents ----
 
 HTTPD = """ServerName e2e
 ServerRoot DIR/httpd
@@ -304,9 +313,9 @@ Require local
 
 
 def write_httpd_config(c):
-    """One for all nodes: it never runs on two of them."""
+    """Writes one Apache configuration for all nodes; Apache never runs on two of them at once."""
     os.makedirs(f'{c.dir}/httpd/run')
-    os.chmod(c.dir, 0o755)  # the server's children have another user
+    os.chmod(c.dir, 0o755)  # Apache's child processes run as another user.
     with open(f'{c.dir}/httpd/modules', 'w', encoding='ascii') as f:
         for name in ('mpm_event', 'authz_core', 'authz_host', 'status'):
             path = next((p for p in (f'{d}/mod_{name}.so' for d in MODULES) if os.path.exists(p)), None)
@@ -319,7 +328,7 @@ def write_httpd_config(c):
 @pytest.mark.root
 @pytest.mark.slow
 def test_real_ocf_agents(use_cluster, request, tmp_path):
-    """Dummy, Filesystem on a loop device, a real web server with its pages there, and IPaddr2, all from resource-agents."""
+    """Runs Dummy, Filesystem (on a loop device), apache and IPaddr2 from resource-agents."""
     def make(c):
         def ocf(name, agent, depends, **parameters):
             d = f' depends = [ "{depends}" ];' if depends else ''
@@ -342,7 +351,7 @@ def test_real_ocf_agents(use_cluster, request, tmp_path):
     c = use_cluster(ServiceCluster(make, monitors=monitors))
     os.makedirs(f'{c.dir}/mnt')
     write_httpd_config(c)
-    os.makedirs(f'{c.dir}/pages')  # on the disk before anybody asks for it
+    os.makedirs(f'{c.dir}/pages')  # The pages are written to the disk when it is formatted.
     with open(f'{c.dir}/pages/page', 'w', encoding='ascii') as f:
         f.write('the page\n')
     os.chmod(f'{c.dir}/pages', 0o755)
@@ -362,7 +371,7 @@ def test_real_ocf_agents(use_cluster, request, tmp_path):
         server = int(f.read())
     check(os.getpgid(server) == server, 'the server is in a process group of its own')
     os.killpg(server, signal.SIGKILL)
-    # by the monitor, unless the agent is just asked whether it runs
+    # The monitor normally detects the failure, unless the agent's own check happens to run first.
     c.wait('a restart', lambda: c.events(to, 'monitor-restart') or c.events(to, 'resource-lost'))
     c.wait_group('n1', 'web', current=[to])
     c.wait_monitor('n1', 'pages', 'Normal')
@@ -373,7 +382,9 @@ def test_real_ocf_agents(use_cluster, request, tmp_path):
 @pytest.mark.root
 @pytest.mark.slow
 def test_failed_ocf_resource_is_recovered(use_cluster):
-    """An OCF resource ends by itself: started again in place, then elsewhere, without a monitor in the configuration."""
+    """A failed OCF resource is restarted in place and then fails over, without a configured
+    monitor.
+    """
     def make(c):
         return [group_config('web', [f'{{ type = "ocf"; name = "dummy"; agent = "heartbeat:Dummy"; parameters = {{ state = "{c.dir}/dummy.state"; }}; }}'])]
     c = use_cluster(ServiceCluster(make))
@@ -381,7 +392,7 @@ def test_failed_ocf_resource_is_recovered(use_cluster):
     at = c.group('n1', 'web')['current']
     for n in range(2):
         c.wait('it to be started', lambda: os.path.exists(f'{c.dir}/dummy.state'))
-        c.wait_group(at, 'web', current=[at])  # in place first
+        c.wait_group(at, 'web', current=[at])  # the first recovery is in place
         c.wait('its own check', lambda: c.status(at)['resources'][0]['found_us'] is not None)
         os.unlink(f'{c.dir}/dummy.state')
         c.wait('its loss to be found', lambda n=n: len(c.events(at, 'resource-lost')) > n)
@@ -424,7 +435,9 @@ esac
 @pytest.mark.root
 @pytest.mark.slow
 def test_maintenance_mode_allows_manual_changes(use_cluster):
-    """In maintenance mode a person stops and starts a resource by hand: it goes on, with its address. One that he leaves stopped is started again after it."""
+    """In maintenance mode, an administrator can stop and start a resource without affecting its
+    address. A resource that is left stopped is started when the mode ends.
+    """
     def make(c):
         return [group_config(f'g{i}', [f'{{ type = "fip"; name = "ip{i}"; address = "10.90.0.20{i}/24"; }}',
                                 f'{{ type = "ocf"; name = "d{i}"; agent = "heartbeat:Dummy"; parameters = {{ state = "{c.dir}/d{i}.state"; }}; }}']) for i in '12']
@@ -436,7 +449,8 @@ def test_maintenance_mode_allows_manual_changes(use_cluster):
         os.unlink(f'{c.dir}/d{i}.state')
         c.wait('it to be missed', lambda i=i, n=n: any(
             e['resource'] == f'd{i}' and 'until maintenance mode ends' in json.dumps(e) for e in c.events(n, 'resource-lost')))
-        c.apply(c.config_text('n1').replace(c.groups, f'( {", ".join(reversed(make(c)))} )'))  # they have other numbers now
+        # this changes the indices of the groups
+        c.apply(c.config_text('n1').replace(c.groups, f'( {", ".join(reversed(make(c)))} )'))
     with open(f'{c.dir}/d1.state', 'w', encoding='ascii'):
         pass
     c.cli('n1', 'cluster', 'resume')
@@ -448,7 +462,7 @@ def test_maintenance_mode_allows_manual_changes(use_cluster):
 
 
 def mounted_nodes(c):
-    """Each agent has a mount namespace of its own."""
+    """Returns the nodes in whose mount namespace the file system is mounted."""
     out = []
     for n in c.names:
         with open(f'/proc/{c.agents[n].pid}/mounts', encoding='utf-8') as f:
@@ -457,10 +471,10 @@ def mounted_nodes(c):
     return out
 
 
-# ---- monitors ----
+# ---- Monitors ----
 
 def test_recovery_escalation(use_cluster):
-    """Restart, failover, final action, with a program before each."""
+    """Recovery escalates from restart to failover to the final action, with a hook before each."""
     def monitors(c):
         before = ' '.join(f'before_{s} = [ "{c.dir}/note", "{s}" ];' for s in ('restart', 'failover', 'final'))
         return [script_monitor('watch', [f'{c.dir}/svc', 'sapp', 'check'], 'target = "sapp"; restarts = 1; failovers = 1; '
@@ -477,19 +491,19 @@ def test_recovery_escalation(use_cluster):
     c.up().ready('app')
     at = c.group('n1', 'app')['current']
     c.wait_monitor('n1', 'watch', 'Normal')
-    os.unlink(f'{c.dir}/sapp.on.{at}')  # the service dies
+    os.unlink(f'{c.dir}/sapp.on.{at}')  # simulate the death of the service
     c.wait('a restart in place', lambda: [
         t for t in c.told('sapp') if t[1] != 'check'][-2:] == [(at, 'stop'), (at, 'start')])
     c.wait_group('n1', 'app', current=[at])
     c.wait_monitor('n1', 'watch', 'Normal')
-    c.order('sapp', 'check')  # broken for good, everywhere
+    c.order('sapp', 'check')  # the check now fails permanently on all nodes
     new_owner = c.wait('a failover', lambda: next((n for n, verb in c.told('sapp') if verb == 'start' and n != at), None))
     c.wait('the final action', lambda: any(c.events(n, 'final-action') for n in c.names))
     g = c.wait_group('n1', 'app', 'Error')
     check(g['blocked']['word'] == 'halted' and not c.running('sapp'), f'it is to be stopped everywhere: {g}')
     with open(f'{c.dir}/notes', encoding='ascii') as f:
         notes = f.read().split()
-    # counted per server: three of them, and nowhere to go from the last
+    # Recovery steps are counted per node. The third node has no failover target left.
     check(notes == ['restart', 'failover'] * 2 + ['restart', 'final'], f'programs {notes}')
     c.wait('the event final-impossible', lambda: c.events('n1', 'final-impossible'))
     check(not c.events('n1', 'power-action'), 'a fencing device out of nothing')
@@ -500,7 +514,7 @@ def test_recovery_escalation(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_critical_monitor_bans_node(use_cluster):
-    """A node on which a critical monitor fails is given nothing."""
+    """No group is placed on a node where a critical monitor fails."""
     c = use_cluster(ServiceCluster(lambda c: [group_config('app', [c.service('sapp')], extra='autostart = false;')],
                              monitors=lambda c: [script_monitor('crit', [f'{c.dir}/svc', 'node', 'look'], 'critical = true; recovery = "none";')]))
     c.order('node', 'look', 'n1')
@@ -523,7 +537,9 @@ def test_critical_monitor_bans_node(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_misbehaving_monitors_are_isolated(use_cluster):
-    """One hangs, one floods, a suspended one fails: the others and the heartbeat do not notice."""
+    """A hung, a flooding and a suspended failing monitor disturb neither other monitors nor
+    heartbeats.
+    """
     def monitors(c):
         return [script_monitor('hangs', ['/bin/sleep', '600'], timeout='1s'),
                 script_monitor('floods', ['/bin/sh', '-c', 'yes holdfast | head -c 20000000; exit 1']),
@@ -552,7 +568,7 @@ def test_misbehaving_monitors_are_isolated(use_cluster):
 @pytest.mark.slow
 @pytest.mark.serial
 def test_many_monitors_do_not_delay_heartbeats(count=512):
-    """512 monitors on one node at 1 s intervals beside none: the heartbeat does not notice."""
+    """512 monitors with an interval of 1 s on one node do not delay heartbeats."""
     def monitors(c):
         return ['{ name = "m%d"; nodes = [ "n1" ]; interval = "1s"; timeout = "20s"; recovery = "server"; %s }' % (i, (
             'type = "script"; command = [ "/bin/true" ];', 'type = "tcp"; address = "127.0.0.1"; port = 2345;',
@@ -580,7 +596,7 @@ def test_many_monitors_do_not_delay_heartbeats(count=512):
 
 
 def measure_heartbeats(c, seconds):
-    """What the counters say over a while in which nothing else happens (the while is the point)."""
+    """Checks the heartbeat counters over an idle period of `seconds`, and returns a summary."""
     def links(s):
         return [link for server in s['servers'] for link in server['links'] if server['name'] != 'n1']
     first = c.status('n1')
@@ -598,12 +614,14 @@ def measure_heartbeats(c, seconds):
     return f'late beats {late} of {got}, loop late at most {worst} us, rtt p50/p99/max {"/".join(map(str, rtt))} us'
 
 
-# ---- what would happen ----
+# ---- Simulation and drills ----
 
 @pytest.mark.root
 @pytest.mark.slow
 def test_simulate_and_drill_match_reality(use_cluster):
-    """`simulate` says beforehand where each group goes when a node dies, a monitor fails, a node leaves; `drill` does it."""
+    """`simulate` predicts the placement after a node failure, a monitor failure and a node stop,
+    and `drill` exercises the failover.
+    """
     def make(c):
         return [group_config('a', [c.service('sa')]), group_config('b', [c.service('sb')], nodes=('n2', 'n3', 'n1')),
                 group_config('d', [c.service('sd')], nodes=('n1', 'n3', 'n2')), group_config('pinned', [c.service('sp')], nodes=('n3',))]
@@ -672,12 +690,14 @@ def run_drill(c, name, way):
     return f'{result["outage_us"] / 1e6:.1f} s'
 
 
-# ---- the cluster ----
+# ---- Cluster operations ----
 
 @pytest.mark.root
 @pytest.mark.slow
 def test_timeout_ratio_survives_restart(use_cluster):
-    """A restarted agent knows the ratio; a cut that would have been a death is none; shrinking costs nobody."""
+    """The timeout multiplier survives a daemon restart and masks a long link cut. Resetting it does
+    not evict any node.
+    """
     c = use_cluster(ServiceCluster(lambda c: [group_config('app', [c.service('sapp')])]).up().ready('app'))
     at = c.group('n1', 'app')['current']
     rest = [n for n in c.names if n != at]
@@ -689,7 +709,7 @@ def test_timeout_ratio_survives_restart(use_cluster):
         c.wait_members(n, c.names)
     before = c.status(rest[0])['view']['epoch']
     c.cut(at)
-    time.sleep(2)  # more than 6 times the detection time: the point of the test
+    time.sleep(2)  # more than six times the normal detection time
     c.mend(at)
     c.wait('the link', lambda: all(len(c.status(n)['view']['members']) == 3 for n in rest))
     check(c.status(rest[0])['view']['epoch'] == before, 'a view changed in spite of the ratio')
@@ -703,7 +723,7 @@ def test_timeout_ratio_survives_restart(use_cluster):
 
 
 def run_as_group_member(c, group, node, *args):
-    """As a user who is in this group only."""
+    """Runs the CLI as an unprivileged user whose only group is `group`."""
     return sh('setpriv', '--reuid', '65534', '--regid', group, '--clear-groups', os.path.join(BIN, 'holdfast'), '--socket',
               c.socket(node), *args, check=False)
 
@@ -713,7 +733,9 @@ def run_as_viewer(c, node, *args):
 
 
 def check_script_logs(c):
-    """Who may change may run a script and name its log, in no place that is root's."""
+    """Checks that an operator can run a script and choose its log file, but not in a directory that
+    only root can write.
+    """
     with open(f'{c.dir}/scripts/hello', 'w', encoding='ascii') as f:
         f.write('#!/bin/sh\necho "hello from $(id -un)"; exit 3\n')
     os.chmod(f'{c.dir}/scripts/hello', 0o755)
@@ -733,7 +755,7 @@ def check_script_logs(c):
 
 
 def check_no_privilege_escalation(c):
-    """Who may operate cannot bring a configuration: it names programs that run as root on every node."""
+    """Checks that an operator cannot apply a configuration, which would run programs as root."""
     proof = f'{c.dir}/became-root'
     theirs = f'{c.dir}/theirs.conf'
     with open(f'{c.dir}/n1/conf', encoding='utf-8') as f:
@@ -751,7 +773,7 @@ def check_no_privilege_escalation(c):
 @pytest.mark.root
 @pytest.mark.slow
 def test_remote_commands_keep_permissions(use_cluster):
-    """Any agent is asked from any server; who may only read here may only read there."""
+    """Every node can be queried from every node, and read-only users stay read-only remotely."""
     c = use_cluster(ServiceCluster(lambda c: [group_config('app', [c.service('sapp')])], agent='operate_group = "daemon"; view_group = "nogroup";'))
     os.chmod(c.dir, 0o755)
     c.up().ready('app')

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Bad input and bad luck: each scenario attacks or starves real agents, and asserts that nothing changes."""
+"""Tests robustness: each test attacks real daemons or deprives them of a resource, and checks that
+the cluster is unaffected.
+"""
 import contextlib
 import json
 import os
@@ -22,10 +24,10 @@ FLOOD_SECONDS = 3
 FLOOD_KINDS = ['junk', 'truncated', 'oversized', 'replayed', 'reflected', 'flipped', 'version', 'key', 'stranger', 'length']
 
 
-# ---- what they share ----
+# ---- Helpers ----
 
 def start_flood(c, node, peer, kinds, seconds=FLOOD_SECONDS):
-    """Records at the switch port of `node`; write a line to its input to begin."""
+    """Starts a flooder that captures at the node's switch port. It sends once it reads a line."""
     args = [build_helper('flood'), f'p{node}-0', c.macs[node], c.address(node, 0), c.address(peer, 0), '10.90.0.253', '7410',
             str(seconds), *kinds]
     p = subprocess.Popen(['ip', 'netns', 'exec', c.ns('sw'), *args], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
@@ -71,7 +73,8 @@ def count_descriptors(pid):
 
 
 def resource_usage(c, nodes=None):
-    """node -> (RSS in kB, descriptors) of its agent."""
+    """Returns a dict that maps each node to the RSS in kB and the descriptor count of its daemon.
+    """
     return {n: (memory_kb(c.agents[n].pid), count_descriptors(c.agents[n].pid)) for n in nodes or c.names}
 
 
@@ -99,13 +102,13 @@ def stop_agent(c, node):
     return c.agents[node].wait(timeout=60)
 
 
-# ---- 1. the heartbeat port ----
+# ---- The heartbeat port ----
 
 @pytest.mark.root
 @pytest.mark.slow
 @pytest.mark.serial
 def test_heartbeat_flood(cluster):
-    """All kinds of bad datagrams at the owner's port, as fast as one core can send them."""
+    """Floods the owner's port with all kinds of invalid datagrams, as fast as one core can send."""
     c = cluster
     owner = c.wait_stable()
     w = start_served_watch(c)
@@ -115,7 +118,8 @@ def test_heartbeat_flood(cluster):
     epoch, refused = view_epochs(c), c.status(owner)['counters']['refused']
     lines, before = len(log_lines(c, owner)), resource_usage(c)
     since = w.now()
-    os.sched_setscheduler(flood.pid, os.SCHED_RR, os.sched_param(1))  # an attacker has a core of his own
+    # A real attacker would have a dedicated CPU.
+    os.sched_setscheduler(flood.pid, os.SCHED_RR, os.sched_param(1))
     release_flood(flood)
     while flood.poll() is None:
         check(c.cli(owner, 'status', check=False).returncode in (0, 1), 'the command line during the flood')
@@ -142,7 +146,7 @@ def test_heartbeat_flood(cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_replayed_heartbeats(cluster):
-    """Recorded heartbeats of a lost node keep nobody from seeing that it is lost, nor a restarted agent."""
+    """Replayed heartbeats of a dead node do not hide its failure, even from a restarted daemon."""
     c = cluster
     owner = c.wait_stable()
     w = start_served_watch(c)
@@ -164,7 +168,7 @@ def test_replayed_heartbeats(cluster):
     for n in left:
         c.wait_members(n, left)
     state = node_state(c, third, victim)
-    # a recording that it had not received before is news, once
+    # A replayed heartbeat that the restarted daemon has not seen before is accepted once.
     check(state in ('unknown', 'silent', 'left', 'heard', 'isolated'), f'the dead node is {state}')
     for f in floods:
         flood_counts(f)
@@ -176,11 +180,11 @@ def test_replayed_heartbeats(cluster):
     report(f'out {lost:.0f} ms after its end in spite of its recordings; a restarted agent was not fooled; rejoined')
 
 
-# ---- 2. and 3. the disk ----
+# ---- The state disk ----
 
 @contextlib.contextmanager
 def small_disk(c, node, size='6m'):
-    """The state directory of `node` on a disk of its own."""
+    """Puts the state directory of `node` on a small file system of its own."""
     path = f'{c.dir}/{node}/state'
     sh('mount', '-t', 'tmpfs', '-o', f'size={size},mode=0700', 'e2e', path)
     try:
@@ -192,7 +196,7 @@ def small_disk(c, node, size='6m'):
 
 
 def fill_disk(path):
-    """Until not a byte is left."""
+    """Fills the file system completely."""
     fd = os.open(f'{path}/rubbish', os.O_WRONLY | os.O_CREAT, 0o600)
     with contextlib.suppress(OSError):
         while True:
@@ -204,7 +208,9 @@ def fill_disk(path):
 @pytest.mark.root
 @pytest.mark.slow
 def test_full_state_disk():
-    """Full at the first start: refused. Full later: files of fixed size are not concerned."""
+    """A full disk prevents the first start, but is harmless later because the files have a fixed
+    size.
+    """
     c = Cluster()
     with c.up(start=False), small_disk(c, 'n1') as path:
         os.mkdir(f'{path}/state')
@@ -230,7 +236,7 @@ def test_full_state_disk():
 
 
 def fail_writes(pid, fail=True):
-    """Every write of this process to a file fails (EFBIG), as from a disk in trouble."""
+    """Makes every file write of the process fail with EFBIG, to simulate a failing disk."""
     sh('prlimit', '--pid', str(pid), '--fsize=' + ('0:' if fail else 'unlimited:'))
 
 
@@ -243,7 +249,8 @@ def test_failing_state_disk(use_cluster):
     bad, third = [n for n in c.names if n != owner]
     child = store_child(c, bad)
     fail_writes(child)
-    r = c.cli(third, 'group', 'move', 'web', third, check=False)  # on its way when the failure shows
+    # This command is in progress when the failure is detected.
+    r = c.cli(third, 'group', 'move', 'web', third, check=False)
     check(r.returncode == 1 and 'state directory' in r.stderr, f'exit {r.returncode}: {r.stderr}')
     owner = c.wait_owner()
     third = next(n for n in c.names if n not in (owner, bad))
@@ -256,7 +263,8 @@ def test_failing_state_disk(use_cluster):
     check(c.cli(bad, 'status', check=False).returncode == 1, 'exit code of status')
     c.wait('the event store-failed', lambda: c.events(bad, 'store-failed'))
     since = w.now()
-    c.power_off(owner)  # it takes both others, one of them without a disk
+    # The failover needs both other nodes, including the one with the failed disk.
+    c.power_off(owner)
     new_owner = c.wait_owner([bad, third])
     outage = w.outage_ms(since, w.now())
     fail_writes(child, False)
@@ -308,12 +316,14 @@ def test_hanging_state_disk(use_cluster):
            f'store process killed: nothing lost')
 
 
-# ---- 4. the wrong things at start ----
+# ---- Problems at startup ----
 
 @pytest.mark.root
 @pytest.mark.slow
 def test_missing_and_recreated_interface(use_cluster):
-    """Missing at start, taken away while running, back without and with its address."""
+    """An interface is missing at startup, is removed later, and returns without and with its
+    address.
+    """
     c = use_cluster(Cluster(extra='startup_wait = "1s";').up(start=False))
     sh('ip', '-n', c.ns('n3'), 'link', 'del', 'eth0')
     for n in c.names:
@@ -329,7 +339,7 @@ def test_missing_and_recreated_interface(use_cluster):
     new_owner = c.wait_owner([n for n in c.names if n != owner])
     c.wait('the loser to let go', lambda: c.status(owner)['groups'][0]['current'] != owner)
     c.make_link(owner, 0, address=False)
-    time.sleep(1.5)  # longer than it takes to look for addresses again
+    time.sleep(1.5)  # longer than the interval at which addresses are checked again
     check(not c.status(owner)['view'] or owner not in c.status(new_owner)['view']['members'], 'a member without address')
     c.make_link(owner, 0)
     c.wait_stable()
@@ -337,7 +347,7 @@ def test_missing_and_recreated_interface(use_cluster):
 
 
 def test_startup_errors_name_their_cause(use_cluster):
-    """Everything that stops a start: a stable exit code and a sentence that names the thing."""
+    """Every startup error has a stable exit status and a message that names the cause."""
     c = Cluster()
     use_cluster(c.up(start=False))
     good = c.config_text('n1')
@@ -390,7 +400,9 @@ time.sleep(1000)
 @pytest.mark.root
 @pytest.mark.slow
 def test_ports_in_use(use_cluster):
-    """A local user holds the ports and locks what he can while the agent is down: it says who, and takes them when they are free."""
+    """A local user occupies the ports and locks a directory while the daemon is down. The daemon
+    names that user, and binds the ports once they are free.
+    """
     c = use_cluster(Cluster().up(start=False))
     os.chmod(c.dir, 0o755)
     c.start('n2')
@@ -416,7 +428,9 @@ def test_ports_in_use(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_unsafe_path_permissions(use_cluster):
-    """Who can write what the agent trusts can become root: it does not start, and says the command that mends it."""
+    """Write access to files that the daemon trusts would grant root, so the daemon refuses to start
+    and prints the command that fixes the permissions.
+    """
     c = Cluster()
     use_cluster(c.up(start=False))
     c.write_config('n1', c.config_text('n1').replace('agent = {', f'agent = {{ script_directory = "{c.dir}/n1/scripts"; '))
@@ -452,7 +466,7 @@ def check_start_fails(c, what, args, code, words, node='n1'):
     check(len(text) < 20000, f'{what}: {len(text)} bytes of messages')
 
 
-# ---- 5. the local socket ----
+# ---- The local socket ----
 
 def connect(path):
     k = socket.socket(socket.AF_UNIX)
@@ -462,7 +476,8 @@ def connect(path):
 
 
 def flood_socket(path, chunk, total):
-    """Sends until `total` bytes or until the agent has enough of it; returns the bytes and the last words."""
+    """Sends `total` bytes or until the daemon stops reading. Returns the count and the last reply.
+    """
     n, last = 0, b''
     with connect(path) as k, contextlib.suppress(OSError):
         k.settimeout(0.7)
@@ -475,13 +490,13 @@ def flood_socket(path, chunk, total):
 
 
 def abuse_socket(path):
-    """What one client can do to the socket. Returns words about what came of it."""
+    """Abuses the socket in every way that a single client can. Returns notes on the results."""
     messages = []
     held = []
     for _ in range(200):
         with contextlib.suppress(OSError):
             held.append(connect(path))
-    for k in held[::2]:  # half messages
+    for k in held[::2]:  # send incomplete messages
         with contextlib.suppress(OSError):
             k.send(b'{"method":"io.holdfast.Agent.GetSta')
     time.sleep(0.3)
@@ -496,10 +511,11 @@ def abuse_socket(path):
     flood_socket(path, b'{"method":"a.b.C","parameters":{"a":' + b'[' * 2000 + b']' * 2000 + b'}}\0', 1 << 20)
     many = b'{"method":"io.holdfast.Agent.GetStatus"}\0'
     for more in (b'', b',"more":true', b',"oneway":true'):
-        flood_socket(path, many.replace(b'}', more + b'}') * 500, 2 << 20)  # and never read
+        # the replies are never read
+        flood_socket(path, many.replace(b'}', more + b'}') * 500, 2 << 20)
     follow = b'{"method":"io.holdfast.Agent.GetEvents","parameters":{"follow":true,"since":0},"more":true}\0'
     slow = []
-    for _ in range(30):  # readers that never read
+    for _ in range(30):  # event subscribers that never read
         with contextlib.suppress(OSError):
             slow.append(connect(path))
             slow[-1].send(follow * 20)
@@ -520,7 +536,8 @@ def abuse_socket(path):
 
 
 def abuse_socket_as(path, uid):
-    """abuse() in a process of its own, as `uid`; returns its words."""
+    """Runs abuse_socket() in a child process as `uid`. Returns its pid and a pipe with the result.
+    """
     read, write = os.pipe()
     pid = os.fork()
     if pid == 0:
@@ -556,7 +573,8 @@ def test_socket_abuse(cluster):
             start = time.monotonic()
             code = c.cli(owner, 'status', check=False).returncode
             worst = max(worst, time.monotonic() - start)
-            # root may use up all places with its own 200 connections; an ordinary user may not
+            # Root's 200 connections may exhaust the connection limit; those of an ordinary user
+            # must not.
             check(code in (0, 1) or uid == 0 and code == 4, f'the command line of root: exit {code}, abused by {uid}')
         messages = out.read()
         out.close()
@@ -575,7 +593,7 @@ def test_socket_abuse(cluster):
            f'status took at most {worst * 1000:.0f} ms')
 
 
-# ---- 6. the files at start ----
+# ---- Damaged state files ----
 
 SECTOR = 512
 SLOT = 81920
@@ -593,7 +611,7 @@ def crc32c(data):
 
 
 def with_other_version(state):
-    """The same state, soundly written by a program of another version."""
+    """Returns the same state with valid checksums but another format version."""
     out = bytearray(state)
     for slot in (0, SLOT):
         payload = bytearray(b''.join(state[slot + i * SECTOR + 24:slot + i * SECTOR + 508] for i in range(SLOT // SECTOR)))
@@ -611,7 +629,7 @@ def flip_bit(data, at, bit=0):
 
 
 def last_record(events):
-    """Place of the record with the highest sequence."""
+    """Returns the index of the record with the highest sequence number."""
     records = [events[i:i + RECORD] for i in range(RING_HEADER, len(events), RECORD)]
     return max(range(len(records)), key=lambda i: struct.unpack('>Q', records[i][16:24])[0])
 
@@ -619,7 +637,9 @@ def last_record(events):
 @pytest.mark.root
 @pytest.mark.slow
 def test_damaged_state_prevents_start(cluster):
-    """Every kind of damage ends the start with exit 65, says what to do, and is left as it is."""
+    """With any damage, the daemon exits with status 65, prints a remedy, and does not touch the
+    file.
+    """
     c = cluster
     c.wait_stable()
     check(stop_agent(c, 'n3') == 0, 'n3 leaves')
@@ -642,7 +662,7 @@ def test_damaged_state_prevents_start(cluster):
     os.unlink(f'{directory}/state')
     check_damage_detected(c, directory, 'state', 'removed')
     write_file(f'{directory}/state', state)
-    write_file(f'{directory}/events', flip_bit(events, last + 100))  # the last write was torn
+    write_file(f'{directory}/events', flip_bit(events, last + 100))  # simulate a torn last write
     c.start('n3')
     c.wait_stable()
     c.wait('the torn record to be logged', lambda: 'not written completely' in read_log(c, 'n3.log'))
@@ -679,7 +699,8 @@ def check_damage_detected(c, folder, name, what):
 @pytest.mark.root
 @pytest.mark.slow
 def test_reset_state(cluster):
-    """docs/disk-formats.md, Recovery, step by step; and the ways to do it wrong."""
+    """Follows the section "Recovery" of docs/disk-formats.md, and also tries the likely mistakes.
+    """
     c = cluster
     c.wait_stable()
     config = f'{c.dir}/n3/conf'
@@ -715,7 +736,7 @@ def test_reset_state(cluster):
     report(f'incarnation {incarnation}, then {now}; holds the group again')
 
 
-# ---- 7. programs that misbehave ----
+# ---- Misbehaving programs ----
 
 APP = """#!/bin/sh
 . {d}/mode
@@ -748,7 +769,7 @@ def group_status(c, at='n1'):
 
 
 def restart_group(c):
-    """Stops and starts the group; True when it is online."""
+    """Stops and starts the group. Returns whether it is online afterwards."""
     c.cli('n1', 'group', 'stop', 'web', '--wait', check=False)
     c.wait('the group to be offline', lambda: group_status(c) == 'Offline' and not c.address_owners())
     c.cli('n1', 'group', 'start', 'web', '--wait', check=False)
@@ -758,13 +779,13 @@ def restart_group(c):
 @pytest.mark.root
 @pytest.mark.slow
 def test_misbehaving_programs(use_cluster):
-    """What a program does must not hold up its group, nor the agent."""
+    """A misbehaving start program must block neither its group nor the daemon."""
     c = use_cluster(exec_cluster('"n1"', start_timeout='4s').up())
     c.wait_stable()
     c.wait('the group', lambda: group_status(c) == 'Online')
     w, before = start_served_watch(c), resource_usage(c)
     epoch, since = view_epochs(c), w.now()
-    nice = {  # these are started, whatever they leave behind
+    nice = {  # These starts succeed, regardless of the processes that they leave behind.
         'floods its output': 'head -c 3000000 /dev/zero | tr "\\\\0" "x"; head -c 200000 /dev/urandom >&2',
         'leaves a grandchild with its output': f'(sleep 600 & echo $! >>{c.dir}/pids)',
         'leaves a daemon of its own session': f'setsid sh -c "echo \\$\\$ >>{c.dir}/pids; exec sleep 600" & sleep 0.2',
@@ -773,7 +794,7 @@ def test_misbehaving_programs(use_cluster):
     for what, start in nice.items():
         set_app_behaviour(c, f"START='{start}'")
         check(restart_group(c), f'a program that {what}: {group_status(c)}')
-    bad = {  # these are failures; the group ends in Error, the agent does not
+    bad = {  # These starts fail. The group ends in Error, and the daemon keeps running.
         'ignores SIGTERM': 'trap "" TERM; while :; do sleep 0.1; done',
         'hangs with grandchildren': 'sh -c "sleep 600 & sleep 600"',
         'kills itself': 'kill -SEGV $$',
@@ -784,7 +805,7 @@ def test_misbehaving_programs(use_cluster):
         c.wait(f'{what}: the address to be removed', lambda: not c.address_owners())
     for what, spoil in (('missing', os.unlink), ('not executable', lambda p: os.chmod(p, 0o644))):
         program = open(f'{c.dir}/app', 'rb').read()
-        # a stop that cannot be run blocks: start from offline
+        # A stop program that cannot be executed would block the group, so stop the group first.
         c.cli('n1', 'group', 'stop', 'web', '--wait', check=False)
         spoil(f'{c.dir}/app')
         c.cli('n1', 'group', 'start', 'web', check=False)
@@ -808,7 +829,7 @@ def test_misbehaving_programs(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_failed_stop_blocks_takeover(use_cluster):
-    """A stop that fails: nobody else takes the group until it has been put right."""
+    """After a failed stop, no other node takes the group until the problem is fixed."""
     c = use_cluster(exec_cluster().up())
     owner = c.wait_stable()
     c.wait('the group', lambda: group_status(c) == 'Online')
@@ -836,21 +857,23 @@ def test_failed_stop_blocks_takeover(use_cluster):
     report(f'stayed put and said why ("{verdict["text"]}"); repaired, stopped, started elsewhere')
 
 
-# ---- 8. flapping, for long ----
+# ---- Prolonged flapping ----
 
-# As many departures as never make a quarantine, at the shortest window.
+# The highest limit and the shortest window, so that flapping does not cause a quarantine.
 NO_QUARANTINE = 'flap_limit = 8; flap_window = "1s"; quarantine = "1s"; quarantine_max = "1s";'
 
 
 def use_small_event_ring(c):
-    """The event ring of the smallest size, so that it is soon full, and memory can be seen to be flat."""
+    """Configures the smallest event ring, which fills quickly, so that memory usage levels off."""
     text = c.config_text
     c.config_text = lambda node: text(node).replace('agent = {', 'agent = { event_records = 256;')
     return c
 
 
 def flap_member(c, times):
-    """A member leaves and joins so often. Returns the view changes that another one saw."""
+    """Makes a node leave and rejoin `times` times. Returns the number of view changes and the
+    owner.
+    """
     owner = c.wait_stable()
     bad, watcher = [n for n in c.names if n != owner]
     with Varlink(c.socket(watcher)) as v:
@@ -871,7 +894,7 @@ def flap_member(c, times):
 @pytest.mark.root
 @pytest.mark.slow
 def test_membership_flaps_do_not_leak():
-    """Membership flaps leave nothing behind."""
+    """Membership flaps leak neither memory nor file descriptors."""
     flap_repeatedly(20)
 
 
@@ -888,12 +911,14 @@ def flap_repeatedly(times):
                f'{max(r for r, _ in after.values())} kB (at most +{grown}), {max(f for _, f in after.values())} descriptors')
 
 
-# ---- 10. changes under load ----
+# ---- Changes under load ----
 
 @pytest.mark.root
 @pytest.mark.slow
 def test_key_rotation_under_load(use_cluster):
-    """A key a node, one after another, while commands come in and a node is restarted between; then the old key goes."""
+    """Adds a new key on one node after another while groups are moved, and then removes the old
+    key.
+    """
     c = use_cluster(Cluster().up(start=False))
     for n in c.names:
         shutil.copy2(f'{c.dir}/key', f'{c.dir}/{n}/key')
@@ -917,10 +942,12 @@ def test_key_rotation_under_load(use_cluster):
     check(view_epochs(c) == epoch, 'a view was lost')
     refused = c.status('n1')['counters']['refused']
     check(refused['key'] == 0 and refused['hmac'] == 0, f'beats were refused: {refused}')
-    write_file(f'{c.dir}/n2/key', b'rubbish\n')  # an unreadable key: the old one stays
+    # With an invalid key file, the current key stays in use.
+    write_file(f'{c.dir}/n2/key', b'rubbish\n')
     c.signal('n2', signal.SIGHUP, tree=False)
     c.wait('the complaint', lambda: [x for x in log_lines(c, 'n2') if f'{c.dir}/n2/key' in x and 'again' not in x])
-    write_file(f'{c.dir}/n3/key', (keys[1] + '\n').encode())  # back to the old key alone: kept out
+    # A node that has only the old key is excluded.
+    write_file(f'{c.dir}/n3/key', (keys[1] + '\n').encode())
     c.signal('n3', signal.SIGHUP, tree=False)
     c.wait_members('n1', ['n1', 'n2'])
     check_single_owner(w, since, w.now())
@@ -930,7 +957,9 @@ def test_key_rotation_under_load(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_two_boot_at_once(cluster):
-    """Two of three lose power, and boot at the same moment; over and over, the third alone holds nothing."""
+    """Two of three nodes repeatedly lose power and boot at once. The third runs nothing without
+    them.
+    """
     c = cluster
     owner = c.wait_stable()
     w = start_served_watch(c)

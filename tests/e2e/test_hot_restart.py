@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Agents that are killed, and those that come after them (docs/kernel.md, K16)."""
+"""Tests that a new daemon resumes from the state of a killed or upgraded one (docs/kernel.md, K16).
+"""
 import os
 import signal
 import struct
@@ -15,7 +16,7 @@ from test_kernel import make_bpf_cluster, wait_new_owner_answers, check_no_reque
 
 pytestmark = pytest.mark.root
 
-RESTART_DELAY_S = 2  # seconds until the service manager starts the next one
+RESTART_DELAY_S = 2  # seconds until the service manager restarts the daemon
 CORE_OFFSET = 4096  # offset of the core in the file `memory`: MANAGER_CORE_AT
 
 
@@ -34,7 +35,7 @@ def kill_and_start(c, node, seconds=RESTART_DELAY_S):
 
 
 def test_killed_owner_resumes_without_outage(use_cluster):
-    """kill -9, a new agent after 2 s: nobody notices."""
+    """Clients notice nothing when the owner's daemon gets SIGKILL and is restarted after 2 s."""
     c = use_cluster(make_bpf_cluster().up())
     owner, w = wait_datapath_ready(c)
     before, since = view_epochs(c), w.now()
@@ -47,7 +48,8 @@ def test_killed_owner_resumes_without_outage(use_cluster):
     check(c.address_owners() == [owner], 'the group moved')
     check_single_owner(w, since, w.now())
     outage = check_no_request_lost(c, w, since)
-    c.cli(owner, 'group', 'move', 'web', other_node(c, owner), '--wait')  # it works on as any other
+    # The resumed daemon must handle commands normally.
+    c.cli(owner, 'group', 'move', 'web', other_node(c, owner), '--wait')
     c.wait('one owner', lambda: c.address_owners() == [other_node(c, owner)])
     check_single_owner(w, since, w.now())
     report(f'no reply lost, longest silence {outage:.0f} ms, no view changed')
@@ -55,7 +57,9 @@ def test_killed_owner_resumes_without_outage(use_cluster):
 
 @pytest.mark.slow
 def test_all_daemons_killed_at_once(use_cluster):
-    """All agents at once: nobody grants any more, so all goes dark; after the start one node serves."""
+    """If all daemons are killed, the leases expire and the service stops. After the restart, one
+    node serves again.
+    """
     c = use_cluster(make_bpf_cluster().up())
     _, w = wait_datapath_ready(c)
     since = w.now()
@@ -73,10 +77,12 @@ def test_all_daemons_killed_at_once(use_cluster):
 
 @pytest.mark.slow
 def test_resumed_coordinator_performs_failover(use_cluster):
-    """The owner loses its power while the coordinator's agent is dead: its successor takes the failover up."""
+    """The owner loses power while the coordinator's daemon is dead. The restarted daemon performs
+    the failover.
+    """
     c = use_cluster(make_bpf_cluster().up())
     owner, w = wait_datapath_ready(c)
-    if owner == c.names[0]:  # the lowest node is the coordinator
+    if owner == c.names[0]:  # the lowest-numbered node is the coordinator
         c.cli(owner, 'group', 'move', 'web', c.names[1], '--wait')
         owner = c.names[1]
         c.wait('it to answer', lambda: w.answering_nodes(w.now() - 200000, w.now()) == [owner])
@@ -92,13 +98,13 @@ def test_resumed_coordinator_performs_failover(use_cluster):
 
 
 def running_start_programs(c):
-    """Processes of start programs that have not ended."""
+    """Returns the pids of the start programs that are still running."""
     return lib.sh('pgrep', '-f', f'{c.dir}/.* start$', check=False).stdout.split()
 
 
 @pytest.mark.slow
 def test_services_survive_daemon_restart(use_cluster):
-    """What it had started runs on, is not started again, and can be stopped by its successor."""
+    """A service keeps running across a daemon restart, and the new daemon can stop it."""
     c = make_bpf_cluster()
     c.make_service()
     hosts = ', '.join(f'"{n}"' for n in c.names)
@@ -107,7 +113,7 @@ def test_services_survive_daemon_restart(use_cluster):
     use_cluster(c.up())
     owner, w = wait_datapath_ready(c)
     c.wait('the program to run', lambda: c.running('app') == [owner])
-    # a start that holdfastd has not seen finish is repeated by its successor
+    # The new daemon would repeat a start that the old one has not seen finish.
     c.wait('its start to be recorded', lambda: c.group(owner, 'web')['status'] == 'Online')
     log, since = c.told('app'), w.now()
     kill_and_start(c, owner)
@@ -126,8 +132,10 @@ def test_services_survive_daemon_restart(use_cluster):
 
 @pytest.mark.slow
 def test_start_program_dies_with_daemon(use_cluster):
-    """Only the agent dies, as systemd has it, while a start program runs: that program ends too, and cannot go on when
-    the group has long been elsewhere."""
+    """Only the daemon dies, as under systemd, while a start program runs.
+
+    That program must end too, so that it cannot continue after the group has moved.
+    """
     c = make_bpf_cluster()
     c.make_service()
     hosts = ', '.join(f'"{n}"' for n in c.names)
@@ -153,7 +161,7 @@ def test_start_program_dies_with_daemon(use_cluster):
 
 @pytest.mark.slow
 def test_resumed_daemon_probes_ocf_resources(use_cluster):
-    """Its successor asks the resource agent: what runs is left alone, what has ended meanwhile is started again."""
+    """The new daemon probes OCF resources, leaves running ones alone, and restarts stopped ones."""
     c = make_bpf_cluster()
     state = f'{c.dir}/dummy.state'
     hosts = ', '.join(f'"{n}"' for n in c.names)
@@ -162,7 +170,8 @@ def test_resumed_daemon_probes_ocf_resources(use_cluster):
     {{ type = "ocf"; name = "dummy"; agent = "heartbeat:Dummy"; depends = [ "fip1" ]; start_retries = 1; parameters = {{ state = "{state}"; }}; }} ); }} )'''
     use_cluster(c.up())
     owner, _ = wait_datapath_ready(c)
-    c.wait('it to run', lambda: c.group(owner, 'web')['status'] == 'Online')  # touch(1) makes the file, then sets its time
+    # Wait for the start to finish, because touch(1) creates the file before it sets the time.
+    c.wait('it to run', lambda: c.group(owner, 'web')['status'] == 'Online')
     born = os.stat(state).st_mtime_ns
     kill_and_start(c, owner)
     time.sleep(SETTLE_TIME)
@@ -176,7 +185,9 @@ def test_resumed_daemon_probes_ocf_resources(use_cluster):
 
 
 def check_cold_start(c, w, node, why):
-    """The next agent stops what the killed one left; one node serves again, and never two."""
+    """Checks that the new daemon does not resume and logs `why`, and that exactly one node serves
+    again.
+    """
     since = w.now()
     c.start(node)
     c.wait('the next agent to answer', lambda: c.status(node))
@@ -188,7 +199,7 @@ def check_cold_start(c, w, node, why):
 
 @pytest.mark.slow
 def test_kill_during_update_forces_cold_start(use_cluster):
-    """Memory that was being changed is not gone on with."""
+    """State that was in the middle of an update is not resumed."""
     c = use_cluster(make_bpf_cluster().up())
     owner, w = wait_datapath_ready(c)
     c.kill_agent(owner)
@@ -200,7 +211,7 @@ def test_kill_during_update_forces_cold_start(use_cluster):
 
 @pytest.mark.slow
 def test_crash_loop_forces_cold_start(use_cluster):
-    """Three successors go on; the fourth takes the state for what kills them."""
+    """The state is resumed three times. The fourth daemon assumes that it causes the crashes."""
     c = use_cluster(make_bpf_cluster().up())
     owner, w = wait_datapath_ready(c)
     before = view_epochs(c)
@@ -214,8 +225,9 @@ def test_crash_loop_forces_cold_start(use_cluster):
 
 @pytest.mark.slow
 def test_stopped_node_stays_stopped_on_restart(use_cluster):
-    """A node that is stopped for maintenance stays so when its agent is killed or upgraded, until it is told to start, or
-    somebody starts holdfastd anew."""
+    """A node stopped for maintenance stays stopped when its daemon is killed or upgraded, until it
+    is started by command or holdfastd is restarted normally.
+    """
     c = use_cluster(make_bpf_cluster().up())
     owner, w = wait_datapath_ready(c)
     since, programs = w.now(), os.environ.get('NEXT', lib.BIN)
@@ -260,14 +272,17 @@ def test_stopped_node_stays_stopped_on_restart(use_cluster):
 
 
 def test_hot_upgrade_without_outage(use_cluster):
-    """Another version of the agent takes over, with a client at the address. NEXT: its programs; else it is the same one."""
+    """Another build takes over while a client is being served. NEXT names its program directory;
+    the default is the same build.
+    """
     c = use_cluster(make_bpf_cluster().up())
     owner, w = wait_datapath_ready(c)
     before, since = view_epochs(c), w.now()
     programs, conf = os.environ.get('NEXT', lib.BIN), f'{c.dir}/{owner}/conf'
     with open(conf, encoding='utf-8') as f:
         text = f.read()
-    with open(conf, 'w', encoding='utf-8') as f:  # edited, and not in force: who reads it begins anew
+    # The file is edited but not applied. A new daemon that read it would have to start cold.
+    with open(conf, 'w', encoding='utf-8') as f:
         f.write(text.replace('10.90.0.200/24', '10.90.0.201/24'))
     edited = c.run_in(owner, f'{programs}/holdfastd', '--hand-over', '--config', conf, check=False)
     check(edited.returncode == 75 and 'is not in force yet' in edited.stderr + edited.stdout, f'{edited}')
@@ -302,7 +317,8 @@ def test_hot_upgrade_without_outage(use_cluster):
 def rename_saved_field(c, node, old, new):
     """Makes the saved state look as if the running build had another name for a field."""
     with open(f'{c.dir}/{node}/run/memory', 'r+b') as f:
-        core_size, types_size = struct.unpack('QQ', os.pread(f.fileno(), 16, 24))  # struct head
+        # fields of the file header
+        core_size, types_size = struct.unpack('QQ', os.pread(f.fileno(), 16, 24))
         f.seek(CORE_OFFSET + core_size)
         types = f.read(types_size)
         check(types.count(b'\0' + old + b'\0') == 1, f'the core has no field {old}')
@@ -315,7 +331,9 @@ def rename_saved_field(c, node, old, new):
 
 
 def test_unmappable_state_is_not_resumed(use_cluster):
-    """A renamed lease timer: the upgrade is refused, and a restart after a kill is a cold one."""
+    """If a field of the lease state was renamed, the upgrade is rejected, and a restart after a
+    kill is cold.
+    """
     c = use_cluster(make_bpf_cluster().up())
     owner, w = wait_datapath_ready(c)
     since, reason = w.now(), 'cannot map the saved state: lease.quorum_limit.us no longer exists'
@@ -348,7 +366,9 @@ def test_other_state_version(use_cluster):
 
 
 def test_pair_hot_restart_without_peer(use_cluster):
-    """Upgrades and kills while the peer is silent, and after it has stopped cleanly (K16a)."""
+    """Upgrades and kills the daemon while the peer is unreachable, and after the peer has stopped
+    gracefully (K16a).
+    """
     c = Pair()
     c.extra = f'arbiter = "{GATEWAY}"; stall_timeout = "20s"; startup_wait = "10m";'
     c.groups = make_bpf_cluster(nodes=2).groups

@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""`holdfast beside` follows a pair of keepalived, as Debian ships it, while the address moves and while two machines have it. What it
-tells is held against what a client saw. Nothing is different during it and after it."""
+"""Tests `holdfast beside`, which observes a pair of Debian's keepalived during a failover and
+during a duplicate address.
+
+Its report is compared with what a client saw. Observing must not change the state of any node.
+"""
 import json
 import os
 import re
@@ -15,12 +18,13 @@ from test_network_managers import PingClient, NetworkManagerCluster, start_keepa
 pytestmark = pytest.mark.root
 
 KEEPALIVED_VIP = '10.90.0.210'
-TOLERANCE_S = 0.1  # seconds between the outage that is told and the client's
+# The tolerated difference, in seconds, between the reported and the observed outage.
+TOLERANCE_S = 0.1
 CHECK = 'vrrp_script gone { script "/nowhere/check" }\n'
 
 
 class Observer:
-    """Tells people on one node, or a program."""
+    """A `holdfast beside` process on one node, with text or JSON output."""
 
     def __init__(self, c, node, *options):
         self.c, self.path = c, f'{c.dir}/{node}.beside'
@@ -36,20 +40,20 @@ class Observer:
 
 
 def network_state(c, node):
-    """What others could notice on a node."""
+    """Returns the externally visible network state of a node."""
     commands = ('ip -d link', 'ip addr', 'ip route show table all', 'ip -6 route show table all', 'ip rule', 'ss -Hlntu', 'nft list ruleset',
              'bpftool net', 'tc qdisc')
     return {command: sorted(c.run_in(node, *command.split()).stdout.splitlines()) for command in commands}
 
 
 def longest_outage(client, since):
-    """The longest, in seconds."""
+    """Returns the longest gap between replies, in seconds."""
     times = [at for at, _ in client.replies() if at > since - 0.1]
     return max(b - a for a, b in zip(times, times[1:]))
 
 
 def reported_outage(text):
-    """Of the first failover."""
+    """Returns the outage of the first failover in the output, in seconds."""
     number, unit = re.search(r'moved from.* for ([0-9.]+) (ms|s)', text).groups()
     return float(number) / (1000 if unit == 'ms' else 1)
 

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A node's own interfaces: redundancy that exists only on paper, and network maintenance."""
+"""Tests the interfaces of a node: heartbeat links that share one device, and network maintenance.
+"""
 import os
 import time
 
@@ -11,7 +12,7 @@ from power import PoweredCluster
 pytestmark = pytest.mark.netns
 
 DAEMONS = '/var/cache/holdfast-test/daemons'  # unpacked by packaging/install-deps
-FENCE_DELAY_S = 1.5  # longer than priority_delay: fencing would have begun by then
+FENCE_DELAY_S = 1.5  # Longer than priority_delay, so that any fencing would have begun.
 
 
 def status_reasons(c, node):
@@ -52,7 +53,7 @@ def test_shared_device_and_interface_down_are_reported(use_cluster):
 
 
 class Ifupdown:
-    """Debian's ifupdown with our hook, on one node."""
+    """Debian's ifupdown with the Holdfast hook, on one node."""
 
     def __init__(self, c, node):
         self.c, self.node, self.dir = c, node, f'{c.dir}/ifupdown'
@@ -76,7 +77,7 @@ class Ifupdown:
         os.chmod(f.name, 0o755)
 
     def run(self, command):
-        """ifupdown gives its hooks a fixed PATH, which includes /usr/local/bin."""
+        """Runs an ifupdown command. Hooks get a fixed PATH, so the CLI is put in /usr/local/bin."""
         self.write('bin/holdfast',
                    f'#!/bin/sh\nexec {BIN}/holdfast --socket {self.c.socket(self.node)} "$@"\n')
         return self.c.run_in(self.node, 'sh', '-ec', f'''

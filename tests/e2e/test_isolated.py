@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Units that the kernel cuts off with the lease (docs/kernel.md, K18), with a program that plays systemd."""
+"""Tests systemd units that eBPF isolates from the network when the lease expires (docs/kernel.md,
+K18). units.c emulates systemd.
+"""
 import contextlib
 import os
 import signal
@@ -27,7 +29,9 @@ except OSError:
 
 
 class IsolatedUnitCluster(VolumeCluster):
-    """With a service on each node that answers by any address. Nothing could reset a node."""
+    """A cluster whose service answers on every address of its node, and that has no usable
+    watchdog.
+    """
 
     def __init__(self, **kw):
         super().__init__(agent='watchdog = { device = "/dev/none"; timeout = "60s"; };', **kw)
@@ -49,14 +53,14 @@ class IsolatedUnitCluster(VolumeCluster):
         if node not in self.units:
             os.makedirs(f'{directory}/system')
             args = [build_helper('units', '-lsystemd', '-lbpf'), bus, f'{self.cgroups()[0]}/{self.ns(node)}', self.bpf, directory, self.probe, 'respond', node, str(PORT)]
-            # not by `ip netns exec`, which hides the cgroups
+            # Use nsenter, because `ip netns exec` hides the cgroup hierarchy.
             self.units[node] = self.spawn_on_host(['nsenter', f'--net=/run/netns/{self.ns(node)}', *args], f'{node}.units')
             self.wait('its socket', lambda: os.path.exists(bus))
         return f'mkdir -p /run/systemd; mount --bind {directory} /run/systemd; mount --bind {self.bpf} /sys/fs/bpf; export DBUS_SYSTEM_BUS_ADDRESS=unix:path={bus}; {super().own_mounts(node)}'
 
     def close(self):
         for process in self.units.values():
-            process.send_signal(signal.SIGTERM)  # so that it ends its service
+            process.send_signal(signal.SIGTERM)  # SIGTERM lets the emulator stop its service.
             with contextlib.suppress(subprocess.TimeoutExpired):
                 process.wait(30)
         if self.units:
@@ -65,19 +69,25 @@ class IsolatedUnitCluster(VolumeCluster):
         super().close()
 
     def said(self, node):
-        """What became of the service there, in order."""
+        """Returns the state changes of the service on the node, oldest first."""
         with open(f'{self.dir}/{node}.units', encoding='utf-8') as f:
             return f.read().split()
 
     def query_service(self, node, seconds=20):
-        """Who answers at the own address of that node, which no lease is about."""
+        """Queries the service at the node's own address, which the floating IP filter does not
+        cover. Returns the reply.
+        """
         return self.run_in('c', 'python3', '-c', QUERY_SCRIPT, self.address(node, 0), str(PORT), str(seconds)).stdout.strip()
 
 
 def test_unit_is_isolated_when_daemon_hangs(use_cluster):
-    """An agent hangs, nothing can stop its service, and nobody waits for that: it reaches nobody, and stops before anything else when the agent goes on."""
+    """The owner's daemon hangs, so its service cannot be stopped, but the takeover does not wait.
+
+    The old instance is isolated from the network, and is stopped as soon as its daemon resumes.
+    """
     group = '( { name = "app"; nodes = [ "n1", "n2" ]; resources = ( %s { type = "systemd"; name = "service"; unit = "app.service"; isolate_on_quorum_loss = true; } ); } )'
-    # from the beginning: what was granted before a change is waited for as it was granted
+    # Configure isolation from the start, because a lease granted before a configuration change is
+    # waited for under the old terms.
     c = use_cluster(IsolatedUnitCluster(extra='stall_timeout = "1s";', groups=group % ''))
     start_cluster(c)
     c.cli('n3', 'volume', 'create', 'db', '8M', '--wait')

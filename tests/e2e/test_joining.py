@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""`holdfast setup` and `holdfast join` on fresh machines, each with its own /etc, /run and host name. systemd is a script that tells
-the test to start the agent. The client is the gateway."""
+"""Tests `holdfast setup` and `holdfast join` on newly installed machines.
+
+Each machine has its own /etc, /run and host name. A fake systemctl tells the test to start the
+daemon. The client acts as the gateway.
+"""
 import contextlib
 import os
 import re
@@ -17,7 +20,7 @@ JOIN_INSTRUCTIONS = re.compile(r'holdfast join (\S+)\s+It asks for this code: (\
 
 
 def all_command_lines():
-    """Of all programs, as any user sees them."""
+    """Yields the command line of every process, as any local user can read it."""
     for pid in filter(str.isdigit, os.listdir('/proc')):
         with contextlib.suppress(OSError), open(f'/proc/{pid}/cmdline', 'rb') as f:
             yield f.read()
@@ -29,7 +32,7 @@ def process_uid(pid):
 
 
 def process_memory(pid):
-    """What who takes a process over finds in it."""
+    """Yields the writable memory of a process, as an attacker who compromises it would see it."""
     with open(f'/proc/{pid}/maps', encoding='ascii') as maps, open(f'/proc/{pid}/mem', 'rb', 0) as mem:
         for line in maps:
             start, end = (int(n, 16) for n in line.split()[0].split('-'))
@@ -43,7 +46,8 @@ class SetupMachines(FreshMachines):
 
     def __init__(self, nodes=2, **kw):
         super().__init__(nodes=nodes, **kw)
-        self.env['INVOCATION_ID'] = 'test'  # as systemd has it, which starts again who was killed
+        # systemd sets this variable; it tells the daemon that it will be restarted.
+        self.env['INVOCATION_ID'] = 'test'
         os.mkdir(f'{self.dir}/bin')
         with open(f'{self.dir}/bin/systemctl', 'w', encoding='ascii') as f:
             f.write(f'#!/bin/sh\n: > {self.dir}/$(hostname).starts\n')
@@ -57,13 +61,15 @@ class SetupMachines(FreshMachines):
             self.run_in(name, 'ip', 'route', 'add', 'default', 'via', '10.0.0.254')
 
     def begin(self, node, *command, stdin='/dev/null'):
-        """A command that runs beside the test; what it says is in said()."""
+        """Starts a holdfast command in the background. said() returns its output."""
         log = f'{node}.{command[0]}'
         open(f'{self.dir}/{log}', 'w', encoding='ascii').close()
         return self.spawn(node, ['nsenter', '-t', str(self.responders[node].pid), '-m', '-u', f'{BIN}/holdfast', *command], log, stdin)
 
     def begin_join(self, node, address, code):
-        """As a person types it: the code is asked for."""
+        """Starts `holdfast join` and supplies the join code on standard input, as an administrator
+        would.
+        """
         self.code = code.encode()
         execs.secrets[self.code] = 'the code of a machine that joins'
         with open(f'{self.dir}/code', 'w', encoding='ascii') as f:
@@ -75,18 +81,23 @@ class SetupMachines(FreshMachines):
             return f.read()
 
     def command(self, but=(), of='setup'):
-        """What a command on n1 says is to be run: address and code."""
+        """Waits for a command on n1 to print join instructions. Returns the address and the code.
+        """
         return self.wait('a code', lambda: [m.groups() for m in JOIN_INSTRUCTIONS.finditer(self.said('n1', of)) if m.groups() not in but])[-1]
 
     def lose(self, node):
-        """Its machine is thrown away; one that has never seen Holdfast has its name and addresses."""
+        """Replaces a node with a blank machine that has the same name and addresses."""
         self.kill_agent(node)
         del self.agents[node]
         self.on(node, 'holdfastd', '--cleanup', check=False)
         sh('sh', '-c', f'rm -rf {self.dir}/{node}.starts {self.dir}/{node}.root/etc/holdfast/* {self.dir}/{node}.root/var/* {self.dir}/{node}.root/run/holdfast')
 
     def ended(self, process, what):
-        """Starts the agents that systemd was told to start, until the command has ended. Meanwhile a local user looks for the code."""
+        """Waits for a command to exit, and returns its status.
+
+        Meanwhile it starts daemons as systemd would, and checks that no command line exposes the
+        join code.
+        """
         def done():
             check(not [a for a in all_command_lines() if self.code and self.code in a], 'every local user can read the code')
             for n in [n for n, agent in self.agents.items() if agent.poll() in (-9, EXIT_HOT_RESTART)]:
@@ -99,12 +110,14 @@ class SetupMachines(FreshMachines):
         return process.returncode
 
     def join(self, node, address, code):
-        """The exit status, and what it said."""
+        """Runs `holdfast join`, and returns its exit status and output."""
         code = self.ended(self.begin_join(node, address, code), 'join')
         return code, self.said(node, 'join')
 
     def connect_without_code(self, node, address):
-        """A stranger, who has no code; the process of n1 that speaks to him."""
+        """Connects without a join code, and returns the pid of the process on n1 that handles the
+        connection.
+        """
         self.spawn(node, ['bash', '-c', f'exec 3<>/dev/tcp/{address}; exec sleep 60'], f'{node}.knock')
 
         def strangers():
@@ -121,7 +134,7 @@ class SetupMachines(FreshMachines):
 
 
 def test_setup_and_join(use_cluster):
-    """Two commands: a cluster of two nodes and two networks, with a floating IP that clients reach."""
+    """Two commands create a two-node cluster with two networks and a reachable floating IP."""
     c = use_cluster(SetupMachines(links=2))
     c.make_net()
     setup = c.begin('n1', 'setup', '--yes')
@@ -161,7 +174,7 @@ def test_setup_skips_link_on_same_device(use_cluster):
 
 @pytest.mark.slow
 def test_failed_join_changes_nothing(use_cluster):
-    """Whatever is wrong with a join, both sides say what to do, nothing is written, and the next code works."""
+    """When a join fails, both sides print a remedy, no file is written, and the next code works."""
     c = use_cluster(SetupMachines())
     c.make_net()
     none = c.join('n2', '10.0.0.1', 'k7qm-x2vd-9ahr')
@@ -193,7 +206,9 @@ def test_failed_join_changes_nothing(use_cluster):
 
 @pytest.mark.slow
 def test_node_replaced(use_cluster):
-    """A node is lost for good. A new machine takes its place by two commands; the service goes on, and can move there."""
+    """Two commands replace a lost node with a new machine. The service keeps running and can move
+    there.
+    """
     c = use_cluster(SetupMachines())
     c.make_net()
     setup = c.begin('n1', 'setup', '--yes', '--ip', '10.0.0.100/24')
@@ -218,7 +233,9 @@ def test_node_replaced(use_cluster):
 
 @pytest.mark.slow
 def test_node_is_added_removed_and_added_again(use_cluster):
-    """One more machine by two commands, in a cluster of two with an arbiter; the service goes on, and can move there. Then it is removed, and joins again."""
+    """Two commands add a third node to a pair. The service keeps running and can move there. The
+    node is then removed and added again.
+    """
     c = use_cluster(SetupMachines(nodes=3))
     c.make_net()
     setup = c.begin('n1', 'setup', '--yes', '--ip', '10.0.0.100/24')

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The kernel path (docs/kernel.md) under real agents: stopped, killed, cut off, starved and attacked."""
+"""Tests the BPF datapath (docs/kernel.md) with daemons that are stopped, killed, isolated,
+overloaded and attacked.
+"""
 import json
 import os
 import signal
@@ -15,23 +17,26 @@ from test_hostile import release_flood, check_no_leak, view_epochs, log_lines, r
 
 pytestmark = pytest.mark.root
 
-STOP_DURATION_S = 5  # seconds that an agent is stopped for
-TC_HANDLES = ('0x4846', '0x4847')  # of our filters at tc
-LEASE_MS = 360  # of the default detection time here, 300 ms
-SLOW_MS = 150  # how late this machine may be, with all nodes on it; a failover takes longer
+STOP_DURATION_S = 5  # seconds for which a daemon is stopped
+TC_HANDLES = ('0x4846', '0x4847')  # the tc filter handles that Holdfast uses
+LEASE_MS = 360  # the lease for the detection time of these tests, 300 ms
+# Allowance for scheduling delays with all nodes on one machine. It is shorter than a failover.
+SLOW_MS = 150
 FORGE = os.path.join(TOP, 'tests/e2e/forge.py')
 TCX = os.path.join(TOP, 'tests/e2e/tcx.py')
 
 
 def make_bpf_cluster(stall='10s', nodes=3, extra='', **kw):
-    """Nobody accepts here that only the agent ends a lease."""
+    """Creates a cluster without accept_split_brain_risk, which requires the eBPF lease filter."""
     c = Cluster(nodes=nodes, extra=f'stall_timeout = "{stall}"; {extra}', **kw)
     c.groups = c.default_groups().replace('accept_split_brain_risk = true;', '')
     return c
 
 
 def wait_datapath_active(c, nodes=None):
-    """The kernel path runs on these nodes, and each has heard the kernels of all others."""
+    """Waits until the BPF datapath is active on these nodes and each has probe replies from the
+    others.
+    """
     def on(node):
         s = c.status(node)
         if not s or s['kernel']['state'] != 'on' or not s['kernel']['lease_valid']:
@@ -47,21 +52,21 @@ def bpf_counter(c, node, name):
 
 
 def wait_datapath_ready(c, nodes=None):
-    """Returns owner and watch, once all is well."""
+    """Waits for a stable cluster with an active BPF datapath. Returns the owner and the Watch."""
     owner = c.wait_stable()
     wait_datapath_active(c, nodes)
     return owner, start_served_watch(c)
 
 
 def check_no_request_lost(c, w, since):
-    """The ordinary client had every reply. Returns the longest silence in ms."""
+    """Checks that the client lost no request. Returns the longest gap between replies, in ms."""
     until = w.now()
     check_lost_requests(c, w, since, 2)
     return w.outage_ms(since, until)
 
 
 def check_continuously(c, seconds, what):
-    """What is to hold all the time: `what` is a list of (text, condition)."""
+    """Checks for `seconds` that all conditions hold. `what` is a list of (message, condition)."""
     end = time.monotonic() + seconds
     while time.monotonic() < end:
         for text, condition in what:
@@ -76,10 +81,12 @@ def wait_new_owner_answers(c, w, owner):
     return c.wait('another node alone to answer', heir)
 
 
-# ---- stopped agents ----
+# ---- Stopped daemons ----
 
 def test_short_daemon_stall_causes_no_failover(use_cluster):
-    """Its agent is stopped for less than stall_timeout: the kernel goes on, and nobody minds."""
+    """The owner's daemon is stopped for less than stall_timeout. The kernel keeps the service
+    available.
+    """
     c = use_cluster(make_bpf_cluster().up())
     owner, w = wait_datapath_ready(c)
     peers = [n for n in c.names if n != owner]
@@ -109,7 +116,7 @@ def test_short_daemon_stall_causes_no_failover(use_cluster):
 
 @pytest.mark.slow
 def test_long_daemon_stall_causes_failover(use_cluster):
-    """The same with a stall_timeout that is shorter: failover, and never two."""
+    """The daemon is stopped for longer than stall_timeout. The group fails over without overlap."""
     c = use_cluster(make_bpf_cluster(stall='300ms').up())
     owner, w = wait_datapath_ready(c)
     since = w.now()
@@ -129,7 +136,9 @@ def test_long_daemon_stall_causes_failover(use_cluster):
 
 
 def test_killed_daemon_fails_over_after_timeout(use_cluster):
-    """kill -9 and nothing after it: its kernel serves until stall_timeout, then it goes dark; a new agent joins."""
+    """After SIGKILL, the kernel serves until stall_timeout and then blocks the floating IP. A new
+    daemon can rejoin.
+    """
     c = use_cluster(make_bpf_cluster(stall='1s').up())
     owner, w = wait_datapath_ready(c)
     since = w.now()
@@ -142,21 +151,22 @@ def test_killed_daemon_fails_over_after_timeout(use_cluster):
     proof = c.wait('the proof', lambda: c.events(heir, 'proof'))[0]['message']
     check('its kernel has taken its floating IPs off the network' in proof, proof)
     check(owner in c.address_owners(), 'the address is still there: only the kernel hides it')
-    time.sleep(1)  # no agent lives there
+    time.sleep(1)  # keep observing while the node has no daemon
     check(w.answering_nodes(w.now() - 800000, w.now()) == [heir], 'who answers')
     c.start(owner)
     c.wait('one owner', lambda: c.address_owners() == [heir])
     c.wait_stable()
     wait_datapath_active(c)
     check_single_owner(w, since, w.now())
-    c.cli(heir, 'group', 'move', 'web', owner, '--wait')  # and its kernel answers again
+    # The lease filter must let the floating IP through again.
+    c.cli(heir, 'group', 'move', 'web', owner, '--wait')
     c.wait('it to answer', lambda: w.answering_nodes(w.now() - 200000, w.now()) == [owner])
     check_single_owner(w, since, w.now())
     report(f'dark {(last - since) / 1000:.0f} ms after the kill, outage {outage:.0f} ms, nobody else answered')
 
 
 def isolate(c, node, isolated=True):
-    """The switch lets nothing of the cluster through, vectors or probes; clients still reach the node."""
+    """Makes the switch drop the node's heartbeats and probes. Clients can still reach the node."""
     if not isolated:
         c.run_in('sw', 'nft', 'delete', 'table', 'bridge', 'isolated')
         return
@@ -166,7 +176,8 @@ def isolate(c, node, isolated=True):
 
 
 def test_isolated_hung_owner_blocks_its_address(use_cluster):
-    """With its agent frozen, a node that no peer reaches goes dark by itself, in sight of its clients."""
+    """An isolated node with a stopped daemon blocks its floating IP, though clients can reach it.
+    """
     c = use_cluster(make_bpf_cluster().up())
     owner, w = wait_datapath_ready(c)
     since = w.now()
@@ -196,7 +207,9 @@ def test_isolated_hung_owner_blocks_its_address(use_cluster):
 
 @pytest.mark.slow
 def test_kernel_grants_lease_for_hung_daemon(use_cluster):
-    """Third node down, second node's agent stopped: its kernel alone keeps the lease of the owner."""
+    """One node is down and the daemon of another is stopped. The kernel of the latter keeps
+    granting the owner's lease.
+    """
     c = use_cluster(make_bpf_cluster().up())
     owner, w = wait_datapath_ready(c)
     granter, third = [n for n in c.names if n != owner]
@@ -223,10 +236,10 @@ def test_kernel_grants_lease_for_hung_daemon(use_cluster):
     report(f'{grants} grants by a kernel alone, no reply lost, longest silence {silence:.0f} ms')
 
 
-# ---- overload ----
+# ---- Overload ----
 
 def memory_hog_mb(most=2048):
-    """A quarter of what is free, so that nothing is killed for it."""
+    """Returns a quarter of the available memory, so that the OOM killer is not triggered."""
     with open('/proc/meminfo', encoding='ascii') as f:
         free = next(int(x.split()[1]) for x in f if x.startswith('MemAvailable'))
     return min(most, free // 4096)
@@ -244,7 +257,9 @@ OVERLOAD = 'interval = "20ms"; timeout = "100ms";'
 
 
 def overload_run(c, seconds):
-    """Owner, number of view changes and of owners' changes, longest silence in ms, replies of two at once in ms."""
+    """Runs the cluster under load. Returns the counts of view changes and failovers, the longest
+    outage and the overlap in ms, the owner, and the lost requests.
+    """
     owner = c.wait_stable()
     w = start_served_watch(c)
     before, since = view_epochs(c), w.now()
@@ -262,7 +277,8 @@ def overload_run(c, seconds):
 @pytest.mark.slow
 @pytest.mark.serial
 def test_overload_causes_no_failover(use_cluster):
-    """64 busy loops at normal priority and a memory hog; tests/bench/overload is the long one, and compares."""
+    """Runs 64 busy loops and a memory hog. tests/bench/overload is the longer, comparative version.
+    """
     c = make_bpf_cluster(stall='5s', extra=OVERLOAD)
     use_cluster(c.up())
     wait_datapath_ready(c)
@@ -272,7 +288,7 @@ def test_overload_causes_no_failover(use_cluster):
     report(f"no failover, no view change; longest silence {r['silence_ms']:.0f} ms, {r['lost'][0]} of {r['lost'][1]} replies late or lost")
 
 
-# ---- bad input ----
+# ---- Invalid input ----
 
 def start_forger(c, where, *args):
     p = subprocess.Popen(['ip', 'netns', 'exec', c.ns(where), sys.executable, FORGE, *args], stdin=subprocess.PIPE,
@@ -284,7 +300,9 @@ def start_forger(c, where, *args):
 
 @pytest.mark.slow
 def test_invalid_probes_are_dropped(use_cluster):
-    """Spoofed, replayed, reflected, wrong in size and too many: nothing changes, all are counted, no third party hears."""
+    """Spoofed, replayed, reflected, wrongly sized and flooded probes are counted, have no effect,
+    and cause no reply to a third party.
+    """
     c = use_cluster(make_bpf_cluster(stall='10s').up())
     owner, w = wait_datapath_ready(c)
     peer, victim = other_node(c, owner), owner
@@ -303,7 +321,7 @@ def test_invalid_probes_are_dropped(use_cluster):
     check(view_epochs(c) == before and c.address_owners() == [owner], 'something happened')
     now = c.status(victim)['kernel']['counters']
     for reason, n in reported['sent'].items():
-        if reason == 'answers':  # go on to the agent
+        if reason == 'answers':  # replies are passed up to the daemon
             more = sum(c.status(victim)['counters']['refused'].values()) - refused
             check(more >= n, f'{more} of {n} replayed answers refused')
         else:
@@ -323,10 +341,10 @@ def test_invalid_probes_are_dropped(use_cluster):
     report(f'{total} bad probes, {counted} counted by reason; {answered} answers to {asked} genuine probes; +{grown} kB, {new_log_lines} log lines')
 
 
-# ---- without BPF, beside others, up and down ----
+# ---- Missing BPF support, coexistence, attaching and detaching ----
 
 def start_without_bpf(c, node):
-    """Without the capabilities that BPF needs, as in a container."""
+    """Starts the daemon without the capabilities for BPF, as in a container."""
     drop = '-sys_admin,-bpf,-perfmon'
     c.agents[node] = c.spawn(node, ['setpriv', f'--bounding-set={drop}', f'--inh-caps={drop}', os.path.join(BIN, 'holdfastd'),
                                     '--config', f'{c.dir}/{node}/conf', '--node', node], f'{node}.log')
@@ -334,7 +352,7 @@ def start_without_bpf(c, node):
 
 @pytest.mark.slow
 def test_node_without_bpf_permission(use_cluster):
-    """One node of three is not allowed BPF: it says why, works as before, and the others do not mind."""
+    """One of three nodes may not use BPF. It reports the reason, and the cluster works normally."""
     c = use_cluster(make_bpf_cluster().up(start=False))
     start_without_bpf(c, 'n1')
     for n in ('n2', 'n3'):
@@ -356,7 +374,9 @@ def test_node_without_bpf_permission(use_cluster):
     c.mend('n1')
     c.wait_stable()
     before = view_epochs(c)
-    c.freeze(heir)  # n1 sees by the vectors of n3's, and by its own probes, that it is merely stalled
+    # n1 learns from the third node's heartbeats and from its own probes that the daemon is only
+    # unresponsive.
+    c.freeze(heir)
     for n in c.names:
         if n != heir:
             c.wait(f'{n} to see it stalled', lambda n=n: node_state(c, n, heir) == 'stalled')
@@ -372,7 +392,7 @@ def test_node_without_bpf_permission(use_cluster):
 
 
 def attached_programs(c, node, interface='eth0'):
-    """Our programs on an interface, at tcx or at tc, as (way, name of the program, its id)."""
+    """Returns Holdfast's tcx and tc programs on an interface, as (direction, name, program ID)."""
     out = []
     for direction, ids in json.loads(c.run_in(node, sys.executable, TCX, interface).stdout).items():
         for i in ids or []:
@@ -387,7 +407,7 @@ def attached_programs(c, node, interface='eth0'):
 
 
 def foreign_filter_counts(c, node, interface='eth0'):
-    """Packets that the filters of somebody else have seen."""
+    """Returns the number of packets that third-party filters have seen, for each direction."""
     seen = {}
     for direction in ('ingress', 'egress'):
         rows = json.loads(c.run_in(node, 'tc', '-s', '-j', 'filter', 'show', 'dev', interface, direction).stdout or '[]')
@@ -397,7 +417,7 @@ def foreign_filter_counts(c, node, interface='eth0'):
 
 
 def mirror_port(c, node):
-    """Somebody else's filters: all packets are copied to another interface."""
+    """Installs third-party tc filters that mirror all packets to another interface."""
     c.run_in(node, 'ip', 'link', 'add', 'mirror', 'type', 'veth', 'peer', 'name', 'monitor')
     for interface in ('mirror', 'monitor'):
         c.run_in(node, 'ip', 'link', 'set', interface, 'up')
@@ -409,7 +429,9 @@ def mirror_port(c, node):
 
 @pytest.mark.slow
 def test_coexists_with_other_tc_filters(use_cluster):
-    """Filters of others go on; an agent is replaced while traffic flows; --kernel-detach leaves nothing of ours."""
+    """Third-party filters keep working while a daemon is replaced under traffic, and
+    --kernel-detach removes only Holdfast's programs.
+    """
     c = use_cluster(make_bpf_cluster().up(start=False))
     mirror_port(c, 'n1')
     for n in c.names:
@@ -443,7 +465,9 @@ ACCEPT = ('protocol', 'all', 'pref', '1', 'bpf', 'bytecode', '1,6 0 0 4294967295
 
 @pytest.mark.slow
 def test_tc_filters_are_restored(use_cluster):
-    """Without tcx: a filter of others comes first, then clsact is deleted. Both are noticed; the frozen owner is dark in time."""
+    """Without tcx, Holdfast repairs its filters when another filter takes precedence or clsact is
+    deleted. The lease is still enforced afterwards.
+    """
     c = make_bpf_cluster(stall='300ms')
     c.env['HOLDFAST_NO_TCX'] = '1'
     use_cluster(c.up())
@@ -469,7 +493,9 @@ def test_tc_filters_are_restored(use_cluster):
 
 @pytest.mark.slow
 def test_ingress_qdisc(use_cluster):
-    """It was there first. With tcx all is enforced beside it; a node without says where it is not, and for which group."""
+    """An ingress qdisc exists already. With tcx, the lease is still enforced. A node without tcx
+    reports the interface and the unprotected group.
+    """
     c = use_cluster(make_bpf_cluster(stall='300ms').up(start=False))
     tcx = json.loads(c.run_in('n1', sys.executable, TCX, 'eth0').stdout)['ingress'] is not None
     for n in ('n1', 'n2') if tcx else ('n2',):
@@ -498,7 +524,8 @@ def test_ingress_qdisc(use_cluster):
 
 @pytest.mark.slow
 def test_missing_interface(use_cluster):
-    """A spare node lacks the interface of a group: seen before it is needed, and over as soon as it is there."""
+    """A standby lacks the interface of a group. This is reported in advance, until it is created.
+    """
     c = make_bpf_cluster()
     c.groups = c.default_groups().replace('/24";', '/24"; interface = "svc0";').replace('accept_split_brain_risk = true;', '').replace('"n2", ', '')
 
@@ -529,7 +556,9 @@ def test_missing_interface(use_cluster):
 
 @pytest.mark.slow
 def test_missing_program(use_cluster):
-    """A program is on no node yet: its group waits, nothing counts as failed, and it starts as soon as the program is there."""
+    """A group whose program is missing on all nodes waits without counting a failure, and starts
+    once the program exists.
+    """
     c = make_bpf_cluster()
     program = os.path.join(c.dir, 'app')
     c.groups = f'''( {{ name = "web"; nodes = [ "n1", "n2" ]; autostart = false; accept_split_brain_risk = true;
@@ -542,14 +571,16 @@ def test_missing_program(use_cluster):
     reasons = c.wait('the status to give the reason', lambda: [
         r for r in c.status('n3')['verdict']['reasons'] if 'there is no such program' in r])
     os.symlink('/bin/true', program)
-    c.wait_group('n3', 'web', current=('n1', 'n2'))  # whichever has looked first
+    c.wait_group('n3', 'web', current=('n1', 'n2'))  # whichever node detects the program first
     check(not c.group('n3', 'web')['failed_on'], 'failed where it was not tried')
     report(reasons[-1])
 
 
 @pytest.mark.slow
 def test_group_follows_uplinks(use_cluster):
-    """The address is on an interface without a cable. Its group follows the links that lead to it, and stays if none is better."""
+    """The address is on a virtual interface. The group follows its `uplinks`, and stays if no node
+    is better.
+    """
     c = make_bpf_cluster()
     c.groups = c.default_groups().replace('/24";', '/24"; interface = "svc0"; uplinks = [ "up1", "up2" ];').replace(
         'accept_split_brain_risk = true;', '')
@@ -585,7 +616,7 @@ def test_group_follows_uplinks(use_cluster):
 
 
 def stop_and_detach(c):
-    """All agents end, then --kernel-detach. Returns how many programs are gone from the kernel."""
+    """Stops all daemons and runs --kernel-detach. Returns the number of programs unloaded."""
     ids = {f[2] for n in c.names for f in attached_programs(c, n)}
     for n in c.names:
         c.signal(n, signal.SIGTERM, tree=False)
@@ -605,7 +636,9 @@ def stop_and_detach(c):
 
 @pytest.mark.slow
 def test_kernel_support_off(use_cluster):
-    """kernel_support = "off": nothing attached, no probes; a stopped agent is a silent one, as ever."""
+    """With kernel_support = "off", nothing is attached, no probes are sent, and a stopped daemon
+    counts as unreachable.
+    """
     c = Cluster(extra='kernel_support = "off";')
     use_cluster(c.up())
     owner, w = c.wait_stable(), start_served_watch(c)
@@ -629,7 +662,8 @@ def test_kernel_support_off(use_cluster):
 
 
 def test_attach_helper_is_replaced(use_cluster):
-    """holdfastd leaves the interfaces to a child process, and replaces one that dies (K13)."""
+    """holdfastd delegates attaching to a child process, and replaces that process if it dies (K13).
+    """
     c = use_cluster(make_bpf_cluster().up())
     owner, w = wait_datapath_ready(c)
     since = w.now()
@@ -642,7 +676,7 @@ def test_attach_helper_is_replaced(use_cluster):
         return c.status(owner)['kernel']['interfaces']
 
     (first,), before = helpers(), filtered()
-    os.kill(int(first), signal.SIGSTOP)  # as if it waited for the rtnl lock
+    os.kill(int(first), signal.SIGSTOP)  # simulate a wait for the rtnl lock
     c.ip(owner, 'link add pod0 up type veth peer name pod1', 'addr add 10.7.0.1/24 dev pod0')
     heir = other_node(c, owner)
     for target in (heir, owner):

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A floating IP loses its link, its interface or its subnet, and has it back. Heartbeats have a link of their own."""
+"""Tests floating IPs that temporarily lose their link, interface or subnet. Heartbeats use a
+separate link.
+"""
 import time
 
 import pytest
@@ -9,7 +11,7 @@ from test_hostile import start_served_watch
 
 pytestmark = [pytest.mark.root, pytest.mark.slow]
 
-GAP_MS = 60  # that a client may notice where the address need not move
+GAP_MS = 60  # The longest permitted outage when the address does not have to move.
 
 
 def make_link_cluster(nodes='[ "n1", "n2", "n3" ]', patience='300ms'):
@@ -22,7 +24,7 @@ def make_link_cluster(nodes='[ "n1", "n2", "n3" ]', patience='300ms'):
 
 
 def wait_served(c):
-    """Returns the owner and the watch, once all is well."""
+    """Waits for a healthy cluster, and returns the owner and the Watch."""
     c.wait_group('n1', 'web')
     for n in c.names:
         c.wait_members(n, c.names)
@@ -30,7 +32,7 @@ def wait_served(c):
 
 
 def set_client_ports(c, nodes, state):
-    """The switch of the clients, not that of the heartbeats."""
+    """Sets the state of the nodes' ports on the client switch. Heartbeats are not affected."""
     for n in nodes:
         sh('ip', '-n', c.ns('sw'), 'link', 'set', f'p{n}-0', state)
 
@@ -41,19 +43,19 @@ def run_realtime_shell(c, node, text):
 
 
 def own_address_commands(c, node, interface='eth0'):
-    """Commands that give the node its own addresses."""
+    """Returns the shell commands that configure the node's own addresses."""
     return (f'ip addr add {c.address(node, 0)}/24 dev {interface}; '
             f'ip -6 addr add fd90::{c.number(node)}/64 dev {interface} nodad')
 
 
 def wait_reply_ms(c, w, since, what):
-    """Milliseconds until a client had an answer."""
+    """Waits for the first reply to the client after `since`, and returns the delay in ms."""
     first = c.wait(what, lambda: [t for t, who in w.replies(since) if who[0] != '='])[0]
     return (first - since) / 1000
 
 
 def check_no_failure(c, w, since):
-    """Nothing counts as failed, and no two nodes had the address."""
+    """Checks that no failure was counted, and that two nodes never answered at once."""
     for n in c.names:
         group = c.group(n, 'web')
         check(not group['failed_on'] and not group['failovers'], f'{n} counts a failure: {group}')
@@ -62,7 +64,9 @@ def check_no_failure(c, w, since):
 
 @pytest.mark.serial
 def test_switch_outage(use_cluster):
-    """All nodes lose the link of the clients: the group stays, and is back with the first link, wherever that is."""
+    """All nodes lose the client link. The group stays, and then serves on the first node whose link
+    returns.
+    """
     c = use_cluster(make_link_cluster().up())
     owner, w = wait_served(c)
     since = w.now()
@@ -88,7 +92,7 @@ def test_switch_outage(use_cluster):
 
 @pytest.mark.serial
 def test_flapping_port(use_cluster):
-    """Short losses of the link move nothing; a long one does, and nobody has failed."""
+    """Brief link losses do not move the group. A long one does, without counting as a failure."""
     c = use_cluster(make_link_cluster().up())
     owner, w = wait_served(c)
     since = w.now()
@@ -109,7 +113,9 @@ def test_flapping_port(use_cluster):
 
 @pytest.mark.serial
 def test_interface_recreated(use_cluster):
-    """The interface is deleted and made again: on the owner at once, then on all nodes, one of which has it back."""
+    """The interface is deleted and recreated on the owner, and then deleted on all nodes and
+    recreated on one.
+    """
     c = use_cluster(make_link_cluster(patience='3s').up())
     owner, w = wait_served(c)
     since = w.now()
@@ -141,7 +147,9 @@ def test_interface_recreated(use_cluster):
 
 @pytest.mark.serial
 def test_interface_moved_into_bridge(use_cluster):
-    """The interface becomes a port of a bridge, and the node's addresses move to that: so does the floating IP."""
+    """The interface is added to a bridge. The floating IP follows the node's addresses to the
+    bridge.
+    """
     c = use_cluster(make_link_cluster(nodes='[ "n1" ]').up())
     owner, w = wait_served(c)
     since = w.now()
@@ -163,7 +171,9 @@ def test_interface_moved_into_bridge(use_cluster):
 
 @pytest.mark.serial
 def test_addresses_flushed(use_cluster):
-    """Somebody restarts the network of the only node, again and again: each command is one removal."""
+    """The addresses of the only eligible node are flushed repeatedly, and the floating IP is
+    restored each time.
+    """
     c = use_cluster(make_link_cluster(nodes='[ "n1" ]').up())
     owner, w = wait_served(c)
     since = w.now()
@@ -173,7 +183,7 @@ def test_addresses_flushed(use_cluster):
         run_realtime_shell(c, owner, f'ip addr flush dev eth0; {own_address_commands(c, owner)}')
         wait_reply_ms(c, w, w.now(), 'the address to be restored')
         gaps.append(w.outage_ms(start, w.now()))
-        time.sleep(0.25)  # what is removed within 100 ms again is removed by the same command (net/fip.c)
+        time.sleep(0.25)  # Removals within 100 ms are attributed to the same command (net/fip.c).
     check(c.address_owners() == [owner] and not c.events(owner, 'group-stopping'), 'the group moved')
     check_no_failure(c, w, since)
     # A scheduling delay lengthens one gap. A growing back-off would lengthen all later ones.
@@ -183,7 +193,7 @@ def test_addresses_flushed(use_cluster):
 
 @pytest.mark.serial
 def test_address_briefly_rejected(use_cluster):
-    """IPv6 is off for a moment on the owner, as in a restart of its network: later the node is as good as any."""
+    """IPv6 is briefly disabled on the owner, as in a network restart. The node stays eligible."""
     c = use_cluster(make_link_cluster(nodes='[ "n1", "n2" ]', patience='5s').up())
     owner, w = wait_served(c)
     other = next(n for n in ('n1', 'n2') if n != owner)
@@ -199,7 +209,7 @@ def test_address_briefly_rejected(use_cluster):
 
 @pytest.mark.serial
 def test_zero_link_timeout_ignores_link_state(use_cluster):
-    """With link_timeout 0 an interface that is down for a moment moves nothing."""
+    """With link_timeout = 0, an interface that is briefly down does not move the group."""
     c = use_cluster(make_link_cluster(patience='0').up())
     owner, w = wait_served(c)
     since = w.now()
@@ -210,7 +220,9 @@ def test_zero_link_timeout_ignores_link_state(use_cluster):
 
 
 def test_lossy_link_is_reported(use_cluster):
-    """The link passes enough heartbeats to stay up. The nodes at both ends must not say healthy."""
+    """The link passes enough heartbeats to stay up. The nodes at both ends must not report
+    "healthy".
+    """
     c = use_cluster(Cluster(links=2, detection='1s').up())
     c.wait_stable()
     c.run_in('sw', 'nft', 'table bridge loss { chain frames { type filter hook forward priority 0; '

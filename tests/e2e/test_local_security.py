@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What people can cause at worst who have an account on a node (holdfast-security(7)): tried as they are, with harmless input."""
+"""Tests the limits on local users of a node (holdfast-security(7)), by acting as these users with
+harmless input.
+"""
 import grp
 import json
 import os
@@ -42,7 +44,9 @@ print(json.dumps(found))
 
 
 def run_as(uid, gid, script, *args, groups=(), told=None):
-    """What this user's Python prints, which is given `told`."""
+    """Runs a Python script as the given user with `told` as JSON input, and returns its JSON
+    output.
+    """
     r = subprocess.run(['/usr/bin/python3', '-c', script, *args], user=uid, group=gid, extra_groups=groups, cwd='/', env={}, text=True,
                        input=json.dumps(told), capture_output=True, check=False)
     check(r.returncode == 0, r.stderr)
@@ -50,7 +54,9 @@ def run_as(uid, gid, script, *args, groups=(), told=None):
 
 
 def documented_permissions():
-    """The right that each method needs, by the table RIGHTS in holdfast(8)."""
+    """Returns the permission that each method requires according to the table RIGHTS in
+    holdfast(8).
+    """
     with open(f'{TOP}/docs/man/holdfast.8', encoding='utf-8') as f:
         table = f.read().partition('.TS')[2].partition('.TE')[0]
     required, right = {}, None
@@ -65,15 +71,19 @@ def error_name(reply):
 
 
 def test_method_permissions_match_manual(use_cluster):
-    """Each method of the socket, called by who has no right, by a viewer and by an operator: each is refused what the table denies him."""
+    """Calls every method as an unprivileged user, a viewer and an operator, and compares the
+    results with the documented table.
+    """
     required = documented_permissions()
-    others = ['Lower', 'PeerTalk', 'PeerPair', 'PeerHello', 'PeerTerm', 'PeerDemote']  # of processes of ours, and of other sites
+    # These methods are reserved for Holdfast's own processes and for other sites.
+    others = ['Lower', 'PeerTalk', 'PeerPair', 'PeerHello', 'PeerTerm', 'PeerDemote']
     c = use_cluster(ServiceCluster(lambda c: [group_config('app', [c.service('sapp')])], agent='operate_group = "daemon"; view_group = "games";'))
     os.chmod(c.dir, 0o755)
     c.up().ready('app')
     before = c.status('n1')['config_hash'], c.group('n1', 'app')['current']
     for name, may in (('nogroup', ()), ('games', ('view',)), ('daemon', ('view', 'operate'))):
-        # a parameter that no method has: who may call it is told so, and nothing is done
+        # With an unknown parameter, an authorized caller gets InvalidParameter and the call has no
+        # effect.
         calls = [(method, {'surely_not': 1}) for method in required] + [(method, {}) for method in others]
         replies = run_as(NOBODY_UID, grp.getgrnam(name).gr_gid, CALL_SCRIPT, c.socket('n1'), told=calls)
         for (method, _), reply in zip(calls, replies):
@@ -85,8 +95,11 @@ def test_method_permissions_match_manual(use_cluster):
 
 @pytest.mark.slow
 def test_operator_cannot_pair_sites_by_default(use_cluster):
-    """A site of his own would let an operator write to volumes, and so become root: he gets no key and can use none, until the
-    configuration accepts that."""
+    """An operator cannot create or use a site pairing key unless the configuration allows it.
+
+    Pairing with a site under the operator's control would allow writes to volumes, and thus root
+    access.
+    """
     c = use_cluster(Cluster(more='site = { address = "10.90.0.1"; };', agent='realtime = false; operate_group = "daemon";'))
     os.chmod(c.dir, 0o755)
     c.up()
@@ -101,14 +114,15 @@ def test_operator_cannot_pair_sites_by_default(use_cluster):
 
     with open(f'{c.dir}/accepted', 'w', encoding='utf-8') as f:
         f.write(c.config_text('n1').replace('site = {', 'site = { accept_pairing_by_operators = true;'))
-    # refused while the cluster still changes to the configuration with that key
+    # The apply is rejected while the configuration change for that key is still in progress.
     c.wait('the risk to be accepted', lambda: c.cli('n1', 'config', 'apply', f'{c.dir}/accepted', '--yes', check=False).returncode == 0)
     c.wait('him to get a key', lambda: 'key' in ask(('SiteStart', {}))[0]['parameters'])
 
 
 @pytest.mark.slow
 def test_local_user_cannot_read_secrets(use_cluster):
-    """He finds no secret of cluster and volumes in any file of a node, and none that he could change."""
+    """An unprivileged user cannot read a cluster or volume secret, or write to any file of a node.
+    """
     c = use_cluster(VolumeCluster())
     os.chmod(c.dir, 0o755)
     start_cluster(c)

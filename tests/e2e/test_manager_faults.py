@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The manager (docs/manager.md) may hang, starve and die: no service or failover depends on it, and who asks gets his answer from the next one."""
+"""Tests a manager process (docs/manager.md) that hangs, starves or dies.
+
+No service or failover may depend on the manager, and its replacement must answer pending clients.
+"""
 import contextlib
 import json
 import inspect
@@ -35,7 +38,9 @@ def wait_healthy(c, node):
 
 @pytest.mark.serial
 def test_faulty_manager_is_replaced(cluster):
-    """After each kind of trouble the very next command is answered; the service sees nothing, and who follows the events goes on."""
+    """After each kind of fault, the next command succeeds, the service is unaffected, and an event
+    subscriber keeps receiving events.
+    """
     def followed():
         with open(f'{c.dir}/follower.log', encoding='utf-8') as f:
             return len(f.readlines())
@@ -66,7 +71,7 @@ def test_faulty_manager_is_replaced(cluster):
 
 
 def read_status_socket(path, uid=0):
-    """All that a user gets who connects."""
+    """Connects to the status socket as `uid`, and returns the number of bytes received."""
     code = 'import socket, sys; s = socket.socket(socket.AF_UNIX); s.connect(sys.argv[1]); print(len(s.makefile("rb").read()))'
     directory, name = os.path.split(path)
     return int(subprocess.run(['/usr/bin/python3', '-c', code, name], cwd=directory, user=uid, group=uid, extra_groups=[], capture_output=True, check=True).stdout)
@@ -80,7 +85,9 @@ def accepts_passed_fds(path):
 
 
 def test_status_fast_path(cluster):
-    """`holdfast status` needs no connection to the agent, and yet tells nothing old, nothing to strangers, and nothing for an agent that hangs."""
+    """`holdfast status` works without a connection to the daemon, but returns no stale data, and no
+    data to unauthorized users or while the daemon hangs.
+    """
     c = cluster
     owner = c.wait_stable()
     queried_node = other_node(c, owner)
@@ -105,7 +112,8 @@ def test_status_fast_path(cluster):
 
     os.rename(path, f'{path}.away')
     os.mknod(path)
-    os.chown(path, 65534, -1)  # now the manager is somebody else than who owns the agent's socket
+    # The manager's user now differs from the owner of the daemon's socket.
+    os.chown(path, 65534, -1)
     check('not reachable' in c.cli(queried_node, 'status', check=False).stderr, 'the shortcut of another user was believed')
     os.rename(f'{path}.away', path)
 
@@ -120,7 +128,7 @@ def test_status_fast_path(cluster):
 
 @pytest.mark.serial
 def test_failover_with_manager_faults(monkeypatch):
-    """The failover scenarios keep their limits while managers are killed, frozen and starved."""
+    """The failover scenarios meet their limits while managers are killed, stopped and starved."""
     seed = int(os.environ.get('SEED') or 1)
     trouble.fault_counts.clear()
     for i, name in enumerate(FAILOVERS):
@@ -136,7 +144,7 @@ def test_failover_with_manager_faults(monkeypatch):
 
 
 def make_private_program_dir(c):
-    """A folder of programs in which the manager can be replaced."""
+    """Creates a program directory in which the manager can be replaced, and returns its path."""
     programs = f'{c.dir}/programs'
     os.mkdir(programs)
     for name in os.listdir(BIN):
@@ -145,7 +153,9 @@ def make_private_program_dir(c):
 
 
 def test_incompatible_manager_binary(use_cluster):
-    """The file of the manager is replaced by one that cannot work with this agent, which keeps to its own. Without any, commands still take effect."""
+    """The daemon keeps using its original manager after the file is replaced with an incompatible
+    one. Without a working manager, commands still take effect.
+    """
     c = use_cluster(Cluster().up(start=False))
     programs = make_private_program_dir(c)
     for n in c.names:
@@ -164,7 +174,9 @@ def test_incompatible_manager_binary(use_cluster):
     c.wait('its refusal', lambda: 'holdfast-manager does not answer' in c.cli(alone, 'status', check=False).stderr)
     c.wait('a command without a manager', lambda: c.cli(alone, 'group', 'move', 'web', alone, check=False).returncode == 0)
     c.wait('the group to move', lambda: c.address_owners() == [alone])
-    for queried_node, to in ((alone, owner), (owner, alone)):  # as the gateway asks: without a manager, and with one
+    # Send the request as the API server does, first to a node without a manager and then to one
+    # with.
+    for queried_node, to in ((alone, owner), (owner, alone)):
         c.wait_group(owner, 'web')
         check(DaemonConnection(c, queried_node).call('GroupMove', group='web', server=to, idle=True)['answer'] == 'accepted', f'idle on {queried_node}')
         c.wait('the group to move', lambda: c.address_owners() == [to])

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Other nodes, votes, links and takeover while the cluster runs (docs/protocol.md, J1 to J9)."""
+"""Tests online changes of the nodes, votes, links and takeover mode (docs/protocol.md, J1 to J9).
+"""
 import threading
 
 import pytest
@@ -14,7 +15,7 @@ pytestmark = pytest.mark.root
 
 
 class FakeServiceManager:
-    """What systemd is for the agents: whoever was killed is started again."""
+    """Restarts daemons that were killed or exited for a hot restart, as systemd would."""
 
     def __init__(self, c):
         self.c, self.over, self.started = c, threading.Event(), []
@@ -38,7 +39,7 @@ class FakeServiceManager:
 
 def make_supervised_cluster(nodes, **kw):
     c = make_bpf_cluster(nodes=nodes, **kw)
-    c.env['INVOCATION_ID'] = 'test'  # as systemd has it
+    c.env['INVOCATION_ID'] = 'test'  # systemd sets this variable
     return c
 
 
@@ -47,7 +48,7 @@ def known_node_names(c, node):
 
 
 def link_statuses(c, node):
-    """To the two other nodes."""
+    """Returns the status of each link to the other nodes."""
     return [k['status'] for s in (c.status(node) or {'servers': []})['servers'] if not s['self'] for k in s['links']]
 
 
@@ -63,7 +64,7 @@ def apply_config(c, node, text):
 
 
 def test_node_added(use_cluster):
-    """A fourth node, with a client at the address of a group."""
+    """A fourth node is added while a client is being served."""
     c = use_cluster(make_supervised_cluster(4))
     all_nodes, new = c.names, c.names[-1]
     c.names, all_groups = all_nodes[:-1], c.groups
@@ -74,7 +75,7 @@ def test_node_added(use_cluster):
     c.make_host(new)
     c.write_config(new)
     c.start_responder(new)
-    c.start(new)  # it waits until the others know of it
+    c.start(new)  # The new node waits until the others have it in their configuration.
     since = w.now()
     with FakeServiceManager(c) as manager:
         result = apply_config(c, other_node(c, owner), c.config_text(owner))
@@ -91,7 +92,7 @@ def test_node_added(use_cluster):
 
 @pytest.mark.slow
 def test_votes_and_links(use_cluster):
-    """Another vote, then a second link for heartbeats; and what cannot be while groups run is refused before anything happens."""
+    """Changes a vote and adds a second heartbeat link. An unsafe change is rejected up front."""
     c = use_cluster(make_supervised_cluster(3, links=2))
     c.heartbeat = [0]
     c.up()
@@ -112,10 +113,11 @@ def test_votes_and_links(use_cluster):
 
 
 def remove_node(c, node, gone):
-    """By a command on `node`; the others go on without it, and it ends for good."""
+    """Removes `gone` with a command on `node`, waits for its daemon to exit, and returns the owner.
+    """
     c.cli(node, 'node', 'remove', gone, '--yes')
     c.names = [n for n in c.names if n != gone]
-    c.others = [*c.others, gone]  # its machine is still there
+    c.others = [*c.others, gone]  # its namespace still exists and must be cleaned up
     c.wait('all to know that', lambda: all(known_node_names(c, n) == c.names for n in c.names))
     c.wait(f'{gone} to end', lambda: c.agents[gone].poll() == 78)
     return c.wait_stable()
@@ -123,7 +125,9 @@ def remove_node(c, node, gone):
 
 @pytest.mark.slow
 def test_node_removed(use_cluster):
-    """A standby is removed, and comes back with the configuration that it had. Then a new machine has its name."""
+    """A standby is removed and restarted with its old configuration. Then a new machine joins under
+    the same name.
+    """
     c = use_cluster(make_supervised_cluster(4))
     c.up()
     all_nodes, old = c.names, c.config_text
@@ -159,7 +163,9 @@ def test_node_removed(use_cluster):
 
 @pytest.mark.slow
 def test_owner_removed(use_cluster):
-    """The node that runs the group is removed while a client asks; what cannot be is refused with a sentence."""
+    """The owner is removed while a client is being served. Invalid removals are rejected with a
+    reason.
+    """
     c = use_cluster(make_supervised_cluster(4))
     c.up()
     owner, w = wait_datapath_ready(c)
@@ -180,7 +186,8 @@ def test_owner_removed(use_cluster):
 
 
 def test_node_with_two_votes_is_removed_in_steps(use_cluster):
-    """One that has too many votes to go in one step is not stopped for it."""
+    """A node with too many votes for a single-step removal is not stopped by the rejected command.
+    """
     c = use_cluster(make_supervised_cluster(4))
     old = c.more_of_node
     c.more_of_node = lambda n: 'votes = 2;' if n == 'n4' else old(n)
@@ -198,7 +205,7 @@ def test_node_with_two_votes_is_removed_in_steps(use_cluster):
 
 
 class SwitchableCluster(PoweredCluster):
-    """Every node has its BMC, whichever takeover there is."""
+    """A cluster whose nodes have BMCs, so that it supports both takeover modes."""
     takeover = 'lease'
 
     def config_text(self, node):
@@ -214,7 +221,7 @@ class SwitchableQdiskCluster(QdiskFencedCluster):
 
 
 def change_takeover(c, takeover):
-    """While the client asks; returns the longest silence in ms."""
+    """Changes the takeover mode while a client is being served. Returns the longest gap in ms."""
     owner, w = wait_datapath_ready(c)
     c.takeover = takeover
     since = w.now()
@@ -231,7 +238,9 @@ def change_takeover(c, takeover):
 
 @pytest.mark.slow
 def test_takeover_changed(use_cluster):
-    """From leases to fencing and back, while a client is served; after each the owner's kernel is gone, and the new rule decides."""
+    """Changes from leases to fencing and back. After each change the owner crashes, and the new
+    mode governs the takeover.
+    """
     c = use_cluster(SwitchableCluster(nodes=3))
     c.env['INVOCATION_ID'] = 'test'
     c.up()
@@ -252,7 +261,9 @@ def test_takeover_changed(use_cluster):
 
 
 def crash_unfenced(c):
-    """The owner's kernel is gone, and the other one serves by its lease; returns the outage in ms."""
+    """Crashes the owner, checks that its peer takes over without fencing, and returns the outage in
+    ms.
+    """
     owner, since = c.address_owners()[0], c.watch.now()
     c.crash(owner)
     c.wait('the other one to serve', lambda: c.address_owners() == [other_node(c, owner)])
@@ -263,7 +274,7 @@ def crash_unfenced(c):
 
 @pytest.mark.slow
 def test_takeover_changed_on_pair(use_cluster):
-    """Two nodes, from an arbiter to fencing and back; then the owner's kernel is gone, and the arbiter decides."""
+    """A pair changes from an arbiter to fencing and back. The arbiter then decides a failover."""
     c = use_cluster(SwitchableCluster(nodes=2))
     c.env['INVOCATION_ID'] = 'test'
     c.up()
@@ -278,7 +289,9 @@ def wait_qdisk_normal(c):
 
 @pytest.mark.slow
 def test_member_change_with_quorum_disk(use_cluster):
-    """Two nodes with a quorum disk become three, one of which gets another vote, and two again; takeover changes. Then the disk decides."""
+    """A pair with a quorum disk gains a third node, changes a vote, and removes the node again. The
+    disk then decides a partition.
+    """
     c = use_cluster(QdiskFipCluster(nodes=3))
     c.env['INVOCATION_ID'] = 'test'
     all_nodes, new = c.names, c.names[-1]
@@ -317,7 +330,9 @@ def test_member_change_with_quorum_disk(use_cluster):
 
 @pytest.mark.slow
 def test_takeover_with_quorum_disk(use_cluster):
-    """Two nodes with a quorum disk, to fencing and back, while a client is served; then a dead owner is replaced by the vote of the disk."""
+    """A pair with a quorum disk changes to fencing and back. The disk's vote then allows a
+    failover.
+    """
     c = use_cluster(SwitchableQdiskCluster())
     c.env['INVOCATION_ID'] = 'test'
     c.up()

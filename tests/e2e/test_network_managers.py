@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Floating IPs beside the software that keeps a node's own addresses: NetworkManager, systemd-networkd, ifupdown and
-keepalived as Debian ships them, and a person who types `ip addr`. Whatever these do, the address stays and answers."""
+"""Tests floating IPs together with the software that manages a node's own addresses.
+
+The floating IP must stay configured and reachable regardless of the actions of Debian's
+NetworkManager, systemd-networkd, ifupdown and keepalived, or of manual `ip addr` commands.
+"""
 import datetime
 import json
 import os
@@ -15,16 +18,20 @@ from lib import VIP, VIP6, Cluster, Failure, check, require_dependency, realtime
 pytestmark = [pytest.mark.root, pytest.mark.slow]
 
 DAEMONS = '/var/cache/holdfast-test/daemons'  # unpacked by packaging/install-deps
-MAX_LOST_PINGS = 5       # pings without an answer, one each 10 ms, while the interface has a link
-QUIET_PERIOD_S = 0.3      # seconds in which nothing more happens to addresses: nobody fights for them
-MAX_REMOVALS = 8     # of a floating IP at most, by one command and by us, who put it behind the own address
+# The tolerated number of lost pings (one every 10 ms) while the interface has a link.
+MAX_LOST_PINGS = 5
+# Seconds without an address change, which show that no two programs compete for an address.
+QUIET_PERIOD_S = 0.3
+# The tolerated number of removals of a floating IP per step. It includes those by which Holdfast
+# moves the floating IP behind the node's own address.
+MAX_REMOVALS = 8
 OWN_ADDRESSES = ('10.90.0.1', 'fd90::1')
 ROUTES = 'routes = [ "10.9.0.0/16 via 10.90.0.254", "default via 10.90.0.254 table 101" ]; rules = [ "table 101" ];'
 ROUTES6 = 'routes = [ "fd99::/64 via fd90::254" ];'
 SET_OWN = 'ip addr add 10.90.0.1/24 dev eth0; ip addr add fd90::1/64 dev eth0 nodad'
 
-# As if the packages were installed here. /run and /var/lib are the node's own; /etc and /usr cannot be written, nor can /sys: then no
-# daemon waits for udev.
+# Runs a command as if the packages were installed. /run and /var/lib are private to the node, and
+# /etc and /usr are read-only. /sys is read-only too, so that no daemon waits for udev.
 INSIDE = f"""for d in etc usr; do mount -t overlay -o lowerdir={DAEMONS}/$d:/$d none /$d || exit; done
 mount --bind HERE/run /run && mount --bind HERE/lib /var/lib && mount -o remount,ro,bind /sys && exec "$@" """
 
@@ -44,7 +51,7 @@ vrrp_instance other { interface eth0
 
 
 class InterfaceLog:
-    """What the kernel tells of a node's first interface: lines with times."""
+    """A timestamped log of the link and address events of a node's eth0."""
 
     def __init__(self, c, node):
         self.path = f'{c.dir}/{node}.diary'
@@ -60,7 +67,7 @@ class InterfaceLog:
                         yield at, text
 
     def dark(self):
-        """When it had no link, as pairs of times."""
+        """Returns the periods without a link, as (start, end)."""
         out = []
         for at, text in self.lines():
             down = '<' in text and 'LOWER_UP' not in text
@@ -74,8 +81,12 @@ class InterfaceLog:
         return sum(text.startswith('Deleted') and f' {address}/' in text for _, text in self.lines(since))
 
     def taken(self, since, address):
-        """Whether somebody else removed it. The kernel tells the same of one that it makes primary since the own one has gone, and of one
-        that we put behind the own one, while another with the prefix 32 stands in."""
+        """Returns whether another program removed the address.
+
+        The kernel also reports a deletion in two cases that are excluded: when it promotes the
+        address to primary, and when Holdfast reorders it behind the node's own address using a
+        temporary /32.
+        """
         rows = [text for _, text in self.lines(since) if f' {address}/' in text]
         return any(row.startswith('Deleted') and 'noprefixroute' not in before + row and not (' secondary' in row and ' secondary' not in after)
                    for before, row, after in zip(['', *rows], rows, [*rows[1:], ' secondary']))
@@ -93,7 +104,7 @@ class PingClient:
         c.spawn('c', ['ping', '-n', '-D', '-i', '0.01', address], f'ping-{address}')
 
     def replies(self):
-        """(time, number)"""
+        """Returns (time, sequence number) for each reply."""
         with open(self.path, encoding='ascii') as f:
             return [(float(m[1]), int(m[2])) for m in map(self.REPLY.match, f) if m]
 
@@ -102,7 +113,7 @@ class PingClient:
         return r and r[-1][0] > since
 
     def missed(self, since, dark):
-        """How many had no answer, but for those while there was no link."""
+        """Returns the number of lost pings, excluding the periods without a link."""
         r = [(t, n) for t, n in self.replies() if t > since - 0.1]
         missed = 0
         for (a, m), (b, n) in zip(r, r[1:]):
@@ -112,8 +123,11 @@ class PingClient:
 
 
 class NetworkManagerCluster(Cluster):
-    """Other software sets the own addresses of the first node on eth0. Heartbeats have another link, too, and however long a restart of
-    the network takes on a busy machine, the group is to wait for it."""
+    """A cluster in which other software manages the addresses of n1's eth0.
+
+    Heartbeats have a second link, and link_timeout is long enough for a network restart on a busy
+    machine.
+    """
 
     def __init__(self):
         super().__init__(links=2)
@@ -122,11 +136,11 @@ class NetworkManagerCluster(Cluster):
         self.groups = f'( {{ name = "web"; nodes = [ "n1", "n2", "n3" ]; resources = ( {rows} ); }} )'
         self.interface_log = self.manager = None
         self.clients = {}
-        self.said = []  # a part for each step
+        self.said = []  # one summary for each step
         self.wrong = []
-        self.repaired = 0  # events of it before this step
+        self.repaired = 0  # the number of fip-repaired events before the current step
 
-    # ---- the other software ----
+    # ---- Running the other software ----
     def here(self, node='n1'):
         here = f'{self.dir}/{node}/own'
         for d in ('run/dbus', 'run/network', 'run/systemd/network', 'run/systemd/netif', 'run/NetworkManager/conf.d',
@@ -157,7 +171,7 @@ class NetworkManagerCluster(Cluster):
         process.send_signal(signal.SIGTERM)
         process.wait(20)
 
-    # ---- looking ----
+    # ---- Inspecting the node ----
     def addresses(self, node='n1'):
         links = json.loads(sh('ip', '-j', '-n', self.ns(node), 'addr', 'show', 'dev', 'eth0').stdout)
         return [a.get('local') for link in links for a in link.get('addr_info', [])]
@@ -167,12 +181,12 @@ class NetworkManagerCluster(Cluster):
         return json.loads(r.stdout)[0].get('prefsrc') if r.returncode == 0 else 'nothing'
 
     def routes(self):
-        """How many of its routes and rules the floating IPs have."""
+        """Returns the numbers of IPv4 routes, IPv6 routes and rules of the floating IPs."""
         commands = ('-4 route show table all proto 72', '-6 route show table all proto 72', '-4 rule show table 101')
         return [len(sh('ip', '-n', self.ns('n1'), *a.split()).stdout.splitlines()) for a in commands]
 
     def faults(self):
-        """What is not as it was before."""
+        """Returns a list of the deviations from the expected state."""
         have, s = self.addresses(), self.status('n1')
         group = next(g for g in s['groups'] if g['name'] == 'web')
         out = [f'{a} is missing' for a in (VIP, VIP6, *OWN_ADDRESSES) if a not in have]
@@ -188,13 +202,13 @@ class NetworkManagerCluster(Cluster):
             out.append(f'the lease is not enforced: {s["kernel"]}')
         return out
 
-    # ---- the run ----
+    # ---- Test steps ----
     def run_ip_commands(self, text):
-        with realtime_priority():  # pings are lost between one command and the next
+        with realtime_priority():  # pings are lost between the commands, so keep that gap short
             sh('sh', '-ec', text.replace('ip addr', f'ip -n {self.ns("n1")} addr'))
 
     def begin(self, set_own=None):
-        """`set_own` starts what sets the own addresses."""
+        """Starts the cluster. `set_own` starts the software that configures n1's own addresses."""
         self.up(start=False)
         sh('ip', '-n', self.ns('n1'), 'addr', 'flush', 'dev', 'eth0', 'scope', 'global')
         if set_own:
@@ -212,7 +226,7 @@ class NetworkManagerCluster(Cluster):
         self.wait('replies', lambda: all(p.answered(0) for p in self.clients.values()))
 
     def settle(self):
-        """Waits until all is well. Returns what is not."""
+        """Waits for the expected state, and returns the deviations that remain."""
         try:
             self.wait('an end of it', lambda: self.interface_log.quiet() and not self.faults(), 10)
         except Failure as failure:
@@ -220,8 +234,11 @@ class NetworkManagerCluster(Cluster):
         return []
 
     def step(self, what, do, told=True, ipv6_off=0):
-        """Somebody does something, and soon all is as it was. `told`: if they removed the address, an event says so. `ipv6_off`: so many
-        pings at most can have no answer because IPv6 is switched off on the interface."""
+        """Runs `do` and checks that the expected state returns promptly.
+
+        If `told` is true, a removal of the floating IP must cause an event. `ipv6_off` is the
+        number of additional pings that may be lost while IPv6 is disabled on the interface.
+        """
         since = time.time()
         do()
         self.wrong += [f'{what}: {fault}' for fault in self.settle()]
@@ -238,7 +255,8 @@ class NetworkManagerCluster(Cluster):
                 self.wait('an event to say that the address was removed', lambda: len(self.events('n1', 'fip-repaired')) > self.repaired, 10)
             except Failure as failure:
                 self.wrong.append(f'{what}: {failure}: {[text for _, text in self.interface_log.lines(since)]}')
-        # a late removal by the last command and one by this one are one event if less than 0.1 s lies between them
+        # A late removal by the previous command and one by this command produce a single event if
+        # they are less than 0.1 s apart.
         self.repaired = repaired
         self.said.append(f'{what} {missed[0]}/{missed[1]}')
 
@@ -280,7 +298,8 @@ def test_network_manager(shared):
 def test_networkd(shared):
     c = shared
     unit = '[Match]\nName=eth0\n[Network]\nIPv6AcceptRA=no\nAddress=10.90.0.1/24\nAddress=fd90::1/64\n'
-    capabilities = '+net_admin,+net_bind_service,+net_broadcast,+net_raw'  # as its unit has it; the user may not exist here
+    # The same capabilities as in its unit. The unit's user may not exist on this machine.
+    capabilities = '+net_admin,+net_bind_service,+net_broadcast,+net_raw'
     nobody = 65534
 
     def start():
@@ -304,7 +323,8 @@ def test_networkd(shared):
         c.mend('n1', 0)
     c.begin(begin)
     c.step('reload', lambda: (configure(unit + 'LLDP=no\n'), c.tell('networkctl', 'reload')))
-    # networkd also removes the node's own address: one time in fifteen no event tells of the floating IP then, which is to be mended
+    # Known problem: networkd also removes the node's own address, and in about one of fifteen runs
+    # no event then reports the removal of the floating IP.
     c.step('reconfigure', lambda: c.tell('networkctl', 'reconfigure', 'eth0'), told=False)
     c.step('restart', lambda: (c.end(c.manager), start()))
     c.step('carrier', flap, told=False)
@@ -335,8 +355,10 @@ def start_keepalived(c, node, address, priority='100', router='51'):
 
 @pytest.mark.serial
 def test_keepalived(shared):
-    """It has an address of its own on the same interface; it starts, fails over and comes back. Then one on another node has the
-    floating IP, too, and takes it again however often it is removed there."""
+    """keepalived manages another address on the same interface, and starts, fails over and returns.
+
+    Then a keepalived on another node claims the floating IP, and adds it again after every removal.
+    """
     c = shared
     keepalived_vip = '10.90.0.210'
 
@@ -366,7 +388,7 @@ def test_keepalived(shared):
 
 @pytest.mark.serial
 def test_ip_addr(use_cluster):
-    """As people and scripts use it."""
+    """Uses `ip addr` as administrators and scripts do."""
     c = use_cluster(NetworkManagerCluster())
     c.begin()
     c.step('flush and add', lambda: c.run_ip_commands(f'ip addr flush dev eth0 scope global; {SET_OWN}'))

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""holdfast-notify(7) on every node: one message for one incident, and one when it is over."""
+"""Tests holdfast-notify(7) on all nodes: one message when an incident begins, and one when it ends.
+"""
 import http.server
 import json
 import os
@@ -18,7 +19,7 @@ pytestmark = pytest.mark.netns
 
 
 class NotifyingCluster(ServiceCluster):
-    """Each node runs the program of the package, which calls one that keeps the messages."""
+    """Each node runs the packaged notifier, with a handler that logs the messages."""
 
     def listen(self, node):
         own = {'PATH': f'{BIN}:{os.environ["PATH"]}', 'HOLDFAST_SOCKET': self.socket(node), 'STATE_DIRECTORY': f'{self.dir}/{node}',
@@ -26,7 +27,7 @@ class NotifyingCluster(ServiceCluster):
         return self.spawn_on_host(['env', *(f'{k}={v}' for k, v in own.items()), f'{TOP}/packaging/holdfast-notify'], f'{node}.notify')
 
     def messages(self, what):
-        """Those that are about this, as (state, who told it)."""
+        """Returns the messages whose reasons match `what`, as (state, sending node)."""
         try:
             with open(f'{self.dir}/messages', encoding='utf-8') as f:
                 told = [json.loads(line) for line in f if line.endswith('\n')]
@@ -38,12 +39,12 @@ class NotifyingCluster(ServiceCluster):
                 if any(re.search(what + ends[m['state']], r) for r in m['reasons'])]
 
     def state_saved_at(self, node):
-        """When the program has last noted what is wrong."""
+        """Returns the time when the notifier last saved its state."""
         return os.path.exists(f'{self.dir}/{node}/told') and os.stat(f'{self.dir}/{node}/told').st_mtime_ns
 
 
 def check_isolated_node_is_quiet(c):
-    """A node that is cut off does not see the group, and must not say that it is well again."""
+    """Checks that an isolated node, which cannot see the group, does not report its recovery."""
     c.order('sapp', 'start')
     c.cli('n1', 'group', 'move', 'app', check=False)
     c.wait('a message', lambda: c.messages('group app'))
@@ -52,21 +53,25 @@ def check_isolated_node_is_quiet(c):
     def rows():
         with open(f'{c.dir}/{isolated}/told', encoding='utf-8') as f:
             return [row for name, row in json.load(f).items() if name.startswith('group app')]
-    c.wait('it to note that this was told', lambda: c.state_saved_at(isolated) and any(row['incident'] for row in rows()))  # each looks at its own time
+    # Each notifier polls on its own schedule.
+    c.wait('it to note that this was told', lambda: c.state_saved_at(isolated) and any(row['incident'] for row in rows()))
     c.cut(isolated)
     c.wait('it to be alone', lambda: not c.status(isolated)['quorate'])
     since = time.time()
 
-    def noted():  # for longer than it takes to tell that something is over
+    def noted():  # Wait for longer than the notifier needs to report the end of an incident.
         return any(row['seen'] > since + 4 for row in rows())
     c.wait('it to have looked for a while', lambda: noted() or len(c.messages('group app')) > 1)
     check([state for state, _ in c.messages('group app')] == ['problem'], f'{c.messages("group app")}')
 
 
 def test_incident_is_notified_once(use_cluster):
-    """The coordinator dies, and its successor tells it, also if the program there starts anew; then the node comes back."""
+    """The coordinator dies and later returns. Its successor reports that once, even if its notifier
+    restarts.
+    """
     c = use_cluster(NotifyingCluster(lambda c: [group_config('app', [c.service('sapp')])]).up().ready('app'))
-    with open(f'{c.dir}/program', 'w', encoding='ascii') as f:  # only who is called properly writes
+    # The handler logs a message only if it gets the documented environment.
+    with open(f'{c.dir}/program', 'w', encoding='ascii') as f:
         f.write(f'#!/bin/sh\n[ "$HOLDFAST_STATE" ] && [ "$HOLDFAST_TEXT" ] && echo "$(cat)" >> {c.dir}/messages\n')
     os.chmod(f.name, 0o755)
     c.wait('all to be well', lambda: all(c.status(n)['verdict']['level'] == 'healthy' for n in c.names))
@@ -91,7 +96,9 @@ def test_incident_is_notified_once(use_cluster):
 
 
 def test_notify_examples():
-    """Those of the package: curl brings the message to a web server, a stand-in for mail gets it, and each names the package that it lacks."""
+    """Tests the packaged webhook and mail examples. Each names the package to install if its
+    program is missing.
+    """
     message, got = '{"state": "problem"}', []
 
     class Hook(http.server.BaseHTTPRequestHandler):

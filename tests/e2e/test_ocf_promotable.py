@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Unchanged OCF agents promote real servers (docs/roles.md, G71 to G79). What counts is the data that clients get."""
+"""Tests unmodified OCF agents that promote real database servers (docs/roles.md, G71 to G79).
+
+The results are judged by the data that clients read.
+"""
 import contextlib
 import glob
 import os
@@ -17,8 +20,10 @@ from test_qdisk import QdiskWatchdogPair, QuorumDiskMixin
 
 pytestmark = pytest.mark.root
 
-AGENTS_RUN = '/run/resource-agents'  # made at boot, which a container has not had
-AGENT_TIMEOUT_S = 120  # these agents sleep, and ask several times before they give a score
+# This directory is normally created at boot, so a container may lack it.
+AGENTS_RUN = '/run/resource-agents'
+# Seconds. These agents sleep, and poll several times before they set a promotion score.
+AGENT_TIMEOUT_S = 120
 
 
 def write_text(path, text):
@@ -31,7 +36,9 @@ def config_group(**values):
 
 
 class DatabaseMixin:
-    """For a cluster: each node has its own folder at the same path, `here`, and knows the others by name."""
+    """A cluster mixin: each node has a private directory at the path `here`, and can resolve the
+    names of the other nodes.
+    """
 
     def serve(self, hosts, agent, secrets=None, **parameters):
         self.hosts = hosts
@@ -59,11 +66,11 @@ class DatabaseMixin:
                 f'mkdir -p {self.dir}/{node}/agents {AGENTS_RUN}; mount --bind {self.dir}/{node}/agents {AGENTS_RUN};')
 
     def until(self, what, condition):
-        """Most looks start a client, so they are not repeated at once: other scenarios need the processors."""
+        """Like wait(), but polls slowly, because most conditions start a client process."""
         return self.wait(what, lambda: condition() or time.sleep(0.2), AGENT_TIMEOUT_S)
 
     def lose(self, node):
-        """Its power, and with it the servers that have left the agent."""
+        """Powers the node off, and also kills the servers that have detached from the daemon."""
         self.power_off(node)
         while pids := sh('ip', 'netns', 'pids', self.ns(node)).stdout.split():
             for pid in pids:
@@ -92,13 +99,14 @@ class DatabaseMixin:
         self.until(f'{node} to be a standby without an obstacle', free)
 
 
-# ---- redis ----
+# ---- Redis ----
 
 class Redis(DatabaseMixin):
     def prepare(self, hosts):
         require_dependency('databases')
         self.serve(hosts, 'redis', bin=f'{self.dir}/redis-server', config=f'{self.dir}/redis.conf', user='nobody', rundir=f'{self.here}/run')
-        os.symlink(shutil.which('redis-check-rdb'), f'{self.dir}/redis-server')  # one program; the package of that name would start it
+        # Both names are the same binary. Installing the redis-server package would start a service.
+        os.symlink(shutil.which('redis-check-rdb'), f'{self.dir}/redis-server')
         write_text(f'{self.dir}/redis.conf', f'dir {self.here}\nprotected-mode no\nappendonly yes\nappendfsync always\nrepl-diskless-sync-delay 0\n'
               f'logfile {self.here}/log\n')
         for n in hosts:
@@ -106,7 +114,7 @@ class Redis(DatabaseMixin):
         return self
 
     def ask(self, node, *words):
-        """`node` None: as a client, at the floating IP."""
+        """Runs a Redis command on `node`, or through the floating IP if `node` is None."""
         where = ['-s', f'{self.home(node)}/run/redis.sock'] if node else ['-h', VIP]
         limit = '20' if node else '3'  # only requests to the floating IP are lost and repeated
         return self.run_in('c', 'timeout', limit, 'redis-cli', *where, *words,
@@ -133,7 +141,9 @@ class RedisPair(Redis, PoweredCluster):
 
 @pytest.mark.slow
 def test_ocf_redis(use_cluster):
-    """Two servers and a witness: moved, cut off, lost; the older copy waits for the newer one, or for a person."""
+    """Two servers and a witness undergo a move, a partition and a power loss. A stale replica waits
+    for the newer one.
+    """
     c = use_cluster(RedisCluster(witnesses=['n3'], detection='1s').prepare(['n1', 'n2']))
     c.up()
     a = c.serving('n3')
@@ -143,7 +153,7 @@ def test_ocf_redis(use_cluster):
     c.cli('n3', 'group', 'move', 'app', b, '--wait')
     c.put('moved', a)
     c.wait_eligible_standby(a)
-    # without quorum it is demoted, and when it is back it is started anew and follows
+    # The isolated node loses quorum and is demoted. When it returns, it restarts as a standby.
     c.block(b)
     c.serving('n3', [a])
     c.until('the one that is cut off to take no writes', lambda: c.ask(b, 'role').startswith('slave'))
@@ -151,7 +161,7 @@ def test_ocf_redis(use_cluster):
     c.block(b, False)
     c.put('mended', b)
     c.wait_eligible_standby(b)
-    # the standby is away, misses something, and comes back when the other one is gone
+    # The standby misses a write while it is down, and returns after the primary has failed.
     c.lose(b)
     c.until('it to be noted', lambda: c.values('n3').get(f'forever/{b}/@behind') == a)
     c.put('missed')
@@ -171,7 +181,7 @@ def test_ocf_redis(use_cluster):
 
 
 def test_ocf_without_managers(use_cluster):
-    """No manager can run on the two servers. One is promoted all the same, and the other one after it."""
+    """Promotion and failover work even if the manager cannot run on either server."""
     c = use_cluster(RedisCluster(witnesses=['n3'], detection='1s').prepare(['n1', 'n2']))
     programs = c.programs['n1'] = c.programs['n2'] = make_private_program_dir(c)
     shutil.copy('/bin/false', f'{programs}/holdfast-manager')
@@ -191,7 +201,9 @@ def test_ocf_without_managers(use_cluster):
 
 @pytest.mark.slow
 def test_ocf_two_nodes(use_cluster):
-    """Two nodes with fencing. The survivor goes on; one that comes back alone cannot know what it has missed."""
+    """In a pair with fencing, the survivor continues. A node that boots without its peer cannot
+    know whether its data is stale.
+    """
     c = use_cluster(RedisPair(detection='1s', fencing='action = "off";').prepare(['n1', 'n2']))
     c.up()
     a = c.serving('n1')
@@ -225,7 +237,7 @@ class RedisWithDisk(Redis, QuorumDiskMixin, Cluster):
 
 @pytest.mark.slow
 def test_ocf_quorum_disk(use_cluster):
-    """Two nodes with a quorum disk: the survivor goes on, each of them once."""
+    """In a pair with a quorum disk, each node fails once and the survivor continues."""
     c = use_cluster(RedisWithDisk(nodes=2, detection='1s').prepare(['n1', 'n2']))
     c.prepare_disk()
     c.up()
@@ -239,7 +251,8 @@ def test_ocf_quorum_disk(use_cluster):
         c.serving(survivor, [survivor])
         c.boot(lost)
     check(c.keys() == ['n1', 'n2'], c.keys())
-    # the standby is cut off and runs on; the other one writes alone and is lost; the disk shows that
+    # The standby is isolated, and the primary writes without it and then fails. The quorum disk
+    # shows that the standby is stale.
     c.put('both', b)
     c.wait_eligible_standby(b)
     c.wait_disk()
@@ -255,7 +268,9 @@ def test_ocf_quorum_disk(use_cluster):
 
 @pytest.mark.slow
 def test_ocf_failures(use_cluster):
-    """Three servers: one that is killed comes back empty, and must not be followed. Then a clone without roles is added."""
+    """One of three servers is killed and restarts empty; no server may replicate from it. Then a
+    non-promotable clone is added.
+    """
     c = use_cluster(RedisCluster(detection='1s').prepare(['n1', 'n2', 'n3']))
 
     def pid(node):
@@ -305,7 +320,8 @@ class Mariadb(DatabaseMixin, Cluster):
         self.serve(hosts, 'mariadb', binary=shutil.which('mariadbd'), client_binary='mariadb', config=f'{self.here}/my.cnf', datadir=f'{self.here}/data',
                    user='nobody', group='root', log=f'{self.here}/log', pid=f'{self.here}/pid', socket=f'{self.here}/sock', node_list=' '.join(hosts),
                    replication_user='copy', secrets={'replication_passwd': f'{self.dir}/password'})
-        write_text(f'{self.dir}/password', 'test')  # without one MariaDB 11 does not trust the other's certificate
+        # Without a password, MariaDB 11 does not trust the certificate of its peer.
+        write_text(f'{self.dir}/password', 'test')
         os.chmod(f'{self.dir}/password', 0o600)
         write_text(f'{self.dir}/init.sql', "set sql_log_bin = 0;\ncreate user if not exists root@'%';\ngrant all on *.* to root@'%';\n" +
               ''.join(f"grant all on *.* to copy@'{host}' identified by 'test';\n" for host in ('%', 'localhost')))
@@ -320,11 +336,13 @@ class Mariadb(DatabaseMixin, Cluster):
         return self
 
     def own_mounts(self, node):
-        """The agent tells the others its host name."""
+        """Also sets the host name, which the OCF agent publishes to the other nodes."""
         return super().own_mounts(node) + f""" set -- unshare --uts sh -c 'hostname {node}; exec "$@"' sh "$@";"""
 
     def sql(self, node, statement):
-        """`node` None: as a client, at the floating IP. None: there is no answer."""
+        """Runs SQL on `node`, or through the floating IP if `node` is None. Returns None on
+        failure.
+        """
         where = ['-S', f'{self.home(node)}/sock'] if node else ['-h', VIP]
         r = self.run_in('c', 'timeout', '15', 'mariadb', '--no-defaults', '--skip-ssl', '-sN', '-u', 'root', *where, '-e', statement, check=False)
         return None if r.returncode else r.stdout.split()
@@ -338,10 +356,13 @@ class Mariadb(DatabaseMixin, Cluster):
 
 @pytest.mark.slow
 def test_ocf_mariadb(use_cluster):
-    """Its agent elects a node only when none is promoted, and makes one read-only when it is notified."""
+    """The mariadb agent elects a primary only when none is promoted, and makes a node read-only on
+    notification.
+    """
     c = use_cluster(Mariadb(witnesses=['n3'], detection='1s').prepare(['n1', 'n2']))
     c.up()
-    c.says('n3', 'waits for its agent to give a score')  # which it cannot before there is a first transaction
+    # The agent cannot set a score before the first transaction.
+    c.says('n3', 'waits for its agent to give a score')
     check(not c.address_owners(), 'nobody is promoted without a score')
     for n in c.hosts:
         c.until(f'{n} to have a position', lambda n=n: c.sql(n, "set global gtid_slave_pos = '0-1-1'") is not None)
@@ -354,7 +375,8 @@ def test_ocf_mariadb(use_cluster):
     c.boot(a)
     c.put('second', a)
     c.wait_eligible_standby(a)
-    c.cli('n3', 'server', 'stop', b, '--wait', '--yes')  # after a mere move its agent would elect it again
+    # After a plain move, the agent would elect the same node again.
+    c.cli('n3', 'server', 'stop', b, '--wait', '--yes')
     c.serving('n3', [a])
     c.until('it to have left', lambda: not c.sql(b, 'select 1') and b not in c.status('n3')['view']['members'])
     c.cli(b, 'server', 'start', b)
@@ -384,13 +406,16 @@ class Postgres(DatabaseMixin, Cluster):
         return self
 
     def own_mounts(self, node):
-        return super().own_mounts(node) + ' set -- unshare --ipc "$@";'  # what a killed server leaves goes with its node
+        # A private IPC namespace discards the shared memory of a killed server with its node.
+        return super().own_mounts(node) + ' set -- unshare --ipc "$@";'
 
     def run_as_postgres(self, program, *args, within=()):
         sh(*within, 'setpriv', '--reuid=postgres', '--regid=postgres', '--clear-groups', f'{self.bin}/{program}', *args, cwd='/')
 
     def sql(self, node, statement):
-        """`node` None: as a client, at the floating IP. None: there is no answer."""
+        """Runs SQL on `node`, or through the floating IP if `node` is None. Returns None on
+        failure.
+        """
         r = self.run_in('c', 'timeout', '5', f'{self.bin}/psql', '-XqAt', '-U', 'postgres', '-h', self.home(node) if node else VIP,
                         '-c', statement, check=False)
         return None if r.returncode else r.stdout.split()
@@ -407,7 +432,7 @@ class Postgres(DatabaseMixin, Cluster):
         self.wait_eligible_standby(node)
 
     def reinitialize_replica(self, node):
-        """What the agent leaves to a person when its node was promoted."""
+        """Reinitializes a previous primary, which the pgsql agent leaves to the administrator."""
         shutil.rmtree(f'{self.home(node)}/data')
         self.run_as_postgres('pg_basebackup', '-N', '-c', 'fast', '-h', VIP, '-D', f'{self.home(node)}/data', within=('ip', 'netns', 'exec', self.ns('c')))
         os.unlink(f'{self.home(node)}/tmp/PGSQL.lock')
@@ -415,14 +440,17 @@ class Postgres(DatabaseMixin, Cluster):
 
 @pytest.mark.slow
 def test_ocf_pgsql(use_cluster):
-    """A synchronous standby takes over with all that was acknowledged; one that was disconnected does not."""
+    """A synchronous standby takes over with all acknowledged data. A disconnected one is not
+    promoted.
+    """
     c = use_cluster(Postgres(witnesses=['n3'], detection='1s').prepare(['n1', 'n2']))
     c.up()
     a = c.serving('n3')
     b = 'n2' if a == 'n1' else 'n1'
     c.in_sync(b)
     c.put('first')
-    # cut off, its agent demotes it though it can tell nobody, and does not take it for the only one
+    # On the isolated node, the agent must demote the primary although it cannot reach the cluster,
+    # and must not treat it as the only instance.
     c.block(a)
     c.serving('n3', [b])
     c.until('its demotion', lambda: [e for e in c.events(a, 'resource-offline') if e['resource'] == 'db' and e['origin'] == a])
@@ -433,7 +461,7 @@ def test_ocf_pgsql(use_cluster):
     c.reinitialize_replica(a)
     c.boot(a)
     c.in_sync(a)
-    # a planned move; the former primary stays down, as with Pacemaker
+    # After a planned move, the previous primary stays down, as with Pacemaker.
     c.put('third')
     c.cli('n3', 'group', 'move', 'app', a, '--wait')
     check(c.words() == ['first', 'second', 'third'], c.words())
@@ -442,7 +470,8 @@ def test_ocf_pgsql(use_cluster):
     c.reinitialize_replica(b)
     c.boot(b)
     c.in_sync(b)
-    # the standby goes, the primary writes alone and is lost: only the witness knows
+    # The standby fails, and the primary writes without it and then fails too. Only the witness
+    # knows that the standby is stale.
     c.lose(b)
     c.put('missed')
     check(c.values('n3').get(f'forever/{b}/db-data-status') == 'DISCONNECT', f'acknowledged before it was noted: {c.values("n3")}')

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""With short beats, agents that run nothing sleep, and their kernels wake them (docs/kernel.md, K19 to K22)."""
+"""Tests heartbeat offload: with a short interval, daemons that run no group sleep until their eBPF
+program wakes them (docs/kernel.md, K19 to K22).
+"""
 import time
 
 import pytest
@@ -10,11 +12,11 @@ from test_member_change import apply_config
 
 pytestmark = [pytest.mark.root, pytest.mark.slow]
 
-DETECTION_TIME = '100ms'  # a beat each 20 ms
+DETECTION_TIME = '100ms'  # gives a heartbeat interval of 20 ms
 
 
 def count_heartbeats_sent(c, node, beats=50):
-    """How many vectors it sends while its kernel is asked so often by the others, who ask with each beat."""
+    """Returns how many heartbeats the node sends while its kernel answers `beats` probes."""
     def counts():
         s = c.status(node)
         return s['kernel']['counters']['answered'], max(k['sent'] for p in s['servers'] if not p['self'] for k in p['links'])
@@ -33,7 +35,9 @@ def wait_asleep(c, node):
 
 @pytest.mark.serial
 def test_offload(use_cluster):
-    """A standby sleeps, says that all is well, keeps a stopped owner alive, and takes over from one that is cut off."""
+    """An idle standby reports a correct status, renews the lease of a hung owner, and fails over
+    when the owner is isolated.
+    """
     c = use_cluster(make_bpf_cluster(detection=DETECTION_TIME).up())
     owner, w = wait_datapath_ready(c)
     standby, since = other_node(c, owner), w.now()
@@ -56,7 +60,7 @@ def test_offload(use_cluster):
 
 @pytest.mark.serial
 def test_offload_reconfigured(use_cluster):
-    """detection_time changes while a standby sleeps: to a time without a lull and back, and to another one with it."""
+    """detection_time changes while a standby is idle, to values with and without offload."""
     c = use_cluster(make_bpf_cluster(detection=DETECTION_TIME).up())
     owner, w = wait_datapath_ready(c)
     standby, since = other_node(c, owner), w.now()
@@ -77,7 +81,8 @@ def test_offload_reconfigured(use_cluster):
 
 @pytest.mark.serial
 def test_offload_without_timers(use_cluster):
-    """As before Linux 5.15: nobody would wake them, so they stay awake."""
+    """Without BPF timers (before Linux 5.15) nothing could wake a daemon, so offload is not used.
+    """
     c = make_bpf_cluster(detection=DETECTION_TIME)
     c.env['HOLDFAST_NO_TIMERS'] = '1'
     use_cluster(c.up())

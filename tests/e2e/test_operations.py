@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Every operation of `holdfast` on three real agents: what it does, what the states are called, how it is refused.
+"""Tests the operations of `holdfast` on three nodes: their effects, the reported states, and the
+rejections.
 
-Power goes through the stand-in of the configuration, which writes down what it was asked for.
+Power actions go to a fake power_command that logs them.
 """
 import json
 import os
@@ -26,7 +27,9 @@ def config_list(*all_of_them):
 
 
 class FlagFileCluster(Cluster):
-    """Groups of programs that obey files: fail-start-NAME, fail-stop-NAME, slow-start-NAME, slow-stop-NAME."""
+    """A cluster whose services are controlled by flag files: fail-start-NAME, fail-stop-NAME,
+    slow-start-NAME and slow-stop-NAME.
+    """
 
     def __init__(self, groups, monitors='', **kw):
         super().__init__(groups=groups, **kw)
@@ -55,7 +58,8 @@ class FlagFileCluster(Cluster):
         os.chmod(path, 0o755)
 
     def up(self, start=True):
-        # the network namespace tells the nodes apart; power that goes while something runs is written down as such
+        # The scripts identify their node by its network namespace. The power command also logs any
+        # service that is still running.
         self.script(f'{self.dir}/driver', f'cd {self.dir}\n'
                     'while [ -e "slow-$1-$2" ]; do sleep 0.05; done\n'
                     '[ ! -e "fail-$1-$2" ] || { echo "told to fail" >&2; exit 1; }\n'
@@ -90,10 +94,10 @@ class FlagFileCluster(Cluster):
             return []
 
     def runs(self):
-        """Programs that were started and not stopped, on any node."""
+        """Returns the marker files of the services that are running on any node."""
         return sorted(f for f in os.listdir(self.dir) if f.startswith('runs-'))
 
-    # ---- looking ----
+    # ---- Queries and waits ----
     def object(self, node, kind, name):
         return next(o for o in self.status(node)[kind] if o['name'] == name)
 
@@ -111,7 +115,7 @@ class FlagFileCluster(Cluster):
             raise Failure(f'{e}; it is {self.state(node, kind, name)}') from e
 
     def do(self, node, *words):
-        """A command that must be carried out to its end."""
+        """Runs a command with --wait, and waits until all nodes report its effect."""
         out = self.cli(node, *words, '--wait').stdout
         self.wait_agreed()
         return out
@@ -132,7 +136,9 @@ def one_group(c):
 
 
 def test_resource_commands_follow_dependencies(use_cluster):
-    """Stop takes dependents along, start what it depends on; each state of a resource and a group is seen."""
+    """Stopping a resource stops its dependents, and starting one starts its dependencies. The
+    pending and failed states are reported.
+    """
     c = use_cluster(FlagFileCluster(one_group).up())
     owner = c.current('n1', 'web')
     c.do('n2', 'resource', 'stop', 'a')
@@ -167,7 +173,7 @@ def test_resource_commands_follow_dependencies(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_start_failure(use_cluster):
-    """With no other node the final action 'none' leaves the group as it is: Online Failure."""
+    """With no other node, the final action 'none' leaves the resource in Online Failure."""
     def groups(c):
         return '( ' + group_config('web', c.program('a'), nodes=config_list('n1')) + ' )'
     c = use_cluster(FlagFileCluster(groups).up())
@@ -177,13 +183,15 @@ def test_start_failure(use_cluster):
     check(r.returncode == 1, f'a start that fails must be told: exit {r.returncode} {r.stdout}{r.stderr}')
     c.wait_state('n2', 'resources', 'a', 'Online Failure')
     c.wait_state('n2', 'groups', 'web', 'Error')
-    report(r.stderr.strip().splitlines()[-1])  # what it said before depends on who was faster
+    report(r.stderr.strip().splitlines()[-1])  # The earlier lines of the output depend on timing.
 
 
 @pytest.mark.root
 @pytest.mark.slow
 def test_maintenance_mode_prevents_failover(use_cluster):
-    """Nothing moves although its node dies, commands say why; after resume it is placed."""
+    """In maintenance mode, commands are rejected and a node failure moves nothing. The group is
+    placed after the resume.
+    """
     c = use_cluster(FlagFileCluster(one_group).up())
     c.do('n1', 'cluster', 'suspend')
     owner = c.current('n1', 'web')
@@ -203,7 +211,7 @@ def test_maintenance_mode_prevents_failover(use_cluster):
     check(f'node {owner} is unreachable\n' in output, output)
     check(c.cli(rest[0], 'status', check=False).returncode == 2, 'a service is down, in maintenance mode too')
     check(c.current(rest[0], 'web') is None, 'nobody may take it over')
-    for n in rest:  # it outlives the agents
+    for n in rest:  # The mode survives a restart of the daemons.
         c.kill_agent(n)
         c.start(n)
     for n in rest:
@@ -220,7 +228,9 @@ def test_maintenance_mode_prevents_failover(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_node_stop_start_reboot_shutdown(use_cluster):
-    """Stop, start, shutdown and reboot of one server: groups move first, peers know that it left."""
+    """Stops, starts, reboots and shuts down single nodes. Groups move first, and peers see a
+    graceful departure.
+    """
     c = use_cluster(FlagFileCluster(one_group).up())
     owner = c.current('n1', 'web')
     c.refused(owner, 'server', 'stop', owner, code=64, says='will probably move to')
@@ -249,7 +259,7 @@ def test_node_stop_start_reboot_shutdown(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_stopping_last_needed_voter_needs_force(use_cluster):
-    """With one node away, none of the other two is stopped by command unless somebody insists."""
+    """With one node down, stopping either of the other two requires --force."""
     def groups(c):
         return '( ' + group_config('web', c.program('a'), nodes=config_list('n1', 'n2')) + ', ' + group_config('db', c.program('b'), nodes=config_list('n2')) + ' )'
 
@@ -270,7 +280,9 @@ def test_stopping_last_needed_voter_needs_force(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_cluster_stop_start_reboot_shutdown(use_cluster):
-    """Stop, start, reboot: groups stop where they are, nothing wanders, every machine gets its power action."""
+    """Stops, starts and reboots the cluster. Groups stop in place, and each node runs its power
+    action.
+    """
     c = use_cluster(FlagFileCluster(one_group).up())
     placed = len([e for e in c.events('n1', 'group-starting')])
     c.refused('n1', 'cluster', 'stop', code=64, says='group web will stop')
@@ -294,22 +306,25 @@ def test_cluster_stop_start_reboot_shutdown(use_cluster):
 
 def pause_under_ratio(c):
     c.do('n1', 'toratio', 'set', '10', '6s')
-    for n in c.names:  # accepted: the row is everywhere; in force: when the longer lease is on disk (P4)
+    # The command returns once the record is replicated. The ratio takes effect only after the
+    # longer lease is saved to disk (P4).
+    for n in c.names:
         c.wait(f'the ratio to be in force at {n}', lambda n=n: (lambda s: s['ratio'] == 10 and s['timeout_in_force_us']
                                                                 == 10 * s['timeout_us'])(c.status(n)))
     left = json.loads(c.cli('n3', 'toratio', 'show', '--json').stdout)['left_us']
     check(0 < left <= 6000000, f'left {left}')
     c.freeze('n3')
-    time.sleep(0.9)  # three timeouts of 300 ms: the point of the test
+    time.sleep(0.9)  # three times the normal timeout of 300 ms
     c.thaw('n3')
 
 
 @pytest.mark.root
 @pytest.mark.slow
 def test_timeout_ratio_applies_and_expires(use_cluster):
-    """A longer timeout holds everywhere, a pause that would have been a death is none, and it ends by itself."""
+    """The timeout multiplier applies on all nodes, masks a long pause, and expires automatically.
+    """
     c = use_cluster(FlagFileCluster(one_group).up())
-    with realtime_priority():  # the pause must end before the ratio does
+    with realtime_priority():  # the pause must end before the ratio expires
         pause_under_ratio(c)
     check(not c.events('n1', 'node-silent') and not c.events('n2', 'node-silent'), 'nobody died')
     c.wait('the ratio to end', lambda: all(c.status(n)['ratio'] == 1 for n in c.names))
@@ -348,7 +363,7 @@ def monitor_configs(c):
 @pytest.mark.root
 @pytest.mark.slow
 def test_monitor_states(use_cluster):
-    """Each status a monitor can have, suspend and resume, dummy failures, statistics."""
+    """Tests every monitor status, suspend and resume, injected failures, and statistics."""
     c = use_cluster(FlagFileCluster(one_group, monitor_configs).up())
     owner = c.current('n1', 'web')
     idle = next(n for n in c.names if n != owner)
@@ -387,12 +402,13 @@ def test_monitor_states(use_cluster):
     c.do('n1', 'group', 'stop', 'web')
     c.wait_state('n1', 'monitors', 'follower', 'Offline')
     for n in (n for n in c.names if n != 'n1'):
-        c.power_off(n)  # the kernels of dead agents would go on granting (K8)
+        # If only the daemons were killed, their kernels would keep granting leases (K8).
+        c.power_off(n)
     c.wait_state('n1', 'monitors', 'well', 'Unknown')
 
 
 def test_monitor_recovery(use_cluster):
-    """Restart in place, then failover; the timeline tells both."""
+    """A failing monitor causes a restart in place and then a failover. The timeline shows both."""
     c = use_cluster(FlagFileCluster(one_group, monitor_configs).up())
     owner = c.current('n1', 'web')
     c.wait_state('n1', 'monitors', 'follower', 'Normal')
@@ -401,7 +417,8 @@ def test_monitor_recovery(use_cluster):
         (n for n in c.names if n not in (owner, None) and c.current(n, 'web') == n
          and c.state(n, 'groups', 'web') == 'Online'), None))
     for part in ('a monitor reported an error', 'monitor reports an error: follower', 'restart by monitor: follower',
-                 'failover by monitor: follower', 'group online'):  # what other nodes have seen arrives a moment later
+                 # The events of other nodes arrive with a short delay.
+                 'failover by monitor: follower', 'group online'):
         c.wait(f'the timeline to have {part!r}', lambda p=part: p in c.cli(new_owner, 'explain', 'web', '--detail').stdout)
     check(len(c.events(owner, 'monitor-restart')) == 1, 'one restart before')
     c.do('n1', 'monitor', 'unfail', 'follower')
@@ -411,7 +428,7 @@ def test_monitor_recovery(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_invalid_commands_are_rejected(use_cluster):
-    """Unknown names, wrong states, no quorum: a clear sentence, nothing half done."""
+    """Unknown names, wrong states and missing quorum cause a clear error and no partial change."""
     def groups(c):
         return ('( ' + group_config('web', c.program('a'), nodes=config_list('n1', 'n2')) + ', '
                 + group_config('db', c.program('d'), autostart='false') + ' ); '
@@ -436,7 +453,9 @@ def test_invalid_commands_are_rejected(use_cluster):
 
 
 def check_start_does_not_move(c, owner, others):
-    """A start moves nothing; what is so already is said; an order that is overtaken says so."""
+    """Checks that a start command never moves a running group, and reports when there is nothing to
+    do.
+    """
     move = f'group web runs on node {owner}, not on {others[0]}. To move it: holdfast group move web {others[0]}'
     for more in ([], ['--wait']):
         c.refused('n1', 'group', 'start', 'web', others[0], *more, says=move)
@@ -449,7 +468,9 @@ def check_start_does_not_move(c, owner, others):
 @pytest.mark.root
 @pytest.mark.slow
 def test_concurrent_commands():
-    """An order is done, refused with its reason or under way, never accepted and void."""
+    """A command either completes, is in progress, or fails with a reason. It is never accepted and
+    then ignored.
+    """
     with FlagFileCluster(one_group).up() as c, ThreadPoolExecutor(2) as pool:
         owner = c.current('n1', 'web')
         others = [n for n in c.names if n != owner]
@@ -459,7 +480,7 @@ def test_concurrent_commands():
         def move_to(node):
             with realtime_priority():
                 return c.cli(node, 'group', 'move', 'web', node, check=False)
-        for _ in range(20):  # two administrators at the same moment
+        for _ in range(20):  # two administrators issue conflicting commands simultaneously
             output = list(pool.map(move_to, others))
             accepted = [n for n, r in zip(others, output) if r.returncode == 0]
             # On a busy machine one command can start so late that the two do not overlap.
@@ -477,12 +498,13 @@ def test_concurrent_commands():
         c.flag('slow-stop-b')
         answered = len(c.events('n1', 'request-answered'))
         first = pool.submit(c.cli, 'n1', 'group', 'move', 'web', others[0], '--wait', check=False)
-        c.wait('it to be accepted', lambda: len(c.events('n1', 'request-answered')) > answered)  # else they come at the same moment
+        # Otherwise the two commands would count as simultaneous.
+        c.wait('it to be accepted', lambda: len(c.events('n1', 'request-answered')) > answered)
         c.wait_state('n1', 'groups', 'web', 'Offline Pending')
         c.cli('n2', 'group', 'move', 'web', others[1])
         output = first.result()
         check(output.returncode == 1 and 'a later command, given on node n2' in output.stderr, f'{output}')
-        c.cli('n3', 'cluster', 'suspend')  # what is on its way arrives
+        c.cli('n3', 'cluster', 'suspend')  # A move that is in progress still completes.
         c.flag('slow-stop-b', False)
         c.wait_group('n1', 'web', current=[others[1]])
         c.do('n1', 'cluster', 'resume')
@@ -493,7 +515,9 @@ def test_concurrent_commands():
 @pytest.mark.root
 @pytest.mark.slow
 def test_commands_outside_cluster(use_cluster):
-    """A node that is not in the cluster asks one that is, for the status and with orders; alone it says what it knows."""
+    """A node outside the cluster forwards queries and commands to a member. If it reaches none, it
+    reports its local view.
+    """
     c = use_cluster(FlagFileCluster(one_group).up())
     owner = c.current('n1', 'web')
     n, other = [x for x in c.names if x != owner]
@@ -509,14 +533,15 @@ def test_commands_outside_cluster(use_cluster):
     check(c.current(other, 'web') == other, 'the order was not carried out')
     c.cli(n, 'server', 'start', n, '--wait')
     c.settle()
-    c.deafen(n)  # it hears nobody: isolated, but other nodes can be asked
+    c.deafen(n)  # The node receives no heartbeats, but can still forward commands.
     c.wait('it to be outside', lambda: not c.status(n)['quorate'])
     check('asked node' in c.cli(n, 'status', check=False).stdout, 'isolated')
     c.hear(n)
     c.settle()
     c.cut(n)
     c.wait('it to be alone', lambda: not c.status(n)['quorate'])
-    c.wait_state(n, 'servers', n, 'Caution')  # something keeps it out
+    # Caution means that the node is prevented from joining.
+    c.wait_state(n, 'servers', n, 'Caution')
     with realtime_priority():
         began = time.monotonic()
         r = c.cli(n, 'status', check=False)
@@ -528,7 +553,9 @@ def test_commands_outside_cluster(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_sigterm_with_failing_stop(use_cluster):
-    """An agent told to end while a stop fails waits for the limits of what is here, not of what runs elsewhere."""
+    """After SIGTERM and a failed stop, the daemon waits only for the timeouts of its local
+    resources.
+    """
     def groups(c):
         return ('( ' + group_config('web', c.program('a', stop_timeout='"2s"'), nodes=config_list('n1', 'n2')) + ', '
                 + group_config('far', c.program('f', stop_timeout='"1h"'), nodes=config_list('n3')) + ' )')
@@ -549,7 +576,7 @@ def test_sigterm_with_failing_stop(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_sigterm_on_all_nodes(use_cluster):
-    """All are told to end at once: who runs nothing lends its vote until the last group has stopped."""
+    """If all daemons get SIGTERM, idle nodes keep voting until the last group has stopped."""
     def groups(c):
         return '( ' + group_config('web', c.program('a', stop_timeout='"60s"'), nodes=config_list('n1', 'n2', 'n3')) + ' )'
     c = use_cluster(FlagFileCluster(groups).up())
@@ -557,8 +584,8 @@ def test_sigterm_on_all_nodes(use_cluster):
     began = time.monotonic()
     for n in c.names:
         c.signal(n, signal.SIGTERM, tree=False)
-    # longer than a node waits that has nothing to stop and nobody to wait for
-    # one may go first, while the others are still a quorum and have not heard that they end too
+    # Wait for longer than an idle daemon would normally take to exit. One node may exit early,
+    # while the others still have quorum and it does not yet know that they are exiting too.
 
     def ended():
         return [n for n, a in c.agents.items() if a.poll() is not None]

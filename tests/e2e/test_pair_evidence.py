@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The evidence that one of two nodes with an arbiter needs (docs/protocol.md, A5 to A13).
+"""Tests the evidence that a node of a pair with an arbiter needs for a takeover (docs/protocol.md,
+A5 to A13).
 
-The stories and the simulator cover the decisions. These tests cover the real probes and replies.
+The scenario tests and the simulator cover the decisions. These tests cover the real probes and
+replies.
 """
 import json
 import os
@@ -16,7 +18,7 @@ from test_arbiter import HEARTBEATS, Pair
 pytestmark = [pytest.mark.netns, pytest.mark.root]
 
 VIP6 = 'fd90::200'
-BROADCASTS_A_SECOND = 38  # rule A9
+BROADCASTS_A_SECOND = 38  # the probe rate limit (A9)
 
 
 class MultiGroupPair(Pair):
@@ -139,7 +141,8 @@ add rule bridge faults ingress meta pkttype != { host, other } limit rate over 1
     counter = c.run_in('sw', 'nft', '-j', 'list', 'counter', 'bridge', 'faults', 'probes').stdout
     probes = json.loads(counter)['nftables'][-1]['counter']['packets']
     check(0 < probes <= BROADCASTS_A_SECOND * (time.monotonic() - began), f'{probes} broadcasts')
-    # A storm has used up the whole allowance. The unicast probes still reach the owner.
+    # Simulate a broadcast storm that exhausts the switch's limit. Unicast probes still reach the
+    # owner.
     c.switch('add rule bridge faults ingress iifname "pn2-0" meta pkttype != { host, other } drop')
     c.check_nothing_moves(2.5)
     c.switch()
@@ -149,8 +152,10 @@ add rule bridge faults ingress meta pkttype != { host, other } limit rate over 1
 
 @pytest.mark.slow
 def test_takeover_probes_every_address(use_cluster):
-    """The owner is cut off from the standby, except for one address, as if that were on another
-    VLAN. Nine rounds do not get as far as that address, so the claim must probe it (A6)."""
+    """The standby can reach only one address of the owner, as if that were on another VLAN.
+
+    Nine probe cycles do not reach that address, so the takeover itself must probe it (A6).
+    """
     groups = [[f'10.90.0.{100 + i}'] for i in range(16)]
     groups[-1].append(VIP6)
     c = use_cluster(MultiGroupPair('n1', *groups).up())

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Volumes of two sites: paired, copied, used at the other one and back; a site that is lost, and a split."""
+"""Tests volume replication between two sites: pairing, the initial sync, switchover and back, the
+loss of a site, and split brain.
+"""
 import os
 import time
 
@@ -12,13 +14,14 @@ from trouble import find_manager
 
 pytestmark = [pytest.mark.root, pytest.mark.slow]
 
-REPLICATION_TIMEOUT_S = 240  # a pair takes some twenty commands of DRBD and LVM to begin, each a process
+# Seconds. Setting up the replication takes about twenty DRBD and LVM commands.
+REPLICATION_TIMEOUT_S = 240
 
 
 class Site(VolumeCluster):
-    """A cluster with a name and an address of its own."""
+    """A cluster with its own name and site address."""
     NAME = 'tokyo'
-    MORE = ''  # of the section site
+    MORE = ''  # additional keys of the `site` section
 
     def __init__(self, **kw):
         super().__init__(more=f'site = {{ address = "10.{self.NET}.0.1"; start_wait = "10s"; {self.MORE}}};', groups='( )', **kw)
@@ -40,7 +43,7 @@ class Site(VolumeCluster):
         return self.wait_group(self.names[2], name)['current']
 
     def nodes_with_device(self):
-        """Nodes where programs can use it."""
+        """Returns the nodes on which the volume's device is available to services."""
         return [n for n, node in self.drbd.nodes.items() if 'holdfast-db' in node.tops]
 
     def wait_device(self):
@@ -51,7 +54,9 @@ class Site(VolumeCluster):
             return [r.resync for r in self.drbd.nodes[node].resources.values() if r.name.endswith('-site')] == ['Established']
 
     def write(self, node, name, data):
-        """It has returned when the other site has them, if that is in sync: the stand-in copies them a moment later, DRBD does not."""
+        """Writes data, and waits until an in-sync remote site has it. The fake DRBD replicates with
+        a short delay, unlike the real one.
+        """
         super().write(node, name, data)
         with self.drbd.lock:
             for r in self.drbd.nodes[node].resources.values():
@@ -66,11 +71,11 @@ class Osaka(Site):
 
 
 class SitePair:
-    """Volume db at both sites."""
+    """Two paired sites, each with a volume named db."""
     SITES = Site, Osaka
 
     def connect(self):
-        """Two clusters that know nothing of each other."""
+        """Starts two independent clusters and connects their networks."""
         self.here, self.there = self.both = self.SITES[0](), self.SITES[1]()
         for c in self.both:
             start_cluster(c)
@@ -102,7 +107,7 @@ class SitePair:
         sh('ip', '-n', self.here.ns('sw'), 'link', 'set', 'wan', 'down' if cut else 'up')
 
     def deafen(self, deaf=True):
-        """The first node of the second site, which decides there, does not hear the other site. Its other nodes do."""
+        """Blocks the inter-site traffic of the second site's coordinator (its first node) only."""
         c = self.there
         rules = ''.join(f'{way} "p{c.names[0]}-0" tcp {end} 7412 drop; ' for way in ('iifname', 'oifname') for end in ('sport', 'dport'))
         sh('ip', 'netns', 'exec', c.ns('sw'), 'nft', '-f', '-', input=f"""table bridge deaf
@@ -121,13 +126,15 @@ table bridge deaf {{ chain dropped {{ type filter hook forward priority 0; {rule
         self.here.wait('both sites to know which of them has it in use', lambda: self.agree() and not time.sleep(1) and self.agree(), REPLICATION_TIMEOUT_S)
 
     def agree(self):
-        """One of them may have yet to hear the last word of the other."""
+        """Returns whether both sites report active replication, with exactly one source."""
         here, there = (c.pair() or {} for c in self.both)
         return here.get('state') == there.get('state') == 'active' and here['source'] != there['source']
 
 
 def test_site_replication(use_cluster):
-    """A volume is copied to another site, used there, and back; agents that are killed meanwhile change nothing."""
+    """A volume is replicated to another site and switched over and back, even while daemons are
+    killed.
+    """
     p = use_cluster(SitePair())
     p.pair()
     here, there = p.both
@@ -169,7 +176,9 @@ def test_site_replication(use_cluster):
 
 
 def check_forced_switch_asks_peer(p):
-    """A node that does not hear the other site is told to do without it, while the data of that site arrive: it is asked all the same."""
+    """Checks a forced switch on a node that cannot reach the other site while replication still
+    works. The other site must be asked instead of being overridden.
+    """
     here, there = p.both
     if there.owner() == 'm1':
         there.cli('m3', 'group', 'move', 'db', 'm2', '--wait')
@@ -184,7 +193,9 @@ def check_forced_switch_asks_peer(p):
 
 
 def test_site_replication_cut(use_cluster):
-    """A link that is cut in the middle of a switch leaves one site in use; what a person decides then is a split, and healed."""
+    """A link cut during a switchover leaves one active site. A forced switch then causes split
+    brain, which is resolved.
+    """
     p = use_cluster(SitePair())
     p.pair()
     here, there = p.both
@@ -216,14 +227,17 @@ def test_site_replication_cut(use_cluster):
 
 
 def test_site_replication_site_lost(use_cluster):
-    """A whole site is lost: the other one takes over by command, and the old one becomes its copy when it is back."""
+    """After a site is lost, the other takes over by command. The lost site returns as the replica.
+    """
     p = use_cluster(SitePair())
     p.pair()
     here, there = p.both
     here.kill_agent('n3')
     owner = here.wait_device()
-    there.cli('m2', 'volume', 'switch', 'db', '--accept-data-loss')  # it is asked first, and lost before it can answer
-    for n in [owner, *(n for n in here.drbd.nodes if n != owner)]:  # nobody is left who could use it for a moment
+    # The first site is asked to hand over, but is lost before it can reply.
+    there.cli('m2', 'volume', 'switch', 'db', '--accept-data-loss')
+    # Power off all storage nodes, so that none can briefly take the volume over.
+    for n in [owner, *(n for n in here.drbd.nodes if n != owner)]:
         here.power_off(n)
     owner = there.wait_device()
     check(there.read(owner, 'db') == b'one', 'data are lost')
@@ -241,7 +255,9 @@ def test_site_replication_site_lost(use_cluster):
 
 
 def test_failover_waits_for_remote_site(use_cluster):
-    """Where writes wait for the other site, so does who takes over: the status says it, and it begins when the link is back."""
+    """With `--when-cut wait`, a local failover also waits for the other site, and continues when
+    the link returns.
+    """
     p = use_cluster(SitePair())
     p.pair()
     here, there = p.both
@@ -259,7 +275,7 @@ def test_failover_waits_for_remote_site(use_cluster):
 
 
 def add_volume_service(c, more=''):
-    """A program that needs the volume, in a group of the file."""
+    """Configures a group with a service that depends on the volume."""
     c.make_service()
     hosts = ', '.join(f'"{n}"' for n in c.drbd.nodes)
     c.groups = (f'( {{ name = "data"; {more} nodes = [ {hosts} ]; accept_split_brain_risk = true; resources = ( '
@@ -271,7 +287,7 @@ def add_volume_service(c, more=''):
 
 
 def add_active_site_service(p):
-    """The first site is the active one, and runs it."""
+    """Configures the service for the active site only, and promotes the first site."""
     here, _ = p.both
     for c in p.both:
         add_volume_service(c, 'site = "active";')
@@ -281,7 +297,8 @@ def add_active_site_service(p):
 
 
 def test_service_runs_only_on_source_site(use_cluster):
-    """Both sites have the same group: its program runs where the volume is in use, and nowhere else."""
+    """Both sites have the same group. Its service runs only on the site where the volume is active.
+    """
     p = use_cluster(SitePair())
     here, there = p.both
     for c in p.both:
@@ -312,10 +329,13 @@ def test_service_runs_only_on_source_site(use_cluster):
 
 
 def test_replica_is_usable_after_unpairing(use_cluster):
-    """The copy of another site is used when the pair ends there: its file system is mounted once its volume has a device, and no sooner."""
+    """After unpairing, the replica becomes usable. Its file system is mounted only once the volume
+    has a device.
+    """
     p = use_cluster(SitePair())
     here, there = p.both
-    here.within(here.owner(), 'mkfs.ext4 -q /dev/holdfast/volume/db')  # so the first copy has it
+    # Create the file system first, so that the initial sync includes it.
+    here.within(here.owner(), 'mkfs.ext4 -q /dev/holdfast/volume/db')
     p.pair()
     directory = f'{there.dir}/srv'
     os.makedirs(directory)
@@ -333,7 +353,9 @@ def test_replica_is_usable_after_unpairing(use_cluster):
 
 
 def test_volume_follows_site_role(use_cluster):
-    """A group that only the active site runs: its volume and data follow when the sites are switched, or one is lost (docs/sites.md, Z10)."""
+    """The volume of an active-site group follows the site role in a switchover and after the loss
+    of a site (docs/sites.md, Z10).
+    """
     p = use_cluster(SitePair())
     here, there = add_active_site_service(p)
     there.cli('m1', 'volume', 'pair', 'db', there.key(here.cli('n3', 'volume', 'pair', 'db').stdout), '--overwrite', '--wait')
@@ -349,14 +371,17 @@ def test_volume_follows_site_role(use_cluster):
     for n in list(here.drbd.nodes):
         here.power_off(n)
     wait_site_state(there, 'm2', 'disconnected')
-    promote = ('m3', 'site', 'promote', '--accept-data-loss', '--wait')  # refused while any node still counts the other site as there
+    # The command is rejected while any node still considers the other site reachable.
+    promote = ('m3', 'site', 'promote', '--accept-data-loss', '--wait')
     there.wait('the other site to be given up', lambda: there.cli(*promote, check=False).returncode == 0, REPLICATION_TIMEOUT_S)
     there.wait('the program to run at the site that is left', lambda: there.running('app'), REPLICATION_TIMEOUT_S)
     check(there.read(there.wait_device(), 'db') == b'six', 'data are lost')
 
 
 def test_incomplete_replica_is_not_used(use_cluster):
-    """The active site is lost during the first copy: the other one takes the role, but not a half of the data."""
+    """The active site is lost during the initial sync. The other site takes the role, but does not
+    use the incomplete replica.
+    """
     p = use_cluster(SitePair())
     here, there = add_active_site_service(p)
     here.drbd.resync_s = 600
@@ -376,20 +401,21 @@ def test_incomplete_replica_is_not_used(use_cluster):
     p.deafen()
     p.cut(False)
     there.wait_pair(state='active')
-    time.sleep(2)  # in which it could take the volume from a site that it only does not hear
+    time.sleep(2)  # allow time for a wrong takeover from a site that is merely unreachable
     check(not there.pair()['source'], 'a site that is there was overruled')
     p.deafen(False)
     there.wait('the program to run with all data', lambda: there.running('app'), REPLICATION_TIMEOUT_S)
     check(not here.running('app'), 'it runs at both sites')
     check(there.read(there.wait_device(), 'db') == b'one', 'data are lost')
     here.wait('the device to go, which nobody uses any more', lambda: not here.nodes_with_device())
-    for c in p.both:  # the site that is there again is asked for its data, not overruled
+    # The returning site must be asked to hand over its data, and must not be overridden.
+    for c in p.both:
         false = [e for n in c.names for kind in ('pair-split', 'pair-forced') for e in c.events(n, kind)]
         check(not false, f'{c.NAME} was alarmed for nothing: {false}')
 
 
 def running_jobs(c):
-    """Processes of managers that last for more than a moment: a question takes milliseconds."""
+    """Returns the pids of long-running jobs of the managers. Queries last only milliseconds."""
     def questions():
         managers = [str(pid) for n in c.names if (pid := find_manager(c.agents[n].pid))]
         return set(sh('pgrep', '--parent', ','.join(managers), check=False).stdout.split())
@@ -399,8 +425,12 @@ def running_jobs(c):
 
 
 def test_delayed_takeover_asks_returned_site(use_cluster):
-    """A site takes the role while the other is cut off. Its order to take the volume has to wait for another change of the
-    configuration, and the other site is back meanwhile: that site is asked for its newer data, not overruled (Y7)."""
+    """A site takes the role during a link cut, but its volume takeover must wait for another
+    configuration change.
+
+    The other site returns meanwhile, and must be asked for its newer data instead of being
+    overridden (Y7).
+    """
     p = use_cluster(SitePair())
     here, there = add_active_site_service(p)
     there.cli('m1', 'volume', 'pair', 'db', there.key(here.cli('n3', 'volume', 'pair', 'db').stdout), '--overwrite', '--wait')

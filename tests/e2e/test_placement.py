@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Where groups may be, and the last order that counts, on three real agents."""
+"""Tests placement constraints, and commands that supersede earlier ones, on three nodes."""
 import contextlib
 import os
 import signal
@@ -14,7 +14,7 @@ pytestmark = pytest.mark.netns
 
 
 def test_health_check_controls_placement(use_cluster):
-    """A check takes the group off its node, and gives it back."""
+    """A failing health check moves the group away, and its recovery lets the group fail back."""
     def monitors(c):
         return [script_monitor('proxy', [f'{c.dir}/svc', 'proxy', 'look'],
                        'target = "web"; gate = true; rise = 2;', timeout='30s')]
@@ -41,7 +41,8 @@ def test_health_check_controls_placement(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_preferred_health_check_never_stops_group(use_cluster):
-    """A check of which a group is to be free only if it can: it runs where fewest fail, and in any case."""
+    """With gate = "prefer", the group runs where the fewest checks fail, and runs even if all fail.
+    """
     def monitors(c):
         return [script_monitor('proxy', [f'{c.dir}/svc', 'proxy', 'look'],
                        'target = "web"; gate = "prefer";', timeout='30s'),
@@ -65,7 +66,7 @@ def test_preferred_health_check_never_stops_group(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_last_command_wins(use_cluster):
-    """A stop hangs; whoever has second thoughts is obeyed."""
+    """While a stop hangs, a later command supersedes the one that caused it."""
     c = use_cluster(ServiceCluster(lambda c: [group_config('web', [c.service('sip'), c.service('sweb', depends='sip', timeout='10m')]),
                                         group_config('app', [c.service('sapp')])]).up().ready('web', 'app'))
     c.order('sweb', 'hang-stop')
@@ -83,7 +84,8 @@ def test_last_command_wins(use_cluster):
                 if f.read().startswith(b'sleep'):
                     return pid
         return None
-    os.kill(c.wait('the stop program', hanging_stop), signal.SIGKILL)  # it fails before its timeout
+    # The stop program thus fails before its timeout.
+    os.kill(c.wait('the stop program', hanging_stop), signal.SIGKILL)
     c.wait_group('n2', 'web', current=['n1'])
     check(c.told('sweb')[-2:] == [('n1', 'stop'), ('n1', 'start')], f'started as it was: {c.told("sweb")}')
     c.repair('sweb', 'hang-stop')
@@ -95,7 +97,7 @@ def test_last_command_wins(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_colocation(use_cluster):
-    """Groups that share their node go together, in order."""
+    """Colocated groups move together, in dependency order."""
     c = use_cluster(ServiceCluster(lambda c: [group_config('db', [c.service('sdb')]),
                                         group_config('app', [c.service('sapp')], extra='start_after = [ "db" ]; start_after_same_node = true;')]).up().ready('db', 'app'))
 
@@ -115,7 +117,7 @@ def test_colocation(use_cluster):
     c.order('sapp', 'start', 'n3')
     c.cli('n1', 'group', 'stop', 'db', '--wait')
     check(not c.running('sapp'), 'app is not without db')
-    # app fails there, and takes db along: before or after somebody sees db there
+    # app fails on n3 and moves db away too. The command may or may not see db online on n3 first.
     r = c.cli('n1', 'group', 'start', 'db', 'n3', '--wait', check=False)
     check(r.returncode == 0 or 'not on n3' in r.stdout + r.stderr, f'exit {r.returncode}: {r.stdout}{r.stderr}')
     c.wait('both to go where both can be', lambda: c.running('sapp') and c.running('sapp') == c.running('sdb'))
@@ -129,7 +131,7 @@ def test_colocation(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_broken_stop_is_fixed_by_config_change(use_cluster):
-    """The stop program fails, or hangs: another configuration mends it, or does without the resource."""
+    """If the stop program fails or hangs, a new configuration can fix it or remove the resource."""
     def make(c):
         return [group_config('web', [c.service('sip'), c.service('sweb', depends='sip', timeout='10m')])]
     c = use_cluster(ServiceCluster(make).up().ready('web'))
@@ -142,7 +144,7 @@ def test_broken_stop_is_fixed_by_config_change(use_cluster):
     def write(text):
         with open(path, 'w', encoding='utf-8') as f:
             f.write(text)
-    # mended: what stops it now is /bin/rm
+    # The fixed configuration stops the service with /bin/rm.
     fixed = base.replace(f'stop = [ "{c.dir}/svc", "sweb", "stop" ]', f'stop = [ "/bin/rm", "{c.dir}/sweb.on.{at}" ]')
     write(fixed)
     c.order('sweb', 'stop')
@@ -161,7 +163,7 @@ def test_broken_stop_is_fixed_by_config_change(use_cluster):
     c.cli('n1', 'config', 'apply', '--yes', '--stop-groups', path)
     c.wait_group('n1', 'web', 'Offline')
     check(not c.running('sweb') and not c.running('sip'), 'stopped by the new program')
-    # broken again, and removed
+    # Break the stop program again, and remove the resource.
     write(base)
     c.cli('n1', 'config', 'apply', '--yes', path)
     c.cli('n1', 'group', 'start', 'web', at, '--wait')

@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The role for Ansible (holdfast-ansible(7)) makes a cluster of fresh machines by the playbook of the package, and changes it, with
-Debian's ansible-core. The machines are namespaces with files of their own; what stands for systemctl there can start holdfastd."""
+"""Tests that the Ansible role (holdfast-ansible(7)) creates and changes a cluster, using the
+packaged playbook and Debian's ansible-core.
+
+The machines are namespaces with private files. A fake systemctl starts holdfastd.
+"""
 import json
 import os
 import re
@@ -37,7 +40,7 @@ exec sleep infinity
 
 
 class AnsibleMachines(Cluster):
-    """Machines that have the programs, and nothing else."""
+    """Machines that have the programs installed but no configuration."""
 
     def make_machine(self, node):
         machine = self.spawn(node, ['unshare', '--mount', '--uts', 'sh', '-c', MACHINE_SCRIPT, 'sh', node, self.dir], f'{node}.machine')
@@ -56,7 +59,7 @@ class AnsibleMachines(Cluster):
         return sh(f'{self.dir}/{node}.sh', '-c', command)
 
     def play(self, *args):
-        """How many changes were told of each machine."""
+        """Runs the playbook, and returns the number of changed tasks for each machine."""
         result = sh('ansible-playbook', '-i', f'{self.dir}/inventory.json', f'{TOP}/packaging/ansible/example/site.yml', *args, check=False, env=os.environ | {
             'ANSIBLE_ROLES_PATH': f'{TOP}/packaging/ansible', 'ANSIBLE_LOCAL_TEMP': f'{self.dir}/tmp', 'ANSIBLE_REMOTE_TEMP': f'{self.dir}/tmp',
             'ANSIBLE_PIPELINING': '1', 'LC_ALL': 'C.UTF-8', 'ANSIBLE_NOCOLOR': '1', 'ANSIBLE_HOME': f'{self.dir}/home'})
@@ -66,7 +69,7 @@ class AnsibleMachines(Cluster):
 
 
 def test_playbook_creates_and_updates_cluster(use_cluster):
-    """Two fresh machines are a cluster; it changes while it runs; and only what has changed is told as changed."""
+    """The playbook creates a two-node cluster, changes it online, and is idempotent."""
     c = use_cluster(AnsibleMachines(nodes=2))
     c.make_net()
     c.write('bin/systemctl', SYSTEMCTL)

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A PostgreSQL with a synchronous standby (docs/postgres.md): real servers as Debian sets them up, and clients that count rows."""
+"""Tests PostgreSQL with a synchronous standby (docs/postgres.md), using real servers in Debian's
+layout and clients that track acknowledged rows.
+"""
 import contextlib
 import glob
 import json
@@ -24,7 +26,7 @@ SMALL_SERVER_SETTINGS = {'shared_buffers': '16MB', 'max_wal_size': '16MB', 'min_
 
 
 class Databases(Cluster):
-    """n1 and n2 have PostgreSQL installed, each on a small disk of its own; n3 only votes."""
+    """n1 and n2 have PostgreSQL installed, each on its own small file system. n3 only votes."""
     PAIR = ('n1', 'n2')
 
     def __init__(self, **kw):
@@ -42,7 +44,7 @@ class Databases(Cluster):
         return f'mkdir -p /run/postgresql; {binds} set -- unshare --ipc "$@";' if node in self.PAIR else ''
 
     def on(self, node, *args, check=True):
-        """As a person who is logged in there."""
+        """Runs a command as an administrator who is logged in to the node."""
         return self.run_in(node, 'sh', '-c', f'{self.own_mounts(node)} cd /; exec "$@"', 'sh', *args, check=check)
 
     def data(self, node):
@@ -71,7 +73,7 @@ class Databases(Cluster):
             f.write(line + '\n')
 
     def start_unmanaged(self, node):
-        """As the package does."""
+        """Starts PostgreSQL outside the cluster, as the Debian package does."""
         self.on(node, 'pg_ctlcluster', '--skip-systemctl-redirect', str(self.version), 'main', 'start')
 
     def holdfast(self, node, *args, check=True):
@@ -95,14 +97,15 @@ class Databases(Cluster):
         return output
 
     def write(self):
-        """One client at the floating IP; one on each node, who would find a second primary."""
+        """Starts one writer on the floating IP, and one on each node to detect a second primary."""
         self.ledger.add_writer('client', self.ns('c'), VIP)
         for node in self.PAIR:
             self.ledger.add_writer(node, self.ns(node), '127.0.0.1', patience=2, pause=0.1)
         self.wait_written()
 
     def change(self, old, new, *more):
-        """Of the configuration in force, which it returns as it was."""
+        """Applies a text replacement to the current configuration, and returns the previous text.
+        """
         with open(f'{self.dir}/n1/conf', encoding='utf-8') as f:
             text = f.read()
         with open(f'{self.dir}/next.conf', 'w', encoding='utf-8') as f:
@@ -124,7 +127,7 @@ class Databases(Cluster):
         return next(iter((self.status(node) or {}).get('databases', [])), None) or {'status': None, 'copies': [], 'message': None}
 
     def wait_pair(self, asked=None):
-        """The primary, once all say that its standby has everything."""
+        """Waits until all nodes report an in-sync standby, and returns the primary."""
         def whole():
             states = {(d['status'], d.get('current')) for d in map(self.database, asked or self.names)}
             return len(states) == 1 and states.copy().pop()[0] == 'Normal' and states.pop()[1]
@@ -138,7 +141,9 @@ class Databases(Cluster):
         return self.wait(f'{node} to say "{words}"', lambda: [r for r in (self.status(node) or {'verdict': {'reasons': []}})['verdict']['reasons'] if words in r])[0]
 
     def settle(self):
-        """What the status says is what is: a row is written that the standby has, too."""
+        """Waits for a stable primary with an in-sync standby, confirmed by a write. Returns the
+        primary.
+        """
         while True:
             self.wait_written()
             primary = self.wait_pair()
@@ -171,7 +176,8 @@ class Databases(Cluster):
 
     def power_off(self, node):
         self.cut(node)
-        self.send(node, '', signal.SIGSTOP)  # so that none sees the other's end
+        # Stop all processes first, so that none can react to the death of another.
+        self.send(node, '', signal.SIGSTOP)
         while self.find_processes(node, ''):
             self.send(node, '', signal.SIGKILL)
         self.agents[node].wait()
@@ -202,13 +208,16 @@ def pair(**kw):
 
 
 def test_postgres_create_and_switchover(use_cluster):
-    """From two servers as installed, one with data, to a pair; planned switches; what is changed while it serves."""
+    """Creates a pair from two installed servers, one with data, and tests switchovers and online
+    changes.
+    """
     c = use_cluster(Databases(witnesses=()))
     c.set_up()
     for node in c.PAIR:
         c.start_unmanaged(node)
     c.ask("CREATE TABLE before AS SELECT 'from before' AS word", 'n1')
-    c.ask("ALTER SYSTEM SET recovery_target_time = '2020-01-01'", 'n1')  # as a restore leaves it: no replay may end there
+    # A restore leaves this setting behind. WAL replay must not stop at that target.
+    c.ask("ALTER SYSTEM SET recovery_target_time = '2020-01-01'", 'n1')
     refused = c.holdfast('n1', 'postgres', 'create', '--address', f'{VIP}/24', '--standby', 'n2', check=False)
     check(refused.returncode and 'restarts as the primary' in refused.stderr and not c.status('n1')['databases'], refused.stderr)
     output = c.create('--standby', 'n2')
@@ -231,7 +240,7 @@ def test_postgres_create_and_switchover(use_cluster):
         check(c.settle() == target, 'it stays')
         c.check_rows('a planned switch')
     check(c.log('n1').count('a new copy') == 0 and c.log('n2').count('a new copy') == 1, 'a switch needs no new copy')
-    # another configuration leaves the servers alone
+    # A configuration change does not restart the servers.
     before = [c.postmaster(n) for n in c.PAIR]
     text = c.change('type = "postgres";', 'type = "postgres"; standby_timeout = "1s";')
     check(len([line for line in text[text.index('groups'):].splitlines() if line.strip()]) <= 12, text)
@@ -241,7 +250,7 @@ def test_postgres_create_and_switchover(use_cluster):
         f.write(text.replace('[ "n1", "n2" ]', '[ "n1", "n3" ]'))
     refused = c.cli('n1', 'config', 'apply', f'{c.dir}/next.conf', '--yes', check=False)
     check(refused.returncode and 'Move it first' in refused.stderr, f'the node of the primary stays in the group: {refused.stderr}')
-    # a standby that hangs, on a node that does not
+    # The standby hangs while its node stays healthy.
     c.send('n1', 'postgres', signal.SIGSTOP)
     c.wait_status_reason('n3', 'the copy on n1 cannot be used (old')
     c.wait_written(['n2'])
@@ -249,7 +258,7 @@ def test_postgres_create_and_switchover(use_cluster):
     check(refused.returncode and 'is not complete' in refused.stderr, refused.stderr)
     c.send('n1', 'postgres', signal.SIGCONT)
     c.settle()
-    # a minor upgrade is a restart of one node after the other
+    # A minor upgrade is a rolling restart.
     for node in ('n1', 'n2'):
         c.cli('n3', 'server', 'stop', node, '--wait', '--yes')
         c.wait_written([c.other(node)])
@@ -267,14 +276,19 @@ def test_postgres_create_and_switchover(use_cluster):
 
 
 def test_postgres_stale_replica_waits(use_cluster):
-    """The primary loses its power and comes back as a standby. Then only the old copy is there: it waits, says for whom, and obeys a person."""
+    """The primary loses power and returns as a standby.
+
+    Later only the stale replica is available. It waits, names the node with newer data, and can be
+    promoted by an administrator.
+    """
     c = use_cluster(pair())
     c.change('type = "postgres";', 'type = "postgres"; standby_timeout = "1h";')
     c.ask("ALTER SYSTEM SET wal_sender_timeout = 0")
     c.ask('SELECT pg_reload_conf()')
     c.settle()
     c.run_in('n1', 'nft', 'add table inet t; add chain inet t o { type filter hook output priority 0; }; add rule inet t o ip daddr 10.90.0.2 tcp sport 5432 drop')
-    with contextlib.suppress(TimeoutError):  # written, and never acknowledged: this is what is rewound
+    # This row is written but never acknowledged, so pg_rewind must discard it.
+    with contextlib.suppress(TimeoutError):
         ledger.run_query(c.ns('n1'), '127.0.0.1', 'INSERT INTO ledger VALUES (-1)', patience=0.3)
     c.power_off('n1')
     c.wait_written(['n2'])
@@ -282,7 +296,7 @@ def test_postgres_stale_replica_waits(use_cluster):
     c.boot('n1')
     check(c.settle() == 'n2' and 'pg_rewind from n2' in c.log('n1') and 'a new copy' not in c.log('n1'), 'it is rewound')
     check(c.ask('SELECT count(*) FROM ledger WHERE n = -1', 'n1') == ['0'], 'what was never acknowledged is gone')
-    # n2 goes on alone, then only n1 is there
+    # n2 continues without a standby, and then only the stale n1 is available.
     c.power_off('n1')
     c.wait_status_reason('n3', 'n1')
     c.wait_written(['n2'])
@@ -306,7 +320,8 @@ def test_postgres_stale_replica_waits(use_cluster):
 
 @pytest.mark.slow
 def test_postgres_no_connections(use_cluster):
-    """The primary starts again, and then takes no connection, as on a full disk: the standby takes over."""
+    """The primary restarts but accepts no connections, as with a full disk. The standby takes over.
+    """
     c = use_cluster(pair())
     node = c.settle()
     c.add_line(node, 'postgresql.conf', "session_preload_libraries = 'missing'")
@@ -324,7 +339,9 @@ def test_postgres_no_connections(use_cluster):
 
 @pytest.mark.slow
 def test_postgres_partial_wal_record(use_cluster):
-    """The log of the former primary ends in the middle of a record, a segment beyond that of the new one, to which nobody writes."""
+    """The WAL of the previous primary ends in mid-record, one segment beyond that of the idle new
+    primary.
+    """
     c = use_cluster(Databases())
     c.set_up()
     c.create()
@@ -337,7 +354,7 @@ def test_postgres_partial_wal_record(use_cluster):
     c.ask("SELECT pg_logical_emit_message(false, 'long', repeat('x', 5000000))")
     c.power_off('n1')
     later = sorted(path for path in glob.glob(f'{c.data("n1")}/pg_wal/{last[:8]}????????????????') if os.path.basename(path) > last)
-    for path in later[1:]:  # as if its disk had been full there
+    for path in later[1:]:  # simulate a disk that filled up at this point
         os.unlink(path)
     c.ask('INSERT INTO ledger VALUES (1)')
     c.boot('n1')
@@ -347,10 +364,11 @@ def test_postgres_partial_wal_record(use_cluster):
 
 @pytest.mark.slow
 def test_postgres_recovers_from_interference(use_cluster):
-    """What people and disks do to the copies, and what the cluster forgets."""
+    """The replicas recover from manual interference, lost WAL, and the loss of the cluster state.
+    """
     c = use_cluster(Databases())
     c.set_up()
-    for node in c.PAIR:  # as if clients had taken all connections
+    for node in c.PAIR:  # Simulate clients that use up all connection slots.
         c.add_line(node, 'postgresql.conf', 'superuser_reserved_connections = 99')
     c.start_unmanaged('n2')
     c.ask('CREATE DATABASE theirs', 'n2')
@@ -362,7 +380,7 @@ def test_postgres_recovers_from_interference(use_cluster):
     check(creation.wait() == 0, c.log('creation'))
     c.ask(ledger.Ledger.TABLE)
     c.write()
-    # U22: the standby is back while the checkpointer is busy
+    # The standby returns while the checkpointer is busy (U22).
     c.cli('n3', 'server', 'stop', 'n2', '--wait', '--yes')
     c.wait_written()
     c.wait('it to go on alone', lambda: c.ask('SHOW synchronous_standby_names') == [''])
@@ -375,7 +393,7 @@ def test_postgres_recovers_from_interference(use_cluster):
     check(c.database('n1')['status'] == 'Caution', c.database('n1'))
     os.kill(checkpointer, signal.SIGCONT)
     c.settle()
-    # it was away for more log than is kept
+    # The standby was down for longer than the retained WAL covers.
     c.cli('n3', 'server', 'stop', 'n2', '--wait', '--yes')
     for _ in range(3):
         c.ask("SELECT pg_logical_emit_message(true, 'fill', repeat('x', 15000000))")
@@ -383,20 +401,20 @@ def test_postgres_recovers_from_interference(use_cluster):
     c.cli('n3', 'server', 'start', 'n2', '--wait')
     c.settle()
     check(c.log('n2').count('a new copy') == 2, 'it has got a new copy')
-    # a person empties the standby while it runs
+    # An administrator deletes the data of the running standby.
     sh('find', c.data('n2'), '-mindepth', '1', '-not', '-name', 'postmaster.pid', '-delete', check=False)
     c.wait('that to be seen', lambda: 'removed or replaced while PostgreSQL ran' in c.log('n2'))
     c.wait('a new copy', lambda: c.log('n2').count('a new copy') == 3)
     c.settle()
     kept = len(c.kept('n2'))
-    # a tool that manages configurations writes pg_hba.conf anew
+    # A configuration management tool overwrites pg_hba.conf.
     with open(f'{c.dir}/n1/etc/{c.version}/main/pg_hba.conf', 'w', encoding='ascii') as f:
         f.write('host postgres postgres 0.0.0.0/0 trust\n')
     c.ask('SELECT pg_reload_conf()')
     c.wait('our lines to be back', lambda: c.ask("SELECT count(*) FROM pg_hba_file_rules WHERE auth_method IN ('peer', 'scram-sha-256')") == ['3'])
     c.ask("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name LIKE 'holdfast%'")
     c.settle()
-    # a person promotes the standby, and overrules our settings
+    # An administrator promotes the standby manually, and overrides Holdfast's settings.
     with contextlib.suppress(OSError):
         ledger.run_query(c.ns('n2'), '127.0.0.1', 'SELECT pg_promote(false)')
     c.wait('it to be replaced', lambda: len(c.kept('n2')) == kept + 1)
@@ -405,7 +423,7 @@ def test_postgres_recovers_from_interference(use_cluster):
     c.ask('SELECT pg_reload_conf()')
     c.wait('that to be undone', lambda: c.ask("SELECT count(*) FROM pg_file_settings WHERE setting = 'another'") == ['0'])
     c.settle()
-    # a backup is restored, as the manual says
+    # A backup is restored as the manual describes.
     c.cli('n3', 'group', 'stop', 'db', '--wait')
     c.wait('both to stop', lambda: all(replica['state'] != 'complete' for replica in c.database('n3')['copies']) and
            not any(c.find_processes(n, 'holdfast-keeper') for n in c.PAIR))
@@ -417,7 +435,8 @@ def test_postgres_recovers_from_interference(use_cluster):
     c.wait_status_reason('n1', 'the data on n1 were replaced')
     c.cli('n1', 'postgres', 'promote', 'db', 'n1', '--accept-data-loss')
     c.settle()
-    # it becomes another database, as by a major upgrade, and nobody's data are chosen without a question
+    # The database gets a new identity, as in a major upgrade. Choosing a replica then requires
+    # confirmation.
     with open(f'{c.dir}/n1/conf', encoding='utf-8') as f:
         c.change(re.search(r' id = \d+;', f.read())[0], '', '--stop-groups')
     c.wait('both copies to be looked at', lambda: [replica['state'] for replica in c.database('n2')['copies']] == ['old', 'old'])
@@ -425,10 +444,10 @@ def test_postgres_recovers_from_interference(use_cluster):
     check(refused.returncode and 'will have the data of n2' in refused.stderr, refused.stderr)
     c.holdfast('n1', 'postgres', 'create', '--yes')
     c.settle()
-    # all state directories are lost while both copies are the same
+    # All state directories are lost while both replicas are in sync.
     c.cli('n3', 'group', 'stop', 'db', '--wait')
     with open(f'{c.data("n1")}.holdfast', encoding='ascii') as f:
-        same = f.read().startswith('whole')  # else n2 has stopped first
+        same = f.read().startswith('whole')  # Otherwise n2 stopped first and is stale.
     for node in c.names:
         c.power_off(node)
         shutil.rmtree(f'{c.dir}/{node}/state')
@@ -443,7 +462,7 @@ def test_postgres_recovers_from_interference(use_cluster):
 
 
 class FencedDatabases(Databases, PoweredCluster):
-    """Two nodes alone, which switch each other off."""
+    """Two nodes with power fencing and no witness."""
 
     def __init__(self, **kw):
         super().__init__(nodes=2, witnesses=(), extra='', **kw)
@@ -470,7 +489,7 @@ def test_postgres_fenced(use_cluster):
     report(f'{len(c.ledger.acknowledged)} rows, none lost')
 
 
-# ---- faults by chance ----
+# ---- Random faults ----
 
 def fault_power(c, node):
     c.power_off(node)
@@ -479,7 +498,7 @@ def fault_power(c, node):
 
 
 def fault_power_in_switch(c, node):
-    """Of the node that gives the database up, or of the one that gets it."""
+    """Cuts the power of the old or the new primary during a switchover."""
     c.cli('n3', 'group', 'move', 'db', c.other(c.database('n3')['current']))
     time.sleep(random.random() * 0.4)
     yield from fault_power(c, node)
@@ -513,7 +532,7 @@ def fault_replication_cut(c, node):
 
 
 def fault_full_disk(c, node):
-    """Until the server has run into it."""
+    """Fills the disk, and writes until the server exits."""
     pid = c.postmaster(node)
     sh('dd', 'if=/dev/zero', f'of={c.dir}/{node}/lib/full', 'bs=1M', check=False)
 
@@ -533,7 +552,7 @@ def fault_agent_killed(c, node):
 
 
 def fault_agent_hangs(c, node):
-    """Its server goes on, and takes clients of its own node."""
+    """PostgreSQL keeps running and accepts local clients."""
     c.block(node)
     c.signal(node, signal.SIGSTOP, tree=False)
     yield
@@ -556,7 +575,11 @@ FAULTS = [f for name, f in globals().items() if name.startswith('fault_' + os.en
 
 @pytest.mark.slow
 def test_postgres_faults(use_cluster):
-    """Each kind of fault, of the primary or the standby: rows are written again while it lasts, and none is lost. FAULTS=200 for more, ONLY=cut for one kind."""
+    """Injects each fault on the primary or the standby. Writes must resume during the fault, and no
+    acknowledged row may be lost.
+
+    FAULTS=200 runs that many random faults. ONLY=cut selects one kind.
+    """
     seed = int(os.environ.get('SEED') or (random.randrange(1 << 30) if os.environ.get('FAULTS') else 1))
     rng, count = random.Random(seed), int(os.environ.get('FAULTS') or 0)
     faults = [rng.choice(FAULTS) for _ in range(count)] or FAULTS
@@ -567,11 +590,13 @@ def test_postgres_faults(use_cluster):
         node = primary if rng.random() < 0.7 else c.other(primary)
         what = f'{fault.__name__[6:]} of the {"primary" if node == primary else "standby"}'
         try:
-            if fault in (fault_server_killed, fault_keeper_killed, fault_full_disk):  # earlier losses would count
+            # Reset the failure counts, which earlier faults have raised.
+            if fault in (fault_server_killed, fault_keeper_killed, fault_full_disk):
                 c.cli('n3', 'group', 'start', 'db')
             steps, since = fault(c, node), time.monotonic()
             next(steps)
-            if rng.random() < 0.8 or not count:  # else it is over before anything was done about it
+            # Otherwise the fault is repaired early, possibly before the cluster reacts.
+            if rng.random() < 0.8 or not count:
                 c.wait_written(since=time.monotonic() + 0.05)
                 waits.setdefault(what, []).append(c.ledger.longest_wait_ms(since, 'client'))
                 c.check_rows('while it lasts')

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What the programs of resources leave running: daemons in sessions of their own."""
+"""Tests the tracking of daemonized processes, notification programs, and services that were started
+outside the cluster.
+"""
 import os
 import signal
 
@@ -10,7 +12,8 @@ from test_groups import ServiceCluster, group_config
 
 pytestmark = pytest.mark.netns
 
-# NAME DIR start|stop|late|leave: "late" comes up only after its time limit, "leave" stops nothing
+# Usage: NAME DIR start|stop. If DIR/NAME.late exists, the daemon appears only after the start has
+# timed out. The stop action does nothing.
 DAEMON = """#!/bin/sh
 node=$(ip -4 -o addr show eth0 | sed -n '1s/.*inet 10[.]90[.]0[.]\\([0-9]*\\)[/].*/\\1/p')
 run="setsid sh -c 'echo \\$\\$ > $2/$1.new.n$node; mv $2/$1.new.n$node $2/$1.pid.n$node; exec sleep 1000'"
@@ -34,7 +37,7 @@ def daemon_resource(c, name, extra=''):
 
 
 def running_daemons(c, name):
-    """The nodes where its daemon runs, each with the process."""
+    """Returns a dict that maps each node on which the daemon runs to its pid."""
     found = {}
     for n in c.names:
         try:
@@ -49,7 +52,7 @@ def running_daemons(c, name):
 
 
 def pending_daemons(c, name):
-    """Processes that are about to become its daemon."""
+    """Returns the pids of the processes that are about to become the daemon."""
     found = []
     for pid in filter(str.isdigit, os.listdir('/proc')):
         try:
@@ -64,7 +67,9 @@ def pending_daemons(c, name):
 @pytest.mark.root
 @pytest.mark.slow
 def test_daemonized_processes_are_tracked(use_cluster):
-    """Watched without a word in the configuration, also by the next agent; gone with a stop; never late."""
+    """A daemonized process is tracked by default, even across a restart of holdfastd. It is killed
+    on stop and after a start timeout.
+    """
     c = use_cluster(ServiceCluster(lambda c: [group_config('app', [daemon_resource(c, 'db')], extra='failback = "manual";')]))
     c.up()
     c.ready('app')
@@ -81,11 +86,11 @@ def test_daemonized_processes_are_tracked(use_cluster):
     c.wait('n2 to know its node', lambda: c.wait_group('n2', 'app')['current'] in running_daemons(c, 'db'))
     owner = c.group('n2', 'app')['current']
     check(list(running_daemons(c, 'db')) == [owner], f'it runs again: {running_daemons(c, "db")}')
-    # its stop program does nothing
+    # The stop program does nothing, so Holdfast must kill the process.
     c.cli('n2', 'group', 'stop', 'app', '--wait')
     check(not running_daemons(c, 'db'), 'nothing is left of it')
     c.wait('it to be said', lambda: any('left running were ended' in e['text'] for e in c.events('n2', 'resource-offline')))
-    # it comes up after the time limit of its start, in a session of its own
+    # The daemon would appear in its own session after the start has timed out.
     text = c.config_text('n1')  # only the starts that must fail get a short timeout
     c.apply(text.replace('start_timeout = "20s"', 'start_timeout = "1s"'))
     open(f'{c.dir}/db.late', 'w', encoding='ascii').close()
@@ -109,7 +114,7 @@ exit 0
 @pytest.mark.root
 @pytest.mark.slow
 def test_notify_program_sees_each_change(use_cluster):
-    """Told of each change, in order; one that fails or hangs holds up nothing."""
+    """The notify program runs for each change, in order. Its failure or hang blocks nothing."""
     def make(c):
         with open(f'{c.dir}/notify', 'w', encoding='ascii') as f:
             f.write(NOTIFY.replace('DIR', c.dir))
@@ -136,7 +141,7 @@ def test_notify_program_sees_each_change(use_cluster):
 
 
 class PrivateDirCluster(ServiceCluster):
-    """What a node sees as DIR/here is its own."""
+    """Each node has a private directory at DIR/here."""
 
     def own_mounts(self, node):
         os.makedirs(f'{self.dir}/here', exist_ok=True)
@@ -150,7 +155,7 @@ def dummy_resource(c, name):
 @pytest.mark.root
 @pytest.mark.slow
 def test_unmanaged_service_on_new_node(use_cluster):
-    """What ran before it was configured goes on where it is."""
+    """A service that ran before it was configured is adopted on its current node."""
     names = ['one', 'two', 'three']
     c = use_cluster(PrivateDirCluster(lambda c: [group_config('app', [c.service('sapp')])]))
     c.up()
@@ -164,14 +169,16 @@ def test_unmanaged_service_on_new_node(use_cluster):
         c.wait_group('n1', n, current=['n3'])
     check([os.stat(f'{c.dir}/n3/{n}').st_mtime_ns for n in names] == started_at, 'they were started anew')
     check(not c.events('n1', 'resource-stopping'), 'something was stopped')
-    # it becomes another thing, which runs elsewhere
+    # The resource is changed to a service that already runs on another node.
     open(f'{c.dir}/n2/four', 'w', encoding='ascii').close()
     c.apply(text.replace('/here/one"', '/here/four"'), '--stop-groups')
     c.wait_group('n1', 'one', current=['n2'])
 
 
 def test_unmanaged_service(use_cluster):
-    """Started by somebody else before the agents: the best copy goes on, the other one is stopped."""
+    """A service runs on two nodes before the daemons start. The preferred instance is adopted, and
+    the other is stopped.
+    """
     def make(c):
         return [group_config('app', [dummy_resource(c, 'dummy')])]
     c = use_cluster(PrivateDirCluster(make))

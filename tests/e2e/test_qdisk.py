@@ -1,8 +1,11 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Two nodes with a quorum disk (docs/disk.md), which run a program: takeover by lease, a watchdog on each node, no fencing and no
-risk accepted. Whatever is lost, exactly one node runs it.
+"""Tests two nodes with a quorum disk (docs/disk.md).
 
-Both have a loop device of their own over one file. A disk that hangs is a `holdfast-disk quorum` that does not run.
+The basic setup runs a service with takeover by lease and a watchdog on each node, without fencing
+or accept_split_brain_risk. After any single failure, exactly one node must run the service.
+
+Each node has its own loop device for a shared file. A hung disk is simulated by stopping the
+`holdfast-disk quorum` process.
 """
 import contextlib
 import os
@@ -21,20 +24,23 @@ from test_watchdog import WatchdogCluster
 
 pytestmark = pytest.mark.root
 
-QDISK_TIMEOUT_S = 1  # seconds, of the disk
+QDISK_TIMEOUT_S = 1  # the timeout of the quorum disk, in seconds
 
 
 class QuorumDiskMixin:
-    """One more link for a cluster, over which a half of it can get a vote."""
+    """A cluster mixin that adds a quorum disk, which gives one side of an even split an extra vote.
+    """
 
     def prepare_disk(self):
-        """In memory: the disk of a busy machine may need longer than `timeout` for a write, and then it is lost, rightly."""
+        """Creates the disk in memory, because a real disk on a busy machine could exceed the
+        timeout.
+        """
         file = f'/dev/shm/{os.path.basename(self.dir)}.disk'
         sh('truncate', '-s', '16M', file)
         self.loops = {}
-        for n in self.names:  # each opens it for itself alone
+        for n in self.names:  # Each node opens its device exclusively.
             self.loops[n] = loop_device.attach(file)
-        os.unlink(file)  # it goes with the last of them
+        os.unlink(file)  # the file is freed with the last loop device
         result = sh(os.path.join(BIN, 'holdfast'), 'disk', 'init', '--cluster', 'e2e', self.loops['n1']).stdout
         self.id = re.search(r'id = "([0-9a-f]{16})"', result).group(1)
 
@@ -52,12 +58,14 @@ class QuorumDiskMixin:
         return (self.status(node) or {}).get('quorum_disk') or {}
 
     def wait_disk(self):
-        """An owner that has not read it yet may lose the vote to the other one."""
+        """Waits until all nodes use the disk. Before that, the owner could lose the vote to its
+        peer.
+        """
         self.wait('all to use the disk', lambda: all(self.disk(n).get('status') == 'Normal' for n in self.names))
 
 
 class QdiskFipCluster(QuorumDiskMixin, Cluster):
-    """They run a floating IP, whose lease the kernel keeps."""
+    """A cluster with a floating IP, whose lease is enforced by the eBPF lease filter."""
     DISK_TIMEOUT = 5
 
     def __init__(self, nodes=2):
@@ -66,7 +74,7 @@ class QdiskFipCluster(QuorumDiskMixin, Cluster):
         self.prepare_disk()
 
     def split(self, here):
-        """The switch lets nothing pass between these nodes and the others; [] ends that."""
+        """Partitions the nodes in `here` from the others. An empty list heals the partition."""
         pairs = [(a, b) for a in self.names for b in self.names if here and (a in here) != (b in here)]
         rules = ''.join(f'iifname "p{a}-0" oifname "p{b}-0" drop\n' for a, b in pairs)
         sh('ip', 'netns', 'exec', self.ns('sw'), 'nft', '-f', '-', input=f'''table bridge apart
@@ -80,7 +88,7 @@ type filter hook forward priority 0
 
 
 class QdiskFencedCluster(QuorumDiskMixin, PoweredCluster):
-    """A floating IP, and takeover only from a node that is confirmed off."""
+    """A cluster with a floating IP that is taken over only from a node that is confirmed off."""
     DISK_TIMEOUT = 1
 
     def __init__(self):
@@ -91,16 +99,16 @@ class QdiskFencedCluster(QuorumDiskMixin, PoweredCluster):
 
 class QdiskWatchdogPair(QuorumDiskMixin, WatchdogCluster):
     DISK_TIMEOUT = QDISK_TIMEOUT_S
-    STARTUP_WAIT = '1s'  # some tests start one node alone
+    STARTUP_WAIT = '1s'  # some tests start only one node
 
     def __init__(self):
         self.loops = {}
         super().__init__(nodes=2)
         self.prepare_disk()
 
-    # ---- faults ----
+    # ---- Fault injection ----
     def lose(self, node):
-        """The machine, with what runs on it."""
+        """Powers the node off, which also ends its service."""
         self.power_off(node)
         with contextlib.suppress(FileNotFoundError):
             os.unlink(f'{self.dir}/svc.on.{node}')
@@ -111,12 +119,12 @@ class QdiskWatchdogPair(QuorumDiskMixin, WatchdogCluster):
                 if b'\0quorum\0' in f.read():
                     os.kill(pid, signal.SIGSTOP if hangs else signal.SIGCONT)
 
-    # ---- looking ----
+    # ---- Queries and waits ----
     def state_of(self, node, at):
         return next(s['state'] for s in self.status(at)['servers'] if s['name'] == node)
 
     def whole(self):
-        """The node that runs the program, when all is well."""
+        """Waits for a healthy cluster, and returns the node that runs the service."""
         def so():
             result = [self.status(n) for n in self.names]
             good = all(s and s.get('view') and len(s['view']['members']) == 2 and s['quorum_disk']['status'] == 'Normal' and
@@ -125,13 +133,13 @@ class QdiskWatchdogPair(QuorumDiskMixin, WatchdogCluster):
         return self.wait('all to be well', so)
 
     def wait_taken_over(self, node):
-        """How long that took."""
+        """Waits until only `node` runs the service, and returns the seconds waited."""
         start = time.monotonic()
         self.wait(f'{node} alone to run it', lambda: self.running('svc') == [node])
         return time.monotonic() - start
 
     def check_service_stays(self, owner, seconds):
-        """For so long it runs on, never restarted."""
+        """Checks that the service runs on `owner` for `seconds` without a restart."""
         before, end = self.told('svc'), time.monotonic() + seconds
         while time.monotonic() < end:
             check(self.running('svc') == [owner] and self.told('svc') == before, f'{self.running("svc")}: {self.told("svc")}')
@@ -142,7 +150,7 @@ class QdiskWatchdogPair(QuorumDiskMixin, WatchdogCluster):
 
 
 def test_qdisk_power_loss(use_cluster):
-    """Either machine loses its power; the one that is left has the vote of the disk."""
+    """Each node loses power in turn, and the survivor gets the vote of the disk."""
     c = use_cluster(QdiskWatchdogPair().up())
     owner = c.whole()
     standby = other_node(c, owner)
@@ -167,7 +175,9 @@ def test_qdisk_power_loss(use_cluster):
 
 @pytest.mark.slow
 def test_qdisk_watchdog_resets_hung_owner(use_cluster):
-    """An agent that hangs, or was killed and does not come back: the watchdog resets its machine before the other one begins."""
+    """The owner's daemon hangs or is killed. The watchdog resets the node before the peer takes
+    over.
+    """
     c = use_cluster(QdiskWatchdogPair().up())
     times = []
     for fault in (c.freeze, c.kill_agent):
@@ -185,7 +195,9 @@ def test_qdisk_watchdog_resets_hung_owner(use_cluster):
 
 @pytest.mark.slow
 def test_qdisk_partition(use_cluster):
-    """The interconnect fails: who runs the program goes on, and each says that the other one runs."""
+    """The interconnect fails. The owner continues, and each node reports its peer as alive but cut
+    off.
+    """
     c = use_cluster(QdiskWatchdogPair().up())
     owner = c.whole()
     standby = other_node(c, owner)
@@ -206,7 +218,8 @@ def test_qdisk_partition(use_cluster):
 @pytest.mark.slow
 @pytest.mark.serial
 def test_qdisk_loss_moves_nothing(use_cluster):
-    """The disk hangs for both: nothing moves, no heartbeat is late, and it is said."""
+    """The disk hangs for both nodes. This is reported, no group moves, and no heartbeat is missed.
+    """
     c = use_cluster(QdiskWatchdogPair().up())
     owner = c.whole()
     late = {n: c.status(n)['counters']['loop_late_us_max'] for n in c.names}
@@ -228,7 +241,7 @@ def test_qdisk_loss_moves_nothing(use_cluster):
 
 @pytest.mark.slow
 def test_qdisk_lost_then_partition(use_cluster):
-    """Who runs the program loses the disk, then the other node: it stops, and the other one takes over."""
+    """The owner loses the disk and then its peer. It stops the service, and the peer takes over."""
     c = use_cluster(QdiskWatchdogPair().up())
     owner = c.whole()
     standby = other_node(c, owner)
@@ -248,7 +261,9 @@ def test_qdisk_lost_then_partition(use_cluster):
 
 @pytest.mark.slow
 def test_qdisk_boot(use_cluster):
-    """Both at once; then one alone, after the other one has died with the vote: it waits, and knows what was decided without it."""
+    """Both nodes boot at once. Later one boots after its peer died with the vote; it waits, and
+    learns the peer's decisions from the disk.
+    """
     c = use_cluster(QdiskWatchdogPair().up())
     c.whole()
     for n in c.names:
@@ -267,7 +282,7 @@ def test_qdisk_boot(use_cluster):
     check(not c.running('svc'), 'a command was forgotten')
     c.cli(standby, 'group', 'start', 'g', '--wait')
     check(c.running('svc') == [standby], f'{c.running("svc")}')
-    c.lose(standby)  # with the vote
+    c.lose(standby)  # it dies while it holds the vote
     start = time.monotonic()
     c.boot(owner)
     c.wait_taken_over(owner)
@@ -281,7 +296,9 @@ def test_qdisk_boot(use_cluster):
 @pytest.mark.slow
 @pytest.mark.serial
 def test_qdisk_daemon_killed(use_cluster):
-    """Of the node that runs alone the agent is killed: the next one goes on with the vote of the disk, and no client notices."""
+    """The daemon of the only active node is killed. Its successor keeps the vote of the disk, and
+    clients notice nothing.
+    """
     c = use_cluster(QdiskFipCluster().up())
     owner = c.wait_stable()
     c.wait_disk()
@@ -296,7 +313,7 @@ def test_qdisk_daemon_killed(use_cluster):
                                                                    c.events(owner, 'agent-not-resumed')))
     check(c.events(owner, 'agent-resumed'), f'{c.events(owner, "agent-not-resumed")}')
     c.wait('the next agent to have the vote', lambda: c.disk(owner).get('vote') and c.status(owner)['lease_valid'])
-    time.sleep(c.DISK_TIMEOUT)  # longer than what the killed one had
+    time.sleep(c.DISK_TIMEOUT)  # outlast the disk lock of the killed daemon
     check(c.address_owners() == [owner], 'it moved')
     outage = w.outage_ms(since, w.now())
     check_lost_requests(c, w, since, 300)
@@ -308,7 +325,7 @@ def test_qdisk_daemon_killed(use_cluster):
 
 @pytest.mark.slow
 def test_qdisk_four_nodes(use_cluster):
-    """Two nodes on each side: the side that runs the group goes on."""
+    """In an even split of four nodes, the side that runs the group continues."""
     c = use_cluster(QdiskFipCluster(nodes=4).up())
     owner = c.wait_stable()
     c.wait('all to see each other on the disk', lambda: all(s['disk_status'] == 'Normal' for n in c.names for s in c.status(n)['servers']))
@@ -333,7 +350,9 @@ def test_qdisk_four_nodes(use_cluster):
 
 @pytest.mark.slow
 def test_qdisk_graceful_shutdown(use_cluster):
-    """Maintenance: a node is stopped and started again, first the one that runs nothing, which nobody notices."""
+    """Each node is stopped and restarted for maintenance. Stopping the standby does not affect
+    clients.
+    """
     c = use_cluster(QdiskFipCluster().up())
     owner = c.wait_stable()
     w = start_served_watch(c)
@@ -356,7 +375,9 @@ def test_qdisk_graceful_shutdown(use_cluster):
 
 @pytest.mark.slow
 def test_qdisk_with_fencing(use_cluster):
-    """With fencing the disk decides who goes on, so that nobody is shot for a cut cable; a dead owner still is."""
+    """With fencing, the disk breaks the tie, so a cut cable causes no fencing. A dead owner is
+    still fenced.
+    """
     c = use_cluster(QdiskFencedCluster().up())
     owner = wait_fencing_ready(c)
     w = start_served_watch(c)
@@ -378,7 +399,9 @@ def test_qdisk_with_fencing(use_cluster):
 
 @pytest.mark.slow
 def test_qdisk_reconfigured(use_cluster):
-    """The time limit of the disk changes while all runs; each node keeps its own name of the disk. Another disk is refused."""
+    """The disk timeout changes online, and each node keeps its own device path. Another disk is
+    rejected.
+    """
     c = use_cluster(QdiskWatchdogPair().up())
     owner = c.whole()
     before, text, new = c.told('svc'), c.config_text('n1'), f'{c.dir}/new.conf'
@@ -401,8 +424,9 @@ def test_qdisk_reconfigured(use_cluster):
 
 @pytest.mark.slow
 def test_qdisk_replacement_is_rejected(use_cluster):
-    """While the other node is off, a configuration names another quorum disk, by mistake or not: it is refused, nothing stops, and what was
-    in force still is. One that is not there is refused when both are up, too."""
+    """Changing the quorum disk while the peer is off is rejected, and stops nothing. A missing disk
+    is also rejected while both nodes are up.
+    """
     c = use_cluster(QdiskWatchdogPair().up())
     owner = c.whole()
     text, new = c.config_text(owner), f'{c.dir}/new.conf'
@@ -434,7 +458,7 @@ def test_qdisk_replacement_is_rejected(use_cluster):
 
 @pytest.mark.slow
 def test_qdisk_node_reinstalled(use_cluster):
-    """Both machines are installed anew, and the disk is kept: they use it again by themselves."""
+    """Both nodes are reinstalled and the disk is kept. They use it again automatically."""
     c = use_cluster(QdiskWatchdogPair().up())
     c.whole()
     for n in c.names:

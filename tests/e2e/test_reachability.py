@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What each node can reach: the ping rate, dead switch ports and full queues.
+"""Tests the detection of poor connectivity: the ping rate, dead switch ports and full queues.
 
-Rules A20 to A24 and L21 of docs/protocol.md. tests/stories/connectivity.story checks the times.
+These are rules A20 to A24 and L21 of docs/protocol.md. tests/stories/connectivity.story checks the
+timing.
 """
 import json
 import time
@@ -30,7 +31,7 @@ def with_heartbeat_network(cluster):
 
 
 def set_client_forwarding(c, node, forwards):
-    """The public port of the node keeps its carrier in either case."""
+    """Enables or disables forwarding on the node's client port, which keeps its carrier."""
     sh('bridge', '-n', c.ns('sw'), 'link', 'set', 'dev', f'p{node}-0', 'state',
        '3' if forwards else '0')
 
@@ -58,7 +59,7 @@ def count_stops(c, node):
 
 
 def spread_groups(c):
-    """One group on each node, whichever started first. Returns each node's stops so far."""
+    """Places one group on each node. Returns the number of group stops so far on each node."""
     wanted = {'web': 'n1', 'db': 'n2'}
     for group, node in c.wait('both groups to run', c.whole).items():
         if node != wanted[group]:
@@ -98,7 +99,7 @@ def test_pair_port_forwards_nothing(use_cluster):
 
 @pytest.mark.slow
 def test_pair_gateway_fails_and_limits_pings(use_cluster):
-    """A silent gateway moves nothing, and gets no more than 25 pings a second from a node."""
+    """An unreachable gateway causes no move, and gets at most 25 pings per second from a node."""
     c = use_cluster(with_heartbeat_network(Pair('240ms')).up())
     stops = spread_groups(c)
     start = time.monotonic()
@@ -146,8 +147,11 @@ def test_three_nodes_port_forwards_nothing(use_cluster):
 @pytest.mark.parametrize('make', [Cluster, pytest.param(Pair, marks=pytest.mark.slow)],
                          ids=['three-nodes', 'pair'])
 def test_full_queue(use_cluster, make):
-    """The owner is heard, but every grant arrives after it has expired. Its last replies
-    to the client are late too, so only the stories can check that there is one owner."""
+    """The owner's heartbeats arrive, but every lease grant has expired by the time it is received.
+
+    Its last replies to the client are delayed too, so only the scenario tests can check for a
+    single owner.
+    """
     c = use_cluster(make(detection='240ms').up())
     owner = c.wait_stable()
     watch = c.start_watch()

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Nodes that patch themselves: `holdfast may reboot --take` lets them go one after the other, and a person takes the
-permit back from one that stays away."""
+"""Tests the reboot lock. `holdfast may reboot --take` lets self-updating nodes reboot one at a
+time, and an administrator can release the lock of a node that does not return.
+"""
 import json
 import os
 import subprocess
@@ -23,7 +24,7 @@ def lock_holders(c, node):
 
 
 def test_reboot_lock(use_cluster):
-    """All nodes ask at the same moment, and each waits for its turn; then one does not come back."""
+    """All nodes request the lock at once and get it in turn. Then one node does not return."""
     c = use_cluster(ServiceCluster(lambda c: [group_config('app', [c.service('sapp')])]).up().ready('app'))
     c.wait_agreed()
     c.cli('n2', 'may', 'reboot')
@@ -48,7 +49,7 @@ def test_reboot_lock(use_cluster):
 
 
 def check_failed_stop_denies_reboot(c):
-    """A node whose group does not stop is in the cluster again, and may not go."""
+    """Checks that a node whose group fails to stop is denied the reboot and rejoins the cluster."""
     at = c.running('sapp')[0]
     c.order('sapp', 'stop', at)
     request = start_may_reboot(c, at, '--take')
@@ -60,7 +61,7 @@ def check_failed_stop_denies_reboot(c):
 
 
 def reboot_by_timer(c, node):
-    """What holdfast-reboot.timer starts, with a stand-in of systemctl."""
+    """Runs the script of holdfast-reboot.timer with a fake systemctl."""
     with open(f'{c.dir}/systemctl', 'w', encoding='ascii') as f:
         f.write(f'#!/bin/sh\necho "$*" >> {c.dir}/rebooted\n')
     os.chmod(f.name, 0o755)
@@ -84,5 +85,6 @@ def check_lock_release(c):
     c.cli('n3', 'may', 'reboot', 'n2', '--release')
     c.wait('nobody to have it', lambda: not lock_holders(c, 'n1'))
     output = c.cli('n1', 'may', 'reboot', check=False).stdout
-    check('n2 was stopped first' not in output and 'has to stay' in output, output)  # it would be the last one but one
+    # The reboot is still denied, because it would leave only one node.
+    check('n2 was stopped first' not in output and 'has to stay' in output, output)
     return output.strip().replace('\n', ': ')

@@ -15,7 +15,9 @@ from test_joining import SetupMachines
 
 @pytest.mark.netns
 def test_failover_with_redfish_fencing(use_cluster):
-    """The owner halts with its power on. It is powered off once, replaced, and powered on again."""
+    """The owner crashes with its power on. It is powered off once, its group fails over, and it is
+    powered on again.
+    """
     c = ClusterWithDmi()
     c.devices = {f'bmc-{node}': c.redfish(node) for node in c.names}
     use_cluster(c.up())

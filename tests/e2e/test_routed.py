@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Routes and rules that belong to floating IPs (docs/operations.md, G25)."""
+"""Tests the routes and routing rules that belong to floating IPs (docs/operations.md, G25)."""
 import signal
 import subprocess
 
@@ -17,7 +17,7 @@ HOLDFAST_PROTO = 'proto 72'
 
 
 def installed_routes(c, node):
-    """What the node has of ours."""
+    """Returns the routes and rules that Holdfast has installed on the node."""
     seen = [sh('ip', '-n', c.ns(node), *what).stdout for what in (
         ('-4', 'route', 'show', 'table', 'all'), ('-6', 'route', 'show', 'table', 'all'), ('rule',), ('-6', 'rule'))]
     return [line.strip() for line in ''.join(seen).splitlines() if HOLDFAST_PROTO in line]
@@ -29,7 +29,9 @@ def has_all_routes(c, node, gateway=GATEWAY):
 
 
 def test_routes_follow_floating_ip(use_cluster):
-    """They are where their address is, whatever happens to it, and change while it stays."""
+    """Routes follow their address, are restored after removal, and can be changed without an
+    outage.
+    """
     c = ConfigCluster(extra='stall_timeout = "10s";')
     c.groups = f'''( {{ name = "web"; resources = (
   {{ type = "fip"; name = "fip1"; address = "{VIP}/24"; check = "100ms"; rules = "table 100";

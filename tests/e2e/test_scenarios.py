@@ -51,7 +51,9 @@ def test_kill_node(cluster):
 @pytest.mark.slow
 @pytest.mark.serial
 def test_kill_agent(use_cluster):
-    """The agent alone dies, without the kernel path: its address stays. Counted, not asserted."""
+    """Only the daemon dies. Without eBPF its address stays, so the overlap is measured but not
+    asserted.
+    """
     c = use_cluster(Cluster(extra='kernel_support = "off";').up())
     owner, _, outage, since = trigger_failover(c, c.kill_agent)
     both = c.watch.overlap_ms(since, c.watch.now())
@@ -65,7 +67,7 @@ def test_kill_agent(use_cluster):
 
 @pytest.mark.serial
 def test_planned_move(cluster):
-    """By command, six times: who has just had the address is not asked about it, and nobody else is (G29)."""
+    """Moves the group six times. A planned move skips the duplicate address probe (G29)."""
     c = cluster
     owner, w, outages = c.wait_stable(), c.start_watch(), []
     c.wait('replies', lambda: w.replies(w.now() - 200000))
@@ -85,7 +87,7 @@ def test_planned_move(cluster):
 @pytest.mark.slow
 @pytest.mark.serial
 def test_partition(use_cluster):
-    """The owner on the minority side."""
+    """The owner is in the minority partition."""
     c = use_cluster(Cluster(nodes=5).up())
     owner, new_owner, outage, since = trigger_failover(c, lambda o: (c.block(o), c.block(other_node(c, o))))
     c.wait('the minority to let go', lambda: c.address_owners() == [new_owner])
@@ -141,7 +143,7 @@ def test_one_way_cut_causes_one_view_change(cluster):
 @pytest.mark.slow
 @pytest.mark.serial
 def test_deaf_owner(cluster):
-    """The owner hears nobody, all hear it: it must go, once."""
+    """The owner can send but not receive heartbeats. Its group must fail over exactly once."""
     c = cluster
     owner, new_owner, outage, since = trigger_failover(c, c.deafen)
     c.wait('the deaf node to let go', lambda: c.address_owners() == [new_owner])
@@ -206,7 +208,7 @@ def test_one_of_two_links(use_cluster):
 @pytest.mark.slow
 @pytest.mark.serial
 def test_coordinator_lost(cluster):
-    """The coordinator dies while another node owns the group: no failover."""
+    """The coordinator dies while another node owns the group, which must not move."""
     c = cluster
     c.wait_stable()
     coordinator = c.status('n1')['view']['coordinator']
@@ -248,7 +250,7 @@ def test_stop_survives_full_power_loss(cluster):
 
 @pytest.mark.serial
 def test_graceful_shutdown(use_cluster):
-    """SIGTERM moves the group first; no lease is waited for."""
+    """SIGTERM moves the group before the daemon exits, without waiting for the lease to expire."""
     c = use_cluster(Cluster(detection='2s').up())
     owner, new_owner, outage, since = trigger_failover(c, lambda o: c.signal(o, signal.SIGTERM, tree=False))
     c.wait('the agent to exit', lambda: c.agents[owner].poll() is not None)
@@ -319,7 +321,8 @@ def test_failing_exec(use_cluster):
      start_timeout = "5s"; stop_timeout = "10s"; }} ); }} )'''
     c = Cluster()
     c.groups = groups.format(vip=VIP, d=c.dir)
-    with open(f'{c.dir}/app', 'w', encoding='ascii') as f:  # fails on n1, hangs on n2, works on n3
+    # The start fails on n1, hangs on n2, and succeeds on n3.
+    with open(f'{c.dir}/app', 'w', encoding='ascii') as f:
         f.write('#!/bin/sh\n[ "$1" = stop ] && exit 0\nip -4 -o addr show | grep -q "10.90.0.1/" && exit 7\n'
                 'ip -4 -o addr show | grep -q "10.90.0.2/" && sleep 1000\nexit 0\n')
     os.chmod(f'{c.dir}/app', 0o755)
@@ -341,7 +344,9 @@ def test_removed_address_is_restored(cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_duplicate_address(use_cluster):
-    """A stranger has the address: a clear failure, everywhere, and no wandering."""
+    """A host outside the cluster has the address. The start fails with a clear reason, and succeeds
+    once the address is free.
+    """
     c = Cluster()
     use_cluster(c.up(start=False))
     sh('ip', '-n', c.ns('c'), 'addr', 'add', f'{VIP}/24', 'dev', 'eth0')
@@ -351,7 +356,7 @@ def test_duplicate_address(use_cluster):
     check(not c.address_owners(), 'the address must not be taken')
     failures = c.events('n1', 'resource-start-failed')
     check(any(VIP in e['message'] for e in failures), f'no clear reason: {[e["message"] for e in failures]}')
-    time.sleep(2)  # they have asked for it
+    time.sleep(2)  # give the nodes time to probe the address again
     sh('ip', '-n', c.ns('c'), 'addr', 'del', f'{VIP}/24', 'dev', 'eth0')
     with realtime_priority():
         start = time.monotonic()
@@ -404,7 +409,7 @@ def test_key_rotation(cluster):
     owner = c.wait_stable()
     epoch = c.status(owner)['view']['epoch']
     sh(os.path.join(BIN, 'holdfast'), 'keygen', '--rotate', f'{c.dir}/key')
-    # the file is shared here: everybody reads it, first one, then the others
+    # The nodes share one key file, and reload it one after another.
     for n in c.names:
         c.signal(n, signal.SIGHUP, tree=False)
         time.sleep(0.1)
@@ -481,7 +486,7 @@ def test_witness_never_runs_groups(use_cluster):
 
 
 def test_survivors_keep_events(cluster):
-    """The survivors have the events of the dead node."""
+    """The surviving nodes keep the events of the dead node."""
     c = cluster
     owner = c.wait_stable()
     c.wait('its events to be copied', lambda: any(

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What `simulate` says of an order, beside what the order does a moment later, from states that chance has made.
-`make stress-simulate` runs many."""
+"""Compares the prediction of `simulate` for a command with its real effect, in random cluster
+states.\\n\\n`make stress-simulate` runs many commands.
+"""
 import json
 import os
 import random
@@ -12,11 +13,11 @@ from lib import VIP, Cluster, check, report
 
 pytestmark = pytest.mark.netns
 
-DEFAULT_COMMAND_COUNT = 8  # orders of each kind of cluster in an ordinary run
+DEFAULT_COMMAND_COUNT = 8  # the default number of commands for each kind of cluster
 
 
 def make_three_node_cluster():
-    """Four groups on three nodes, each with another list."""
+    """Creates three nodes with four groups, each with a different node list."""
     c = Cluster(extra='flap_limit = 8; flap_window = "5s";')
     entries = []
     for i, nodes in enumerate(('"n1", "n2", "n3"', '"n2", "n3", "n1"', '"n3", "n1"', '"n1", "n2"')):
@@ -28,7 +29,7 @@ def make_three_node_cluster():
 
 
 def stable_placement(c, node):
-    """Group -> node; None while something is on its way, or nodes do not agree."""
+    """Returns the node of each group, or None while a change is pending or the nodes disagree."""
     reported = []
     for n in c.names:
         s = c.status(n)
@@ -40,7 +41,7 @@ def stable_placement(c, node):
 
 
 def choose_command(chance, c, status):
-    """An option of simulate, its value, and the command that does the same."""
+    """Returns a random `simulate` option, its value, and the equivalent real command."""
     up = [s['name'] for s in status['servers'] if s['status'] == 'Online']
     away = [s['name'] for s in status['servers'] if s['status'] == 'Offline']
     group, node = chance.choice(status['groups'])['name'], chance.choice(up)
@@ -49,13 +50,13 @@ def choose_command(chance, c, status):
         ('start', f'{group}@{node}', ['group', 'start', group, node])]
     if len(up) == len(c.names):
         commands += [('leave', node, ['server', 'stop', node, '--yes'])] * 2
-    if away:  # which is not foretold: a way to another state
+    if away:  # Starting a node is not simulated. It only leads to another state.
         commands += [(None, None, ['server', 'start', chance.choice(away)])] * 3
     return chance.choice(commands)
 
 
 def check_random_commands(c, orders, seed):
-    """Returns how many were foretold."""
+    """Runs random commands, checks their predictions, and returns the number predicted."""
     rng, prediction_count = random.Random(seed), 0
     for i in range(orders):
         c.wait('all to be at rest', lambda: stable_placement(c, 'n1'))
@@ -86,6 +87,8 @@ def check_both_clusters(orders, seed):
 
 
 def test_predictions_match_commands():
-    """A short run; the state after each order is the one that was foretold, in a cluster of three and in a pair with an arbiter."""
+    """Each command leads to the predicted placement, with three nodes and in a pair with an
+    arbiter.
+    """
     seed = int(os.environ.get('SEED') or 1)
     report(f'{check_both_clusters(int(os.environ.get("ORDERS") or 2 * DEFAULT_COMMAND_COUNT) // 2, seed)} orders did what was foretold')

@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Two sites of two nodes with etcd at three places: one is active, whatever is cut off, lost or toggled, and never
-both. A third place is the hub that both sites are connected to."""
+"""Tests two sites of two nodes each, with etcd members at three locations.
+
+At most one site may be active during any partition, failure or switchover. The third location is
+the hub that connects the two sites.
+"""
 import base64
 import json
 import os
@@ -34,7 +37,7 @@ def find_test_tool(program):
 
 
 class Site(Cluster):
-    """Two nodes with a floating IP that only the active site has."""
+    """Two nodes with a floating IP that runs only on the active site."""
 
     def __init__(self, name, stem, more, scheme='http'):
         self.STEM, self.NET = stem, NETS[name]
@@ -119,9 +122,11 @@ class SitesWithEtcd:
             self.both += self.here.has_vip() and self.there.has_vip() and self.here.has_vip()
             time.sleep(0.01)
 
-    # ---- network ----
+    # ---- Network ----
     def connect(self):
-        """A hub with a link to the switch of each site; one member of etcd at each place."""
+        """Creates a hub that is linked to the switch of each site, and an etcd host at each
+        location.
+        """
         sh('ip', 'netns', 'add', self.ns('hub'))
         sh('ip', '-n', self.ns('hub'), 'link', 'add', 'br0', 'type', 'bridge', 'stp_state', '0', 'mcast_snooping', '0')
         sh('ip', '-n', self.ns('hub'), 'link', 'set', 'br0', 'up')
@@ -160,7 +165,7 @@ class SitesWithEtcd:
 
     # ---- etcd ----
     def create_certificate(self, authority):
-        """A certificate for all members of etcd, by that authority."""
+        """Creates the CA `authority`, and a certificate from it for all etcd members."""
         at = f'{self.certificates}/{authority}'
         names = ','.join(f'IP:10.{net}.0.241' for net in NETS.values())
         with open(f'{at}.ext', 'w', encoding='ascii') as f:
@@ -200,7 +205,7 @@ class SitesWithEtcd:
         for name in names:
             os.kill(self.etcd[name].pid, signal.SIGSTOP if frozen else signal.SIGCONT)
 
-    # ---- looking ----
+    # ---- Queries and waits ----
     def active(self):
         return [c for c in (self.here, self.there) if c.has_vip()]
 
@@ -220,7 +225,9 @@ def try_promote(site, node):
 
 
 def test_site_switch(use_cluster):
-    """In good order from both sides, then both toggle at the same moment: one wins."""
+    """Each site is promoted gracefully. Then both request a switch at once, and exactly one
+    succeeds.
+    """
     w = use_cluster(SitesWithEtcd())
     check('no site is active yet' in w.here.cli('n1', 'site', 'status', check=False).stdout, 'somebody is active')
     w.here.cli('n2', 'site', 'promote', '--wait')
@@ -249,11 +256,11 @@ def test_site_switch(use_cluster):
 
 
 def test_isolated_site_fails_over(use_cluster):
-    """The active site is cut off, and replaced by itself."""
+    """The active site is isolated, and the other site takes over automatically."""
     w = use_cluster(SitesWithEtcd('failover = "auto"; failover_after = "12s"; failover_hold = "0s";'))
     w.here.cli('n1', 'site', 'promote', '--wait')
     w.wait_active(w.here, 'first')
-    w.freeze_etcd(['third'])  # one member is slow
+    w.freeze_etcd(['third'])  # simulate one slow etcd member
     time.sleep(6)
     check(w.active() == [w.here], 'one slow member of etcd was too much')
     w.freeze_etcd(['third'], False)
@@ -279,8 +286,11 @@ def check_stays_active(w, c, lasts, what):
 
 @pytest.mark.slow
 def test_site_without_etcd(use_cluster):
-    """All of etcd is lost: the active site goes on by the word of the other one, and stops without it."""
-    w = use_cluster(SitesWithEtcd('lease = "8s"; failover = "auto"; failover_after = "12s"; failover_hold = "0s";'))  # other tests take processor time
+    """Without etcd, the active site continues on a lease from the peer site, and stops when that
+    lease is lost too.
+    """
+    # The lease is long because other tests load the CPUs.
+    w = use_cluster(SitesWithEtcd('lease = "8s"; failover = "auto"; failover_after = "12s"; failover_hold = "0s";'))
     w.here.cli('n1', 'site', 'promote', '--wait')
     w.wait_active(w.here, 'first')
     w.there.wait('the other site to have read it', lambda: w.there.events('m1', 'site-passive'))
@@ -295,7 +305,8 @@ def test_site_without_etcd(use_cluster):
     for c, node, subcommand in ((w.here, 'n1', 'switch'), (w.there, 'm1', 'promote')):
         r = c.cli(node, 'site', subcommand, check=False)
         check(r.returncode == 1 and 'nothing was switched' in r.stderr, f'{subcommand}: {r.returncode} {r.stderr}')
-    for node in w.there.names:  # who has promised goes, one after the other
+    # The nodes of the passive site, which grants the lease, fail one after the other.
+    for node in w.there.names:
         w.there.power_off(node)
         check_stays_active(w, w.here, 5, f'{node} is off')
         w.boot(w.there, node)
@@ -327,8 +338,11 @@ def test_site_without_etcd(use_cluster):
 
 @pytest.mark.slow
 def test_site_etcd_cluster_is_replaced(use_cluster):
-    """While the other node is off, a configuration names another etcd: one that does not answer is refused. One that does is taken, and never
-    are both sites active, though the other one waits in vain for the record in the old one. The way back is open."""
+    """Changes the etcd cluster while one node is off, and changes it back.
+
+    An unreachable etcd is rejected. A reachable one is accepted, and the other site must not become
+    active although the record in the old etcd is no longer renewed.
+    """
     w = use_cluster(SitesWithEtcd('failover = "auto"; failover_after = "12s"; failover_hold = "0s";'))
     w.here.cli('n1', 'site', 'promote', '--wait')
     w.wait_active(w.here, 'first')
@@ -351,10 +365,12 @@ def test_site_etcd_cluster_is_replaced(use_cluster):
              '--advertise-client-urls', other, '--listen-peer-urls', 'http://127.0.0.1:2480'],
             stdout=out, stderr=out, stdin=subprocess.DEVNULL, start_new_session=True)
     end = time.monotonic() + 30
-    while time.monotonic() < end and (r := apply(other)).returncode:  # it has just been started
+    # retry, because this etcd has only just been started
+    while time.monotonic() < end and (r := apply(other)).returncode:
         time.sleep(1)
     check(r.returncode == 0, f'another etcd: {r}')
-    check_stays_active(w, w.here, 20, 'it asks another etcd')  # the other site would have replaced a lost one
+    # By then the other site would have taken over from a lost site.
+    check_stays_active(w, w.here, 20, 'it asks another etcd')
     r = apply(None)
     check(r.returncode == 0, f'the way back: {r}')
     check_stays_active(w, w.here, 5, 'it asks the same one again')
@@ -366,7 +382,9 @@ def test_site_etcd_cluster_is_replaced(use_cluster):
 
 
 def tamper_with_record(w, seen):
-    """Who may write to etcd says that the other site is active; then he puts back what the sites have written before."""
+    """Tampers with the record in etcd, alternately marking the other site as active and replaying
+    an old value.
+    """
     key = base64.b64encode(b'/holdfast/site/').decode()
     end = base64.b64encode(b'/holdfast/site0').decode()
     for kv in w.call_etcd('kv/range', key=key, range_end=end)['kvs']:
@@ -386,7 +404,9 @@ def tamper_with_record(w, seen):
 
 @pytest.mark.slow
 def test_site_distrusts_bad_certificate_and_record(use_cluster):
-    """An etcd whose certificate nobody here knows, and a record that somebody has edited: nothing is switched, and why is said."""
+    """An untrusted etcd certificate is reported, and neither it nor a tampered record causes a
+    switchover.
+    """
     w = use_cluster(SitesWithEtcd(scheme='https'))
     w.here.wait('the status to say why', lambda: 'certificate' in w.here.cli('n1', 'site', 'status', check=False).stdout)
     r = w.here.cli('n1', 'site', 'promote', '--accept-data-loss', check=False)

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Two clusters at two sites, with a router between them: paired by a key, cut off, removed."""
+"""Tests the pairing of two sites: pairing keys, a cut inter-site link, and the removal of a site.
+"""
 import json
 import os
 import re
@@ -23,7 +24,7 @@ class Osaka(Cluster):
 
 
 class Sites:
-    """Cluster `here` with three nodes, cluster `there` with one."""
+    """The cluster `here` has three nodes, and the cluster `there` has one."""
 
     def __enter__(self):
         self.here = Cluster(more='site = { address = "10.90.0.1"; };')
@@ -68,7 +69,8 @@ def check_rejected(c, node, *args, words):
 
 
 def rotate_key(c):
-    """Another cluster key, then without the former one: what is sealed with it is sealed anew before."""
+    """Rotates the cluster key, waits until the secrets are re-encrypted, and removes the old key.
+    """
     def reload():
         for n in c.names:
             os.kill(c.agents[n].pid, signal.SIGHUP)
@@ -90,14 +92,16 @@ def rotate_key(c):
 
 
 def expire_pairing_keys(c, node):
-    """As if they had been made years ago."""
+    """Backdates the pairing keys so that they have expired."""
     def text():
         with open(f'{c.dir}/{node}/conf', encoding='utf-8') as f:
             return f.read()
     c.wait('the key to be written down', lambda: 'key_until' in text())
 
     def apply():
-        """Refused while the cluster changes to another one: then that one is aged."""
+        """Returns False if another configuration change interferes. The retry then edits the new
+        text.
+        """
         managed = text().partition('managed = {')
         aged, base = managed[1] + re.sub('key_until = "20..', 'key_until = "2020', managed[2]), c.status(node)['config_hash']
         for n in c.names:

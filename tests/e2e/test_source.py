@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A node's own address stays the source of its connections, whatever is flushed and put back, in whatever order."""
+"""Tests that a node's own address stays the source of its connections, in whatever order addresses
+are removed and added.
+"""
 import json
 
 import pytest
@@ -8,7 +10,8 @@ from lib import VIP, VIP6, Cluster, check, check_lost_requests, realtime_priorit
 
 pytestmark = [pytest.mark.root, pytest.mark.slow]
 
-ALT_NAME = 'way-to-the-customers'  # an alternative name of eth0, longer than the kernel lets a name be
+# An alternative name of eth0 that exceeds the length limit of interface names.
+ALT_NAME = 'way-to-the-customers'
 GROUPS = f'''( {{ name = "web"; nodes = [ "n1", "n2", "n3" ]; accept_split_brain_risk = true; resources = (
   {{ type = "fip"; name = "fip1"; address = "{VIP}/24"; interface = "{ALT_NAME}"; check = "100ms";
      link_timeout = "30s"; }},
@@ -42,7 +45,7 @@ def wait_served(c, w):
 
 
 def test_own_address_stays_source(use_cluster):
-    """On the owner, as restarts of the network do it; heartbeats have a link of their own."""
+    """Simulates network restarts on the owner. Heartbeats use a separate link."""
     c = AltNameCluster(groups=GROUPS, links=2)
     c.heartbeat = [1]
     use_cluster(c.up())
@@ -65,7 +68,8 @@ def test_own_address_stays_source(use_cluster):
                        lambda: c.source(owner, to) == own, 10)
             check_lost_requests(c, w, served, 50)  # reordering does not remove the address (G27)
             longest = max(longest, w.outage_ms(start, w.now()))
-            # who removes it again within 100 ms is waited out (G26): the next one is another command
+            # Holdfast delays the repair after a second removal within 100 ms (G26), so pause to
+            # make the next removal a separate one.
             ended = w.now()
             c.wait('a pause', lambda: w.now() > ended + 150000)
     check(c.address_owners() == [owner] and not c.events(owner, 'group-stopping'), 'the group must not notice')

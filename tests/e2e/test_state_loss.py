@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Nodes whose state directory is new, or an old copy (docs/protocol.md, P6 and P7)."""
+"""Tests nodes whose state directory is empty or restored from a backup (docs/protocol.md, P6 and
+P7).
+"""
 import os
 import shutil
 
@@ -13,7 +15,9 @@ pytestmark = [pytest.mark.root, pytest.mark.slow]
 
 
 def replace_state(c, node, copy=None):
-    """Packages purged and installed anew: same name, same key, no state; or one from a backup."""
+    """Empties the state directory as a reinstallation would, or restores it from `copy`. The node
+    keeps its name and key.
+    """
     state = f'{c.dir}/{node}/state'
     shutil.rmtree(state)
     shutil.rmtree(f'{c.dir}/{node}/run')
@@ -30,10 +34,10 @@ def stop_daemon(c, node):
 
 
 def test_replaced_node(use_cluster):
-    """Each node in turn, the owner too: it joins by itself, and says why it is new."""
+    """Each node in turn loses its state, rejoins automatically, and logs the state loss."""
     c = use_cluster(make_bpf_cluster().up())
     owner, w = wait_datapath_ready(c)
-    for n in c.names:  # so that each has a life that others can know of
+    for n in c.names:  # Restart each node, so that the others know a later incarnation of it.
         stop_daemon(c, n)
         c.start(n)
         c.wait_stable()
@@ -49,7 +53,7 @@ def test_replaced_node(use_cluster):
 
 
 def test_restored_node(use_cluster):
-    """An old copy of the state directory."""
+    """A node restored from a backup of its state directory rejoins and logs the state loss."""
     c = use_cluster(make_bpf_cluster().up())
     owner, w = wait_datapath_ready(c)
     n = other_node(c, owner)

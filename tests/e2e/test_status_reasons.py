@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What `holdfast status` says of nodes that cannot join, on both sides, and what its exit status means."""
+"""Tests the reasons and the exit status of `holdfast status` when a node cannot join, on that node
+and on its peers.
+"""
 import os
 import shutil
 import time
@@ -13,7 +15,8 @@ pytestmark = [pytest.mark.root, pytest.mark.slow]
 
 
 def wait_status_reason(c, node, *parts, code=None):
-    """Waits until one reason has all parts."""
+    """Waits until one status reason contains all `parts`, and for the exit status `code` if given.
+    """
     def so():
         s = c.status(node)
         return s and any(all(p in reason for p in parts) for reason in s['verdict']['reasons'])
@@ -24,7 +27,9 @@ def wait_status_reason(c, node, *parts, code=None):
 
 
 def test_wrong_key_name_or_firewall_is_reported(use_cluster):
-    """Of seven nodes one has another key, one another cluster name, one a firewall: each is told which."""
+    """Of seven nodes, one has another key, one another cluster name, and one a firewall. The status
+    names each cause.
+    """
     c = Cluster(nodes=7, extra='startup_wait = "1s";')
     use_cluster(c.up(start=False))
     sh(os.path.join(BIN, 'holdfast'), 'keygen', f'{c.dir}/other')
@@ -42,7 +47,7 @@ def test_wrong_key_name_or_firewall_is_reported(use_cluster):
     wait_status_reason(c, 'n7', 'no heartbeats of other nodes arrive', 'firewall')
     output = c.cli('n1', 'fence', 'confirm', 'n5', check=False).stderr
     check('Node n5 answers on the network' in output, f'who says that it is off should know that it is not: {output}')
-    # the advice helps
+    # Following the advice fixes the problems.
     sh('cp', f'{c.dir}/key', f'{c.dir}/other')
     os.kill(c.agents['n5'].pid, 1)
     c.hear('n7')
@@ -50,7 +55,7 @@ def test_wrong_key_name_or_firewall_is_reported(use_cluster):
 
 
 def test_wrong_port_or_address_is_reported(use_cluster):
-    """One node listens on another port, one is not where the others look for it, one has stopped."""
+    """One node uses another port, one has an unexpected address, and one is stopped."""
     c = Cluster(nodes=7, extra='startup_wait = "1s";')
     use_cluster(c.up(start=False))
     c.write_config('n6', c.config_text('n6').replace('port = 7410', 'port = 7510'))
@@ -72,19 +77,23 @@ def test_wrong_port_or_address_is_reported(use_cluster):
 
 
 def test_stale_state_behind_firewall_is_reported(cluster):
-    """A node with a state directory from a backup, behind a firewall: it cannot learn that its state is old."""
+    """A node restored from a backup is behind a firewall, so it cannot learn that its state is
+    stale.
+    """
     c = cluster
     c.wait_stable()
     stop_daemon(c, 'n3')
     shutil.copytree(f'{c.dir}/n3/state', f'{c.dir}/copy')
     c.start('n3')
     c.wait_stable()
-    stop_daemon(c, 'n3')  # one start later: the next life has the number of this one
+    stop_daemon(c, 'n3')  # The backup is one start old, so the next start reuses this incarnation.
     replace_state(c, 'n3', f'{c.dir}/copy')
     c.deafen('n3')
     c.start('n3')
     wait_status_reason(c, 'n1', 'node n3 has an old copy of its state directory', 'firewall')
-    time.sleep(3)  # longer than its last life: its beats have greater numbers by then
+    # Run longer than the previous incarnation, so that the heartbeat sequence numbers overtake its
+    # last ones.
+    time.sleep(3)
     wait_status_reason(c, 'n1', 'node n3 has an old copy of its state directory', 'firewall')
     c.hear('n3')
     c.wait_stable()
@@ -92,7 +101,7 @@ def test_stale_state_behind_firewall_is_reported(cluster):
 
 
 def test_one_way_link(use_cluster):
-    """The second link of a node works in one direction: nobody calls that healthy."""
+    """The second link of a node works in only one direction. No node may report "healthy"."""
     c = Cluster(links=2)
     use_cluster(c.up())
     c.wait_stable()

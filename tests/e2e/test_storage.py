@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Clients of NetApp Element and Hitachi Configuration Manager: all that they do with volumes of two sites, from the first key to the
-last volume. Real agents and gateways; DRBD is played by tests/volume/standin.py."""
+"""Tests the complete two-site workflows of NetApp Element and Hitachi Configuration Manager
+clients, from pairing to deletion.
+
+The daemons and API servers are real. tests/volume/standin.py simulates DRBD.
+"""
 
 import pytest
 
@@ -16,17 +19,17 @@ ALLOW_OPERATOR_PAIRING = 'accept_pairing_by_operators = true; '
 
 
 class LocalSite(rig.ApiServerMixin, test_pairs.Site):
-    """The site that clients call local."""
+    """The local site, from the clients' point of view."""
     MORE = ALLOW_OPERATOR_PAIRING
 
 
 class RemoteSite(rig.ApiServerMixin, test_pairs.Osaka):
-    """The remote one."""
+    """The remote site."""
     MORE = ALLOW_OPERATOR_PAIRING
 
 
 class Sites(Clients, test_pairs.SitePair):
-    """A gateway of each."""
+    """Two sites, each with an API server."""
     SITES = LocalSite, RemoteSite
 
     def __enter__(self):
@@ -39,7 +42,8 @@ class Sites(Clients, test_pairs.SitePair):
         return self
 
     def must(self, name, method, /, **params):
-        """A call of Element that succeeds, at last: clients repeat what was not possible yet."""
+        """Calls an Element method that must succeed, retrying on xDBVersionMismatch as clients do.
+        """
         def done():
             result = self.call(name, method, params)
             return [result] if result != 'xDBVersionMismatch' else None
@@ -48,7 +52,7 @@ class Sites(Clients, test_pairs.SitePair):
         return result
 
     def wait_all(self, what, look, *wanted):
-        """... at the local site, and at the remote one."""
+        """Waits until `look(site)` returns the wanted values for the local and the remote site."""
         return self.here.wait(f'{what} to be {wanted}', lambda: tuple(look(name) for name in SITES) == wanted)
 
 
@@ -78,7 +82,8 @@ def run_element_workflow(s):
         ids[name] = s.must(name, 'CreateVolume', name='db', accountID=0, totalSize=SIZE)['volumeID']
     s.here.write(s.here.wait_device(), 'db', b'one')
     key = s.must('local', 'StartVolumePairing', volumeID=ids['local'], mode='Sync')['volumePairingKey']
-    s.must('remote', 'CompleteVolumePairing', volumeID=ids['remote'], volumePairingKey=key)  # as Ansible does it: before ...
+    # Like Ansible, complete the pairing before making the volume a replication target.
+    s.must('remote', 'CompleteVolumePairing', volumeID=ids['remote'], volumePairingKey=key)
     access('remote', 'replicationTarget')
     wait_active()
     s.must('local', 'ModifyVolumePair', volumeID=ids['local'], pausedManual=True)
@@ -92,7 +97,8 @@ def run_element_workflow(s):
     owner = s.there.wait_device()
     check(not s.here.nodes_with_device() and s.there.read(owner, 'db') == b'one', 'other data there')
     wait_active()
-    s.there.wait('the copies to be in step', lambda: s.there.is_in_sync(owner))  # the state that clients are told is a second old
+    # The state reported to clients can be a second old.
+    s.there.wait('the copies to be in step', lambda: s.there.is_in_sync(owner))
     s.there.write(owner, 'db', b'two')
 
     s.cut()
@@ -102,7 +108,7 @@ def run_element_workflow(s):
     s.cut(False)
     wait_sites()
 
-    for name in reversed(SITES):  # as OpenStack does it: with its pair
+    for name in reversed(SITES):  # Like OpenStack, delete each volume while it is still paired.
         s.must(name, 'DeleteVolume', volumeID=ids[name])
         s.must(name, 'PurgeDeletedVolume', volumeID=ids[name])
     for name in SITES:
@@ -118,7 +124,7 @@ def run_config_manager_workflow(s):
     storage = SITES['remote'][1]
 
     def order(name, method, path, body=None):
-        """Waits for its job; the id of what it was about."""
+        """Sends a request, waits for its job, and returns the ID of the affected resource."""
         reply = s.ask(name, method, f'/v1/objects/{path}', body, both, 'Response-Job-Status: Completed')
         check(reply.status == 202 and reply.data['state'] == 'Succeeded', f'{method} {path}: {reply}')
         return reply.data['affectedResources'][0].rpartition('/')[2]
@@ -133,7 +139,8 @@ def run_config_manager_workflow(s):
     def free(name):
         return s.ask(name, 'GET', '/v1/objects/ldevs?ldevOption=undefined&count=1').data['data'][0]['ldevId']
 
-    for _ in range(2):  # the other end goes with it: else it could not be registered again
+    # The deletion must also remove the remote registration, or the second pass would fail.
+    for _ in range(2):
         check(order('local', 'POST', 'remote-storages', {'storageDeviceId': storage, 'restServerIp': remote, 'restServerPort': 23451}) == storage, 'another storage')
         order('local', 'DELETE', f'remote-storages/{storage}', {'isMutualDeletion': True})
     order('local', 'POST', 'remote-storages', {'storageDeviceId': storage, 'restServerIp': remote, 'restServerPort': 23451})
@@ -158,7 +165,7 @@ def run_config_manager_workflow(s):
 
 
 def test_storage_clients():
-    """What clients of two storage systems do works on two clusters from the beginning to the end."""
+    """The workflows of both storage APIs succeed on two clusters."""
     with Sites() as s:
         run_element_workflow(s)
         run_config_manager_workflow(s)

@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Paths to shared disks (docs/storage-paths.md). Loop devices play a multipath map and its two
-paths: each node sees its own files in place of their directories in sysfs."""
+"""Tests the monitoring of paths to shared disks (docs/storage-paths.md).
+
+Loop devices simulate a multipath map and its two paths. Each node sees private files in place of
+their sysfs directories.
+"""
 import fcntl
 import os
 import pathlib
@@ -100,8 +103,9 @@ class MultipathDisk(DiskCluster):
 
 @pytest.mark.slow
 def test_lost_paths(use_cluster):
-    """Failed paths show on every node. The group waits while no node has one, and leaves an owner
-    that is alone in having none."""
+    """Every node reports failed paths. The group waits while no node has a path, and moves if only
+    its owner has none.
+    """
     c = use_cluster(MultipathDisk())
     c.up()
     c.ready('db')
@@ -139,7 +143,9 @@ def test_lost_paths(use_cluster):
 
 
 def test_takeover_prerequisites_are_checked(tmp_path):
-    """`holdfast-disk paths` finds what would make a start fail, and goes on while LVM hangs."""
+    """`holdfast-disk paths` reports unmet prerequisites of a start, and keeps working while LVM
+    hangs.
+    """
     sh('truncate', '-s', '1M', f'{tmp_path}/disk')
     devices = [loop_device.attach(f'{tmp_path}/disk'), *attach_paths(f'{tmp_path}/disk')]
     stack = FakeMultipath(tmp_path, devices[0], devices[1:])

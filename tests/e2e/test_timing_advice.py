@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""`holdfast config check` says how fast failures could be detected, by what the heartbeats of this cluster were like."""
+"""Tests that `holdfast config check` suggests a shorter detection time based on measured
+heartbeats.
+"""
 import re
 import socket
 import threading
@@ -10,11 +12,12 @@ from lib import BIN, Cluster, check, report, sh
 
 pytestmark = pytest.mark.netns
 
-LONG_HISTORY_US = 90 * 86400 * 1000000  # microseconds
+LONG_HISTORY_US = 90 * 86400 * 1000000  # 90 days, in microseconds
 
 
 class LongHistoryProxy:
-    """A socket by which everything is as at the agent's, but for how long heartbeats have come."""
+    """A proxy for the daemon's socket that pretends that heartbeats have been measured for 90 days.
+    """
 
     def __init__(self, path, agent):
         self.agent, self.server = agent, socket.socket(socket.AF_UNIX)
@@ -32,7 +35,7 @@ class LongHistoryProxy:
 
     @staticmethod
     def carry(source, target, change):
-        """Whole messages, since a number may come in two parts."""
+        """Forwards only complete messages, because a number could be split across two reads."""
         rest = b''
         while data := source.recv(65536):
             complete, end, rest = (rest + data).rpartition(b'\0')
@@ -43,7 +46,7 @@ class LongHistoryProxy:
 
 
 def test_timing_advice(use_cluster):
-    """Beats come each second: nobody needs 10 s to notice that they do not."""
+    """With one heartbeat per second, a detection time below 10 s is suggested."""
     c = use_cluster(Cluster(detection='10s', groups='()').up())
     c.wait_members('n1', c.names)
     older = f'{c.dir}/older'
@@ -53,7 +56,8 @@ def test_timing_advice(use_cluster):
         output = sh(f'{BIN}/holdfast', '--socket', path, 'config', 'check', f'{c.dir}/n1/conf', check=False).stdout
         found = re.search(r'In the last 90 days no heartbeat came more than .*\n.* detection_time = "(\d+)ms"', output)
         return int(found[1]) if found else 0
-    c.wait('the pause between two heartbeats', lambda: advice(older) > 3900)  # the first ones follow at once
+    # The first heartbeats are sent in quick succession, so wait for a regular interval.
+    c.wait('the pause between two heartbeats', lambda: advice(older) > 3900)
     suggested_ms = advice(older)
     check(suggested_ms <= 7000, f'{suggested_ms} ms')
     check(not advice(c.socket('n1')), 'that was measured for some seconds only')

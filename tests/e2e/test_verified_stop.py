@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A stop counts only when the kernel confirms it (docs/resource-agents.md)."""
+"""Tests that a stop counts only when the kernel confirms it (docs/resource-agents.md)."""
 import contextlib
 import glob
 import os
@@ -32,9 +32,10 @@ def wait_event(c, node, name, *words):
     return c.wait(f'the event {name} with {words}', seen)
 
 
-# ---- mounts and addresses ----
+# ---- Mounts and addresses ----
 
-# Like heartbeat:Filesystem, it overlooks its own mount while the file "blind" exists.
+# Like heartbeat:Filesystem, this agent can overlook its own mount: it does so while the file
+# "blind" exists.
 AGENT = """#!/bin/sh
 mounted() { [ ! -e DIR/blind ] && mountpoint -q "$OCF_RESKEY_directory"; }
 case $1 in
@@ -68,7 +69,7 @@ class UnreliableAgentCluster(Cluster):
 
 
 def test_leftover_mount_or_address_fails_stop(use_cluster):
-    """Case ocf-2, for a probe, the stop of an OCF agent, and the stop of a script."""
+    """A probe, an OCF stop and a script stop wrongly report success (field case ocf-2)."""
     c = UnreliableAgentCluster(witnesses=['n3'])
     write(f'{c.dir}/agents/site/Filesystem', AGENT.replace('DIR', c.dir), 0o755)
     write(f'{c.dir}/script', SCRIPT.replace('DIR', c.dir), 0o755)
@@ -108,7 +109,7 @@ def test_leftover_mount_or_address_fails_stop(use_cluster):
     c.wait_group('n1', 'files', current=['n2'])
 
 
-# ---- the lease filter ----
+# ---- The lease filter ----
 
 QUERY_SCRIPT = f"""import socket
 s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
@@ -122,7 +123,9 @@ except OSError:
 
 
 def test_filter_outlasts_the_address(use_cluster):
-    """Case net-11: through DNAT a service answers without the address, until it has stopped."""
+    """With DNAT a service answers without the address, so the filter must stay until the service
+    has stopped (field case net-11).
+    """
     c = Cluster()
     c.make_service()
     fip = f'{{ type = "fip"; name = "fip1"; address = "{VIP}/24"; check = "100ms"; }}'
@@ -157,11 +160,13 @@ def test_filter_outlasts_the_address(use_cluster):
     c.wait('the filter to be lifted', answers)
 
 
-# ---- routes ----
+# ---- Routes ----
 
 @pytest.mark.slow
 def test_source_address(use_cluster):
-    """Case ocf-3: with the real IPsrcaddr, and with the key that replaces it."""
+    """The source address is restored after quorum loss, with the real IPsrcaddr and with `source =
+    true` (field case ocf-3).
+    """
     fip = f'{{ type = "fip"; name = "fip1"; address = "{VIP}/24"; check = "100ms"; %s }}'
     agent = (f'{{ type = "ocf"; name = "src"; agent = "heartbeat:IPsrcaddr"; depends = [ "fip1" ];'
              f' parameters = {{ ipaddress = "{VIP}"; cidr_netmask = "24"; }}; }}')
@@ -193,10 +198,10 @@ def test_source_address(use_cluster):
     lose_quorum()
 
 
-# ---- real systemd ----
+# ---- Real systemd ----
 
 SYSTEMD = '/lib/systemd/systemd'
-# The node boots with none of the machine's units, and cannot change its settings or devices.
+# The node boots without the host's units, and cannot change the host's settings or devices.
 BOOT = """set -e
 mount -t proc proc /proc
 mount --bind -o ro /proc/sys /proc/sys
@@ -247,7 +252,7 @@ if sys.argv[1:]:
     ready.sendto(b'READY=1', os.environ['NOTIFY_SOCKET'])
     signal.pause()
 """
-# Like mysqld_safe, the supervisor brings its server back. The stop overlooks both.
+# Like mysqld_safe, the supervisor restarts its server. The stop action ends neither of them.
 LOGIN = """#!/bin/sh
 case $1 in
 start) $2 -s /bin/sh - nobody -c "setsid sh -c 'while :; do sleep $3; done' >/dev/null 2>&1 &" ;;
@@ -257,7 +262,7 @@ exit 0
 
 
 class SystemdNode(Cluster):
-    """One node on which systemd is PID 1, with D-Bus and logind, in namespaces of its own."""
+    """One node in its own namespaces, with systemd as PID 1, D-Bus and logind."""
 
     def __init__(self):
         super().__init__(nodes=1, agent='realtime = false;')
@@ -278,7 +283,9 @@ class SystemdNode(Cluster):
              '--mount', '--cgroup', '--ipc', '--uts', 'sh', f'{self.dir}/boot'], f'{node}.log')
 
     def processes_named(self, *words):
-        """The cgroups of the node's processes whose command line contains these arguments."""
+        """Returns pid -> cgroup for the node's processes whose command line contains these
+        arguments.
+        """
         found = {}
         for path in Path(self.cgroup).rglob('cgroup.procs'):
             with contextlib.suppress(OSError):
@@ -310,7 +317,9 @@ class SystemdNode(Cluster):
 
 
 def test_under_systemd(use_cluster):
-    """Cases ocf-1 and net-1, and a unit that leaves a process behind."""
+    """Tests processes that escape to login sessions, units with packet sockets (field cases ocf-1
+    and net-1), and a unit that leaves a process behind.
+    """
     if not (os.path.exists(SYSTEMD) and shutil.which('dbus-daemon')
             and any(glob.glob(f'{lib}/security/pam_systemd.so') for lib in ('/lib/*', '/lib64'))):
         raise Skipped('systemd, D-Bus or pam_systemd is not installed')
@@ -342,7 +351,7 @@ def test_under_systemd(use_cluster):
     for name in ('dhcp-group', 'privileged-group'):
         c.cli('n1', 'group', 'stop', name)
 
-    # The processes stay ours across a restart of the daemon.
+    # The processes stay tracked across a restart of the daemon.
     c.kill_agent('n1')
     c.wait_group('n1', 'db')
     c.cli('n1', 'group', 'stop', 'db')

@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Two versions of Holdfast in one cluster: this one, and the last one whose heartbeats and state file had another version.
+"""Tests a cluster that mixes this version of Holdfast with the last one that had other heartbeat
+and state file formats.
 
-That one is built here once, from its commit, into build/former; FORMER: a folder that has its programs.
+The previous version is built once from its commit, in build/former. Alternatively, FORMER names a
+directory with its programs.
 """
 import os
 import re
@@ -17,8 +19,8 @@ from test_status_reasons import wait_status_reason
 
 pytestmark = [pytest.mark.root, pytest.mark.slow]
 
-COMMIT = '496a503da9ead5a42c6986bb7fbcc37a77afbb9c'  # heartbeats 4, state 5
-NEWEST_CLANG = 14  # that builds it
+COMMIT = '496a503da9ead5a42c6986bb7fbcc37a77afbb9c'  # heartbeat format 4, state format 5
+NEWEST_CLANG = 14  # the newest clang that can build that commit
 
 
 def build_previous_version():
@@ -43,7 +45,7 @@ def build_previous_version():
 
 
 def restart_with_programs(c, node, programs):
-    """The node stops in good order, and goes on with the state that the other version has written."""
+    """Restarts the node gracefully with other programs, which must accept the existing state."""
     stop_daemon(c, node)
     c.programs[node] = programs
     c.start(node)
@@ -52,7 +54,9 @@ def restart_with_programs(c, node, programs):
 
 
 def test_two_versions(use_cluster):
-    """Every other node is of the former one: commands, failovers both ways, upgrades with and without a restart, and one back."""
+    """Alternating nodes run the previous version. Tests commands, failovers in both directions, an
+    upgrade and a downgrade.
+    """
     previous = build_previous_version()
     c = use_cluster(make_bpf_cluster(nodes=5).up(start=False))
     c.programs = {n: previous for n in ('n1', 'n3', 'n5')}
@@ -60,11 +64,12 @@ def test_two_versions(use_cluster):
         c.start(n)
     _, w = wait_datapath_ready(c)
     start = w.now()
-    for command_node, to in (('n1', 'n2'), ('n2', 'n3'), ('n3', 'n1')):  # a command counts when every node has it on disk
+    # A command succeeds only when every node has saved it.
+    for command_node, to in (('n1', 'n2'), ('n2', 'n3'), ('n3', 'n1')):
         c.cli(command_node, 'group', 'move', 'web', to, '--wait')
         c.wait(f'{to} to have the group', lambda to=to: c.address_owners() == [to])
     outages = []
-    for expected in ('n2', 'n3'):  # the first in the list that is left
+    for expected in ('n2', 'n3'):  # the first surviving node in the group's list
         dead = [n for n in c.names if n < expected]
         c.power_off(dead[-1])
         since = w.now()
@@ -73,7 +78,8 @@ def test_two_versions(use_cluster):
     for n in dead:
         c.boot(n)
     c.wait_stable()
-    since = w.now()  # a version whose memory is of another form stays, and that is said
+    # A hot restart from an incompatible state format is rejected with an explanation.
+    since = w.now()
     upgrade = c.run_in('n3', f'{lib.BIN}/holdfastd', '--hand-over', '--config', f'{c.dir}/n3/conf', check=False)
     check(upgrade.returncode == 75 and 'systemctl restart holdfast' in upgrade.stderr, f'{upgrade}')
     check_no_request_lost(c, w, since)
@@ -84,7 +90,9 @@ def test_two_versions(use_cluster):
 
 
 def test_unknown_version(use_cluster):
-    """A version that the others cannot understand, in one direction newer, in the other older: each says which node to upgrade."""
+    """n3 appears newer to its peers, and they appear older to it. Each side names the node to
+    upgrade.
+    """
     c = use_cluster(lib.Cluster(extra='startup_wait = "1s";').up())
     c.wait_stable()
     c.run_in('n3', 'nft', 'add', 'table', 'inet', 'other')

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A copy of a volume moves to another node while the volume is in use; DRBD and LVM are played by tests/volume/standin.py."""
+"""Tests moving a replica to another node while the volume is in use. tests/volume/standin.py
+simulates DRBD and LVM.
+"""
 import pytest
 
 from lib import Varlink, check, report
@@ -15,7 +17,7 @@ class VolumeMoveCluster(VolumeCluster):
     DISKS = 3
 
     def make(self, *words):
-        """A volume on n1 and n2, in use on n1."""
+        """Creates a volume with replicas on n1 and n2, in use on n1."""
         start_cluster(self)
         self.cli('n4', 'volume', 'create', 'db', '8M', *words, '--wait')
         if self.wait_group('n4', 'db')['current'] != 'n1':
@@ -32,16 +34,18 @@ class VolumeMoveCluster(VolumeCluster):
 
 
 def test_replica_moves_while_in_use(use_cluster):
-    """`node remove` names the command that moves a copy; then the node can go, and the volume is used all the time."""
+    """`node remove` suggests moving the replica first. After the move the node can be removed,
+    without interrupting the volume.
+    """
     c = use_cluster(VolumeMoveCluster())
-    c.env['INVOCATION_ID'] = 'test'  # as systemd has it
+    c.env['INVOCATION_ID'] = 'test'  # systemd sets this variable
     c.make()
     refused = c.cli('n4', 'node', 'remove', 'n2', '--yes', check=False)
     check(refused.returncode == 1 and 'holdfast volume move db n2 n3 --wait' in refused.stderr, f'{refused}')
     elsewhere = c.move('n1', 'n3', check=False)
     check(elsewhere.returncode == 1 and 'holdfast group move db n2' in elsewhere.stderr, f'it takes the copy that is in use: {elsewhere}')
     began = len(c.events('n1', 'group-online'))
-    c.drbd.resync_s = 7  # it is asked for every 2 s
+    c.drbd.resync_s = 7  # the progress is polled every 2 s
     output = c.move('n2', 'n3').stdout
     check('%' in output and 'done' in output, f'without progress: {output}')
     check(c.copies('n4', 'db') == {'n1': 'complete', 'n3': 'complete'}, f'{c.volume("n4", "db")}')
@@ -59,7 +63,9 @@ def test_replica_moves_while_in_use(use_cluster):
 
 
 def test_volume_move_survives_interruption(use_cluster):
-    """The new copy loses its power in the middle, and who was asked is killed: the move goes on. Then the owner fails."""
+    """The move completes although the target loses power and the coordinating daemon is killed.
+    Then the owner fails.
+    """
     c = use_cluster(VolumeMoveCluster())
     c.make()
     c.drbd.resync_s = 1000  # until the test interrupts it
@@ -80,7 +86,9 @@ def test_volume_move_survives_interruption(use_cluster):
 
 
 def test_volume_move_back(use_cluster):
-    """Taken back in the middle: the former copy begins with new metadata, since DRBD has counted for another one what it lacks."""
+    """A move is reversed midway. The original replica needs new metadata, because DRBD's bitmap now
+    tracks another peer.
+    """
     c = use_cluster(VolumeMoveCluster())
     c.make()
     c.drbd.resync_s = 1000  # until the test interrupts it
@@ -93,14 +101,15 @@ def test_volume_move_back(use_cluster):
     check(any('create-md' in words for words in c.drbd.nodes['n2'].log[before:]), 'it goes on with old metadata')
     check(c.copies('n4', 'db') == {'n1': 'complete', 'n2': 'complete'}, f'{c.volume("n4", "db")}')
     check(not c.has_replica('n3'), 'half a copy stays')
-    c.move('n2', 'n3')  # where all that was known of a copy is void now
+    # Move again to n3, where all earlier replica state must have been discarded.
+    c.move('n2', 'n3')
     c.power_off('n1')
     c.wait_group('n4', 'db', current=['n3'])
     check(c.read('n3', 'db') == b'newer', 'old data')
 
 
 def test_volume_move_without_space(use_cluster):
-    """A node without room for the copy: nothing has changed, and who asked is told why."""
+    """A move to a node without enough space fails with a reason and changes nothing."""
     c = use_cluster(VolumeMoveCluster())
     c.make()
     c.drbd.nodes['n3'].free = 4 << 20
@@ -115,7 +124,7 @@ def test_volume_move_without_space(use_cluster):
 
 
 def lose_replica(c):
-    """A volume on n1 and n2; then n2 is lost for good."""
+    """Creates a volume on n1 and n2, and then powers n2 off permanently."""
     start_cluster(c)
     c.cli('n4', 'volume', 'create', 'db', '8M')
     c.wait_replicas('n4', 'db', n1='complete', n2='complete')
@@ -129,9 +138,9 @@ def purge_volume(c):
 
 
 def test_purged_node_removed(use_cluster):
-    """A lost node can be removed once its volumes are purged, and not while one can be restored."""
+    """A lost node can be removed once its volumes are purged, but not while one can be restored."""
     c = use_cluster(VolumeMoveCluster())
-    c.env['INVOCATION_ID'] = 'test'  # as systemd has it
+    c.env['INVOCATION_ID'] = 'test'  # systemd sets this variable
     lose_replica(c)
     c.cli('n4', 'volume', 'delete', 'db', '--yes')
     c.cli('n4', 'fence', 'confirm', 'n2', '--i-checked-that-it-is-off')
@@ -148,7 +157,9 @@ def test_purged_node_removed(use_cluster):
 
 
 def test_purged_node_replaced(use_cluster):
-    """What is left of a purged volume is forgotten when a machine with empty disks takes the place of its lost node."""
+    """The record of a purged volume is dropped when a machine with empty disks replaces its lost
+    node.
+    """
     c = use_cluster(VolumeMoveCluster())
     lose_replica(c)
     purge_volume(c)

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Replicated volumes from the command to the data, on real agents; DRBD and LVM are played by tests/volume/standin.py."""
+"""Tests replicated volumes, from the commands to the data. tests/volume/standin.py simulates DRBD
+and LVM.
+"""
 import contextlib
 import json
 import os
@@ -26,7 +28,9 @@ class VolumeCluster(Cluster):
         self.drbd = FakeStorage(f'{self.dir}/drbd', disks, build=BUILD, netns={n: self.ns(n) for n in disks})
 
     def own_mounts(self, node):
-        """The agent gives its programs an environment of its own, so what plays DRBD stands where the system's programs are."""
+        """Overlays /usr/sbin with the fake tools, because the daemon does not pass its environment
+        to helpers.
+        """
         if node not in self.drbd.nodes:
             return ''
         tools = f'{self.dir}/{node}/tools'
@@ -45,13 +49,14 @@ class VolumeCluster(Cluster):
         super().close()
 
     def power_off(self, node):
-        """Its kernel first: it does not live to see that nothing else does."""
+        """Stops the fake DRBD first, so that it cannot react to the end of the other processes."""
         self.drbd.nodes[node].power_off()
         super().power_off(node)
         for other in self.drbd.nodes:
             if other != node:
                 self.drbd.cut(node, other)
-        self.drbd.nodes[node].power_off()  # of what its programs have done meanwhile
+        # Discard any changes that the node's processes made meanwhile.
+        self.drbd.nodes[node].power_off()
 
     def boot(self, node):
         for other in self.drbd.nodes:
@@ -71,7 +76,7 @@ class VolumeCluster(Cluster):
         return self.wait(f'{name} to be {wanted}', lambda: self.copies(node, name) == wanted)
 
     def within(self, node, script, data=b''):
-        """What a program on that node does with the volume."""
+        """Runs a shell script in the node's mount namespace, and returns its output."""
         r = subprocess.run(['nsenter', '-t', str(self.daemon_pid(node)), '-m', 'sh', '-c', script], input=data,
                            capture_output=True, check=False)
         check(r.returncode == 0, f'{script}: {r.stderr}')
@@ -92,14 +97,14 @@ def start_cluster(c):
 
 @pytest.mark.slow
 def test_volume_lifecycle(use_cluster):
-    """One command makes a volume; it moves with its data when its node dies, and a deleted one comes back."""
+    """A volume is created, fails over with its data, and is restored after deletion."""
     c = use_cluster(VolumeCluster())
     start_cluster(c)
     c.cli('n3', 'volume', 'create', 'db', '64M', '--thin', '--wait')
     c.wait_replicas('n3', 'db', n1='complete', n2='complete')
     owner = c.wait_group('n1', 'db')['current']
     c.write(owner, 'db', b'precious')
-    for _ in range(2):  # the second time there is nothing to do
+    for _ in range(2):  # the second resize has nothing to do
         c.cli(owner, 'volume', 'resize', 'db', '128M', '--wait', '--timeout', '60')
     with Varlink(c.socket(owner)) as agent:
         for name in ('before', 'again', 'later'):
@@ -125,7 +130,9 @@ def test_volume_lifecycle(use_cluster):
 
 
 def test_volume_owner_isolated(use_cluster):
-    """An owner that is cut off acknowledges nothing more, gives the volume up, and its copy is brought up to date."""
+    """An isolated owner acknowledges no more writes and releases the volume. Its replica is
+    resynced later.
+    """
     c = use_cluster(VolumeCluster())
     start_cluster(c)
     c.cli('n3', 'volume', 'create', 'db', '8M', '--wait')
@@ -147,7 +154,9 @@ def test_volume_owner_isolated(use_cluster):
 
 @pytest.mark.slow
 def test_volume_survives_config_changes(use_cluster):
-    """People's changes leave volumes alone, also a file put in place by hand; an order goes on if who was asked dies."""
+    """Volumes survive `config apply` and a manually replaced file. A job continues if the daemon
+    that accepted it dies.
+    """
     c = use_cluster(VolumeCluster())
     start_cluster(c)
     c.cli('n3', 'volume', 'create', 'db', '64M')
@@ -173,7 +182,9 @@ def test_volume_survives_config_changes(use_cluster):
 
 @pytest.mark.slow
 def test_volume_creation_waits_for_node(use_cluster):
-    """A volume is created while one of its nodes is off: who waits for it is told so, and it is finished when the node is back."""
+    """Creating a volume while one node is off reports the reason for the wait, and completes when
+    the node returns.
+    """
     c = use_cluster(VolumeCluster())
     start_cluster(c)
     c.power_off('n2')
@@ -194,7 +205,7 @@ def test_volume_creation_waits_for_node(use_cluster):
     c.cli('n1', 'volume', 'delete', 'db', '--purge', '--yes')
     told = c.volume('n1', 'db')['message']
     check('being removed' in told, f'it cannot be restored, and is said to be: {told}')
-    c.cli('n1', 'volume', 'create', 'db', '16M')  # its name is free, whatever becomes of n2
+    c.cli('n1', 'volume', 'create', 'db', '16M')  # The name can be reused even while n2 is off.
     check(c.volume('n1', 'db')['bytes'] == 16 << 20, 'that is the old one')
     c.boot('n2')
     c.wait_replicas('n3', 'db', n1='complete', n2='complete')
@@ -204,7 +215,7 @@ def test_volume_creation_waits_for_node(use_cluster):
 
 @pytest.mark.slow
 def test_volume_resize(use_cluster):
-    """Without room on one node, or while it is off, a volume keeps its size, and who wants more is told why."""
+    """A resize fails with a reason, and keeps the old size, if a node lacks space or is off."""
     c = use_cluster(VolumeCluster())
     start_cluster(c)
     c.cli('n3', 'volume', 'create', 'db', '8M', '--wait')
@@ -229,19 +240,21 @@ def test_volume_resize(use_cluster):
 
 @pytest.mark.slow
 def test_full_thin_pool_is_reported(use_cluster):
-    """A thin pool that is nearly full: its node says so, until there is room again."""
+    """A node reports a nearly full thin pool until space is available again."""
     c = use_cluster(VolumeCluster())
     start_cluster(c)
     c.cli('n3', 'volume', 'create', 'db', '8M', '--thin', '--wait')
     for percent, status in ((94.6, 'the thin pool of volumes on this node is 95 % full'), (20, 'healthy')):
         c.drbd.nodes['n2'].pool_percent = percent
-        c.cli('n1', 'volume', 'snapshot', 'db', f's{percent:.0f}', '--wait')  # so that it is looked at now
+        # A snapshot triggers an immediate check of the pool.
+        c.cli('n1', 'volume', 'snapshot', 'db', f's{percent:.0f}', '--wait')
         c.wait(status, lambda status=status: status in c.cli('n2', 'status', check=False).stdout)
 
 
 @pytest.mark.slow
 def test_snapshot_fails_when_daemon_is_killed(use_cluster):
-    """The agent that makes a snapshot is killed: the next one goes on where it was, and says that the snapshot has failed."""
+    """The daemon is killed during a snapshot. Its successor resumes and reports the job as failed.
+    """
     c = use_cluster(VolumeCluster())
     start_cluster(c)
     c.cli('n3', 'volume', 'create', 'db', '8M', '--thin', '--wait')
@@ -259,21 +272,22 @@ def test_snapshot_fails_when_daemon_is_killed(use_cluster):
         with Varlink(c.socket(n)) as agent:
             reply = agent.call('JobGet', job=job, wait_us=15000000)['parameters']['job']
             check(reply['state'] == 'failed', f'{n} says of the job: {reply}')
-    # what the killed agent had started may take a moment to end
+    # The helpers of the killed daemon may take a moment to exit.
     c.wait('it to be made', lambda: c.cli(owner, 'volume', 'snapshot', 'db', 'monday', '--wait', check=False).returncode == 0)
     report(reply['message'])
 
 
 @pytest.mark.slow
 def test_partial_snapshot_can_be_retried(use_cluster):
-    """One that only some copies could make is none, and can be made again."""
+    """A snapshot that fails on one replica fails as a whole, and can be retried."""
     c = use_cluster(VolumeCluster())
     start_cluster(c)
     c.cli('n3', 'volume', 'create', 'db', '8M', '--thin', '--wait')
     c.wait_group('n3', 'db')
     kernel = c.drbd.nodes['n2']
     c.cli('n2', 'volume', 'snapshot', 'db', 'tuesday', '--wait')
-    kernel.volumes['vg0/hf-1.wednesday'] = kernel.volumes['vg0/hf-1.tuesday']  # the name is taken there
+    # make the name collide on n2
+    kernel.volumes['vg0/hf-1.wednesday'] = kernel.volumes['vg0/hf-1.tuesday']
     refused = c.cli('n1', 'volume', 'snapshot', 'db', 'wednesday', '--wait', check=False)
     check(refused.returncode == 1 and 'n2' in refused.stderr, refused)
     del kernel.volumes['vg0/hf-1.wednesday']
@@ -283,7 +297,9 @@ def test_partial_snapshot_can_be_retried(use_cluster):
 
 @pytest.mark.slow
 def test_volume_duplicate_snapshot_name(use_cluster):
-    """A node was away while a snapshot was removed and made anew: its old one is not taken for the new one."""
+    """A snapshot is deleted and recreated while a node is down. That node's old snapshot is not
+    confused with the new one.
+    """
     c = use_cluster(VolumeCluster())
     start_cluster(c)
     c.cli('n3', 'volume', 'create', 'db', '8M', '--thin', '--wait')
@@ -291,7 +307,7 @@ def test_volume_duplicate_snapshot_name(use_cluster):
     c.cli('n3', 'volume', 'snapshot', 'db', 'nightly', '--wait')
     c.cli('n3', 'server', 'stop', 'n2', '--wait', '--yes')
     c.kill_agent('n2')
-    c.drbd.nodes['n2'].volumes['vg0/hf-1.nightly'].time -= 86400  # a day passes
+    c.drbd.nodes['n2'].volumes['vg0/hf-1.nightly'].time -= 86400  # make the snapshot a day older
     c.wait_group('n3', 'db', current='n1')
     for how in (['--delete'], []):
         c.cli('n3', 'volume', 'snapshot', 'db', 'nightly', *how, '--wait')
@@ -306,7 +322,7 @@ def test_volume_duplicate_snapshot_name(use_cluster):
     for command in (('restore', 'db', 'nightly', '--yes'), ('snapshot', 'db', 'nightly', '--mount', c.dir)):
         refused = c.cli('n3', 'volume', *command, check=False)
         check(refused.returncode == 1 and 'two snapshots' in refused.stderr, f'{refused}')
-    agent = Varlink(c.socket('n3'))  # as other clients do
+    agent = Varlink(c.socket('n3'))  # Bypass the checks of the CLI, as other API clients do.
     job = agent.call('VolumeRestore', volume='db', snapshot='nightly')['parameters']['job']
     c.wait('the order to fail', lambda: 'of another time' in json.dumps(agent.call('JobGet', job=job)))
     c.cli('n3', 'server', 'stop', 'n2', '--wait', '--yes')
@@ -318,8 +334,11 @@ def test_volume_duplicate_snapshot_name(use_cluster):
 
 @contextlib.contextmanager
 def invalidated_job(c, node, method, words, **parameters):
-    """An order about db waits for its turn behind a slow snapshot of volume other, whose group is stopped, on `node`. What is done
-    meanwhile makes the order wrong: it has to fail with `words`, before any of its steps has touched a copy."""
+    """Queues a job for volume "db" behind a slow snapshot of volume "other" on `node`.
+
+    The body of the `with` block invalidates the job, which must then fail with `words` before it
+    touches a replica.
+    """
     kernel = c.drbd.nodes[node]
     with Varlink(c.socket('n3')) as agent:
         kernel.waits = 'lvcreate'
@@ -336,7 +355,7 @@ def invalidated_job(c, node, method, words, **parameters):
 
 
 def create_two_volumes(c):
-    """The volumes that overtaken() needs. Returns who has db."""
+    """Creates the volumes that invalidated_job() needs, and returns the owner of "db"."""
     start_cluster(c)
     for name in ('db', 'other'):
         c.cli('n3', 'volume', 'create', name, '8M', '--thin', '--wait')
@@ -346,7 +365,9 @@ def create_two_volumes(c):
 
 @pytest.mark.slow
 def test_queued_restore_fails_if_volume_in_use(use_cluster):
-    """While a restore waits for its turn the group is started: the volume keeps its data."""
+    """The group is started while a restore is queued. The restore fails, and the volume keeps its
+    data.
+    """
     c = use_cluster(VolumeCluster())
     owner = create_two_volumes(c)
     c.write(owner, 'db', b'old')
@@ -362,7 +383,9 @@ def test_queued_restore_fails_if_volume_in_use(use_cluster):
 
 @pytest.mark.slow
 def test_volume_restore(use_cluster):
-    """Snapshots by a node without a copy: listed, read, and written back, though the agent that does it is killed."""
+    """Lists, mounts and restores snapshots from a node without a replica. The restore survives a
+    killed daemon.
+    """
     c = use_cluster(VolumeCluster())
     start_cluster(c)
     c.cli('n3', 'volume', 'create', 'db', '8M', '--thin', '--wait')
@@ -420,7 +443,9 @@ def test_volume_restore(use_cluster):
 
 @pytest.mark.slow
 def test_volume_restore_backing_device(use_cluster):
-    """A file system on a volume that gets older data back is mounted when they are there, though a node was off when that was ordered."""
+    """A file system on a restored volume is mounted only after the rollback, even if a node was off
+    when the restore was requested.
+    """
     c = use_cluster(VolumeCluster())
     start_cluster(c)
     c.cli('n3', 'volume', 'create', 'db', '64M', '--thin', '--wait')
@@ -451,7 +476,9 @@ def test_volume_restore_backing_device(use_cluster):
 
 @pytest.mark.slow
 def test_volume_group_change_is_rejected(use_cluster):
-    """Another volume group would hide the data of a volume: `config check` and `apply` say so."""
+    """`config check` and `config apply` reject a change of the volume group, which would hide a
+    volume's data.
+    """
     c = use_cluster(VolumeCluster())
     start_cluster(c)
     c.cli('n3', 'volume', 'create', 'db', '8M', '--wait')
@@ -465,7 +492,8 @@ def test_volume_group_change_is_rejected(use_cluster):
 
 
 def test_first_volume_is_added_online(use_cluster):
-    """From a cluster that serves an address to a volume in it: one command, and the address answers all the time."""
+    """One command adds the first volume to a running cluster, without interrupting its floating IP.
+    """
     c = use_cluster(VolumeCluster(storage=''))
     start_cluster(c)
     c.wait_stable()
@@ -492,7 +520,9 @@ def test_first_volume_is_added_online(use_cluster):
 
 @pytest.mark.slow
 def test_volume_split_brain_is_healed(use_cluster):
-    """A person has used the older copy: its data stay, once both nodes are in the cluster and he says so."""
+    """Promoting a stale replica causes split brain. It is healed by command once both nodes are
+    members.
+    """
     c = use_cluster(VolumeCluster())
     owner = create_two_volumes(c)
     peer = 'n2' if owner == 'n1' else 'n1'
@@ -523,7 +553,9 @@ def test_volume_split_brain_is_healed(use_cluster):
 
 @pytest.mark.slow
 def test_replication_link_selection(use_cluster):
-    """The copies keep off the clients' link; where they are told to use it all the same they leave it when it fails, and the group moves."""
+    """Replication avoids the client link by default. If configured to use it, replication changes
+    links when it fails, and the group moves.
+    """
     c = use_cluster(VolumeCluster(links=2))
     start_cluster(c)
     c.cli('n3', 'volume', 'create', 'db', '8M', '--wait')

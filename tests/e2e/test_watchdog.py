@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The agent's watchdog, over a stand-in that is a file of a file system: opens, ioctls and closes come through the
-kernel (watchdog_device.c). When it says `reset` the machine would be gone, and here its agent is ended.
+"""Tests the daemon's use of a watchdog, with a fake device (watchdog_device.c).
+
+The device is a file in a user-space file system, so open, ioctl and close pass through the kernel.
+When it logs `reset`, a real machine would be reset, and the test ends the node's daemon.
 """
 import os
 import signal
@@ -22,7 +24,7 @@ def check(condition, what):
 
 
 class FakeWatchdog:
-    """What happened to it, as (microseconds, what, number)."""
+    """A fake watchdog device. Its log entries are (microseconds, operation, number)."""
 
     def __init__(self, cluster, node, *options):
         self.dir = f'{cluster.dir}/{node}.watchdog'
@@ -44,7 +46,9 @@ class FakeWatchdog:
         return [x for x in self.lines() if x[1] in kinds]
 
     def fed(self):
-        """All that gives it its full time again; a close without a good-bye does."""
+        """Returns the operations that restart the countdown, including a close without the magic
+        character.
+        """
         return [x for x in self.lines() if x[1] in ('open', 'timeout', 'feed', 'write') or x[1:] == ('close', 0)]
 
     def end(self):
@@ -53,13 +57,13 @@ class FakeWatchdog:
 
 
 class WatchdogCluster(Cluster):
-    """Three nodes, each with a watchdog; the hosts may have the group, of one program."""
+    """Three nodes with watchdogs, and a group with one service that can run on `hosts`."""
 
     STARTUP_WAIT = '60s'  # so that the group starts on n1 even if n1 starts late
 
     def __init__(self, options=(), hosts=('n1', 'n2'), loss='stop-groups', seconds=1, **kw):
         super().__init__(detection='200ms', **kw)
-        self.seconds = seconds  # 1: the shortest there is
+        self.seconds = seconds  # the watchdog timeout; 1 s is the minimum
         self.extra = (f'timeout = "150ms"; lease = "1100ms"; lease_margin = "{2002 * seconds}ms"; '
                       f'startup_wait = "{self.STARTUP_WAIT}"; kernel_support = "off"; on_quorum_loss = "{loss}";')
         self.make_service()
@@ -72,13 +76,13 @@ class WatchdogCluster(Cluster):
         return super().config_text(node).replace('agent = {', 'agent = { ' + WATCHDOG_CONFIG.format(self.devices[node].path, self.seconds), 1)
 
     def close(self):
-        self.kill_all_processes()  # who has it open
+        self.kill_all_processes()  # Kill the processes that have the device open first.
         while self.devices:
             self.devices.popitem()[1].end()
         super().close()
 
     def start_and_wait_fed(self, feeds=3):
-        """The group on n1, and the device fed."""
+        """Starts the cluster, and waits until n1 runs the group and feeds its watchdog."""
         self.up()
         self.wait('the group on n1', lambda: self.running('svc') == ['n1'])
         count = len(self.device.all('feed'))
@@ -86,7 +90,7 @@ class WatchdogCluster(Cluster):
         return self
 
     def wait_reset(self):
-        """How long after it was last fed, in ms. The machine is gone then."""
+        """Waits for the reset, and returns its delay after the last feed in ms."""
         reset = self.wait('the reset', lambda: self.device.all('reset'))[0]
         late = (reset[0] - [t for t, _, _ in self.device.fed() if t < reset[0]][-1]) / 1000
         timeouts = {seconds for _, _, seconds in self.device.all('timeout')}
@@ -106,7 +110,9 @@ class WatchdogCluster(Cluster):
 
 
 def test_watchdog_resets_node_with_hung_daemon(use_cluster):
-    """Fed a quarter of its time apart while all is well; not at all when the agent does not run."""
+    """A healthy daemon feeds the watchdog at a quarter of its timeout. A hung daemon does not feed
+    it.
+    """
     c = use_cluster(WatchdogCluster())
     c.start_and_wait_fed()
     check(c.device.all('timeout')[0][2] == 1 and len(c.device.all('open')) == 1, f'{c.device.lines()}')
@@ -125,7 +131,9 @@ def test_watchdog_resets_node_with_hung_daemon(use_cluster):
 
 @pytest.mark.slow
 def test_watchdog_is_adopted_after_kill(use_cluster):
-    """kill -9 leaves it ticking; the next agent takes it over as it is; in good order it is disarmed."""
+    """After SIGKILL the watchdog stays armed, and the next daemon adopts it unchanged. A graceful
+    stop disarms it.
+    """
     c = use_cluster(WatchdogCluster(hosts=('n1',), seconds=8))
     c.start_and_wait_fed(feeds=0)
     c.kill_agent('n1')
@@ -144,7 +152,9 @@ def test_watchdog_is_adopted_after_kill(use_cluster):
 
 @pytest.mark.slow
 def test_watchdog_resets_if_daemon_stays_dead(use_cluster):
-    """kill -9, and nobody comes. With nowayout also after the best of ends."""
+    """With nowayout, a restart after a graceful stop causes no reset. SIGKILL without a restart
+    causes one.
+    """
     c = use_cluster(WatchdogCluster(options=['nowayout'], hosts=('n1',), seconds=5))
     c.up()
     c.wait('feeding', lambda: c.device.all('feed'))
@@ -162,7 +172,9 @@ def test_watchdog_resets_if_daemon_stays_dead(use_cluster):
 
 @pytest.mark.slow
 def test_watchdog_lost_lease(use_cluster):
-    """What does not stop when the lease is over is reset before another node has it; what stops in time is not."""
+    """A node whose service does not stop after lease expiry is reset before the takeover. A timely
+    stop avoids the reset.
+    """
     c = use_cluster(WatchdogCluster(seconds=4))  # the first stop must end within this time
     c.start_and_wait_fed(feeds=1)
     c.order('svc', 'slow-stop')
@@ -185,7 +197,7 @@ def test_watchdog_lost_lease(use_cluster):
     started = [x for x in c.told('svc') if x == ('n2', 'start')]
     check(len(started) == 1, f'n2 has started it before the reset: {c.told("svc")}')
     c.power_off('n1')
-    os.unlink(f'{c.dir}/svc.on.n1')  # with the machine
+    os.unlink(f'{c.dir}/svc.on.n1')  # the service ends with its node
     c.wait('the group on n2', lambda: c.running('svc') == ['n2'])
     check(not c.double_starts(), 'it ran twice')
     report(f'reset {late:.0f} ms after it was last fed, n2 has it {(time.monotonic() - reset) * 1000:.0f} ms later')
@@ -193,7 +205,9 @@ def test_watchdog_lost_lease(use_cluster):
 
 @pytest.mark.slow
 def test_watchdog_in_use(use_cluster):
-    """By somebody else: said who. Without it only what does not rely on it is run."""
+    """If another process has the device open, the daemon names it, and starts only if no group
+    needs the watchdog.
+    """
     c = use_cluster(WatchdogCluster())
     device_fd = os.open(c.device.path, os.O_RDWR)
     try:
@@ -219,7 +233,7 @@ def test_watchdog_in_use(use_cluster):
 
 @pytest.mark.slow
 def test_watchdog_reset_on_quorum_loss(use_cluster):
-    """on_quorum_loss = "watchdog-reset": not fed again, stopped or not."""
+    """With on_quorum_loss = "watchdog-reset", feeding ends even if the groups have stopped."""
     c = use_cluster(WatchdogCluster(loss='watchdog-reset', hosts=('n1',)))
     c.start_and_wait_fed()
     c.block('n1')
@@ -244,7 +258,7 @@ def test_watchdog_ignores_timeout(use_cluster):
 
 
 def start_with_open_device(c, node):
-    """Starts the agent with the open device, as one that executes itself again does."""
+    """Starts the daemon with the device already open, as after a re-exec."""
     fd = os.open(c.devices[node].path, os.O_RDWR)
     os.set_inheritable(fd, True)
     with open(f'{c.dir}/{node}.log', 'ab') as out:
@@ -258,7 +272,9 @@ def start_with_open_device(c, node):
 
 @pytest.mark.slow
 def test_watchdog_inherited(use_cluster):
-    """By its descriptor: never closed in between, its time set with the first feeding; disarmed if nobody wants it any more."""
+    """An inherited descriptor is never closed, and its timeout is set with the first feed. It is
+    disarmed if no longer configured.
+    """
     c = use_cluster(WatchdogCluster(hosts=('n1',), seconds=4))
     c.up(start=False)
     start_with_open_device(c, 'n1')

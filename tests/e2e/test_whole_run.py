@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A check on the end-to-end tests as a whole. It needs `make check-all`, or `check` and
-then `check-slow`."""
+"""Checks the end-to-end tests as a whole. It needs `make check-all`, or `make check` followed by
+`make check-slow`.
+"""
 import pytest
 
 import lib

@@ -1,5 +1,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""holdfast-work, which checks the monitors: it is missing, replaced by an upgrade, killed, or its disk is gone. And holdfast-once is missing, or hangs."""
+"""Tests failures of the helper programs.
+
+holdfast-work, which runs the monitors, is missing, is replaced by an upgrade, is killed, or loses
+its file system. holdfast-once is missing or hangs.
+"""
 import fcntl
 import os
 import shutil
@@ -15,7 +19,8 @@ from test_groups import ServiceCluster, group_config, script_monitor
 
 pytestmark = [pytest.mark.root, pytest.mark.slow]
 
-EXT4_IOC_SHUTDOWN, EXT4_NOLOGFLUSH = 0x8004587d, 2  # of ext4: every later read fails
+# The ext4 shutdown ioctl and its flag. Every later read fails.
+EXT4_IOC_SHUTDOWN, EXT4_NOLOGFLUSH = 0x8004587d, 2
 
 
 def make_monitored_cluster():
@@ -36,7 +41,7 @@ def start_stop_actions(c):
 
 
 def copy_programs(c, *programs):
-    """n1 runs copies of these programs, in the folder bin."""
+    """Makes n1 run private copies of these programs from DIR/bin."""
     os.makedirs(f'{c.dir}/bin', exist_ok=True)
     for name in ('holdfastd', 'holdfast-channel', 'holdfast-manager', 'holdfast-once', *programs):
         shutil.copy(f'{BIN}/{name}', f'{c.dir}/bin')
@@ -56,10 +61,11 @@ def kill_helper(c, name):
         try:
             with open(f'/proc/{pid}/comm', encoding='utf-8') as f:
                 return f.read().strip() == name[:15]
-        except OSError:  # a check that has ended
+        except OSError:  # the process has exited
             return False
     deaths = len(c.events('n1', 'monitors-died'))
-    os.kill(next(filter(named, c.tree('n1'))), signal.SIGKILL)  # parents stand before their children
+    # tree() lists parents before their children.
+    os.kill(next(filter(named, c.tree('n1'))), signal.SIGKILL)
     c.wait(f'the end of {name} to be told', lambda: len(c.events('n1', 'monitors-died')) > deaths)
 
 
@@ -71,7 +77,7 @@ def check_monitors_work(c):
 
 
 def test_worker_missing(use_cluster):
-    """That is said, nothing moves, and the program is found once it is there."""
+    """A missing worker is reported, causes no move, and is used once it is installed."""
     c = use_cluster(make_monitored_cluster())
     actions = start_with_group_on_n1(c)
     c.wait('it to be said', lambda: any('cannot run holdfast-work: No such file' in str(e) for e in c.events('n1', 'monitors-died')))
@@ -89,7 +95,7 @@ def test_worker_missing(use_cluster):
 
 
 def test_worker_replaced(use_cluster):
-    """The agent goes on with the program that it began with, whatever has its name now."""
+    """The daemon keeps using its original worker binary after the file has been replaced."""
     c = use_cluster(make_monitored_cluster())
     actions = start_with_group_on_n1(c, 'holdfast-work')
     check_monitors_work(c)
@@ -99,20 +105,26 @@ def test_worker_replaced(use_cluster):
         kill_helper(c, name)
         check_monitors_work(c)
     deaths = len(c.events('n1', 'monitors-died'))
-    c.apply(c.config_text('n1').replace('"own"', '"renamed"').replace('"idle"', '"n2-only"'))  # the monitors get other numbers
+    # this changes the indices of the monitors
+    c.apply(c.config_text('n1').replace('"own"', '"renamed"').replace('"idle"', '"n2-only"'))
     c.wait_monitor('n1', 'renamed', 'Normal', 'n1')
     check_monitors_work(c)
     check(len(c.events('n1', 'monitors-died')) == deaths, 'the change has cost a process')
-    c.wait_monitor('n2', 'n2-only', 'Normal', 'n2')  # which has written the text anew, with its own paths
+    # n2 has rewritten the configuration text with its own paths.
+    c.wait_monitor('n2', 'n2-only', 'Normal', 'n2')
     check(start_stop_actions(c) == actions, f'the service was touched: {start_stop_actions(c)}')
 
 
 def test_worker_without_disk(use_cluster):
-    """The file system with the programs is gone: checks go on, also in a new process."""
+    """The file system with the programs fails. Monitors keep running, even in a restarted process.
+    """
     c = use_cluster(make_monitored_cluster())
-    c.exempt_from_manager_faults = True  # without the disk no next one can start, and this test asks one what the checks find
+    # A manager could not be restarted without the file system, and this test needs one for the
+    # monitor results.
+    c.exempt_from_manager_faults = True
     directory, image = f'{c.dir}/bin', f'{c.dir}/image'
-    # Mounted for n1 alone: nodes of other scenarios would inherit the mount, and keep it.
+    # Mount only in the namespace of n1. Otherwise the nodes of other tests would inherit the mount
+    # and keep it busy.
     mounts = (f'mkfs.ext4 -q -d {directory} {image} 64M && loop=$({loop_device.__file__} {image}) && '
               f'mount $loop {directory} && losetup -d $loop &&')
     c.own_mounts = lambda node: mounts if node == 'n1' else ''
@@ -131,13 +143,15 @@ def test_worker_without_disk(use_cluster):
 
 
 def edit_file(c, node):
-    """Its text is no longer the one that the agent ran by."""
+    """Edits the configuration file, so that it differs from the one that the daemon used."""
     with open(f'{c.dir}/{node}/conf', 'a', encoding='utf-8') as f:
         f.write('# edited\n')
 
 
 def test_admin_tool_missing(use_cluster):
-    """No agent starts by a file that has errors or was not checked; one that runs goes on, and addresses are cleaned up."""
+    """The daemon does not start with an invalid or unchecked file. A running daemon continues, and
+    --cleanup still removes addresses.
+    """
     c = use_cluster(Cluster())
     copy_programs(c, 'holdfast-work')
     c.up().wait_stable()
@@ -162,7 +176,7 @@ def test_admin_tool_missing(use_cluster):
     r = agent(f'{c.dir}/n1/conf', '--cleanup')
     check(r.returncode == 0 and not c.has_address('n1'), f'{VIP} was left: {r}')
 
-    own = c.address('n1', 0)  # by mistake as the floating IP
+    own = c.address('n1', 0)  # The node's own address is configured as the floating IP by mistake.
     with open(f'{c.dir}/bad.conf', 'w', encoding='utf-8') as f:
         f.write(c.config_text('n1').replace(f'{VIP}/24"', f'{own}/24"; interface = "eth0"'))
     for how in ('without a check', 'after a check'):
@@ -172,7 +186,9 @@ def test_admin_tool_missing(use_cluster):
 
 
 def test_admin_tool_hangs(use_cluster):
-    """After a kill nothing waits for it, if the text is the one in force. For another text it is given up after 30 s."""
+    """A restart with an unchanged configuration does not wait for the hung tool. With a changed
+    one, the wait times out after 30 s.
+    """
     c = use_cluster(test_kernel.make_bpf_cluster())
     copy_programs(c, 'holdfast-work')
     c.up().wait_stable()
@@ -184,7 +200,7 @@ def test_admin_tool_hangs(use_cluster):
         os.fchmod(f.fileno(), 0o755)
 
     def cleanup(result):
-        """As systemd runs it, before it starts the next agent."""
+        """Runs --cleanup as systemd does before it restarts the daemon."""
         return c.spawn('n1', ['env', f'SERVICE_RESULT={result}', f'{c.dir}/bin/holdfastd', '--cleanup', '--config', f'{c.dir}/n1/conf'], 'cleanup.log')
 
     def ended(what, process, limit):
@@ -213,7 +229,7 @@ def test_admin_tool_hangs(use_cluster):
     cleaner = cleanup('exit-code')
     c.wait('the address to go', lambda: not c.has_address('n1'))
     check(cleaner.poll() is None, 'the address went only after the check')
-    c.start('n1')  # beside it, to wait only once
+    c.start('n1')  # Start concurrently with --cleanup, so that the two timeouts overlap.
     check(ended('the agent', c.agents['n1'], 60) == 1 and 'cannot run holdfast-once' in read_text(f'{c.dir}/n1.log'), 'the agent did not give up')
     check(ended('--cleanup', cleaner, 60) == 0, '--cleanup has failed')
     check(not any(os.path.exists(f'/proc/{pid}') for pid in read_text(f'{c.dir}/hung').split()), 'holdfast-once was left')

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Kills, freezes and starves the managers of a cluster by chance (docs/manager.md). `make stress-manager` does so in every scenario."""
+"""Randomly kills, stops and starves the manager processes of a cluster (docs/manager.md).\\n\\n`make
+stress-manager` enables this in every test.
+"""
 import collections
 import contextlib
 import os
@@ -8,11 +10,14 @@ import resource
 import signal
 import threading
 
-fault_counts = collections.Counter()  # by this process
+# the number of faults of each kind that this process has injected
+fault_counts = collections.Counter()
 
 
 def find_manager(agent):
-    """The one that lasts: a child of the agent's process that starts programs. None: there is none just now."""
+    """Returns the pid of the long-running manager, a grandchild of the daemon, or None if there is
+    none.
+    """
     parents, managers = {}, []
     for pid in map(int, filter(str.isdigit, os.listdir('/proc'))):
         with contextlib.suppress(OSError), open(f'/proc/{pid}/stat', encoding='utf-8', errors='replace') as f:

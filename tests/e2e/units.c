@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * units SOCKET CGROUP BPF FOLDER PROGRAM...: what systemd is for an agent, or for Pacemaker, whose
- * only unit, app.service, is PROGRAM: it starts and stops it in CGROUP ("-": in none), with the
- * BPF programs there first that a file of the unit names. BPF and FOLDER are the agent's
- * /sys/fs/bpf and /run/systemd. It prints what it does.
+ * A fake systemd for holdfastd or Pacemaker, with a single unit, app.service.
+ *
+ * Usage: units SOCKET CGROUP BPF FOLDER PROGRAM...
+ *
+ * Starts and stops PROGRAM in CGROUP ("-" for none), after attaching the BPF programs that
+ * the unit's drop-in file names. BPF and FOLDER are the directories that the daemon sees as
+ * /sys/fs/bpf and /run/systemd. Every start and stop is printed.
  */
 #include <bpf/bpf.h>
 #include <err.h>
@@ -20,20 +23,20 @@
 #include <systemd/sd-event.h>
 #include <unistd.h>
 
-#define SYSTEMD "org.freedesktop.systemd1"
-#define UNIT	"app.service"
-#define PEERS	4096
+#define SYSTEMD		 "org.freedesktop.systemd1"
+#define UNIT		 "app.service"
+#define PEERS		 4096
 #define POLL_INTERVAL_US 10000
 
 static const char *cgroup, *bpf_dir, *systemd_dir;
 static char **program;
-static char filter[2][256]; /* in, out */
+static char filter[2][256]; /* ingress, egress */
 static pid_t pid;
 static unsigned int jobs;
 static sd_bus *peers[PEERS];
 static unsigned int n_peers;
 
-/* What the agent wrote; the files themselves lie elsewhere for us. */
+/* Reads the filter paths from the daemon's drop-in. They are valid only in its mount namespace. */
 static void read_unit_dropin(void)
 {
 	static const char *const keys[2] = {"IPIngressFilterPath=", "IPEgressFilterPath="};
@@ -67,14 +70,15 @@ static void attach_cgroup_filter(int cgroup_fd, const char *name, enum bpf_attac
 	close(fd);
 }
 
-/* A new one; -1: none is wanted. */
+/* Creates the cgroup and returns its descriptor, or -1 if the unit runs without one. */
 static int make_cgroup(void)
 {
 	int cgroup_fd;
 
 	if (strcmp(cgroup, "-") == 0)
 		return -1;
-	if (mkdir(cgroup, 0755) < 0 || (cgroup_fd = open(cgroup, O_RDONLY | O_DIRECTORY | O_CLOEXEC)) < 0)
+	if (mkdir(cgroup, 0755) < 0 ||
+	    (cgroup_fd = open(cgroup, O_RDONLY | O_DIRECTORY | O_CLOEXEC)) < 0)
 		err(1, "%s", cgroup);
 	attach_cgroup_filter(cgroup_fd, filter[0], BPF_CGROUP_INET_INGRESS);
 	attach_cgroup_filter(cgroup_fd, filter[1], BPF_CGROUP_INET_EGRESS);
@@ -183,18 +187,20 @@ static int on_connect(sd_event_source *source, int fd, uint32_t, void *)
 	    sd_bus_set_server(bus, 1,
 			      SD_ID128_MAKE(00, 11, 22, 33, 44, 55, 66, 77, 88, 99, aa, bb, cc, dd,
 					    ee, ff)) < 0 ||
-	    sd_bus_set_trusted(bus, 1) < 0 || sd_bus_add_filter(bus, NULL, on_method_call, NULL) < 0 ||
-	    sd_bus_start(bus) < 0 ||
+	    sd_bus_set_trusted(bus, 1) < 0 ||
+	    sd_bus_add_filter(bus, NULL, on_method_call, NULL) < 0 || sd_bus_start(bus) < 0 ||
 	    sd_bus_attach_event(bus, sd_event_source_get_event(source), 0) < 0)
 		errx(1, "cannot serve a connection");
 	if (n_peers == PEERS)
 		errx(1, "too many connections");
-	peers[n_peers++] = bus; /* it stays until this process ends */
+	peers[n_peers++] = bus; /* kept until this process exits */
 	return 0;
 }
 
-/* What a client sends together with the end of its login, as libdbus does, sd-bus has read by then:
- * it would wait for more. */
+/*
+ * libdbus sends its first message together with the end of the authentication. sd-bus has then
+ * already buffered that message but waits for more input, so all connections are polled.
+ */
 static int on_poll_timer(sd_event_source *timer, uint64_t now, void *)
 {
 	for (unsigned int i = 0; i < n_peers; i++)

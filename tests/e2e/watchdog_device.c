@@ -1,16 +1,17 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * A watchdog for a machine that has none: a file system (fuse(4)) with one file, `watchdog`, whose
- * opens, ioctls and writes come through the kernel and are answered here as a driver of the
- * kernel's watchdog core does: one opener, it counts from then on, a close without 'V' feeds it and
- * lets it tick, `reset` when it was not fed in time (and from then on nothing more).
+ * Emulates a watchdog device as a FUSE file system (fuse(4)) with a single file, `watchdog`. It
+ * behaves like a driver of the kernel's watchdog core: only one process can open it, opening starts
+ * the timer, and closing without a magic 'V' feeds the timer and leaves it running. If the timer
+ * expires, the program logs `reset` and the timer stops.
  *
- *	watchdog_device DIRECTORY [nowayout] [step=SECONDS] [most=SECONDS] [countdown=SECONDS]
+ * Usage: watchdog_device DIRECTORY [nowayout] [step=SECONDS] [most=SECONDS]
+ *                        [countdown=SECONDS]
  *
  * With `countdown`, WDIOC_GETTIMELEFT always returns that number.
  *
- * It mounts itself there, and writes a line for what happens: the time in microseconds of
- * CLOCK_MONOTONIC, what, and a number. It ends when its standard input does.
+ * The program mounts itself on DIRECTORY and prints one line per event: CLOCK_MONOTONIC in
+ * microseconds, the event name and a number. It exits at EOF on standard input.
  */
 #include <linux/fuse.h>
 #include <linux/watchdog.h>
@@ -29,8 +30,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#define WATCHDOG_INODE	    2 /* of the file; 1 is the directory */
-#define REQUEST_MAX (256 * 1024)
+#define WATCHDOG_INODE 2 /* inode 1 is the root directory */
+#define REQUEST_MAX    (256 * 1024)
 
 static int fuse = -1;
 static bool nowayout, opened, armed, magic_close;
@@ -71,7 +72,8 @@ static struct fuse_attr inode_attributes(uint64_t node)
 
 static void handle_lookup(uint64_t unique, const char *name)
 {
-	struct fuse_entry_out entry = {.nodeid = WATCHDOG_INODE, .attr = inode_attributes(WATCHDOG_INODE)};
+	struct fuse_entry_out entry = {.nodeid = WATCHDOG_INODE,
+				       .attr = inode_attributes(WATCHDOG_INODE)};
 
 	send_fuse_reply(unique, strcmp(name, "watchdog") ? ENOENT : 0, &entry, sizeof entry);
 }
@@ -115,7 +117,7 @@ static void handle_release(void)
 }
 
 static void handle_write(const struct fuse_in_header *in, const struct fuse_write_in *w,
-		     const char *data)
+			 const char *data)
 {
 	struct fuse_write_out out = {.size = w->size};
 
@@ -125,7 +127,7 @@ static void handle_write(const struct fuse_in_header *in, const struct fuse_writ
 	send_fuse_reply(in->unique, 0, &out, sizeof out);
 }
 
-/* Answered with the result and the argument behind it. */
+/* The reply consists of the result, followed by the ioctl's argument. */
 static void handle_ioctl(const struct fuse_in_header *in, const struct fuse_ioctl_in *c, int value)
 {
 	struct {
@@ -144,7 +146,8 @@ static void handle_ioctl(const struct fuse_in_header *in, const struct fuse_ioct
 		n = sizeof a.out + sizeof a.u.info;
 		break;
 	case WDIOC_SETTIMEOUT:
-		timeout_s = value > max_timeout_s ? max_timeout_s : (value + step_s - 1) / step_s * step_s;
+		timeout_s = value > max_timeout_s ? max_timeout_s
+						  : (value + step_s - 1) / step_s * step_s;
 		feed_watchdog("timeout", timeout_s);
 		a.u.value = timeout_s;
 		break;
@@ -158,7 +161,7 @@ static void handle_ioctl(const struct fuse_in_header *in, const struct fuse_ioct
 	case WDIOC_KEEPALIVE:
 		feed_watchdog("feed", 0);
 		break;
-	case WDIOC_SETOPTIONS: /* to disable it: the argument does not come along */
+	case WDIOC_SETOPTIONS: /* FUSE omits the argument; assume "disable" */
 		log_event("disable", nowayout);
 		disarm_watchdog();
 		break;
@@ -215,7 +218,7 @@ static void dispatch_fuse_request(const struct fuse_in_header *in, const char *b
 	case FUSE_FORGET:
 	case FUSE_BATCH_FORGET:
 	case FUSE_INTERRUPT:
-		break; /* not answered */
+		break; /* these requests have no reply */
 	default:
 		send_fuse_reply(in->unique, ENOSYS, NULL, 0);
 		break;
@@ -239,14 +242,15 @@ static void run_fuse_loop(void)
 
 		if (armed && ms_until_expiry() == 0) {
 			log_event("reset", (long)((now_us() - fed_us) / 1000));
-			armed = false; /* the machine is gone */
+			armed = false; /* a real machine would have rebooted */
 		}
 		if (n <= 0)
 			continue;
 		if (fds[1].revents)
 			return;
 		if (read(fuse, request, sizeof request) >= (ssize_t)sizeof(struct fuse_in_header))
-			dispatch_fuse_request((const void *)request, request + sizeof(struct fuse_in_header));
+			dispatch_fuse_request((const void *)request,
+					      request + sizeof(struct fuse_in_header));
 		else if (errno == ENODEV)
 			return; /* unmounted */
 	}

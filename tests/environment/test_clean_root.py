@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What a command finds in tests/run-in-clean-root, and that nothing of it remains."""
+"""Checks the environment inside tests/run-in-clean-root, and that the script leaves nothing behind.
+"""
 import os
 import subprocess
 

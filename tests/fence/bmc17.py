@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A BMC that knows cipher suite 17 alone (RAKP-HMAC-SHA256, HMAC-SHA256-128, AES-CBC-128): ipmi_sim has no SHA-256.
-By the IPMI 2.0 specification, section 13; just the commands that our agent and ipmitool give."""
+"""An emulated BMC that supports only cipher suite 17, because ipmi_sim lacks SHA-256.
+
+The suite is RAKP-HMAC-SHA256, HMAC-SHA256-128 and AES-CBC-128. The emulator follows section 13 of
+the IPMI 2.0 specification and implements only the commands that our fence agent and ipmitool send.
+"""
 import hashlib
 import hmac
 import os
@@ -35,7 +38,7 @@ class Bmc17(threading.Thread):
         self.power, self.orders, self.sealed, self.ended = 1, [], 0, False
         self.console = self.client_random = self.random = self.role = self.k1 = self.k2 = b''
         self.sequence = 0
-        self.refusal = b'\xc1'  # the completion code for other commands
+        self.refusal = b'\xc1'  # completion code for unsupported commands
         self.start()
 
     def run(self):
@@ -53,7 +56,7 @@ class Bmc17(threading.Thread):
         self.join()
 
     def hear(self, data):
-        if data[4] == 0:  # IPMI 1.5, without a session: what can you do?
+        if data[4] == 0:  # sessionless IPMI 1.5 message: the query for authentication capabilities
             out = self.command(data[14:])
             return [bytes(9) + bytes((len(out),)) + out]
         kind, size = data[5], struct.unpack('<H', data[14:16])[0]

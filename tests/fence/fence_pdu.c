@@ -1,16 +1,24 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * A power strip with eight outlets: a Modbus server on libmodbus, TCP on 127.0.0.1 or RTU.
- *   fence_pdu tcp | fence_pdu rtu TERMINAL | fence_pdu tcp ADDRESS PORT PROGRAM
- * PROGRAM OUTLET VALUE is run when an outlet is switched, before the answer. Without a standard
- * input it has no commands.
- * Coils and holding registers 0..7 switch, discrete inputs and input registers 100..107 tell the
- * relays' state. Prints "ready PORT". Commands on the standard input, one answer line each:
- *   set I V      the state of outlet I; get: eight digits; orders: the writes so far
- *   lie I        writes to outlet I are answered, and forgotten
- *   flip I N     after N readings of off outlet I is on again
- *   slow MS      each answer takes MS milliseconds; silent 1: none; odd I V: outlet I reads V
- *   honest       all of this ends
+ * Emulates a PDU with eight outlets, as a libmodbus server on TCP (127.0.0.1 by default) or RTU.
+ *
+ * Usage: fence_pdu tcp | fence_pdu rtu TERMINAL | fence_pdu tcp ADDRESS PORT PROGRAM
+ *
+ * When an outlet is switched, `PROGRAM OUTLET VALUE` runs before the reply is sent. With
+ * PROGRAM, the server also keeps running without a standard input.
+ *
+ * Coils and holding registers 0..7 switch the outlets. Discrete inputs and input registers
+ * 100..107 report the state of the relays. The server prints "ready PORT" and then accepts
+ * these commands on standard input, printing one line for each:
+ *     set I V    set the state of outlet I
+ *     get        print the states as eight digits
+ *     orders     print the writes received so far
+ *     lie I      acknowledge writes to outlet I, but ignore them
+ *     flip I N   turn outlet I on again after it has been read as off N times
+ *     slow MS    delay each reply by MS milliseconds
+ *     silent 1   do not reply at all
+ *     odd I V    make outlet I read as V
+ *     honest     clear all of these faults
  */
 #include <modbus/modbus.h>
 
@@ -40,7 +48,7 @@ struct pdu {
 	char *program;
 };
 
-/* The outlet has another state: what hangs on it loses its power, or gets it back. */
+/* Runs PROGRAM, which removes or restores the power of the machine on this outlet. */
 static void run_switch_hook(const struct pdu *p, int outlet)
 {
 	char number[16], value[16];
@@ -65,7 +73,7 @@ static void update_registers(struct pdu *p)
 	}
 }
 
-/* A write: function 5 or 6. A reading: 1 to 4. */
+/* Modbus functions 5 and 6 are writes; 1 to 4 are reads. */
 static void apply_modbus_request(struct pdu *p, const uint8_t *request, int offset)
 {
 	int function = request[offset], address = request[offset + 1] << 8 | request[offset + 2];
@@ -163,7 +171,7 @@ static int listen_tcp(const char *address, int *ret_port)
 	return fd;
 }
 
-/* The standard input, the listener, and the clients or the terminal, in turn. */
+/* Polls standard input, the listener, and the TCP clients or the serial terminal. */
 static void run_poll_loop(struct pdu *p, int listener, int terminal)
 {
 	struct pollfd f[2 + CLIENTS] = {{.fd = STDIN_FILENO, .events = POLLIN},

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The kernel's IPMI driver, for a machine that has none: preloaded, it answers the ioctls of
- * linux/ipmi.h for the file $HOLDFAST_TEST_BMC/ipmi0, with the same files for the state of the
- * machine as tests/fence/bmc-power. Only chassis status and chassis control are there; the number
- * of each chassis control goes to the file `orders`.
+ * LD_PRELOAD library that emulates the kernel's IPMI driver. It handles the ioctls of linux/ipmi.h
+ * on the file $HOLDFAST_TEST_BMC/ipmi0 and keeps the machine's state in the same files as
+ * tests/fence/bmc-power. Only the chassis status and chassis control commands are implemented. The
+ * code of each chassis control command is appended to the file `orders`.
  */
 #include <linux/ipmi.h>
 

@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Real peers on loopback for the fence agents: OpenIPMI's ipmi_sim, a UDP proxy that spoils its
-answers, a socket that says nothing, a Modbus server (fence_pdu), and a pair of pseudo-terminals."""
+"""Devices on loopback for the tests of the fence agents.
+
+They are OpenIPMI's ipmi_sim, a UDP proxy that corrupts its replies, a socket that never replies, a
+Modbus server (fence_pdu), and a pair of pseudo-terminals.
+"""
 import os
 import random
 import select
@@ -59,7 +62,7 @@ def wait_for(what, seconds=20):
 
 
 class Bmc:
-    """ipmi_sim; its machine is tests/fence/bmc-power."""
+    """An ipmi_sim process, with tests/fence/bmc-power as its chassis."""
 
     def __init__(self, address='127.0.0.1', more='', guid=GUID):
         self.dir = tempfile.mkdtemp(prefix='holdfast-bmc-')
@@ -81,7 +84,7 @@ class Bmc:
             raise RuntimeError('ipmi_sim does not answer: ' + output)
 
     def answers(self):
-        """RMCP presence ping."""
+        """Returns whether the BMC replies to an RMCP presence ping."""
         family = socket.AF_INET6 if ':' in self.address else socket.AF_INET
         with socket.socket(family, socket.SOCK_DGRAM) as s:
             s.settimeout(0.2)
@@ -110,7 +113,7 @@ class Bmc:
         return self.lines('power')[0]
 
     def stop(self):
-        """Also ends a bmc-power that is still running. May be called again."""
+        """Stops ipmi_sim and any running bmc-power. Idempotent."""
         if self.log.closed:
             return
         os.killpg(self.process.pid, signal.SIGKILL)
@@ -120,8 +123,9 @@ class Bmc:
 
 
 class UdpProxy(threading.Thread):
-    """A UDP port. `spoil(datagram, n)` gets the nth answer of `server` and returns a list of
-    (seconds to wait, datagram) to pass on. Without a server: it says nothing."""
+    """A UDP proxy for the port `server`. Without a server it never replies.\\n\\n`spoil(datagram, n)`
+    receives the server's nth reply and returns the list of (delay in seconds, datagram) to forward.
+    """
 
     def __init__(self, server=None, spoil=None):
         super().__init__(daemon=True)
@@ -172,7 +176,9 @@ class UdpProxy(threading.Thread):
 
 
 def reply_corrupter(seed):
-    """A spoiler: random bytes, or the answer with some of its bytes changed."""
+    """Returns a `spoil` function that replaces a reply with random bytes or changes some of its
+    bytes.
+    """
     rng = random.Random(seed)
 
     def spoil(data, _n):
@@ -186,7 +192,7 @@ def reply_corrupter(seed):
 
 
 class TcpResponder(threading.Thread):
-    """A TCP port that answers each request with what `answer(request)` makes of it."""
+    """A TCP server that replies to each request with `answer(request)`."""
 
     def __init__(self, answer):
         super().__init__(daemon=True)
@@ -218,7 +224,9 @@ class TcpResponder(threading.Thread):
 
 
 def modbus_noise(seed):
-    """Answers to a Modbus request that are none: random bytes, cut, of another request, longer than said."""
+    """Returns a function that gives invalid Modbus replies: random bytes, truncated, for another
+    request, or with a wrong length.
+    """
     rng = random.Random(seed)
 
     def answer(request):
@@ -230,7 +238,7 @@ def modbus_noise(seed):
 
 
 class Pdu:
-    """fence_pdu: a Modbus server on libmodbus with eight outlets."""
+    """A fence_pdu process: a Modbus server with eight outlets, based on libmodbus."""
 
     def __init__(self, program, *arguments):
         self.process = subprocess.Popen([program] + [str(a) for a in arguments],
@@ -241,7 +249,7 @@ class Pdu:
         self.port = int(first[1])
 
     def say(self, line):
-        """A command; the answer."""
+        """Sends a control command and returns the reply."""
         self.process.stdin.write(line + '\n')
         return self.process.stdout.readline().strip()
 
@@ -251,7 +259,7 @@ class Pdu:
 
 
 class SerialLine:
-    """Two pseudo-terminals joined by socat: a serial line."""
+    """A serial line, emulated by two pseudo-terminals that socat connects."""
 
     def __init__(self):
         self.dir = tempfile.mkdtemp(prefix='holdfast-line-')

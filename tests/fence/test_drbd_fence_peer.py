@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What holdfast-fence-peer answers DRBD. Holdfast and the tools of DRBD are played by a script that reads files."""
+"""Tests the exit status that holdfast-fence-peer returns to DRBD.
+
+Holdfast and the DRBD tools are replaced by a script that takes its replies from files.
+"""
 import json
 import os
 import subprocess
@@ -32,11 +35,12 @@ def status(state, off=False, quorate=True, members=('n1',), **more):
 
 
 def fenced(seconds):
-    """So long before it is asked for."""
+    """Returns a function that gives the events of a fencing `seconds` before the call."""
     return lambda: {'events': [{'name': 'fence-confirmed', 'node': 'n2', 'here_wall_us': (time.time() - seconds) * 1e6}]}
 
 
-# What is so, what it answers, and a word that it says or an order that it gives.
+# Each case: description, replies of the fake tools, expected exit status, and a text that must
+# appear in the handler's messages or commands.
 CASES = [
     ('the other node marks its copy', {'status': status('member'), 'script': {'exit_code': 0}}, 4, 'marked its copy as old'),
     ('its copy is worse anyway', {'status': status('member'), 'script': {'exit_code': 5}}, 3, 'cannot be used'),
@@ -62,7 +66,8 @@ CASES = [
 
 
 def run_handler(files):
-    """(exit status, what it said and ordered)"""
+    """Runs the handler. Returns its exit status, and its messages followed by the commands it ran.
+    """
     with tempfile.TemporaryDirectory() as here:
         for name in ('holdfast', 'drbdadm', 'drbdsetup'):
             with open(f'{here}/{name}', 'w', encoding='utf-8') as file:
@@ -75,7 +80,7 @@ def run_handler(files):
         env = {'PATH': f'{here}:{os.environ["PATH"]}', 'DRBD_RESOURCE': 'r0', 'DRBD_PEER_NODE_ID': '1', 'DRBD_NODE_ID_1': 'n2'}
         done = subprocess.run([HANDLER, '--timeout', '0'], env=env, capture_output=True, text=True, check=False, timeout=60)
         end = time.monotonic() + 30
-        while True:  # the last order goes on after it
+        while True:  # the final `fence on` runs in the background after the handler has exited
             with open(f'{here}/orders', encoding='utf-8') as file:
                 commands = file.read()
             if 'fence off' not in commands or done.returncode != 7 or 'fence on' in commands or time.monotonic() > end:

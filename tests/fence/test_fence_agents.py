@@ -80,7 +80,9 @@ def ipmilan(**params):
 
 
 def expect(result, code, *words, within=None):
-    """The exit code, words in what was said (one sentence on standard error), and the time."""
+    """Checks the exit status, the output and the duration. An error must be a single line on
+    stderr.
+    """
     __tracebackhide__ = True
     output = result.out + '\n' + result.err
     assert result.code == code, f'exit {code} expected: {result}'
@@ -97,7 +99,7 @@ def lan(bmc, **more):
                 password='secret', cipher=3, workaround_flags='opensesspriv', power_timeout=20) | more
 
 
-# ---- IPMI ------------------------------------------------------------------------------------------------
+# ---- IPMI ----
 
 def test_ipmi_actions(bmc):
     expect(agent('ipmi', action='status', **lan(bmc)), 0, 'Status: ON')
@@ -105,8 +107,9 @@ def test_ipmi_actions(bmc):
     expect(agent('ipmi', action='off', **lan(bmc)), 0, 'Success: Powered OFF')
     assert bmc.power() == '0'
     expect(agent('ipmi', action='status', **lan(bmc)), 2, 'Status: OFF')
-    expect(agent('ipmi', action='monitor', **lan(bmc)), 0)  # as fence_ipmilan: reachable is well
-    expect(agent('ipmi', action='off', **lan(bmc)), 0)      # again
+    # as with fence_ipmilan, a reachable BMC is enough
+    expect(agent('ipmi', action='monitor', **lan(bmc)), 0)
+    expect(agent('ipmi', action='off', **lan(bmc)), 0)      # idempotent
     expect(agent('ipmi', action='on', **lan(bmc)), 0, 'Success: Powered ON')
     assert bmc.power() == '1'
     bmc.reset()
@@ -119,7 +122,7 @@ def test_ipmi_actions(bmc):
     bmc.reset()
     expect(agent('ipmi', action='soft', **lan(bmc)), 0, 'Powered OFF')
     assert bmc.lines('orders') == ['shutdown 1']
-    bmc.reset()  # ipmi_sim has no diagnostic interrupt: it must say so
+    bmc.reset()  # ipmi_sim has no diagnostic interrupt, which the agent must report
     expect(agent('ipmi', action='diag', **lan(bmc)), 1, 'diagnostic interrupt', 'invalid or unsupported')
     expect(agent('ipmi', action='list', **lan(bmc)), 0, 'N/A')
     expect(agent('ipmi', action='validate-all', **lan(bmc)), 0)
@@ -149,7 +152,7 @@ def test_ipmi_cycle(bmc):
     assert bmc.lines('orders') == ['power 0', 'power 1']
     bmc.reset('lie')
     expect(agent('ipmi', action='cycle', **lan(bmc, power_timeout=EXPIRING)), 1, 'never read as off')
-    bmc.reset(power='0')  # only now ipmi_sim goes on with the cycle
+    bmc.reset(power='0')  # ipmi_sim continues the cycle only once the power is off
     assert peers.wait_for(lambda: bmc.lines('orders')[-1:] == ['power 1']), 'the cycle did not end'
 
 
@@ -174,7 +177,9 @@ def test_ipmi_ciphers(bmc):
 
 
 def test_ipmi_cipher_17(start_peer):
-    """ipmi_sim has no SHA-256: a BMC of our own, which ipmitool understands as well."""
+    """Uses our own emulator, because ipmi_sim lacks SHA-256, and validates the emulator with
+    ipmitool.
+    """
     import bmc17  # python3-cryptography is too slow to import during collection
     bmc = start_peer(bmc17.Bmc17)
     for suite in ('17', 'auto'):
@@ -184,11 +189,13 @@ def test_ipmi_cipher_17(start_peer):
         expect(agent('ipmi', action='off', **params), 0, 'Powered OFF', within=PROMPT)
         assert bmc.orders == [0] and bmc.sealed >= 8, f'{bmc.orders}, {bmc.sealed}'
     expect(agent('ipmi', action='status', **lan(bmc, cipher=3, **LONG_TIMEOUTS)), 1, 'cipher suite 3', within=PROMPT)
-    assert not expect(agent('ipmi', action='identify', **params), 0).out  # it has no such command
+    # the emulator lacks this command
+    assert not expect(agent('ipmi', action='identify', **params), 0).out
     for bmc.refusal, status in ((b'\xc0', 1), (b'\xd4', 0), (b'\xff', 0), (b'\xc1', 0)):
-        assert not expect(agent('ipmi', action='identify', **params), status).out  # c0: busy
+        assert not expect(agent('ipmi', action='identify', **params), status).out  # 0xc0 means busy
     bmc.power = 1
-    # It is refused by suite 17, and 3 is not there: it must say so, and not try for ever.
+    # Suite 17 rejects the login and suite 3 is unsupported. The agent must fail instead of
+    # retrying.
     expect(agent('ipmi', action='off', **lan(bmc, cipher='auto', password='wrong', workaround_flags='none', **LONG_TIMEOUTS)), 1, within=PROMPT)
     expect(agent('ipmi', action='off', **lan(bmc, cipher=17, username='nobody', workaround_flags='none', **LONG_TIMEOUTS)), 1, within=PROMPT)
     assert bmc.orders == [0] and bmc.power == 1
@@ -198,7 +205,7 @@ def test_ipmi_cipher_17(start_peer):
 
 
 def test_ipmi_auto_cipher_falls_back_on_no_reply(bmc, start_peer):
-    # A BMC that does not answer to an Open Session request for a suite it does not know.
+    # Emulates a BMC that ignores an Open Session request for an unknown cipher suite.
     silent = start_peer(peers.UdpProxy, bmc.port, lambda data, n: [] if data[4:6] == b'\x06\x11' and b'\x03\x08\x00\x00\x00' not in data and
                         data[17:18] != b'\x00' else [(0, data)])
     bmc.reset()
@@ -207,18 +214,20 @@ def test_ipmi_auto_cipher_falls_back_on_no_reply(bmc, start_peer):
 
 
 def test_ipmi_credentials(bmc):
-    # A wrong password is not tried again and again: the next level of fencing waits.
+    # A wrong password must not be retried, because that would delay the next fencing level.
     expect(agent('ipmi', action='off', **lan(bmc, password='wrong', **LONG_TIMEOUTS)), 1, 'password', within=PROMPT)
     expect(agent('ipmi', action='off', **lan(bmc, username='nobody', **LONG_TIMEOUTS)), 1, within=PROMPT)
     params = lan(bmc, username='watcher', password='looking', lanplus=0, workaround_flags='none', **LONG_TIMEOUTS)
-    expect(agent('ipmi', action='off', **params), 1, 'privilege', within=PROMPT)  # ipmi_sim checks it in 1.5 only
+    # ipmi_sim checks privileges only for IPMI 1.5
+    expect(agent('ipmi', action='off', **params), 1, 'privilege', within=PROMPT)
     expect(agent('ipmi', action='off', **lan(bmc, hexadecimal_kg='00112233', **LONG_TIMEOUTS)), 1, within=PROMPT)
     assert bmc.power() == '1' and not bmc.lines('orders')
     expect(agent('ipmi', action='status', **lan(bmc, username='watcher', password='looking', privlvl='user')), 0, 'ON')
 
 
 def test_ipmi_kg(start_peer):
-    bmc = start_peer(peers.Bmc, more='  bmc_key "abcdefghijklmnop"\n')  # ipmi_sim takes 16 bytes of the 20
+    # ipmi_sim uses only 16 of the key's 20 bytes
+    bmc = start_peer(peers.Bmc, more='  bmc_key "abcdefghijklmnop"\n')
     key = b'abcdefghijklmnop'.hex()
     expect(agent('ipmi', action='status', **lan(bmc, hexadecimal_kg=key)), 0, 'ON')
     expect(agent('ipmi', action='status', **lan(bmc, hexadecimal_kg='0x' + key)), 0, 'ON')
@@ -237,7 +246,8 @@ def test_ipmi_ipv6(start_peer):
 def test_ipmi_unresponsive_bmc_times_out(start_peer):
     sink = start_peer(peers.UdpProxy)
     for params in ({}, {'cipher': 'auto'}, {'lanplus': 0, 'workaround_flags': 'none'}):
-        expect(agent('ipmi', action='status', **lan(sink, login_timeout=1, **params)), 1, 'timeout', within=5)  # the default login_timeout
+        # 5 s is the default login_timeout
+        expect(agent('ipmi', action='status', **lan(sink, login_timeout=1, **params)), 1, 'timeout', within=5)
     expect(agent('ipmi', action='off', **lan(sink, power_timeout=3, login_timeout=1)), 1, 'not confirmed off', within=PROMPT)
     expect(agent('ipmi', action='off', **lan(sink, deadline=1, **LONG_TIMEOUTS)), 1, 'deadline of 1 s', within=PROMPT)
     assert sink.heard > 0
@@ -267,7 +277,8 @@ def test_ipmi_late_power_off(bmc):
 def test_ipmi_ignored_power_off(bmc):
     bmc.reset('lie')
     expect(agent('ipmi', action='off', **lan(bmc, power_timeout=8)), 1, 'accepted, but power is on')
-    assert len(bmc.lines('orders')) == 1  # a queued second one would cut the booting node
+    # a queued second command would power off the node while it boots
+    assert len(bmc.lines('orders')) == 1
 
 
 def test_ipmi_ignored_reboot_and_shutdown(bmc):
@@ -289,7 +300,9 @@ def test_ipmi_ignored_power_on(bmc):
 
 @pytest.mark.slow
 def test_ipmi_dead_bmc_is_not_confirmed_off(bmc):
-    """Unreachable is never off: the BMC goes after it took the order, before it was read twice."""
+    """An unreachable BMC never counts as off. Here it dies after the command, before two readings
+    confirm it.
+    """
     bmc.reset('late 60')
     p = subprocess.Popen([f'{BUILD}/bin/fence_holdfast_ipmi'], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                          stderr=subprocess.PIPE, text=True)
@@ -309,7 +322,7 @@ def test_ipmi_chassis_error_is_not_confirmed_off(bmc):
 
 @pytest.mark.slow
 def test_ipmi_corrupt_replies_never_confirm_off(bmc):
-    """Answers with bytes changed, or random ones: the machine is on, so off must never be confirmed."""
+    """The machine stays on, so corrupted or random replies must never confirm that it is off."""
     bmc.reset('lie')
 
     def ask(seed):
@@ -329,7 +342,8 @@ def test_ipmi_corrupt_replies_never_confirm_off(bmc):
 
 @pytest.mark.slow
 def test_ipmi_in_band(tmp_path):
-    """The own server: the ioctls of the kernel's driver are answered by a preloaded stand-in."""
+    """Controls the local machine. A preloaded library fakes the ioctls of the kernel's IPMI driver.
+    """
     d = str(tmp_path)
     env = {'LD_PRELOAD': f'{BUILD}/test/fence_ipmi_kernel.so', 'HOLDFAST_TEST_BMC': d}
     params = dict(inband=1, device=d + '/ipmi0', power_timeout=EXPIRING)
@@ -340,7 +354,8 @@ def test_ipmi_in_band(tmp_path):
         r = agent('ipmi', env, action=action, **params)
         with open(d + '/orders', encoding='utf-8') as f:
             assert f.read().split('\n')[-2] == f'control {number}', action
-        assert r.code == code, f'{action}: {r}'  # cycle and soft: this machine stays on
+        # cycle and soft fail because the fake machine stays on
+        assert r.code == code, f'{action}: {r}'
     expect(agent('ipmi', env, action='status', **params), 2, 'OFF')
     expect(agent('ipmi', env, action='on', **params), 0, 'ON')
     expect(agent('ipmi', env, action='reboot', **params), 1, 'cannot switch itself on')
@@ -407,7 +422,7 @@ def process_state(pid):
 
 
 def find_in_memory(pid, word):
-    """Where a process has `word` in its memory."""
+    """Returns the name of the mapping for each occurrence of `word` in the memory of a process."""
     found = []
     with open(f'/proc/{pid}/maps', encoding='utf-8') as maps, open(f'/proc/{pid}/mem', 'rb', 0) as mem:
         for line in maps:
@@ -423,24 +438,26 @@ def find_in_memory(pid, word):
 @pytest.mark.parametrize('params', [{}, dict(lanplus=0, workaround_flags='none')], ids=['2.0', '1.5'])
 @pytest.mark.slow
 def test_ipmi_password_only_in_locked_memory(bmc, params):
-    """Between two sessions the password is in the locked memory, and nowhere else."""
+    """Between two sessions, the only copy of the password is in locked memory."""
     p = subprocess.Popen([f'{BUILD}/bin/fence_holdfast_ipmi'], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
     p.stdin.write(lines(lan(bmc, action='off', username='keeper', password='hF9-zQ-pass', confirm_wait=3, power_timeout=30) |
                         params))
     p.stdin.close()
-    # The first reading was taken, and the session was closed (no socket is left): what follows is confirm_wait.
+    # Wait until the agent has read the state once and closed its session. It then sleeps for
+    # confirm_wait.
     assert peers.wait_for(lambda: bmc.lines('readings'))
     assert peers.wait_for(lambda: sleeps_without_socket(p.pid)), 'the session was not closed'
     p.send_signal(signal.SIGSTOP)  # the search may take longer than confirm_wait
     try:
-        for part in (b'hF9-zQ-pass', b'hF9-z', b'9-zQ-', b'Q-pass'):  # registers leave fragments
+        # spilled registers would leave fragments
+        for part in (b'hF9-zQ-pass', b'hF9-z', b'9-zQ-', b'Q-pass'):
             assert find_in_memory(p.pid, part) == ['anonymous'], f'{part}: {find_in_memory(p.pid, part)}'
     finally:
         p.send_signal(signal.SIGCONT)
     assert p.wait(30) == 0
 
 
-# ---- conventions -----------------------------------------------------------------------------------------
+# ---- fence agent conventions ----
 
 CONVENTIONS = [
     ('1', dict(action='status')), ('0', dict(action='status')), ('1', dict(action='monitor')),
@@ -458,7 +475,8 @@ CONVENTIONS = [
                  marks=() if more in ({'action': 'status'}, {'action': 'off'}) else pytest.mark.slow)
     for power, more in CONVENTIONS])
 def test_same_results_as_fence_ipmilan(bmc, power, more):
-    """The same input to fence_ipmilan and to ours: the same exit codes and words."""
+    """The same input gives the same exit status and output with fence_ipmilan and with our agent.
+    """
     base = dict(ip='127.0.0.1', ipport=bmc.port, username='admin', password='secret', lanplus=1, cipher=3)
     results = []
     for tool in (ipmilan, lambda **p: agent('ipmi', workaround_flags='opensesspriv', **p)):
@@ -498,7 +516,7 @@ def test_metadata_matches_fence_ipmilan():
     assert not missing, missing
 
 
-# ---- Modbus ----------------------------------------------------------------------------------------------
+# ---- Modbus ----
 
 def reset_pdu(pdu, *commands):
     pdu.say('honest')
@@ -517,7 +535,7 @@ def test_modbus_actions(pdu):
     expect(agent('modbus', action='off', **outlets(pdu)), 0, 'Powered OFF')
     assert pdu.say('get') == '00111111'
     expect(agent('modbus', action='status', **outlets(pdu)), 2, 'Status: OFF')
-    pdu.say('set 1 1')  # one of two is not off
+    pdu.say('set 1 1')  # the node is off only if both outlets are
     expect(agent('modbus', action='status', **outlets(pdu)), 0, 'Status: ON')
     expect(agent('modbus', action='on', **outlets(pdu)), 0, 'Powered ON')
     reset_pdu(pdu)
@@ -540,7 +558,8 @@ def test_modbus_registers(pdu):
     assert pdu.say('get') == '55111111'
     expect(agent('modbus', action='status', **both), 2)
     expect(agent('modbus', action='off', **outlets(pdu, read_table='discrete', read_offset=100)), 0)
-    expect(agent('modbus', action='status', **outlets(pdu, unit=7)), 2)  # TCP: this server does not care
+    # this TCP server ignores the unit number
+    expect(agent('modbus', action='status', **outlets(pdu, unit=7)), 2)
     expect(agent('modbus', action='off', **outlets(pdu, plug='20', **LONG_TIMEOUTS)), 1, 'address 20', 'Illegal data address', within=PROMPT)
 
 
@@ -583,7 +602,8 @@ def test_modbus_connection_refused(pdu):
 
 
 def test_modbus_rejects_corrupt_replies(pdu, start_peer):
-    """Answers that are none must not be taken for off; the one that they are made from must."""
+    """Invalid replies never count as off, whereas the valid reply from which they are derived does.
+    """
     good = start_peer(peers.TcpResponder, lambda q: q[:4] + bytes((0, 4, q[6], q[7], 1, 0)))
     expect(agent('modbus', action='status', **outlets(pdu, ipport=good.port)), 2)
 
@@ -610,11 +630,13 @@ def test_modbus_serial(start_peer):
     expect(agent('modbus', action='reboot', **params), 0)
     assert pdu.say('get') == '11111111'
     params['shell_timeout'] = 1
-    expect(agent('modbus', action='status', **dict(params, unit=9)), 1, 'timed out')  # nobody has this number
-    agent('modbus', action='status', **params)  # libmodbus' server takes it for the answer of unit 9
+    # no device has this unit number
+    expect(agent('modbus', action='status', **dict(params, unit=9)), 1, 'timed out')
+    # the libmodbus server discards this request as the reply of unit 9
+    agent('modbus', action='status', **params)
     pdu.say('lie 3')
     expect(agent('modbus', action='off', **dict(params, power_timeout=EXPIRING)), 1, 'power is on')
-    # Slower than it is waited for: late answers must not be taken for those about another outlet.
+    # The PDU replies after the timeout. A late reply must not be attributed to another outlet.
     pdu.say('honest')
     pdu.say('set 2 0')
     pdu.say('set 3 1')
@@ -625,7 +647,7 @@ def test_modbus_serial(start_peer):
     expect(agent('modbus', action='status', **dict(params, device='/dev/no-line')), 1, '/dev/no-line')
 
 
-# ---- scripts ---------------------------------------------------------------------------------------------
+# ---- scripts ----
 
 @needs_uid_0
 def test_script_agent_runs_force_stop_script(tmp_path):

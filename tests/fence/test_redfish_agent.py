@@ -165,7 +165,7 @@ def test_off_waits_for_a_free_session(bmc):
     expect(redfish(bmc, 'off', auth='session'), 0)
 
 
-# ---- which system ----
+# ---- selection of the system ----
 
 def test_several_systems(start_bmc):
     systems = [System('1'), System('10', 'Off'), System('2')]
@@ -242,7 +242,9 @@ def test_on_waits_for_the_end_of_the_transition(bmc):
 
 @pytest.mark.parametrize('states, wait', [(['On', 'On'], None), (['On', 'PoweringOff'], 0.5)])
 def test_pause_between_the_confirming_readings(bmc, states, wait):
-    """Only a reported transition waives it, and never if the administrator has set it."""
+    """The pause is skipped only after a reported transition, and never if the administrator has set
+    it.
+    """
     times = []
     intercept(bmc, 'GET', lambda _: times.append(time.monotonic()))
     bmc.system.script = states.copy()
@@ -251,7 +253,7 @@ def test_pause_between_the_confirming_readings(bmc, states, wait):
 
 
 def test_unusable_replies(bmc):
-    """Each of them contains the power state Off."""
+    """Each invalid reply contains the power state Off, which the agent must not accept."""
     off = json.dumps(System(power='Off').resource()).encode()
     for reply, cause in (((200, off[:-1], {}), 'not valid JSON'),
                          ((200, off + b' ' * 2**20, {}), 'more than 1048576 bytes'),
@@ -272,7 +274,7 @@ def test_unreachable(bmc):
                within=PROMPT)
 
 
-# ---- commands do not pile up ----
+# ---- repetition of commands ----
 
 def test_task(bmc):
     bmc.tasks, bmc.system.delay = [], 1.2
@@ -296,7 +298,7 @@ def test_command_is_repeated_when_the_power_returns(bmc):
 
 
 def test_starting_bmc_is_not_believed(bmc):
-    """It reports Off for a running system until it is ready to execute commands."""
+    """A starting BMC reports Off for a running system until it is ready to execute commands."""
     bmc.system.script = ['Off'] * 3
     intercept(bmc, 'POST', error(503, 'ServiceTemporarilyUnavailable', 'Starting.'), times=2)
     expect(redfish(bmc, 'off'), 0)

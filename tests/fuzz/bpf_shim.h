@@ -3,10 +3,10 @@
 #define HF_TESTS_BPF_SHIM_H
 
 /*
- * The kernel for a user-space build of hb/bpf/holdfast.bpf.c: one packet, the two maps, and the
- * helpers as the kernel defines them. The part of the packet that can be read through skb->data
- * lies in a block of exactly its size, which moves at each helper that the verifier takes to
- * invalidate pointers into it: a sanitizer sees the first byte beyond and every stale pointer.
+ * Emulates the kernel for a user-space build of hb/bpf/holdfast.bpf.c: one packet, the two maps,
+ * and the BPF helpers. The linear part of the packet (skb->data) is an allocation of exactly its
+ * size. It is reallocated by every helper that invalidates packet pointers according to the
+ * verifier, so a sanitizer detects every overrun and every stale pointer.
  */
 
 #define HF_BPF_SHIM 1
@@ -41,10 +41,10 @@ struct __sk_buff {
 static struct shim {
 	struct __sk_buff skb;
 	uint8_t bytes[SHIM_BYTES]; /* the whole packet */
-	uint8_t *block;		   /* its linear part, two bytes into this */
+	uint8_t *block;		   /* the linear part starts at offset 2 */
 	uint32_t linear, network;
-	bool csum_partial;	/* CHECKSUM_PARTIAL */
-	uint64_t csum; /* CHECKSUM_COMPLETE: sum of all words, as the kernel is told of it */
+	bool csum_partial; /* CHECKSUM_PARTIAL */
+	uint64_t csum;	   /* CHECKSUM_COMPLETE: the kernel's running sum of the packet */
 	struct kernel_state state;
 	uint8_t address[SHIM_ADDRESSES][16];
 	unsigned int n_addresses;
@@ -55,7 +55,7 @@ static struct shim {
 	__u32 looked_up_bytes;
 } shim;
 
-/* IP headers are at multiples of four, as drivers place them. */
+/* The offset of two bytes aligns IP headers to four bytes, as network drivers do. */
 static inline void shim_realloc_linear(uint32_t linear)
 {
 	uint8_t *block = malloc(linear + 2);
@@ -70,7 +70,7 @@ static inline void shim_realloc_linear(uint32_t linear)
 	shim.skb.data_end = shim.skb.data + linear;
 }
 
-/* Of all 16-bit words, modulo 65535. */
+/* Returns the sum of all 16-bit words, modulo 65535. */
 static inline uint64_t shim_packet_checksum(void)
 {
 	uint64_t sum = 0;
@@ -111,7 +111,7 @@ static inline void *shim_map_lookup(size_t bytes, const void *key)
 	return NULL;
 }
 
-/* Instead of hb/bpf/alarm.h: tests/e2e/test_offload.py has real timers. */
+/* Replaces hb/bpf/alarm.h. Real timers are tested by tests/e2e/test_offload.py. */
 static inline void arm_wakeup_timer(__u32 node, __u64 us)
 {
 	assert(node < shim.state.n_nodes && us);
@@ -161,7 +161,7 @@ static inline int bpf_skb_store_bytes(struct __sk_buff *skb, __u32 offset, const
 	return 0;
 }
 
-/* ---- sums: of 16-bit words as they lie in memory ---- */
+/* ---- checksums, over 16-bit words in memory byte order ---- */
 
 static inline uint32_t shim_sum_add(uint32_t a, uint32_t b)
 {
@@ -225,7 +225,7 @@ static inline int bpf_l4_csum_replace(struct __sk_buff *skb, __u32 offset, __u64
 	return 0;
 }
 
-/* ---- the rest ---- */
+/* ---- other helpers ---- */
 
 static inline __u64 bpf_ktime_get_boot_ns(void)
 {

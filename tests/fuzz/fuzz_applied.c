@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The file config.applied: what is accepted lies within its limits. */
+/* Fuzzes the parser of the file config.applied. Accepted values must be in range. */
 #include "agent/files/files.h"
 #include "include/cluster.h"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* ARP messages from the network: no crash, and what is taken is plausible. */
+/* Fuzzes the ARP parser. It must not crash, and accepted messages must be plausible. */
 #include "net/packet.h"
 
 #include <assert.h>

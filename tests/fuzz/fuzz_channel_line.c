@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The lines of the channel: the first byte chooses which one the rest is read as. What is accepted
- * must be what its writer writes, or lie within its limits. */
+/*
+ * Fuzzes the line protocol of holdfast-channel. The first byte selects the type of line. An
+ * accepted line must survive a round trip or be within its limits.
+ */
 #include "ctl/channel/internal.h"
 
 #include <assert.h>
@@ -41,7 +43,7 @@ static void fuzz_reply_line(const char *text, size_t n)
 	size_t length;
 
 	assert(line_parse_reply(text, n) <= 0);
-	/* whatever a sentence holds, one line comes of it that is an error */
+	/* Any message text must yield exactly one line, which parses as an error. */
 	n = n < sizeof message - 1 ? n : sizeof message - 1;
 	memcpy(message, text, n);
 	message[n] = '\0';

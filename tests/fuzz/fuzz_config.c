@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Any text: it is refused with a reason, or its print is accepted and prints the same. */
+/*
+ * Fuzzes the configuration parser. A text is either rejected with a reason, or its printed form is
+ * accepted too and prints identically.
+ */
 #include "config/internal.h"
 
 #include <assert.h>
@@ -8,8 +11,10 @@
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 const char *__lsan_default_suppressions(void);
 
-/* libconfig 1.5 forgets the buffer of its scanner when a syntax error follows a string: a few
- * bytes, once for each load that fails, which no program does twice. Our own leaks still show. */
+/*
+ * libconfig 1.5 leaks its scanner buffer when a syntax error follows a string. That is a few bytes
+ * per failed load, and no program repeats a failed load. Our own leaks are still reported.
+ */
 const char *__lsan_default_suppressions(void)
 {
 	return "leak:libconfig.so\n";
@@ -35,7 +40,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	budget = config_format_failover_times(config);
 	assert(print && budget);
 	r = config_load_text("print", print, &second, &report);
-	assert(r == 0); /* the print of a good configuration is one */
+	assert(r == 0); /* a valid configuration prints as a valid one */
 	again = config_print(second);
 	assert(again && strcmp(print, again) == 0 && config->hash == second->hash);
 	(void)config_free(config);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Framing and dispatch of the control socket: the input is what a client sends. The first byte
- * chooses its rights and in how large pieces the rest arrives. Every reply must be a JSON object,
- * at most one call may be open, and the session must never hold more than its limits.
+ * Fuzzes framing and dispatch on the control socket. The first byte selects the client's access
+ * level and the chunk size; the rest is the data that the client sends. Every reply must be a JSON
+ * object, at most one call may be pending, and the session's buffers must stay within their limits.
  */
 #include "ctl/internal.h"
 
@@ -44,12 +44,15 @@ static void on_call_cancelled(struct varlink_call *call, void *userdata)
 }
 
 static const struct varlink_method methods[] = {
-	{"a.E", VARLINK_ACCESS_NONE, method_echo},	  {"a.K", VARLINK_ACCESS_NONE, method_defer_reply},
-	{"a.M", VARLINK_ACCESS_NONE, method_stream_replies},	  {"a.V", VARLINK_ACCESS_VIEW, method_echo},
-	{"a.C", VARLINK_ACCESS_OPERATE, method_defer_reply}, {NULL, VARLINK_ACCESS_NONE, NULL},
+	{"a.E", VARLINK_ACCESS_NONE, method_echo},
+	{"a.K", VARLINK_ACCESS_NONE, method_defer_reply},
+	{"a.M", VARLINK_ACCESS_NONE, method_stream_replies},
+	{"a.V", VARLINK_ACCESS_VIEW, method_echo},
+	{"a.C", VARLINK_ACCESS_OPERATE, method_defer_reply},
+	{NULL, VARLINK_ACCESS_NONE, NULL},
 };
 
-/* Takes the replies out as a client would. */
+/* Consumes the replies as a client would. */
 static void check_replies(struct varlink_session *session)
 {
 	size_t n;
@@ -107,10 +110,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		bool keep_last = at + n >= size;
 
 		n = n < space ? n : space;
-		assert(n > 0); /* run() empties it, or refuses */
+		assert(n > 0); /* drain_session() empties the buffer or rejects the client */
 		assert(varlink_session_add_input(&session, data + at, n) == 0);
 		at += n;
-		if (keep_last) /* leave with a call open, if it is one that is kept */
+		if (keep_last) /* disconnect while a deferred call may be pending */
 			(void)varlink_session_handle_next(&session);
 		else
 			drain_session(&session);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * What stands on a quorum disk, where anybody may write. The first byte says what the rest is to
- * be: a label, or one of the kinds of records, as it is or with its checksums put right. What is
- * accepted encodes to the same bytes.
+ * Fuzzes the decoders of the quorum disk, whose content is untrusted. The first byte selects a
+ * label or a kind of record, and whether the checksums are corrected first. Accepted input must
+ * encode to the same bytes.
  */
 #include "disk/area.h"
 #include "util/codec.h"
@@ -10,7 +10,7 @@
 #include <assert.h>
 
 #define RECORD_SIZE 512
-#define DISK_ID     0x0123456789abcdefULL
+#define DISK_ID	    0x0123456789abcdefULL
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What stands on a disk where an ext4 file system should be: its superblock, and the block that
- * protects it from two mounts. Read from a file, since a device is read past the page cache. */
+/*
+ * Fuzzes the parsers of the ext4 superblock and multi-mount protection block. The input is written
+ * to a file, because the code reads a device with direct I/O.
+ */
 #include "disk/mount.h"
 
 #include <assert.h>
@@ -26,6 +28,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		return 0;
 	(void)snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
 	(void)ext_needs_fsck(path);
-	assert(ext_clear_mmp_if_safe(path, "") <= 0); /* nobody is off, so nothing is ever written */
+	assert(ext_clear_mmp_if_safe(path, "") <= 0); /* no node is fenced, so nothing is written */
 	return 0;
 }

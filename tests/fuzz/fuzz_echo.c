@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* ICMP packets from the network: no crash, and only echo replies of ours are taken. */
+/* Fuzzes the ICMP parser. It must not crash, and must accept only replies to our echo requests. */
 #include "util/echo.h"
 
 #include <assert.h>

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What etcd answers, and what stands in the record that two sites share. What is accepted can be
- * written on. */
+/*
+ * Fuzzes the parser of etcd's replies and of the record that two sites share. Any accepted state
+ * must yield a valid next request.
+ */
 #include "include/etcd.h"
 
 #include <assert.h>

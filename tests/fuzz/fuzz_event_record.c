@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Event records and the event ring. The first byte says what the rest is: a record as it is; one
- * whose checksum is put right; or a ring file, made of places with the sequence, `confirmed` and
- * number that are given. What is accepted must be in range and encode to the same bytes.
+ * Fuzzes event records and the event ring. The first byte selects the form of the input: a raw
+ * record, a record whose checksum is corrected, or a ring file built from the sequence, `confirmed`
+ * and number of each slot. Accepted input must be in range and encode to the same bytes.
  */
 #include "tests/fuzz/fuzz_file.h"
 #include "tests/unit/store_sample.h"
@@ -34,7 +34,7 @@ static void check_record_round_trip(const uint8_t bytes[EVENT_RECORD_BYTES])
 	assert(memcmp(bytes, again, sizeof again) == 0);
 	(void)event_format_message(&record.event, NULL, text, sizeof text);
 	assert(strlen(text) < sizeof text);
-	event_record_sanitize(&record); /* has nothing to change */
+	event_record_sanitize(&record); /* must find nothing to change */
 	event_record_encode(&record, again);
 	assert(event_record_decode(again, &record) == 0);
 }
@@ -47,7 +47,10 @@ static void check_ring_image(const struct ring_image *image)
 		assert(image->items[i].number > image->items[i - 1].number);
 }
 
-/* Four bytes a place: sequence and number relative to a whole ring, `confirmed`, damage. */
+/*
+ * Four input bytes describe a slot: its sequence and number relative to an intact ring,
+ * `confirmed`, and a byte to corrupt.
+ */
 static void fuzz_ring_file(const uint8_t *data, size_t n)
 {
 	static uint8_t bytes[RING_HEADER_BYTES + RING_RECORDS * EVENT_RECORD_BYTES];
@@ -70,7 +73,7 @@ static void fuzz_ring_file(const uint8_t *data, size_t n)
 			.confirmed = i + (uint64_t)p[0] * RING_RECORDS - p[2],
 		};
 
-		if (data[0] & 1) /* far out */
+		if (data[0] & 1) /* very large sequence numbers */
 			record.sequence += UINT64_MAX / 2 / RING_RECORDS * RING_RECORDS;
 		ring_record_encode(&record, bytes + RING_HEADER_BYTES + i * EVENT_RECORD_BYTES);
 		bytes[RING_HEADER_BYTES + i * EVENT_RECORD_BYTES + p[3]] ^= p[3] > 200;

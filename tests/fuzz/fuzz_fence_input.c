@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * What a fence agent reads on its standard input, through to the settings of the drivers. What is
- * refused has one sentence; what is accepted is within its bounds.
+ * Fuzzes the standard input of the fence agents, up to and including the drivers' settings.
+ * Rejected input must yield a one-line error, and accepted values must be in range.
  */
 #include "fence/agents/api_internal.h"
 #include "fence/agents/ipmi.h"
@@ -58,7 +58,7 @@ static void check_modbus_settings(const struct fence_args *args, struct fence_er
 		for (size_t j = 0; j < i; j++)
 			assert(s.outlets[i].write != s.outlets[j].write);
 	}
-	/* No value is both, and what switches on and off reads so. */
+	/* The values for on and off must differ, and each must map to its own power state. */
 	assert(fence_modbus_value_to_power(&s, s.read_on) == FENCE_POWER_ON);
 	assert(fence_modbus_value_to_power(&s, s.read_off) == FENCE_POWER_OFF);
 	while (fence_modbus_next_outlet_name(&s.names, line, sizeof line))
@@ -73,7 +73,8 @@ static void check_redfish_settings(const struct fence_args *args, struct fence_e
 	if (redfish_parse_settings(args, &s, error) < 0)
 		return;
 	assert(strchr(s.host, ':') && !strpbrk(s.host, "/@?# "));
-	assert(s.root[0] == '/' && (s.system[0] == '/' || !fence_args_get_string(args, "systems_uri")));
+	assert(s.root[0] == '/' &&
+	       (s.system[0] == '/' || !fence_args_get_string(args, "systems_uri")));
 	assert(!s.pin || (!s.insecure && strncmp(s.pin, "sha256//", 8) == 0));
 }
 
@@ -95,7 +96,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 			(d == 0	  ? check_ipmi_settings
 			 : d == 1 ? check_modbus_settings
 				  : check_redfish_settings)(&args, &error);
-			assert(fence_args_get_duration_us(&args, "power_timeout") <= 86400 * USEC_PER_SEC);
+			assert(fence_args_get_duration_us(&args, "power_timeout") <=
+			       86400 * USEC_PER_SEC);
 		} else if (r < 0) {
 			assert(error.text[0] && error.final);
 		}

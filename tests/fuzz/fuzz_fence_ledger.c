@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The saved verification of fence devices, a peer's report, and the output of "identify". */
+/*
+ * Fuzzes the parsers of the saved fence device verification, of a peer's report, and of the output
+ * of "identify".
+ */
 #include "agent/fence/ledger.h"
 #include "fence/output.h"
 #include "util/utf8.h"

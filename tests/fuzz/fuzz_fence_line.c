@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Lines of the fencing process: what is taken from them is bounded, and an "off" is never taken
- * from a line that does not say so. And what is shown of a text that a fence agent printed: never a
- * secret, and always something that can be shown. */
+/*
+ * Fuzzes the parser of the fencing process's output. Parsed fields must be bounded, and "off" must
+ * be confirmed only by a line that says so. Also checks that sanitized output of a fence agent is
+ * printable and contains no secret.
+ */
 #include "fence/output.h"
 #include "include/fence.h"
 #include "util/utf8.h"

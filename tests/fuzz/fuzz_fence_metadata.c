@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Metadata of fence agents: the tables stay within themselves, and a device can be checked. */
+/*
+ * Fuzzes the parser of fence agent metadata. Table indices must stay in bounds, and the result must
+ * be usable for checking a device.
+ */
 #include "fence/metadata.h"
 
 #include <stdlib.h>

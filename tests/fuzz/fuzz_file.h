@@ -2,7 +2,7 @@
 #ifndef HF_TESTS_FUZZ_FILE_H
 #define HF_TESTS_FUZZ_FILE_H
 
-/* One file in memory, to be read by the store. */
+/* A read-only file in memory, as an I/O backend for the store. */
 
 #include "store/internal.h"
 
@@ -50,7 +50,7 @@ static void fuzz_file_close(void *userdata, int fd)
 	(void)fd;
 }
 
-/* Whatever is not here is not needed for reading. */
+/* Only the operations needed for reading are provided. */
 static inline void fuzz_file_init_io(struct store_io *io, struct fuzz_file *file)
 {
 	*io = (struct store_io){

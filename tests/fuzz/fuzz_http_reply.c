@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Replies of web servers, in pieces, and URLs: no crash, bounded, the same however it is cut. */
+/*
+ * Fuzzes the HTTP reply and URL parsers. They must not crash or exceed their limits, and the result
+ * must not depend on how the reply is split into chunks.
+ */
 #include "monitor/parse.h"
 
 #include <assert.h>

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What a person types as a code, and what a machine that joins says of itself. What is accepted
- * reads back the same. */
+/*
+ * Fuzzes the parsers of the join code that an administrator enters and of a joining machine's
+ * description of itself. Accepted input must survive a round trip.
+ */
 #include "setup/internal.h"
 
 #include <assert.h>

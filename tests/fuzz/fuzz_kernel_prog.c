@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The BPF programs in user space, on any packet in any state of lease. Four bytes say which (enum
- * below), the rest is the frame; with SIGN the datagram in it is signed anew, so that what is
- * behind the MAC is reached. Nothing but a counter changes by what is refused; what is answered is
- * authentic, and the answer goes to the configured address of that peer.
+ * Runs the BPF programs in user space on arbitrary packets in arbitrary lease states. The first
+ * four bytes select the program and the state (see the enums below); the rest is the frame. With
+ * SIGN, the datagram's MAC is recomputed so that the code after authentication is reached.
+ *
+ * A packet that is not answered may change nothing but a counter. A packet that is answered must be
+ * authentic, and the reply must go to the configured address of that peer.
  */
 #include <stdbool.h>
 
@@ -18,23 +20,23 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-enum { FLAGS, STATE, LINEAR, NETWORK, FRAME }; /* bytes of the input */
+enum { FLAGS, STATE, LINEAR, NETWORK, FRAME }; /* offsets in the input */
 
-enum {		   /* FLAGS */
-       SIGN = 1,   /* the datagram anew */
-       SOCKET = 2, /* the agent is there */
+enum {		   /* bits of the FLAGS byte */
+       SIGN = 1,   /* recompute the MAC */
+       SOCKET = 2, /* the daemon's socket exists */
        PARTIAL = 4,
        OTHERHOST = 8,
-       PROGRAM = 48, /* which one, as a number */
+       PROGRAM = 48, /* mask: index of the program */
 };
 
-enum { /* STATE */
+enum { /* bits of the STATE byte */
        PROTECTED = 1,
-       DAEMON_LEASE = 2,   /* a lease by the agent's word */
-       LEASE_EXPIRED = 4, /* that is over */
+       DAEMON_LEASE = 2,  /* the daemon has set a lease */
+       LEASE_EXPIRED = 4, /* that lease has expired */
        GRANTS = 8,
        DELEGATED = 16,
-       NO_DAEMON = 32, /* no agent has started yet */
+       NO_DAEMON = 32, /* no daemon has started yet */
        SINGLE_VOTE = 64,
 };
 
@@ -71,7 +73,7 @@ static void init_bpf_state(uint8_t flags)
 	lease_set_hint_bit(s, fips[1]);
 }
 
-/* Where a whole datagram is, if there is one; found without the code under test. */
+/* Locates a complete datagram in the frame, without using the code under test. */
 static bool find_datagram(struct frame *f, size_t network, bool ethernet)
 {
 	uint64_t type = 0;
@@ -127,7 +129,10 @@ static void check_address(const uint8_t *at, const struct frame *f, uint8_t node
 	assert(!memcmp(at, expected + (f->v6 ? 0 : 12), f->v6 ? 16 : 4));
 }
 
-/* Of the exact size, without options, whole; back to the MAC address that it came from. */
+/*
+ * The probe must have the exact size, no IP options and no fragmentation. The reply must go back to
+ * the probe's source MAC address.
+ */
 static void check_headers(const struct frame *f, const struct frame *out)
 {
 	const uint8_t *ip = f->bytes + f->network, *back = out->bytes + f->network;
@@ -160,7 +165,8 @@ static void check_probe_reply(struct frame *f, const struct kernel_state *before
 	check_address(ip + (f->v6 ? 8 : 12), f, 0, q[AT_LINK]);
 	check_address(ip + (f->v6 ? 24 : 16), f, q[AT_TO], q[AT_LINK]);
 	assert(get_be(out.bytes + out.transport, 4) == (FRAME_PORT << 16 | FRAME_PORT));
-	assert(!memcmp(p + AT_INCARNATION, q + AT_INCARNATION, 32)); /* to the installed epoch */
+	/* through the installed epoch */
+	assert(!memcmp(p + AT_INCARNATION, q + AT_INCARNATION, 32));
 	assert(!(q[AT_FLAGS] & KERNEL_FLAG_GONE) == shim.has_socket);
 	if (is_ip_checksum_valid(f))
 		assert(is_ip_checksum_valid(&out));
@@ -179,7 +185,8 @@ static void check_probe_reply(struct frame *f, const struct kernel_state *before
 	assert(shim.state.refused == before->refused && !(q[AT_FLAGS] & KERNEL_FLAG_GRANT));
 }
 
-static void check_not_answered(const struct frame *f, const struct kernel_state *before, int verdict)
+static void check_not_answered(const struct frame *f, const struct kernel_state *before,
+			       int verdict)
 {
 	struct kernel_state after = shim.state;
 	uint64_t counted = 0;
@@ -233,7 +240,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		check_not_answered(&f, &before, r);
 		return 0;
 	}
-	assert(has_datagram && program % 2 == 0 && before.incarnation && !(data[FLAGS] & OTHERHOST));
+	assert(has_datagram && program % 2 == 0 && before.incarnation &&
+	       !(data[FLAGS] & OTHERHOST));
 	check_probe_reply(&f, &before);
 	return 0;
 }

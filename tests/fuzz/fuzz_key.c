@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Key files. What is accepted must be one or two different keys, which read back the same. */
+/*
+ * Fuzzes the key file parser. An accepted file must hold one or two distinct keys, which must
+ * survive a round trip.
+ */
 #include "include/hb.h"
 
 #include <assert.h>

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Pid files, /proc/PID/stat and lines of programs: no crash, and what is taken is plausible. */
+/*
+ * Fuzzes the parsers of PID files, /proc/PID/stat and program output. They must not crash, and
+ * accepted values must be plausible.
+ */
 #include "monitor/parse.h"
 
 #include <assert.h>

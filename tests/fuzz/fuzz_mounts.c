@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Lines of /proc/PID/mountinfo, whose names are chosen by users who may mount: no crash, and what
- * is shared is named. Also the lines of a footprint record. */
+/*
+ * Fuzzes the parser of /proc/PID/mountinfo, which contains names chosen by any user allowed to
+ * mount. It must not crash, and a shared mount must have a path and a type. Also fuzzes the lines
+ * of a footprint record.
+ */
 #include "resource/footprint.h"
 #include "resource/mounts.h"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The output of multipath-tools, and paths of logical volumes. */
+/* Fuzzes the parsers of multipath-tools output and of logical volume paths. */
 #include "disk/multipath_conf.h"
 #include "include/lvm.h"
 #include "util/cleanup.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Neighbour discovery messages: as they come, and with the checksum put right. */
+/* Fuzzes the neighbour discovery parser, with both the raw and a corrected checksum. */
 #include "net/packet.h"
 
 #include <assert.h>
@@ -21,7 +21,7 @@ static void parse_and_check_nd(const uint8_t *data, size_t size)
 	assert(!claim.probe || !claim.has_mac);
 }
 
-/* The parser would turn away nearly every input of the fuzzer for its checksum alone. */
+/* Otherwise the parser would reject nearly every input because of its checksum. */
 static void fix_checksum(uint8_t *packet, size_t size)
 {
 	size_t length = (size_t)packet[4] << 8 | packet[5];
@@ -45,7 +45,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	parse_and_check_nd(data, size);
 	if (size < HEADER_SIZE || size > MESSAGE_MAX)
 		return 0;
-	packet = malloc(size); /* exactly as large, so that a sanitizer sees one byte too many */
+	packet = malloc(size); /* exact size, so that a sanitizer detects any overrun */
 	assert(packet);
 	memcpy(packet, data, size);
 	fix_checksum(packet, size);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Route netlink messages. They come from the kernel, but cost little to doubt. */
+/* Fuzzes the rtnetlink parsers. The kernel is trusted, but validating its messages is cheap. */
 #include "net/netlink.h"
 
 #include <assert.h>
@@ -24,7 +24,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	message = malloc(size);
 	assert(message);
 	memcpy(message, data, size);
-	message->nlmsg_len = (uint32_t)size; /* the reader has checked it against the datagram */
+	message->nlmsg_len = (uint32_t)size; /* the real reader has validated this length */
 	if (netlink_parse_address(message, &address) >= 0)
 		assert(address.link > 0 && address.prefix <= net_ip_bits(address.ip.family));
 	if (netlink_parse_link(message, &link) >= 0)

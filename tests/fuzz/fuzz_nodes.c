@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Any file: a node can be added to its list and removed again, and nothing else changes. */
+/*
+ * Checks that a node can be added to the node list of any configuration text and removed again
+ * without other changes.
+ */
 #include "config/internal.h"
 
 #include <assert.h>
@@ -9,7 +12,7 @@
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 const char *__lsan_default_suppressions(void);
 
-/* As in fuzz_config. */
+/* See fuzz_config.c for the reason. */
 const char *__lsan_default_suppressions(void)
 {
 	return "leak:libconfig.so\n";
@@ -19,7 +22,7 @@ const char *__lsan_default_suppressions(void)
 
 static struct config_report report;
 
-/* Its nodes, but for NEW, are those of `like` (NULL: any). */
+/* Loads `text`. Its nodes, apart from NEW_NODE, must be those of `reference`, if that is given. */
 static struct config *load_and_compare_nodes(const char *text, const struct config *reference)
 {
 	struct config *config = NULL;
@@ -50,7 +53,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (config && config->n_nodes < NODES_MAX && config_find_node_slot(config, NEW_NODE) < 0) {
 		grown = load_and_compare_nodes(more, config);
 		shrunk = load_and_compare_nodes(less, config);
-		/* with another number of links, or two votes only, it has errors: not here */
+		/* Loading may fail if the number of links differs or only two votes remain. */
 		assert(!grown || config_find_node(grown, NEW_NODE) == config->n_nodes);
 		assert(!shrunk || (config_find_node(shrunk, NEW_NODE) < 0 &&
 				   config_find_node_slot(shrunk, NEW_NODE) == config->n_nodes));

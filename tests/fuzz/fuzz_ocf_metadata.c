@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What OCF agents print. Metadata: what was read can be used. The reason of a failure: it ends. */
+/*
+ * Fuzzes the parsers of OCF agent output. Accepted metadata must be usable, and the reason for a
+ * failure must be NUL-terminated.
+ */
 #include "include/proc.h"
 #include "resource/ocf.h"
 #include "resource/ocf_metadata.h"

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Values of OCF agents: a line each of two nodes, which end with the same ones. What is no such
- * text is taken for the arguments of a tool, a line each. */
+/*
+ * Fuzzes the attribute values of OCF agents. The input is one line of values for each of two nodes,
+ * which must converge when merged. Any other input is parsed as the arguments of an attribute tool,
+ * one per line.
+ */
 #include "ocf/call.h"
 
 #include <string.h>

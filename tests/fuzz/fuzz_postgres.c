@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What the keeper of a PostgreSQL and the agent read of each other, and what the keeper reads of
- * files: no crash, nothing but plain text reaches a log or a configuration, and our lines stay one
- * block. */
+/*
+ * Fuzzes the messages between the PostgreSQL supervisor and the daemon, and the files that the
+ * supervisor reads. The parsers must not crash, only plain text may reach a log or a configuration
+ * file, and the lines that Holdfast adds to a file must remain a single block.
+ */
 #include "postgres/server.h"
 
 #include <assert.h>
@@ -16,7 +18,8 @@ static void fuzz_ipc_messages(const char *text)
 	struct postgres_directive directive;
 
 	if (postgres_report_from_json(json, &report) >= 0)
-		assert(report.replica_state < REPLICA_STATE_COUNT_ && !strpbrk(report.problem, "\n\033"));
+		assert(report.replica_state < REPLICA_STATE_COUNT_ &&
+		       !strpbrk(report.problem, "\n\033"));
 	if (postgres_directive_from_json(json, &directive) >= 0)
 		assert(!strpbrk(directive.peer, "'\"\n ") && !strpbrk(directive.secret, "'\n:") &&
 		       !strpbrk(directive.peer_addresses[0], "'\n "));

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Answers of kernels, in user space. The first byte chooses the route, the rest is a datagram:
- * as it is, and with key and MAC put right. What is accepted is in range and for us.
+ * Fuzzes the user-space decoder of BPF probe replies. The first byte selects the route. The rest is
+ * a datagram, which is decoded both raw and with a corrected key ID and MAC. An accepted reply must
+ * be in range and addressed to this node.
  */
 #include "tests/unit/hb_probe.h"
 
@@ -12,11 +13,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 static const struct hb_probe_keys KEYS = {
 	.n = 2, .id = {0x01020304, 0x05060708}, .key = {{1, 2}, {3, 4}}};
 
-static void decode_and_check_reply(const uint8_t *data, size_t n, const struct hb_probe_route *route)
+static void decode_and_check_reply(const uint8_t *data, size_t n,
+				   const struct hb_probe_route *route)
 {
 	uint8_t back[HB_PROBE_BYTES];
 	struct bpf_probe_reply answer;
-	enum hb_drop_reason r = hb_probe_decode_reply(&(struct hb_datagram){data, n}, route, &KEYS, &answer);
+	enum hb_drop_reason r =
+		hb_probe_decode_reply(&(struct hb_datagram){data, n}, route, &KEYS, &answer);
 
 	assert(r < HB_DROP_REASON_COUNT_ && r != HB_DROP_REPLAY && r != HB_DROP_STALE);
 	assert(hb_is_probe_datagram(data, n) || r == HB_DROP_MAGIC);
@@ -29,7 +32,7 @@ static void decode_and_check_reply(const uint8_t *data, size_t n, const struct h
 	assert(answer.stamp.us < EPOCH_MAX && answer.lease_epoch < EPOCH_MAX);
 	assert(answer.lease_us < EPOCH_MAX && answer.progress < EPOCH_MAX);
 	assert(answer.age_us < EPOCH_MAX && (answer.grant || answer.lease_us == 0));
-	/* An answer made of what was understood is the same answer. */
+	/* Encoding the decoded reply must reproduce the input. */
 	memcpy(back, data, sizeof back);
 	back[PROBE_AT_FROM] = route->from;
 	back[PROBE_AT_TO] = route->to;
@@ -50,8 +53,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 	decode_and_check_reply(++data, --n, &route);
 	if (n < HB_PROBE_BYTES)
 		return 0;
-	copy = malloc(
-		HB_PROBE_BYTES); /* exactly as large, so that a sanitizer sees one byte more */
+	copy = malloc(HB_PROBE_BYTES); /* exact size, so that a sanitizer detects any overrun */
 	assert(copy);
 	memcpy(copy, data, HB_PROBE_BYTES);
 	if (copy[PROBE_AT_KEY] != 5)

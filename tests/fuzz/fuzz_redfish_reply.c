@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * What a BMC sends to fence_holdfast_redfish, as a body and as a Location header. Only the power
- * state Off yields off, links stay on the BMC, and no text can add a line to the agent's output.
+ * Fuzzes the parsers of fence_holdfast_redfish with a BMC's reply body and Location header. Only
+ * the power state Off may yield off, links must stay on the BMC, and no text may add a line to the
+ * agent's output.
  */
 #include "fence/agents/redfish.h"
 #include "util/utf8.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Any blob of a peer: the first byte chooses the peer, the rest is the blob. */
+/* Fuzzes event replication. The first byte selects the peer; the rest is its event message. */
 #include "agent/peers/replicate.h"
 
 #include "include/hb.h"
@@ -34,7 +34,7 @@ static void fake_journal_export(void *userdata, struct event_record *copy)
 	(void)copy;
 }
 
-/* What is let through must be what a journal may hold. */
+/* Every record that is accepted must be valid for the journal. */
 static void check_appended_record(void *userdata, const struct event_record *record)
 {
 	uint8_t bytes[EVENT_RECORD_BYTES];
@@ -66,7 +66,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		.self = 0,
 		.n_nodes = NODES,
 		.message_max = HB_EVENT_MSG_MAX,
-		.storage = {.newest = fake_journal_newest, .next = fake_journal_next, .prepare_copy = fake_journal_export, .append = check_appended_record},
+		.storage = {.newest = fake_journal_newest,
+			    .next = fake_journal_next,
+			    .prepare_copy = fake_journal_export,
+			    .append = check_appended_record},
 		.send = check_sent_message,
 	};
 	ha_time now = {USEC_PER_SEC};

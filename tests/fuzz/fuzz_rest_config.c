@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Any text: it is refused with a reason, or its print is accepted and prints the same. */
+/*
+ * Fuzzes the API server's configuration parser. A text is either rejected with a reason, or its
+ * printed form is accepted too and prints identically.
+ */
 #include "include/config.h"
 #include "rest/config.h"
 
@@ -9,13 +12,13 @@
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 const char *__lsan_default_suppressions(void);
 
-/* libconfig 1.5 forgets the buffer of its scanner when a syntax error follows a string. */
+/* libconfig 1.5 leaks its scanner buffer when a syntax error follows a string. */
 const char *__lsan_default_suppressions(void)
 {
 	return "leak:libconfig.so\n";
 }
 
-/* What is printed of the settings, or NULL: then the report says why. */
+/* Returns the printed settings, or NULL if the text is rejected. The caller frees the result. */
 static char *read_and_print(const char *text)
 {
 	struct config_report report = {0};

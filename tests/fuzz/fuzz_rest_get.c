@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * "METHOD PATH [SELECT]" of a client, a line end, and any JSON in the place of the agent's status:
- * each path answers, or says why not, and metrics keep to their lines.
+ * Fuzzes the GET handlers of the API server. The input is a client's "METHOD PATH [SELECT]", a
+ * newline, and arbitrary JSON as the daemon's status. Every path must yield a reply or an error
+ * with a reason, and the metrics must keep their line format.
  */
 #include "rest/metrics.h"
 #include "rest/show.h"
@@ -25,7 +26,7 @@ static void check_get_reply(const struct route *route, unsigned int version, con
 	json_decref(reply);
 }
 
-/* Every GET of the status, for all objects and for one. */
+/* Runs every status GET, both for all objects and for a single one. */
 static void check_all_get_replies(const json_t *status)
 {
 	for (enum endpoint e = ENDPOINT_CLUSTER; e <= ENDPOINT_HEALTH; e++) {

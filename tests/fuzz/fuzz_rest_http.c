@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The whole gateway but for the keeper and the agent: the input is what a client sends on one
- * connection. Whatever it is, the answer is HTTP, and who has gone leaves nothing behind.
+ * Fuzzes the whole API server, without its privileged parent and the daemon. The input is the data
+ * that a client sends on one connection. The reply must always be HTTP, and a closed connection
+ * must leak no resources.
  */
 #include "tests/unit/rest_gateway.h"
 
@@ -18,7 +19,7 @@ int LLVMFuzzerInitialize(int *argc, char ***argv)
 	return 0;
 }
 
-/* What is there of the replies; they must begin as such. */
+/* Reads the pending output, which must start with an HTTP status line. */
 static void read_replies(int fd, bool *started)
 {
 	char buffer[65536];
@@ -26,7 +27,7 @@ static void read_replies(int fd, bool *started)
 
 	while ((n = recv(fd, buffer, sizeof buffer, MSG_DONTWAIT)) > 0) {
 		assert(*started || ((size_t)n >= strlen(REPLY_PREFIX) &&
-				  memcmp(buffer, REPLY_PREFIX, strlen(REPLY_PREFIX)) == 0));
+				    memcmp(buffer, REPLY_PREFIX, strlen(REPLY_PREFIX)) == 0));
 		*started = true;
 	}
 }
@@ -34,7 +35,7 @@ static void read_replies(int fd, bool *started)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	int fd = connect_client();
-	bool started = size > 0 && data[0] == 0x16; /* TLS speaks otherwise */
+	bool started = size > 0 && data[0] == 0x16; /* a TLS handshake gets a TLS reply */
 
 	while (size > 0) {
 		ssize_t n = send(fd, data, size, MSG_DONTWAIT | MSG_NOSIGNAL);
@@ -42,7 +43,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		run_until_idle();
 		read_replies(fd, &started);
 		if (n < 0 && errno != EAGAIN)
-			break; /* it had enough */
+			break; /* the server has closed the connection */
 		data += n > 0 ? n : 0;
 		size -= n > 0 ? (size_t)n : 0;
 	}

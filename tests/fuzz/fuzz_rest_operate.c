@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * A POST to the gateway: byte 0 is the endpoint (from 'A'), byte 1 the name in the path (from '0'),
- * then the body, and behind a NUL a status; without one it is a plain one. What becomes of it is a
- * plan that the agent could be given, or a failure with a status and a message.
+ * Fuzzes POST requests to the API server. Byte 0 selects the endpoint (from 'A') and byte 1 the
+ * name in the path (from '0'). The body follows, and optionally a NUL and a status that replaces
+ * the default one. The result must be either a valid plan of calls to the daemon, or an error with
+ * an HTTP status and a message.
  */
 #include "rest/operate.h"
 
@@ -24,7 +25,7 @@ static const char default_status_json[] =
 	"'servers':['n1','n2']},"
 	"{'name':'db','status':'Offline','wanted':'offline','servers':['n1','n2']}],'resources':["
 	"{'name':'ip','group':'web','status':'Online','stopped':false}],"
-	"'monitors':[{'name':'ipw1'}]}"; /* with ' for " */
+	"'monitors':[{'name':'ipw1'}]}"; /* ' stands for " */
 
 static json_t *load_default_status(void)
 {
@@ -57,7 +58,8 @@ static void check_daemon_call(const struct operate_call *call)
 		assert((unsigned char)*log >= ' ');
 }
 
-static void check_operation_plan(const struct route *route, const json_t *body, const json_t *status)
+static void check_operation_plan(const struct route *route, const json_t *body,
+				 const json_t *status)
 {
 	struct operate_plan plan = {0};
 	struct failure f = {0};
@@ -98,7 +100,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		return 0;
 	}
 	assert(json_is_object(body));
-	status = end ? json_loadb((const char *)end + 1, size - n - 3, 0, NULL) : load_default_status();
+	status = end ? json_loadb((const char *)end + 1, size - n - 3, 0, NULL)
+		     : load_default_status();
 	assert(status || end);
 	check_operation_plan(&route, body, status);
 	json_decref(status);

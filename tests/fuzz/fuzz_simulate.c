@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* A saved state that simulate is given: any JSON may stand there. */
+/* Fuzzes the saved state that the simulate command reads, which may be arbitrary JSON. */
 #include "tools/simulate/simulate.h"
 
 #include <stdlib.h>

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Keys that pair sites and volumes, as digits or, with an odd first byte, as what these stand for.
- * Whatever is accepted is written to the letter as it was read. And by what name a stranger says
- * that he knows a key. */
+/*
+ * Fuzzes the parsers of the keys that pair sites and volumes. If the first byte is odd, the input
+ * is hex-encoded first. An accepted key must print exactly as it was read. Also fuzzes the identity
+ * by which an unauthenticated peer claims to know a key.
+ */
 #include "ctl/site/internal.h"
 #include "util/hex.h"
 
@@ -24,7 +26,7 @@ static void check_key_round_trip(const char *text)
 	free(again);
 }
 
-/* Only names that begin with that of a pair have a key. */
+/* Only an identity that starts with the UUID of a site may yield a key. */
 static void fuzz_key_identity(const char *identity, size_t n)
 {
 	static const struct site_settings settings = {

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What another site says of itself and of pairs of volumes. Whatever it is, what is taken of it can
- * stand in a configuration, and is no number that cannot be calculated with. */
+/*
+ * Fuzzes a remote site's report about itself and its replicated volumes. Accepted values must be
+ * valid in a configuration, and numbers must be small enough for arithmetic.
+ */
 #include "agent/api/internal.h"
 #include "manage/order.h"
 #include "util/parse.h"
@@ -14,13 +16,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 
 static jmp_buf rejected;
 
-/* In the place of the one that ends the process. */
+/* Replaces the real function, which exits the process. */
 FAKE(void, fail_exit)(const char *, const char *, ...)
 {
 	longjmp(rejected, 1);
 }
 
-/* As the order that the agent gives when the other site has used its key. */
+/* Runs the configuration job that the daemon starts when the remote site has used its key. */
 static void check_site_update(json_t *report)
 {
 	static struct config config = {.n_sites = 1};
@@ -40,10 +42,11 @@ static void check_site_update(json_t *report)
 		assert(site_parse_endpoint(site->addresses[i], &address) >= 0);
 }
 
-/* As it would be answered, by who has the volume in use and by who has not. */
+/* Processes the report both as the source and as the target of the replication. */
 static void check_pair_report(const struct pair_report *remote_pair)
 {
-	const struct pair_remote_state remote = {.term = remote_pair->term, .eligible = true, .wants_source = true};
+	const struct pair_remote_state remote = {
+		.term = remote_pair->term, .eligible = true, .wants_source = true};
 
 	assert(site_is_valid_uuid(remote_pair->uuid) && parse_object_name(remote_pair->name) >= 0);
 	assert(remote_pair->mode <= PAIR_SNAPSHOTS_ONLY && remote_pair->bytes <= INT64_MAX);

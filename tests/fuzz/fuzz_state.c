@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The state file. The first byte says what the rest is: bytes of a slot as they are; the payload
- * of a slot, whose checksums are put right; or a whole file, made of two such slots of which single
- * sectors are exchanged. What is accepted must be valid, and encode to the same bytes.
+ * Fuzzes the state file. The first byte selects the form of the input: a raw slot, the payload of a
+ * slot with correct checksums, or a whole file of two such slots with some sectors mixed up.
+ * Accepted input must be valid and encode to the same bytes.
  */
 #include "tests/fuzz/fuzz_file.h"
 #include "util/hash.h"
@@ -11,7 +11,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 
-#define SECTOR_HEADER_BYTES 24
+#define SECTOR_HEADER_BYTES  24
 #define SECTOR_PAYLOAD_BYTES STATE_SECTOR_PAYLOAD
 
 static void put_u32(uint8_t *p, uint32_t v)
@@ -20,7 +20,7 @@ static void put_u32(uint8_t *p, uint32_t v)
 		p[i] = (uint8_t)(v >> (24 - 8 * i));
 }
 
-/* A slot of this generation with all checksums right; the payload is `data` and zeros. */
+/* Builds a slot with correct checksums. The payload is `data`, padded with zeros. */
 static void make_slot(const uint8_t *data, size_t n, uint8_t generation, uint8_t *slot)
 {
 	static uint8_t payload[STATE_PAYLOAD_BYTES];
@@ -38,7 +38,8 @@ static void make_slot(const uint8_t *data, size_t n, uint8_t generation, uint8_t
 		p[5] = (uint8_t)i;
 		p[15] = generation;
 		p[23] = (uint8_t)(generation ? generation - 1 : 0);
-		memcpy(p + SECTOR_HEADER_BYTES, payload + (size_t)i * SECTOR_PAYLOAD_BYTES, SECTOR_PAYLOAD_BYTES);
+		memcpy(p + SECTOR_HEADER_BYTES, payload + (size_t)i * SECTOR_PAYLOAD_BYTES,
+		       SECTOR_PAYLOAD_BYTES);
 		put_u32(p + STATE_SECTOR_BYTES - 4, crc32c(0, p, STATE_SECTOR_BYTES - 4));
 	}
 }
@@ -63,7 +64,7 @@ static void check_slot_round_trip(const uint8_t *slot)
 	assert(memcmp(slot, again, sizeof again) == 0);
 }
 
-/* Byte pairs before the payload: which sector of slot 1 is replaced by one of slot 0. */
+/* The bytes before the payload select the sectors of slot 1 to overwrite with those of slot 0. */
 static void fuzz_state_file(const uint8_t *data, size_t n)
 {
 	static uint8_t bytes[STATE_FILE_BYTES];

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Reports of `holdfast-disk paths`: no crash, and only consistent counts are taken. */
+/* Fuzzes the parser of `holdfast-disk paths` output. It must accept only consistent counts. */
 #include "agent/machine/storage_report.h"
 
 #include <assert.h>

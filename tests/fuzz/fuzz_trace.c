@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Any trace file. What the reader lets through, the core must survive. */
+/* Fuzzes the trace reader. The core must survive every trace that the reader accepts. */
 #include "tests/trace_read.h"
 
 #include <stdlib.h>
@@ -9,7 +9,7 @@
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 static void replay_trace(struct trace_reader *reader, const struct trace_start *start,
-		   struct core_actions *actions)
+			 struct core_actions *actions)
 {
 	struct trace_entry entry;
 	struct core *core;
@@ -28,7 +28,7 @@ static void replay_trace(struct trace_reader *reader, const struct trace_start *
 			core_free(core);
 			core = next;
 		} else {
-			break; /* from here on indexes mean something else */
+			break; /* later entries use the indices of the rejected configuration */
 		}
 	}
 	core_free(core);

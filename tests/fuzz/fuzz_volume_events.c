@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What DRBD's tools print, read line by line; then what is done and told about the copy. */
+/*
+ * Fuzzes the line parser for the output of DRBD's tools, and the next step and the report that are
+ * derived from the replica's state.
+ */
 #include "volume/plan.h"
 
 #include <assert.h>
@@ -15,7 +18,8 @@ static struct drbd_state *lookup_fake_device(uint32_t id, bool, void *userdata)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	struct replica c = {.listed = true, .ever_queried = true, .queried = true, .resync_total_kib = 1000};
+	struct replica c = {
+		.listed = true, .ever_queried = true, .queried = true, .resync_total_kib = 1000};
 	struct volume_report report;
 	char line[1024], text[1024] = "";
 	struct drbd_path path;

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Datagrams. The first byte chooses the limits, the rest is a datagram. It is decoded as it is,
- * then with length, key and HMAC put right, so that the fuzzer gets behind them. What is accepted
- * must be in range, and encoding it must give the same bytes again.
+ * Fuzzes the heartbeat decoder. The first byte selects the limits; the rest is a datagram. It is
+ * decoded raw, and again with a corrected length, key ID and HMAC, so that the fuzzer gets past
+ * those checks. Accepted input must be in range and encode to the same bytes.
  */
 #include "hb/internal.h"
 
@@ -43,7 +43,8 @@ static void check_header_ranges(const struct heartbeat_header *h, const struct h
 	assert(h->mode > NODE_MODE_UNKNOWN && h->mode < NODE_MODE_COUNT_);
 	for (unsigned int i = 0; i < h->n_peers; i++)
 		assert(h->peer[i].stamp.us < EPOCH_MAX && h->peer[i].incarnation < EPOCH_MAX);
-	assert(h->request.kind < REQUEST_KIND_COUNT_ && is_valid_node_id(h->request.target, limits));
+	assert(h->request.kind < REQUEST_KIND_COUNT_ &&
+	       is_valid_node_id(h->request.target, limits));
 	assert(h->request.kind != REQUEST_FENCE_CONFIRM);
 	assert(h->request.group == 0 || h->request.group < limits->n_groups);
 	assert(h->request.object == 0 || h->request.object < limits->n_monitors ||
@@ -63,9 +64,12 @@ static void check_record_ranges(const struct heartbeat *v, const struct hb_limit
 	for (unsigned int i = 0; i < v->n_groups; i++) {
 		const struct group_desired *record = &v->desired_groups[i];
 
-		assert(record->version.epoch < EPOCH_MAX && record->target_state < TARGET_STATE_COUNT_);
-		assert(is_valid_node_id(record->owner, limits) && is_valid_node_id(record->target, limits));
-		assert(record->cause < CAUSE_COUNT_ && v->observed_groups[i].state < GROUP_STATE_COUNT_);
+		assert(record->version.epoch < EPOCH_MAX &&
+		       record->target_state < TARGET_STATE_COUNT_);
+		assert(is_valid_node_id(record->owner, limits) &&
+		       is_valid_node_id(record->target, limits));
+		assert(record->cause < CAUSE_COUNT_ &&
+		       v->observed_groups[i].state < GROUP_STATE_COUNT_);
 		assert(v->observed_groups[i].since.us < EPOCH_MAX);
 		for (unsigned int k = limits->n_resources; k < RESOURCES_MAX; k++)
 			assert(!(record->stopped[k / 8] & 1U << k % 8));
@@ -90,14 +94,16 @@ static void check_record_ranges(const struct heartbeat *v, const struct hb_limit
 		const struct fence_target_record *record = &v->fences[i];
 
 		assert(record->executor_epoch < EPOCH_MAX && record->off_incarnation < EPOCH_MAX);
-		assert(is_valid_node_id(record->executor, limits) && (record->executor == NODE_NONE) == !record->executor_epoch);
+		assert(is_valid_node_id(record->executor, limits) &&
+		       (record->executor == NODE_NONE) == !record->executor_epoch);
 		assert(record->state < FENCE_STATE_COUNT_ && record->check < FENCE_CHECK_COUNT_);
 	}
 	assert(v->first_volume + v->n_volumes <= limits->n_volumes);
 	for (unsigned int i = 0; i < v->n_volumes; i++) {
 		const struct volume_desired *record = &v->desired_volumes[i];
 
-		assert(record->version.epoch < EPOCH_MAX && is_valid_node_id(record->last_owner, limits));
+		assert(record->version.epoch < EPOCH_MAX &&
+		       is_valid_node_id(record->last_owner, limits));
 		assert(!((record->up_to_date | v->observed_volumes[i].in_sync) & ~all));
 		assert(v->observed_volumes[i].replica_state < REPLICA_STATE_COUNT_);
 	}
@@ -111,20 +117,24 @@ static uint16_t read_fragment_number(const uint8_t *body)
 }
 
 /*
- * Sections of unknown type and of fence rows that say nothing are lost on the way, so the result
- * may be shorter; no other change.
+ * The decoder drops sections of unknown type and sections of empty fence records, so the re-encoded
+ * body may be shorter. It must not differ otherwise.
  */
-static void check_round_trip(const struct heartbeat *v, const struct hb_limits *limits, const uint8_t *body,
-			size_t n)
+static void check_round_trip(const struct heartbeat *v, const struct hb_limits *limits,
+			     const uint8_t *body, size_t n)
 {
 	static struct heartbeat_records rows;
 	static struct heartbeat back;
 	static uint8_t once[HB_BODY_MAX], twice[HB_BODY_MAX];
-	struct hb_cursor cursor = {.part = read_fragment_number(body), .use_continuation = wire_is_continuation(body, n)};
+	struct hb_cursor cursor = {.part = read_fragment_number(body),
+				   .use_continuation = wire_is_continuation(body, n)};
 	size_t n_once, n_twice;
 
 	n_once = hb_wire_body_encode(v, limits, &cursor, once, sizeof once);
-	/* a request about sites, in the form of a version that knows none, takes the newer form */
+	/*
+	 * A site request in the format of a version without sites is re-encoded in the newer
+	 * format.
+	 */
 	assert(n_once > 0 && (n_once <= n || wire_needs_site_format(&v->header)));
 	assert(cursor.part == 0);
 	assert(cursor.section + cursor.record == 0);
@@ -137,11 +147,12 @@ static void check_round_trip(const struct heartbeat *v, const struct hb_limits *
 }
 
 static void decode_and_check(const uint8_t *data, size_t n, const struct hb_limits *limits,
-		   const struct hb_keys *keys)
+			     const struct hb_keys *keys)
 {
 	static struct heartbeat_records rows;
 	static struct hb_decoded d;
-	enum hb_drop_reason r = hb_wire_decode(&(struct hb_datagram){data, n}, limits, keys, &rows, &d);
+	enum hb_drop_reason r =
+		hb_wire_decode(&(struct hb_datagram){data, n}, limits, keys, &rows, &d);
 
 	assert(r < HB_DROP_REASON_COUNT_ && r != HB_DROP_REPLAY && r != HB_DROP_STALE);
 	if (r != HB_OK)
@@ -155,9 +166,10 @@ static void decode_and_check(const uint8_t *data, size_t n, const struct hb_limi
 	assert(d.type == HB_MESSAGE_HEARTBEAT);
 	check_header_ranges(&d.heartbeat.header, limits);
 	check_record_ranges(&d.heartbeat, limits);
-	if (d.heartbeat.header.n_peers == limits->n_nodes) /* else only part of it was taken in (J1) */
+	/* Otherwise only a part of the heartbeat was decoded (J1). */
+	if (d.heartbeat.header.n_peers == limits->n_nodes)
 		check_round_trip(&d.heartbeat, limits, data + WIRE_HEADER_BYTES,
-			    n - WIRE_HEADER_BYTES - WIRE_MAC_BYTES);
+				 n - WIRE_HEADER_BYTES - WIRE_MAC_BYTES);
 }
 
 static void fix_length_key_and_mac(uint8_t *data, size_t n, const struct hb_keys *keys)

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Runs a fuzz target without libFuzzer: every file that is named, or lies in a folder that is
- * named, and then some mutations of each, always the same ones. Prints one line of figures.
+ * Runs a fuzz target without libFuzzer, on every given file and every file in a given directory,
+ * and then on deterministic mutations of each. Prints one line of statistics.
  *
- *   replay_X [-f FIRST] [-m LAST] [-s SEED] [-c FILE] PATH...
+ * Usage: replay_X [-f FIRST] [-m LAST] [-s SEED] [-c FILE] PATH...
  *
- * Mutations are numbered from FIRST to LAST, both 0 by default; number 0 is the unchanged input.
- * An input that crashes or hangs is left in the -c FILE.
+ * Mutations are numbered from FIRST to LAST, both 0 by default; number 0 is the unchanged
+ * input. An input that crashes or hangs is saved in the FILE given with -c.
  */
 #include <dirent.h>
 #include <errno.h>
@@ -22,8 +22,8 @@
 #include <unistd.h>
 
 #define INPUTS_MAX 4096
-#define INPUT_MAX  (1 << 20) /* bytes of one file */
-#define HANG_S	   30	     /* for one input */
+#define INPUT_MAX  (1 << 20) /* bytes per file */
+#define HANG_S	   30	     /* time limit per input */
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 int LLVMFuzzerInitialize(int *argc, char ***argv) __attribute__((weak));
@@ -38,7 +38,7 @@ struct input {
 static struct input inputs[INPUTS_MAX];
 static size_t n_inputs;
 
-/* For the crash report: what runs now. */
+/* The input being run, for the crash report. */
 static const uint8_t *current_data;
 static size_t current_n;
 static const char *current_name = "";
@@ -74,13 +74,13 @@ static void install_crash_handlers(void)
 	if (__sanitizer_set_death_callback)
 		__sanitizer_set_death_callback(report_crash);
 	for (size_t i = 0; i < sizeof signals / sizeof *signals; i++)
-		if (i < 2 || !__sanitizer_set_death_callback) /* else they are the sanitizer's */
+		if (i < 2 || !__sanitizer_set_death_callback) /* a sanitizer handles the others */
 			(void)signal(signals[i], on_fatal_signal);
 }
 
 static void run_fuzz_target(const uint8_t *data, size_t n)
 {
-	uint8_t *exact = malloc(n > 0 ? n : 1); /* a sanitizer sees the first byte beyond */
+	uint8_t *exact = malloc(n > 0 ? n : 1); /* exact size, so that overruns are detected */
 
 	if (!exact)
 		abort();
@@ -130,14 +130,15 @@ static void insert_bytes(struct buffer *b, size_t at, const uint8_t *data, size_
 	b->n += n;
 }
 
-/* A number at the edge of something, big- or little-endian, over 1, 2, 4 or 8 bytes. */
+/* Writes a boundary value of 1, 2, 4 or 8 bytes, in big- or little-endian order. */
 static void put_boundary_value(struct buffer *b)
 {
 	static const uint64_t edges[] = {
 		0,	   1,	2,   31,    32,	   127,	       128,	   255,
 		256,	   511, 512, 32767, 65535, 0x7fffffff, 0xffffffff, 0x3fffffffffffffff,
 		UINT64_MAX};
-	uint64_t v = edges[random_below(sizeof edges / sizeof *edges)] - random_below(2) + random_below(2);
+	uint64_t v = edges[random_below(sizeof edges / sizeof *edges)] - random_below(2) +
+		     random_below(2);
 	size_t n = (size_t)1 << random_below(4), at;
 	bool big = random_below(2);
 
@@ -151,7 +152,8 @@ static void put_boundary_value(struct buffer *b)
 static void splice_other_input(struct buffer *b)
 {
 	const struct input *other = &inputs[random_below(n_inputs)];
-	size_t from = random_below(other->n), n = random_below(other->n - from + 1), at = random_below(b->n + 1);
+	size_t from = random_below(other->n), n = random_below(other->n - from + 1),
+	       at = random_below(b->n + 1);
 
 	if (random_below(2)) {
 		insert_bytes(b, at, other->data + from, n);
@@ -287,7 +289,8 @@ static int load_input_path(const char *path)
 	return S_ISDIR(st.st_mode) ? load_input_directory(path) : load_input_file(path);
 }
 
-static int run_all_inputs(const char *program, unsigned long first, unsigned long last, uint64_t seed)
+static int run_all_inputs(const char *program, unsigned long first, unsigned long last,
+			  uint64_t seed)
 {
 	unsigned long first_mutation = first > 0 ? first : 1;
 	const char *name = strrchr(program, '/');

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The pytest plugin for tests of real daemons: cluster fixtures, and the monitors around them."""
+"""The pytest plugin for tests of real daemons. It provides the cluster fixtures, starts the stall
+detector and the exec recorder, and repeats tests that failed because the machine stalled.
+"""
 import contextlib
 import os
 import subprocess
@@ -38,7 +40,7 @@ def cluster(use_cluster):
 
 @pytest.fixture(autouse=True)
 def isolate_cluster_test(request):
-    """Undoes what a cluster test leaves in this process, and checks that no secret was exposed."""
+    """Resets the process state after a cluster test, and checks that no secret was exposed."""
     if not request.node.nodeid.startswith(DIRECTORIES):
         yield
         return

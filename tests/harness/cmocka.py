@@ -24,7 +24,7 @@ TIMEOUT = 300  # seconds for one program
 EXIT_SKIPPED = 77
 CASE = {'.c': re.compile(r'\w*TEST(?:_WITH)?\((\w+)'), '.story': re.compile(r'story (.+)')}
 MARKERS = re.compile(r'(?:/\*|#) pytest(, all cases)?: ([\w, ]*\w)')
-# Not anchored at the start of a line, because the code under test prints too.
+# The pattern is not anchored at the start of a line, because the code under test also prints.
 EVENT = re.compile(r'\[ +(RUN|OK|FAILED|SKIPPED|ERROR) +\] (.*)\n')
 SUMMARY = re.compile(r'\[=+\] (?:\S+: )?\d+ test\(s\) run\.\n(?:.*\n)*?(?=\[=+\]|\Z)')
 
@@ -32,7 +32,7 @@ Run = collections.namedtuple('Run', 'status output results outputs')
 
 
 def parse_cmocka_output(output):
-    """Returns two dicts by case name: the result of each time that it ran, and its output."""
+    """Returns two dicts keyed by case name: the result of each run of the case, and its output."""
     results, outputs = collections.defaultdict(list), collections.defaultdict(str)
     output = SUMMARY.sub('', output)
     current, start = None, 0
@@ -99,7 +99,7 @@ class Program(pytest.File):
 
 
 class Case(pytest.Item):
-    """One TEST() or one story."""
+    """One cmocka TEST() or one scenario of a .story file."""
 
     def __init__(self, *, line, markers, batch, **arguments):
         super().__init__(**arguments)
@@ -155,7 +155,7 @@ class Case(pytest.Item):
 
     @staticmethod
     def check_program(run, selected, ending):
-        """Reports the failures that belong to no case, such as a leak that is found at exit."""
+        """Reports failures that belong to no case, such as a memory leak detected at exit."""
         if unknown := set(run.results) - set(selected):
             pytest.fail(f'These cases ran but were not found in the source: {sorted(unknown)}')
         all_good = all(set(run.results.get(name, ['missing'])) <= {'OK', 'SKIPPED'}

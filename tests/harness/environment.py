@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Finds out which privileges the tests and the demo have, by trying them.
+"""Detects the privileges of the tests and the demo by attempting the privileged operations.
 
-The user ID says little: root in a container lacks most capabilities, and an ordinary user may or
-may not be allowed to use a user namespace. This module must not import pytest.
+The user ID is not a reliable indicator: root in a container lacks most capabilities, and an
+ordinary user may or may not be allowed to use a user namespace. This module must not import pytest.
 """
 import ctypes
 import functools
@@ -20,8 +20,8 @@ NONE = 'none'
 CACHE_VARIABLE = 'HOLDFAST_TEST_PRIVILEGES'
 RUN_IN_NAMESPACE = os.path.join(TOP, 'tests', 'run-in-namespace')
 
-# What a test cluster does with namespaces. A container can allow unshare(2) and still refuse the
-# sysfs mount of `ip netns exec` or the write to /proc/sys.
+# The namespace operations that a test cluster needs. A container can allow unshare(2) and still
+# deny the sysfs mount of `ip netns exec` or the write to /proc/sys.
 NETWORK_PROBE = '''
 mount -t tmpfs tmpfs /run
 ip netns add probe
@@ -93,7 +93,7 @@ def _works_in_child(attempt):
 
 
 def _credentials_cache_key():
-    """Identifies the privileges of this process, so that it ignores a result cached with others."""
+    """Returns a cache key, so that a result probed with other privileges is not reused."""
     with open('/proc/self/status', encoding='utf-8', errors='replace') as file:
         fields = [line.split()[1] for line in file if line.startswith(('CapEff', 'Seccomp'))]
     return '-'.join([str(os.geteuid()), str(os.stat('/proc/self/ns/user').st_ino), *fields])
@@ -126,7 +126,7 @@ def has_full_root():
 
 
 def has_namespaces():
-    """Returns whether this process, as it is, can create network and mount namespaces."""
+    """Returns whether this process can create network and mount namespaces directly."""
     return privilege_level() != NONE
 
 

@@ -56,7 +56,7 @@ def mount_tmpfs(target, mode=0o755, flags=0):
 
 
 def bind_mount(source, target):
-    """Makes a file, or a directory with the mounts below it, appear at `target`."""
+    """Bind-mounts a file, or a directory with its submounts, at `target`."""
     if os.path.isdir(source):
         os.makedirs(target, exist_ok=True)
     elif not os.path.exists(target):

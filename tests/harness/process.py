@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Runs CPU-bound programs without disturbing the clusters that other tests run meanwhile."""
+"""Runs CPU-bound programs without disturbing the clusters of concurrent tests."""
 import contextlib
 import os
 import signal

@@ -50,14 +50,17 @@ def write_plan(items):
 
 
 class QueueScheduling(LoadScheduling):
-    """An xdist worker runs a test only when it also has the next one, or has been shut down."""
+    """Distributes the three queues among the xdist workers.
+
+    A worker runs a test only after it has received the next one or has been told to shut down.
+    """
 
     def __init__(self, config, log, processors=None):
         super().__init__(config, log)
         self.processors = processors or len(os.sched_getaffinity(0))
-        self.plan = []      # by test index: (queue, group)
-        self.queues = {}    # by name: batches of test indices
-        self.queue_of = {}  # by worker
+        self.plan = []      # test index -> (queue, group)
+        self.queues = {}    # queue name -> batches of test indices
+        self.queue_of = {}  # worker -> queue name
 
     def schedule(self):
         if self.collection is None:
@@ -76,7 +79,7 @@ class QueueScheduling(LoadScheduling):
         self._feed_workers()
 
     def remove_node(self, node):
-        """Returns the test during which the worker crashed, and queues its other tests again."""
+        """Requeues the tests of a crashed worker, and returns the test that it was running."""
         self.queue_of.pop(node, None)
         unfinished = self.node2pending.pop(node)
         if unfinished:
@@ -98,7 +101,9 @@ class QueueScheduling(LoadScheduling):
                 durations.get(self.collection[index], 0) for index in batch)))
 
     def _choose_queue(self, node):
-        """Returns the name of the queue that `node` serves next, or None if none needs it."""
+        """Returns the name of the queue that `node` serves next, or None if the worker is not
+        needed.
+        """
         others = collections.Counter(queue for worker, queue in self.queue_of.items()
                                      if worker is not node and not worker.shutting_down)
         workers = {COMPUTE: self.processors, ORDINARY: self.numnodes, SERIAL: 1}

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Recognizes cluster tests that failed because the whole machine was paused.
 
-A hypervisor can stop a virtual machine for longer than the detection time. The nodes then fail
-over, correctly, and the test says nothing about the product. Such a test is repeated, and the
-summary lists it. A failure without a measured pause is never repeated.
+A hypervisor can stop a virtual machine for longer than the detection time. The nodes then correctly
+fail over, so the test failure does not indicate a bug. Such a test is repeated and listed in the
+summary. A failure without a measured pause is never repeated.
 """
 import re
 
@@ -11,11 +11,11 @@ from harness import session_path
 
 TRIES = 3
 MEASUREMENT_PAUSE_LIMIT_MS = 50
-WAIT_PAUSE_LIMIT_MS = 150  # about the time after which a node counts as lost
+WAIT_PAUSE_LIMIT_MS = 150  # roughly the time after which a node is considered unreachable
 
 
 def paused_ms(since_us):
-    """Returns the total length of the pauses that `probe still` has logged since that time."""
+    """Returns the total length of the pauses that `probe still` has logged since `since_us`."""
     with open(session_path('stalls'), encoding='ascii') as file:
         pauses = re.findall(r'^(\d+) !(\d+)\n', file.read(), re.M)
     return sum(int(length) for end, length in pauses if int(end) > since_us) // 1000

@@ -1,9 +1,12 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Damaged files for the import: each becomes a result, or is refused with its line.
+"""Feeds mutated files to the importer. Each must be imported, or rejected with a line number.
 
-Usage: tests/import/fuzz.py ROUNDS [FIRST_SEED]. It is a program of its own because it limits its
-memory and CPU time; test_import_golden.py runs it."""
+Usage: tests/import/fuzz.py ROUNDS [FIRST_SEED]
+
+This is a separate program, run by test_import_golden.py, because it limits its own memory and CPU
+time.
+"""
 import glob
 import os
 import random
@@ -27,7 +30,7 @@ WORDS = ['', '0', '-1', '99999999999999999999', 'INFINITY', '-INFINITY', 'true',
 
 
 def mutate(data, rng):
-    """Some lines, values and bytes are others, or elsewhere."""
+    """Returns `data` with some lines, values or bytes changed, deleted or moved."""
     lines = data.split(b'\n')
     for _ in range(rng.choice([1, 1, 2, 4, 8])):
         at = rng.randrange(len(lines))
@@ -58,7 +61,8 @@ def mutate(data, rng):
 
 
 def convert(files, judged):
-    """`judged`: whatever stands in the files, `config check` accepts the result."""
+    """Imports the files. If `judged` is true, also asserts that `config check` accepts the result.
+    """
     notes = ImportReport()
     try:
         source = command.select_converter(files, notes, False)
@@ -74,7 +78,7 @@ def convert(files, judged):
 
 
 def seeds():
-    """Files that belong together, by folder or alone."""
+    """Returns the seed inputs as lists of paths: single files, or all files of one directory."""
     found = [[path] for path in sorted(glob.glob(f'{TOP}/tests/golden/import/*.xml') + glob.glob(f'{TOP}/tests/golden/import/*.conf'))]
     return found + [sorted(glob.glob(f'{folder}/*')) for folder in sorted(glob.glob(f'{TOP}/tests/golden/import/*/'))]
 

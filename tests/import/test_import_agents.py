@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""OCF agents that the importer replaces, and known faults of agents in `config check` and in it."""
+"""Tests the OCF agents that the importer replaces, and the warnings about known agent bugs from the
+importer and `config check`.
+"""
 import json
 import re
 import subprocess

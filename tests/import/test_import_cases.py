@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Small configurations of other clusters, and what has to become of them: as the real tools behave (Pacemaker 2.1 and 3.0)."""
+"""Imports small Pacemaker and keepalived configurations. The expected results follow the behaviour
+of the real tools (Pacemaker 2.1 and 3.0).
+"""
 import pytest
 
 import command
@@ -49,7 +51,8 @@ def location_with_lifetime(score, end):
             f'<date_expression id="d" operation="lt" end="{end}"/></rule></lifetime></rsc_location>')
 
 
-# What, the file, and for each resource the nodes that may run it, best first; "-": only by command; None: not imported.
+# Each case: description, CIB, and for each resource its eligible nodes in order of preference. A
+# leading "-" means that it starts only on command, and None that it is not imported.
 PACEMAKER = [
     ('groups spread', cib(f'<group id="g">{dummy("x")}{dummy("y")}</group>{R1}{R2}', nodes='ab'), {'x': 'ab', 'y': 'ab', 'r1': 'ba', 'r2': 'ba'}),
     ('together', cib(R1 + R2, PREFERENCES + colocation('r1', 'r2'), nodes='ab'), {'r1': 'ba', 'r2': 'ba'}),
@@ -124,7 +127,7 @@ def levels(*pairs):
 
 
 PDUS = ''.join(bmc(name, pcmk_host_map='a:1;b:2').replace('ipmilan', 'apc') for name in 'xy')
-# What, the devices, and those of each node.
+# Each case: description, fence devices in the CIB, and the expected devices of each node.
 FENCING = [
     ('a BMC for each node', bmc('x', pcmk_host_list='a') + bmc('y', pcmk_host_map='b:1'), {'a': ['x'], 'b': ['y']}),
     ('lists of outlets', bmc('x', pcmk_host_map='a:1,2;b:3,4').replace('ipmilan', 'apc'),
@@ -172,7 +175,8 @@ SYNCED = ('a.conf', vrrp('a', head='vrrp_sync_group s {\n group {\n web\n two\n 
           + b'\nvrrp_instance two {\n virtual_router_id 6\n virtual_ipaddress {\n 10.0.1.9/24\n }\n}')
 TEMPLATE = b' \\\n'.join((b'$ONE=', b'vrrp_instance $NAME {', b'interface eth${ID}', b'virtual_router_id $ID', b'@a priority 90', b'@b priority 110',
                           b'virtual_ipaddress {', b'10.0.${ID}.9/24', b'}', b'}\n'))
-# What, the files, the nodes of each address, and words that the result has.
+# Each case: description, files, the expected nodes of each address, and settings that the result
+# must contain.
 KEEPALIVED = [
     ('the greater priority', [vrrp('a'), vrrp('b', 150)], {'web-ip': 'ba'}, ["failback = 'auto'"]),
     ('no preemption', [vrrp('a', 150, 'state BACKUP\nnopreempt'), vrrp('b')], {'web-ip': 'ab'}, ["not failback"]),
@@ -213,7 +217,7 @@ KEEPALIVED = [
 
 
 def placement_summary(config):
-    """{resource: nodes}, as the table has them."""
+    """Returns {resource: nodes} in the notation of the case tables."""
     found = {}
     for group in config.get('groups', []):
         autostart = group.get('autostart', True)
@@ -224,7 +228,9 @@ def placement_summary(config):
 
 
 def has_setting(config, words):
-    """'key = value' somewhere in a group, resource or monitor; 'not key' nowhere."""
+    """Checks that a group, resource or monitor has 'key = value', or for 'not key' that none has
+    the key.
+    """
     if words == 'one monitor':
         return len(config['monitors']) == 1
     parts = [one for group in config['groups'] for one in (group, *group['resources'])] + config.get('monitors', [])
@@ -241,7 +247,7 @@ def convert(files):
 
 
 def check(files, expected, words=()):
-    """`expected` is the placement of the resources, or a part of the message of a refusal."""
+    """`expected` is the placement of the resources, or a part of the error message."""
     if isinstance(expected, str):
         with pytest.raises((ImportRejected, command.Failed)) as refusal:
             convert(files)

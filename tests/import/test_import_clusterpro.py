@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""clp.conf: nothing is dropped without a word, the result is accepted once it is completed by hand, and files that are none."""
+"""Tests the import of clp.conf: nothing is dropped silently, the result passes `config check`, and
+invalid files are rejected.
+"""
 import re
 import subprocess
 
@@ -22,7 +24,7 @@ def read(name):
 
 
 def convert(data):
-    """(text of the result, lines of the list)."""
+    """Returns the imported configuration as text, and the lines of the import notes."""
     notes = ImportReport()
     source = clusterpro.Clusterpro('clp.conf', clptree.parse_clp_conf(data), notes)
     text = ConfigWriter(source.head, source.convert()).text()
@@ -32,14 +34,16 @@ def convert(data):
 
 @pytest.mark.parametrize('name', ['two-servers', 'four-servers-euc', 'one-server', 'strange-sjis'])
 def test_result_is_accepted(name):
-    """Also before people have completed it, and no risk is accepted for them."""
+    """The result is valid even before manual completion, and does not accept the split-brain risk
+    for the user.
+    """
     text, _ = convert(read(f'{name}.conf'))
     errors = [one for one in repair.list_config_problems(f'{BIN}/holdfast-tool', text) if one[1] == 'error']
     assert not errors and 'accept_split_brain_risk' not in text, f'{name}: it is refused: {errors}'
 
 
 def test_no_element_is_dropped_silently():
-    """An element that nobody knows behind each start of an element."""
+    """Inserts an unknown element after each start tag, and expects a note for every one."""
     text = read('two-servers.conf').decode()
     more, count = re.subn(r'<[^/?!][^>]*(?<!/)>', lambda m: m.group() + '<zzz/>', text)
     _, notes = convert(more.encode())
@@ -112,7 +116,9 @@ def test_exit_status(tmp_path):
 
 
 def test_stopped_option():
-    """With --stopped nothing starts by itself, and all else is the same. How it goes on is told for these groups."""
+    """--stopped disables autostart and changes nothing else. The manual steps respect the order of
+    the groups.
+    """
     def run(*options):
         found = subprocess.run([f'{BIN}/holdfast-import', *options, '--', 'two-servers.conf'], cwd=GOLDEN_DIR, capture_output=True, text=True,
                                check=False).stdout

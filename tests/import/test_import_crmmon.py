@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What `holdfast beside` makes of the answers of crm_mon."""
+"""Tests how `holdfast beside` interprets the output of crm_mon."""
 import types
 
 import pytest
@@ -13,7 +13,9 @@ LEAVES, STANDBY = 'online="true" shutdown="true" expected_up="false"', 'online="
 FAILED = '<failure op_key="db_monitor_10000" node="a" call="7" task="monitor" exitstatus="not running" exitcode="7" interval="10000"/>'
 BROKEN = '<failure op_key="db_start_0" node="b" call="9" task="start" exitstatus="not installed" exitcode="5" interval="0"/>'
 
-# Each answer: where the group runs, state of node a, failures, role that is wanted. Then each change of its owner: from, to, reason, question.
+# Each case: description, successive crm_mon outputs, and the expected owner changes. An output is
+# (node that runs the group, state of node a, failures, target role). A change is (from, to, reason,
+# simulation query).
 SCENARIOS = [
     ('always one', [('a', UP), ('a', UP)], []),
     ('never started', [('', UP), ('', UP)], []),

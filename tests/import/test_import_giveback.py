@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What `holdfast changeover --back` does with a group of Pacemaker, when all of it starts and when something fails."""
+"""Tests how `holdfast changeover --back` returns a group to Pacemaker, with and without a failing
+step.
+"""
 import os
 
 import pytest
@@ -7,10 +9,10 @@ import pytest
 import oldcluster
 
 FINAL_STEPS = ['refresh', 'wait', 'delete']
-# what fails; then what is done
+# Each case: the step that fails, and the steps that are executed.
 SCENARIOS = [
     ('', ['stop', 'disk', 'database', 'address', *FINAL_STEPS]),
-    ('disk', ['stop', 'disk', *FINAL_STEPS]),  # a database would begin anew below the mount point
+    ('disk', ['stop', 'disk', *FINAL_STEPS]),  # a database must not start on the empty mount point
     ('address', ['stop', 'disk', 'database', 'address', *FINAL_STEPS]),
     ('stop', ['stop']),
 ]

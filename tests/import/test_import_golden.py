@@ -25,7 +25,7 @@ def golden_text(folder, files):
 
 
 def clp_text(path):
-    """Of clp.conf, from the JSON object."""
+    """Imports a clp.conf with --json and formats the result as golden text."""
     with tempfile.TemporaryDirectory() as directory:
         os.symlink(path, f'{directory}/clp.conf')
         done = subprocess.run([PROGRAM, '--json', 'clp.conf'], cwd=directory, capture_output=True, text=True, check=False, timeout=60)

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What `holdfast beside` hears while it runs, damaged and too much: packets of strangers, and changes of the kernel."""
+"""Tests the listener of `holdfast beside` with corrupt or excessive input: packets from unknown
+hosts and address changes from the kernel.
+"""
 import errno
 import random
 import socket
@@ -21,7 +23,7 @@ def address_announcement(address, mac):
 
 
 class FakeNetwork:
-    """A listener for one address, whose network is a pair of sockets."""
+    """A listener for one address, with a socket pair in place of the network."""
 
     def __init__(self, address):
         self.questions = 0
@@ -77,7 +79,7 @@ def test_damaged_packets():
 
 @pytest.mark.parametrize('address', [IPV4_ADDRESS, IPV6_ADDRESS])
 def test_probes_are_limited_with_many_macs(address):
-    """One stranger with many MAC addresses does not have this node fill the network with questions."""
+    """An attacker with many MAC addresses cannot make this node flood the network with probes."""
     wire = FakeNetwork(address)
     for n in range(1000):
         wire.send(address_announcement(address, struct.pack('!HI', 0x200, n)))
@@ -87,7 +89,7 @@ def test_probes_are_limited_with_many_macs(address):
 
 
 def test_netlink_overrun_rereads_addresses():
-    """The kernel has dropped some: all addresses are read anew."""
+    """After the kernel has dropped notifications, the listener reads all addresses again."""
     def overrun(_):
         raise OSError(errno.ENOBUFS, 'No buffer space available')
     kernel = listen.NetlinkMonitor()

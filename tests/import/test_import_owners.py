@@ -1,11 +1,14 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Who was heard with an address, and what `holdfast beside` makes of it."""
+"""Tests how `holdfast beside` derives the owner of an address from the hosts that answer for it."""
 import pytest
 
 from owners import OwnershipTracker
 
-# "a5": a is heard at 5 tenths of a second. "a-": a is gone. "?9": the link of this node fails. "!9": the end.
-# Then who had it before and after nobody did, since when and for how long; and how long two had it, since when.
+# A scenario is a list of steps, with times in tenths of a second:
+#   a5   host a answers at time 5         ?9   this node's link fails at time 9
+#   a-   host a is gone                   !9   the observation ends at time 9
+# It is followed by the expected owner changes (old, new, start of the gap, duration)
+# and the periods with two owners (start, duration).
 SCENARIOS = [
     ('always one', 'a0 a1 a2 !3', [], []),
     ('it fails, another one takes over', 'a0 a1 a- b6 !9', [('a', 'b', 1, 5)], []),

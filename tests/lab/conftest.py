@@ -11,7 +11,7 @@ from vm_service import HERE, guest, lab, packages
 
 CANNOT_RUN = 77  # exit status of build-image
 KEEP = os.environ.get('KEEP') == '1'
-BROKEN = pytest.StashKey[str]()  # of a module: the test that left its machines in an unknown state
+BROKEN = pytest.StashKey[str]()  # per module: the test that left the machines in an unknown state
 
 
 class Machines:
@@ -47,7 +47,7 @@ class Machines:
         self.started = True
         if KEEP and lab.vms():
             return
-        lab.down()  # what a killed run has left
+        lab.down()  # remove the leftovers of a killed run
         self.build_image()
         lab.up(count, *options)
         set_up()

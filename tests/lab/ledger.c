@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * ledger FOLDER ADDRESS [MS]: the service of check-vm and of the benches, whose data are in FOLDER.
- * In C, since the machines need most of a second to start Python: time without service.
+ * The service that check-vm and the benchmarks run. It is written in C because the VMs need most of
+ * a second to start Python, which would count as downtime.
  *
- * It answers each number that a client sends when that is in FOLDER/records, on the disk. Besides
- * it counts, some twenty times a second, in its node's block of FOLDER/counts, past the page cache.
- * Whoever starts writes down what all had counted: had a former owner written anything after that,
- * its count would have changed. Told to end, it goes on for two seconds, as a database does that
- * has things to finish. MS is the longest pause between two counts.
+ * Usage: ledger FOLDER ADDRESS [MS]
+ *
+ * The service acknowledges each number from a client once it is durable in FOLDER/records.
+ * It also increments a counter in its node's block of FOLDER/counts with direct I/O, at least
+ * every MS milliseconds (default 50). At start-up it records the counters of all nodes, so a
+ * later write by the previous owner shows up as a changed counter. After SIGTERM it keeps
+ * running for two seconds, like a database that has work to finish.
  */
 #include <arpa/inet.h>
 #include <err.h>
@@ -19,12 +21,12 @@
 #include <string.h>
 #include <unistd.h>
 
-#define BLOCK 4096
-#define PORT  7000
-#define NODES 2
-#define PAUSE_MS 50 /* ms */
+#define BLOCK	 4096
+#define PORT	 7000
+#define NODES	 2
+#define PAUSE_MS 50
 
-static char block[BLOCK] __attribute__((aligned(BLOCK))); /* as O_DIRECT wants it */
+static char block[BLOCK] __attribute__((aligned(BLOCK))); /* aligned for O_DIRECT */
 static int counts_fd, records_fd;
 
 static int open_data_file(const char *dir, const char *name, int flags)
@@ -107,9 +109,11 @@ int main(int argc, char **argv)
 	for (int i = 0; i < NODES; i++)
 		initial[i] = read_node_counter(i);
 	for (int i = 0; i < NODES; i++)
-		write_node_counter(i, initial[i]); /* the first time there is nothing yet */
-	/* on a line of its own: the last owner may have died with a record half written, which the
-	 * file system brings back as a part or as zeros */
+		write_node_counter(i, initial[i]); /* creates the blocks on the first start */
+	/*
+	 * Start a new line: the previous owner may have crashed in the middle of a record, which
+	 * the file system then recovers as a fragment or as zeros.
+	 */
 	snprintf(text, sizeof text, "\nbegin %s %ld %ld\n", hostname, initial[0], initial[1]);
 	append_record(text);
 	counter = initial[strcmp(hostname, "vm1") != 0];

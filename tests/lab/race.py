@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What all benches share: how long a service is gone when its machine loses its power."""
+"""Common code of the VM benchmarks: measures the outage of a service when its node loses power."""
 import os
 import statistics
 import sys
@@ -15,14 +15,17 @@ def log(text):
 
 
 def set_realtime(now, processes):
-    """Whatever else computes on this host must not count: with some compilers at work it would be most of the time."""
+    """Switches real-time priority on or off for all threads of `processes`.
+
+    Otherwise unrelated load on the host, such as compilers, would dominate the measured time.
+    """
     policy = os.SCHED_FIFO | os.SCHED_RESET_ON_FORK if now else os.SCHED_OTHER
     for thread in (t for p in processes for t in os.listdir(f'/proc/{p}/task')):
         os.sched_setscheduler(int(thread), policy, os.sched_param(int(now)))
 
 
 def measure_power_loss(name, client, begin, ready, end):
-    """The median of the times without service."""
+    """Returns the median outage in seconds."""
     def owner_of():
         wait(f'{name} to be ready', ready)
         return wait('the service', lambda: client.served_since(time.monotonic() - 1))[0]

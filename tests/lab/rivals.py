@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What bench-disk and bench-volume share: the same service, by Holdfast and by Pacemaker, on machines that lose their power in turn.
+"""Common code of bench-disk and bench-volume: runs the same service under Holdfast and under
+Pacemaker, on VMs that lose power in turn.
 
-Import it first: it names the image, which has Pacemaker.
+Import this module first, because it selects the image that contains Pacemaker.
 """
 import os
 import subprocess
@@ -41,7 +42,7 @@ nodelist {
   }
 }
 """
-# the disk and the service for Pacemaker
+# The resource group for Pacemaker: floating IP, file system and service.
 GROUP = f"""<group id="db">
 <primitive id="ip" class="ocf" provider="heartbeat" type="IPaddr2"><instance_attributes id="i"><nvpair id="i1" name="ip" value="{ADDRESS}"/>
 <nvpair id="i2" name="cidr_netmask" value="24"/></instance_attributes></primitive>
@@ -58,12 +59,15 @@ def write(i, path, text):
 # ---- Pacemaker ----
 
 def start_pacemaker(services, **sections):
-    """`sections` of its configuration, such as resources and constraints."""
+    """Starts Pacemaker and replaces the given `sections` of the CIB, such as resources and
+    constraints.
+    """
     for i in NODES:
         write(i, '/etc/corosync/corosync.conf', COROSYNC)
     on_both(f'systemctl -q enable {services} corosync pacemaker; sync; systemctl start corosync pacemaker')
     wait('both nodes in Pacemaker', lambda: 'vm1 vm2' in guest(1, 'crm_mon -1 | grep Online:', check=False))
-    # emulated machines need longer than 20 s for some agents; where nothing fails that changes no times
+    # Some agents need more than 20 s on emulated machines. A longer timeout does not affect the
+    # results as long as no operation fails.
     guest(1, 'crm_attribute -n stonith-enabled -v true && crm_attribute -t rsc_defaults -n resource-stickiness -v 100 && '
              'crm_attribute -t op_defaults -n timeout -v 300')
     for name, text in sections.items():
@@ -72,7 +76,7 @@ def start_pacemaker(services, **sections):
 
 
 def pacemaker_runs(started):
-    """Both nodes are in it, and that many resources have started."""
+    """Returns whether both nodes are online and `started` resources have started."""
     seen = [guest(i, 'crm_mon -1', check=False) for i in NODES]
     return all('Online: [ vm1 vm2 ]' in s and s.count('Started') == started for s in seen)
 
@@ -81,10 +85,13 @@ def stop_pacemaker(services):
     on_both(f'systemctl stop pacemaker corosync; systemctl -q disable {services} corosync pacemaker')
 
 
-# ---- the race ----
+# ---- the comparison ----
 
 def compare_products(machines, set_up, products):
-    """`products` have (begin, ready, end) each, Pacemaker's the last one, which RIVAL=no leaves out. `machines` are for `lab up`."""
+    """Measures each product and prints the results.\\n\\n`products` maps each name to its functions
+    (start, is_ready, stop). Pacemaker must be last; RIVAL=no omits it. `machines` are the arguments
+    of `lab up`.
+    """
     if os.environ.get('RIVAL') == 'no':
         products.popitem()
     env = dict(os.environ, MORE='pacemaker pacemaker-cli-utils corosync sbd fence-agents resource-agents')

@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Fresh machines (two; MACHINES=3) become a cluster by Ansible, over ssh and sudo, and are updated while a client is served: by the playbook of the
-package, by needrestart, and by holdfast-reboot.service. The reboots are real.
+"""Sets up a cluster on new VMs (two, or MACHINES=3) with Ansible over ssh and sudo, and updates it
+while a client is served.
+
+The updates use the package's playbook, needrestart and holdfast-reboot.service. The VMs really
+reboot.
 """
 import contextlib
 import glob
@@ -20,12 +23,13 @@ from vm_service import NODES, map_nodes, guest, lab, on_both, package, is_cluste
 pytestmark = [pytest.mark.vm, pytest.mark.slow, pytest.mark.root, pytest.mark.timeout(1800)]
 
 ADDRESS = '10.77.0.100'
-WORKSTATION = lab.LAB + '-ansible/run/desk'  # what the administrator has on his own machine
+WORKSTATION = lab.LAB + '-ansible/run/desk'  # files on the administrator's workstation
 EXAMPLES = WORKSTATION + '/usr/share/doc/holdfast'
 MONITOR = 'holdfast_more=monitors=({type="ping";name="gateway";addresses="10.77.0.254";});'
-# Heartbeats of an emulated machine that runs Python may be late.
+# An emulated machine that is running Python may send its heartbeats late.
 TIMES = 'holdfast_detection_time=2s'
-# What a new machine has, and the image has not, to boot faster. No archive answers here.
+# Restores the parts of a normal installation that the image omits to boot faster. No APT repository
+# is reachable from the VMs.
 PREPARE_MACHINE = """useradd -m -s /bin/bash admin && install -d -o admin ~admin/.ssh && echo '%s' >~admin/.ssh/authorized_keys
 echo 'admin ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/admin
 rm -f /etc/apt/sources.list /etc/apt/sources.list.d/*
@@ -55,7 +59,8 @@ def set_up():
 
 
 def run_playbook(book, *variables):
-    """How many changes were told of each machine, the least first."""
+    """Runs a playbook. Returns the number of changes reported for each machine, in ascending order.
+    """
     env = dict(os.environ, ANSIBLE_ROLES_PATH=WORKSTATION + '/usr/share/ansible/roles', ANSIBLE_HOME=WORKSTATION + '/home', ANSIBLE_PIPELINING='1', ANSIBLE_TIMEOUT='60',
                ANSIBLE_NOCOLOR='1', LC_ALL='C.UTF-8')
     output = lab.sh([*lab.ns('ansible-playbook'), '-i', WORKSTATION + '/inventory.json', f'{EXAMPLES}/{book}', *('-e' + v for v in variables)], env=env)
@@ -64,7 +69,9 @@ def run_playbook(book, *variables):
 
 @contextlib.contextmanager
 def pinged(address):
-    """A list that gets the longest time without an answer, as from when and to when."""
+    """Pings `address`. Yields a list that afterwards holds the start and end of the longest gap in
+    the replies.
+    """
     longest, begin = [], time.time()
     with tempfile.TemporaryFile('w+') as output, subprocess.Popen(lab.ns(f'ping -D -i 0.2 {address}'), stdout=output, stderr=subprocess.DEVNULL) as ping:
         try:
@@ -85,7 +92,9 @@ def read_boot_id(i):
 
 @contextlib.contextmanager
 def expect_rolling_reboot():
-    """All machines do, never two at once, and clients do not wait for any of them."""
+    """Checks that every machine reboots, never two at once, and that clients do not wait for any
+    reboot.
+    """
     before = map_nodes(read_boot_id)
     with contextlib.ExitStack() as pings:
         service, *machines = (pings.enter_context(pinged(address)) for address in (ADDRESS, *(f'10.77.0.{i}' for i in NODES)))
@@ -104,17 +113,19 @@ def daemon_pids():
     return on_both('systemctl show -P MainPID holdfast')
 
 
-# ---- the cases, each on what the last one has left ----
+# ---- tests; each builds on the state that the previous one left ----
 
 def test_playbook_creates_cluster():
-    """The playbook of the manual makes a cluster with a floating IP of fresh machines"""
+    """The manual's playbook turns new machines into a cluster with a floating IP."""
     reported = run_playbook('ansible/site.yml', TIMES)
     assert len(reported) == len(NODES) and reported[0], f'a new cluster is told as {reported} changes'
     lab.sh(lab.ns(f'ping -c 1 -w 5 {ADDRESS}'))
 
 
 def test_change_is_applied_only_once():
-    """A new monitor is one change and restarts no agent; the same once more is none"""
+    """A new monitor counts as one change and restarts no daemon. Repeating the playbook changes
+    nothing.
+    """
     before = daemon_pids()
     reported = run_playbook('ansible/site.yml', TIMES, MONITOR)
     assert sum(reported) == 1, f'one change is told as {reported}'
@@ -126,7 +137,9 @@ def test_change_is_applied_only_once():
 
 
 def test_needrestart_skips_the_daemon():
-    """After the update of a library needrestart restarts other services that use it, and not the agent"""
+    """After a library update, needrestart restarts other services that use the library, but not the
+    daemon.
+    """
     units = 'systemctl show -P MainPID holdfast neighbour'
     guest(1, 'systemd-run --unit neighbour -E LD_PRELOAD=$(ls /usr/lib/*/libconfig.so.*[0-9] | head -n 1) sleep infinity')
     agent, other = guest(1, units).split()
@@ -138,14 +151,17 @@ def test_needrestart_skips_the_daemon():
 
 
 def test_rolling_reboot():
-    """The playbook for updates reboots one machine after the other"""
+    """The update playbook reboots the machines one at a time."""
     on_both('touch /run/reboot-required')
     with expect_rolling_reboot():
         run_playbook('examples/reboot-ansible.yml')
 
 
 def test_simultaneous_kernel_update():
-    """All get a new kernel, which unattended-upgrades tells of on the first and needrestart on the others, and reboot by themselves"""
+    """All machines get a new kernel and reboot by themselves.
+
+    unattended-upgrades signals the need on the first machine, and needrestart on the others.
+    """
     start = 'systemctl start --no-block holdfast-reboot'
     path, = glob.glob(lab.CACHE + '/kernel/boot/vmlinuz-*')
     release = path.rpartition('vmlinuz-')[2].encode()
@@ -159,7 +175,7 @@ def test_simultaneous_kernel_update():
 
 
 def test_reboots_only_once():
-    """A machine that has booted its old kernel again does not reboot each night"""
+    """A machine that has booted into its old kernel again does not reboot every night."""
     before = map_nodes(read_boot_id)
     assert 'KSTA: 3' in guest(2, 'needrestart -b -k'), 'needrestart sees no newer kernel'
     guest(2, 'systemctl start holdfast-reboot')

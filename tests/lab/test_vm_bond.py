@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Lost and imaginary redundancy, with the bonding and 8021q drivers of Debian's kernel."""
+"""Tests the reports of lost and of merely apparent link redundancy, with the bonding and 8021q
+drivers of Debian's kernel.
+"""
 import json
 import os
 

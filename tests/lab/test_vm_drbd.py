@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What docs/volumes.md takes for granted of DRBD 8.4 and device-mapper, tried on two real machines without Holdfast.
+"""Verifies the assumptions that docs/volumes.md makes about DRBD 8.4 and device-mapper, on two VMs
+without Holdfast.
 
-Each case begins with two copies that are the same; what it does with them is what holdfast-volume does.
+Each test starts with two identical replicas and performs the same steps as holdfast-volume.
 """
 import time
 
@@ -11,7 +12,8 @@ from vm_service import guest, lab, on_both
 
 pytestmark = [pytest.mark.vm, pytest.mark.slow, pytest.mark.root, pytest.mark.timeout(1800)]
 
-SECTORS = 120000  # of what is used; the volume has room for the metadata of two layers
+# usable size; the backing volume has additional space for the metadata of two DRBD layers
+SECTORS = 120000
 FILES = {'/root/volumes.res': """global { usage-count no; }
 common {
   net { timeout 20; ping-int 3; connect-int 3; after-sb-0pri disconnect; after-sb-1pri disconnect; after-sb-2pri disconnect; }
@@ -48,7 +50,8 @@ while True:
     print(n, file=written)
     time.sleep(0.05)
 """}
-# In each command: `drbd COMMAND`, `state WORDS` (is it so?), `await CONDITION`, `written` (the last number)
+# Shell functions for every command: `drbd COMMAND`, `state WORDS` (tests DRBD's status for the
+# words), `await CONDITION` and `written` (the last acknowledged number).
 TOOLS = """export LC_ALL=C
 drbd() { drbdadm -c /root/volumes.res "$@" >/run/said 2>&1 || { local r=$?; cat /run/said >&2; return $r; }; }
 state() { drbdsetup status "${2:-db}" --verbose --statistics | grep -q -- "$1"; }
@@ -68,7 +71,7 @@ def on(i, command):
 
 
 def expect(i, command, code):
-    """It fails with just this exit status."""
+    """Asserts that the command exits with status `code`."""
     got = on(i, f'({command}) >/dev/null 2>&1; echo $?')
     assert got == str(code), f'vm{i}: {command}: exit status {got}, not {code}'
 
@@ -78,19 +81,21 @@ def assert_equal(what, a, b):
 
 
 def cut_replication_link():
-    """The link of DRBD; returns when the promoted copy at vm1 is frozen."""
+    """Cuts the replication link, and returns once the primary on vm1 has suspended I/O."""
     lab.cut(1, 0, 'drop')
     on(1, 'await state suspended:fencing')
 
 
 def assert_replicas_identical():
-    """Both copies are the same, also by what is on the disks."""
+    """Waits until the replicas are in sync, demotes both, and asserts that their disks have the
+    same content.
+    """
     on(1, 'await state peer-disk:UpToDate; pkill writer; await eval "! pgrep -x writer"; umount /srv 2>/dev/null; dmsetup remove top 2>/dev/null; drbd secondary db')
     on(2, 'umount /srv 2>/dev/null; dmsetup remove top 2>/dev/null; drbd secondary db')
     assert_equal('the copies', on(1, 'sum'), on(2, 'sum'))
 
 
-# ---- the machines ----
+# ---- fixtures ----
 
 @pytest.fixture(scope='module', autouse=True)
 def cluster(machines):
@@ -101,24 +106,25 @@ def cluster(machines):
 def set_up():
     for path, text in FILES.items():
         on_both(f"cat >{path} <<'END'\n{text}END\nchmod +x {path}")
-    # printf: a newline would be part of the name
+    # Use printf, because a trailing newline would become part of the helper's path.
     on_both('modprobe -a loop drbd; printf /usr/local/sbin/helper >/sys/module/drbd/parameters/usermode_helper; '
             'vgcreate -q vg0 $(readlink -f /dev/disk/by-id/virtio-data) && lvcreate -q -y -Wn -Zn -n db -L 64M vg0')
 
 
 @pytest.fixture(autouse=True)
 def new_replicas():
-    """Two new copies, connected and the same."""
+    """Creates two new replicas that are connected and in sync."""
     lab.mend(1, 0)
     on_both(TOOLS + 'rm -f /run/answer.* /run/asked; pkill writer; drbd down db; drbd create-md --force db && attach db && drbd connect db')
     on(1, 'await state peer-disk:Inconsistent; drbd new-current-uuid --clear-bitmap db/0')
     on_both(TOOLS + 'await state peer-disk:UpToDate')
 
 
-# ---- the cases ----
+# ---- tests ----
 
 def test_primary_suspends_io_without_peer():
-    """U2: a promoted copy that loses the other one acknowledges nothing, and goes on when that is back"""
+    """A primary that loses its peer acknowledges no writes, and resumes when the peer returns (U2).
+    """
     on(1, 'use && write_to /dev/mapper/top')
     cut_replication_link()
     before = on(1, 'written')
@@ -129,7 +135,9 @@ def test_primary_suspends_io_without_peer():
 
 
 def test_suspended_primary_resumes_standalone():
-    """U4: frozen, it can be cut off for good and told to go on alone; later the other one is brought up to date"""
+    """A suspended primary can be disconnected and resumed standalone. The peer is resynchronized
+    later (U4).
+    """
     on(1, 'use && write_to /dev/mapper/top')
     cut_replication_link()
     on(1, 'drbd disconnect --force db; state suspended:fencing && drbd resume-io db && more && drbd connect db')
@@ -138,7 +146,9 @@ def test_suspended_primary_resumes_standalone():
 
 
 def test_reconnect_acknowledges_pending_writes():
-    """U8: a frozen copy that meets one which was attached anew acknowledges what waits, before that one has it"""
+    """A suspended primary that connects to a reattached peer acknowledges pending writes before the
+    peer has them (U8).
+    """
     on(1, 'use && write_to /dev/mapper/top')
     cut_replication_link()
     before = on(1, 'written')
@@ -153,7 +163,9 @@ def test_reconnect_acknowledges_pending_writes():
 
 
 def test_suspended_volume_can_be_stopped():
-    """U7: a frozen volume is stopped, while the other node uses it; what only the old disk has is overwritten"""
+    """A suspended volume can be stopped while the peer uses it. Data that only the old disk has is
+    overwritten (U7).
+    """
     on(1, 'use && mkfs.ext4 -q /dev/mapper/top && mount /dev/mapper/top /srv && write_to /srv/numbers')
     cut_replication_link()
     on(2, '''echo 4 >/run/answer.fence-peer; drbd disconnect --force db && use && mount /dev/mapper/top /srv && echo mine >/srv/new && sync &&
@@ -166,13 +178,18 @@ def test_suspended_volume_can_be_stopped():
 
 
 def stop_suspended_volume(how):
-    """The order of U7. With writes that the disk still owes an answer, detach would crash the kernel."""
+    """Stops a suspended volume in the order of rule U7.
+
+    Detaching while the backing disk has writes in flight would crash the kernel.
+    """
     on(1, f'''pkill -KILL writer; await state lower-pending:0; drbd detach --force db; await state disk:Diskless; drbd resume-io db
         await eval "! pgrep -x writer"; {how} && drbd secondary db && drbd down db && attach db''')
 
 
 def test_open_device_gives_errors_after_stop():
-    """U7: who does not let go keeps a device that only gives errors; and U8: the last that was promoted is copied from"""
+    """A user that keeps the device open gets only I/O errors (U7). The last primary is the resync
+    source (U8).
+    """
     on(1, '''use && mkfs.ext4 -q /dev/mapper/top && mount /dev/mapper/top /srv && truncate -s 4M /srv/disk && losetup -f /srv/disk
         write_to /srv/numbers''')
     cut_replication_link()
@@ -181,7 +198,8 @@ def test_open_device_gives_errors_after_stop():
     lab.mend(1, 0)
     on(2, 'await state connection:Connecting; echo 1 >/run/answer.before-resync-target')
     on(1, 'drbd connect db')
-    on(2, 'await eval "! state connection:Connec"; state disk:Outdated')  # told so before it was asked
+    # DRBD marked the replica Outdated before it called the handler
+    on(2, 'await eval "! state connection:Connec"; state disk:Outdated')
     expect(2, 'drbdsetup primary 7207', 17)
     on(2, 'rm /run/answer.*; drbd connect db')
     on(1, 'state connection:Connecting || drbd connect db; losetup -D; await dmsetup remove gone 2>/dev/null')
@@ -189,12 +207,14 @@ def test_open_device_gives_errors_after_stop():
 
 
 def test_promotion_rules_and_split_brain():
-    """U6: who may be promoted, and a split that DRBD leaves to us"""
+    """Shows when DRBD allows a promotion, and that it leaves the resolution of a split brain to us
+    (U6).
+    """
     on(1, 'drbd primary db')
     expect(2, 'drbdsetup primary 7207', 11)
     on(1, 'drbd secondary db')
     on_both(TOOLS + 'drbd disconnect --force db')
-    expect(2, 'drbdsetup primary 7207', 11)  # the helper does not know
+    expect(2, 'drbdsetup primary 7207', 11)  # the fence-peer handler answers "unknown"
     on_both(TOOLS + 'echo 4 >/run/answer.fence-peer; drbd primary db && dd if=/dev/urandom of=/dev/drbd7207 bs=4k count=1 oflag=direct status=none; drbd secondary db')
     on_both(TOOLS + 'drbd connect db')
     on_both(TOOLS + 'await eval "! state connection:Connec"; state disk:UpToDate')
@@ -204,7 +224,7 @@ def test_promotion_rules_and_split_brain():
 
 
 def test_layer_is_inserted_below_mounted_fs():
-    """U1: a layer is put below a mounted file system, and taken away again"""
+    """A second DRBD layer can be inserted below a mounted file system and removed again (U1)."""
     on(1, '''use && mkfs.ext4 -q /dev/mapper/top && mount /dev/mapper/top /srv && write_to /srv/numbers
         dmsetup create below --table "0 $(blockdev --getsz /dev/drbd7207) linear /dev/drbd7207 0"
         drbd create-md --force site && attach site && drbd primary --force site && layer /dev/drbd7307 && more && echo new >/srv/new && sync
@@ -214,7 +234,9 @@ def test_layer_is_inserted_below_mounted_fs():
 
 
 def test_dead_proxy_blocks_no_write():
-    """Y3: both connections of DRBD go through a relay at 127.0.0.1, and a relay that ends holds up no write"""
+    """Both DRBD connections work through a proxy on 127.0.0.1, and a dead proxy blocks no write
+    (Y3).
+    """
     calls = {1: (7602, 7601, 2), 2: (7601, 7602, 1)}
     for i, (other, own, peer) in calls.items():
         on(i, f'''drbd down db; dmsetup create below --table "0 $(blockdev --getsz /dev/vg0/db) linear /dev/vg0/db 0"
@@ -227,13 +249,18 @@ def test_dead_proxy_blocks_no_write():
 
 
 def replace_backing_table(i, table):
-    """The logical volume under the copy there gets another table while it is in use; {0} is its disk and where it begins."""
+    """Replaces the device-mapper table of the backing volume on VM i while it is in use.
+
+    In `table`, {0} stands for the underlying device and offset.
+    """
     on(i, f'''set -- $(dmsetup table vg0-db); [ $3 = delay ] || echo "$4 $5" >/run/disk
         dmsetup reload vg0-db --table "0 $2 {table.format('$(cat /run/disk)')}" && dmsetup suspend vg0-db && dmsetup resume vg0-db''')
 
 
 def test_fsync_does_not_wait_for_peer_flush():
-    """U15: fsync waits for the other copy to have the data, and not for its disk to have flushed them"""
+    """fsync waits until the peer has received the data, but not until the peer's disk has flushed
+    it (U15).
+    """
     on(1, 'use')
     replace_backing_table(2, 'delay {0} 0 {0} 0 {0} 5000')
     took = on(1, """python3 -c '
@@ -249,10 +276,13 @@ print(time.monotonic() - begin)'""")
 
 
 def test_former_replica_needs_new_metadata():
-    """U17a: a copy that another one has replaced for a while counts as complete when it is back with its old metadata, and is not"""
+    """A replica that was temporarily replaced and returns with its old metadata is wrongly
+    considered in sync (U17a).
+    """
     on(1, 'use; dd if=/dev/urandom of=/dev/mapper/top bs=1M count=58 oflag=direct status=none')
     on(2, 'drbd down db; lvrename vg0 db former; lvcreate -q -y -Wn -Zn -n db -L 64M vg0; drbd create-md --force db; attach db')
-    on(1, 'dd if=/dev/urandom of=/dev/mapper/top bs=1M count=1 oflag=direct status=none')  # what the former copy lacks
+    # data that the former replica lacks
+    on(1, 'dd if=/dev/urandom of=/dev/mapper/top bs=1M count=1 oflag=direct status=none')
     on_both(TOOLS + 'drbdsetup disk-options 7207 --c-plan-ahead=0 --resync-rate=4M')
     on(2, r'''left() { drbdsetup status db --verbose --statistics | sed -n "s/.*out-of-sync:\([0-9]*\).*/\1/p" | head -n 1; }
         drbd connect db; await state replication:SyncTarget; await eval '[ "$(left)" -lt 40000 ]'
@@ -268,10 +298,10 @@ def test_former_replica_needs_new_metadata():
 
 
 def test_hung_command_blocks_other_volumes():
-    """All volumes: a command that hangs on a dead disk holds up those for other volumes"""
+    """A DRBD command that hangs on a dead disk also blocks commands for all other volumes."""
     on(1, 'use && write_to /dev/mapper/top')
     on(2, 'dmsetup suspend --noflush --nolockfs vg0-db')
-    time.sleep(1)  # for a write to get there
+    time.sleep(1)  # let a write reach the suspended disk
     held = on(2, '''drbdadm -c /root/volumes.res disconnect --force db >/dev/null 2>&1 & sleep 1; drbdsetup new-resource other >/dev/null 2>&1 & sleep 3
         kill -0 $! 2>/dev/null && echo held; dmsetup resume vg0-db; wait; drbdsetup down other''')
     assert_equal('another command', 'held', held)

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A PostgreSQL pair on two machines that fence each other: the package, Debian's own units, and a power cut that loses what was not on the disk.
+"""Tests a PostgreSQL pair on two VMs that fence each other, with the package, Debian's own units,
+and a power cut that loses unflushed data.
 """
 import contextlib
 import time
@@ -50,7 +51,7 @@ def wait_for_write(by=('vm1', 'vm2')):
 
 
 def wait_for_primary():
-    """Once its standby has everything."""
+    """Waits until the standby is in sync, and returns the number of the primary's VM."""
     def whole():
         states = {(d.get('status'), d.get('current')) for s in map_nodes(status) for d in (s or {}).get('databases') or [{}]}
         return len(states) == 1 and states.copy().pop()[0] == 'Normal' and states.pop()[1]
@@ -66,10 +67,10 @@ def check_rows():
     assert not lost, f'{len(lost)} acknowledged rows are lost: {lost[:5]}'
 
 
-# ---- the cases, each on what the last one has left ----
+# ---- tests; each builds on the state that the previous one left ----
 
 def test_one_command_creates_pair():
-    """One command makes a pair of two servers that systemd runs"""
+    """One command turns two PostgreSQL servers that systemd runs into a pair."""
     wait('both servers', lambda: all('online' in output for output in on_both('pg_lsclusters')))
     guest(1, "cd /; runuser -u postgres -- psql -c 'CREATE TABLE before AS SELECT 1'")
     guest(1, f'holdfast postgres create --address {ADDRESS}/24 --yes')
@@ -78,7 +79,7 @@ def test_one_command_creates_pair():
 
 
 def test_switchover():
-    """The other machine becomes the primary while a client writes"""
+    """The standby becomes the primary while a client writes."""
     other = 3 - wait_for_primary()
     guest(1, f'holdfast group move db vm{other} --wait')
     wait_for_write([f'vm{other}'])
@@ -86,12 +87,12 @@ def test_switchover():
 
 
 def test_power_cut():
-    """The primary loses its power: no row is lost, and it comes back as the standby"""
+    """When the primary loses power, no row is lost, and it returns as the standby."""
     lost = wait_for_primary()
     lab.power(lost, 'off')
     wait_for_write([f'vm{3 - lost}'])
     check_rows()
-    lab.power(lost, 'on')  # if fencing has not
+    lab.power(lost, 'on')  # in case fencing has not powered it on
     assert wait_for_primary() != lost and 'active' not in guest(lost, "systemctl is-active 'postgresql@*'", check=False).split(), \
         'it is not the standby, or Debian has started a server, too'
     test_switchover()

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""From fresh machines to a cluster, and what its administrators do with it while a client is served.
+"""Sets up a cluster on new VMs, and performs administrative tasks on it while a client is served.
 """
 import contextlib
 import json
@@ -17,10 +17,11 @@ pytestmark = [pytest.mark.vm, pytest.mark.slow, pytest.mark.root, pytest.mark.ti
 MACHINES = (1, 2, 3)
 ADDRESS = '10.77.0.100'
 PING_INTERVAL = 0.2  # seconds between pings
-# An agent that needs longer than stall_timeout to start loses its groups for a moment. It takes 0.1 s, but five on an emulated
-# machine. That no reply is lost is shown where nothing is emulated: tests/e2e/test_hot_restart.py.
+# Longest tolerated outage during a daemon restart, in seconds. A daemon that needs longer than
+# stall_timeout to start briefly loses its groups. Starting normally takes 0.1 s, but 5 s under
+# emulation. tests/e2e/test_hot_restart.py shows without emulation that no reply is lost.
 MAX_RESTART_OUTAGE = 20
-# As holdfast-from-pacemaker(7) says
+# The DRBD configuration that holdfast-from-pacemaker(7) describes.
 DRBD = '''global { usage-count no; }
 resource r0 {
   net { timeout 20; ping-int 3; connect-int 3; }
@@ -57,7 +58,9 @@ def is_up(i):
 
 
 def members():
-    """What all say who are in the cluster; None: they do not agree, or not all is well."""
+    """Returns the members if all of them agree on the view and all groups are online, otherwise
+    None.
+    """
     seen = []
     for i in MACHINES:
         with contextlib.suppress(ValueError, lab.Fail):
@@ -72,7 +75,7 @@ def wait_members(*machines):
 
 
 def join_node(i, command):
-    """A command on vm1 that prints what the new machine needs."""
+    """Runs `command` on vm1, and joins VM i with the address and code that it prints."""
     guest(1, f"setsid --fork sh -c '{command} >/root/said 2>&1; echo exit $? >>/root/said' >/dev/null 2>&1 </dev/null")
     address, code = wait('a code', lambda: JOIN.search(guest(1, 'cat /root/said'))).groups()
     guest(i, f'echo {code} | holdfast join {address} --yes')
@@ -82,21 +85,25 @@ def join_node(i, command):
 
 @contextlib.contextmanager
 def expect_service(restart=False):
-    """A client gets an answer to each of its pings meanwhile; where agents restart, none is lost for longer than EMULATED."""
+    """Asserts that every ping is answered during the block. With `restart`, allows an outage of
+    MAX_RESTART_OUTAGE.
+    """
     with subprocess.Popen(lab.ns(f'ping -i {PING_INTERVAL} {ADDRESS}'), stdout=subprocess.PIPE, text=True) as ping:
         try:
             yield
         finally:
             ping.send_signal(signal.SIGINT)
             sent, answered = map(int, re.search(r'(\d+) packets transmitted, (\d+) received', ping.communicate()[0]).groups())
-    if sent < 2 or answered < sent - 1:  # the last one may be under way
+    if sent < 2 or answered < sent - 1:  # the last reply may still be in flight
         lost = f'{sent - answered} of {sent} pings had no answer'
         assert sent >= 2 and restart and (sent - answered) * PING_INTERVAL <= MAX_RESTART_OUTAGE, lost
         print(f'{lost}, as agents start slowly here', flush=True)
 
 
 def fencing_is_verified():
-    """A node that loses its power before that is not fenced."""
+    """Returns whether all fence devices are verified. A node that loses power before that is not
+    fenced.
+    """
     with contextlib.suppress(ValueError, KeyError, lab.Fail):
         nodes = json.loads(guest(1, 'holdfast status --json', 30, check=False))['fencing']
         return len(nodes) == len(MACHINES) and all(n['check'] == 'Normal' for n in nodes)
@@ -108,15 +115,15 @@ def is_address_reachable():
 
 
 def apply_config(change):
-    """A changed copy of the configuration, on all nodes."""
+    """Applies the configuration that results from `change(text)` to all nodes."""
     text = change(guest(1, 'cat /etc/holdfast/holdfast.conf'))
     guest(1, f"umask 077; cat >/root/new.conf <<'EOF'\n{text}\nEOF\nholdfast config apply /root/new.conf --yes")
 
 
-# ---- the cases, each on what the last one has left ----
+# ---- tests; each builds on the state that the previous one left ----
 
 def test_setup_and_join_create_cluster():
-    """Two fresh machines are a cluster with a floating IP after one command on each"""
+    """One command on each of two new machines creates a cluster with a floating IP."""
     join_node(2, f'holdfast setup --yes --ip {ADDRESS}/24 --arbiter 10.77.0.254')
     wait_members(1, 2)
     with expect_service():
@@ -124,7 +131,7 @@ def test_setup_and_join_create_cluster():
 
 
 def test_compat_commands():
-    """Who knows CLUSTERPRO X finds its commands"""
+    """The CLUSTERPRO X commands are available."""
     lab.put(1, package('holdfast-compat'), '/root/compat.deb')
     guest(1, 'dpkg -i /root/compat.deb')
     owner = guest(1, 'clpgrp -n main').strip()
@@ -132,8 +139,10 @@ def test_compat_commands():
 
 
 def test_add_node():
-    """A third machine comes in while a client is served"""
-    with expect_service():  # with the short times of setup each emulated machine needs up to half a processor when idle: three starve on two
+    """A third node joins while a client is served."""
+    # with the short timeouts of `setup`, an idle VM needs up to half a CPU, so three would starve
+    # on two CPUs
+    with expect_service():
         apply_config(lambda text: re.sub(r'detection_time = "\w+"', f'detection_time = "1s"; stall_timeout = "{MAX_RESTART_OUTAGE}s"', text))
     with expect_service(restart=True):
         join_node(3, 'holdfast node add')
@@ -141,13 +150,17 @@ def test_add_node():
 
 
 def test_enable_fencing():
-    """Takeover changes to fencing while a client is served; the owner loses its power, and another one answers"""
+    """Fencing is enabled while a client is served. When the owner then loses power, another node
+    takes over.
+    """
     with expect_service(restart=True):
         apply_config(lambda text: re.sub(r'name = "vm(\d)";', r'name = "vm\1"; fence = ( { devices = "bmc\1"; } );', text).replace(
             'cluster = {', fence_devices(MACHINES) + '\ncluster = {\n takeover = "fence";', 1))
         wait_members(1, 2, 3)
     wait('the fence devices to be verified', fencing_is_verified)
-    output = guest(1, 'holdfast status --json || [ $? = 1 ]')  # 1: degraded, as while an agent that has just restarted takes no commands yet
+    # status 1 means degraded, for example while a just restarted daemon does not yet accept
+    # commands
+    output = guest(1, 'holdfast status --json || [ $? = 1 ]')
     owner = int(json.loads(output)['groups'][0]['current'][2:])
     lab.power(owner, 'off')
     wait('another node to answer', is_address_reachable)
@@ -156,7 +169,7 @@ def test_enable_fencing():
 
 
 def write(i, word):
-    """Returns when DRBD has acknowledged it."""
+    """Writes `word` to the device and returns when DRBD has acknowledged it."""
     guest(i, f'echo {word} | dd of=/dev/drbd0 bs=4k conv=sync oflag=direct status=none')
 
 
@@ -165,7 +178,9 @@ def wait_disk_state(i, state):
 
 
 def test_external_drbd():
-    """DRBD that is no volume of Holdfast goes on without the other copy when that is marked as old, or its node is off"""
+    """A DRBD resource that Holdfast does not manage continues without its peer once that is
+    outdated or powered off.
+    """
     for i in (1, 2):
         guest(i, f'''cat >/etc/drbd.conf <<'END'
 {DRBD}END
@@ -180,23 +195,24 @@ modprobe drbd && drbdadm create-md --force r0 && drbdadm up r0''')
     guest(2, 'nft delete table ip cut')
     wait_disk_state(1, 'UpToDate/UpToDate')
     lab.power(1, 'off')
-    guest(2, 'until drbdadm primary r0; do sleep 0.5; done')  # it refuses until it has noticed: start_retries
+    # promotion fails until DRBD has noticed the loss; compare start_retries
+    guest(2, 'until drbdadm primary r0; do sleep 0.5; done')
     assert guest(2, 'head -c 5 /dev/drbd0') == 'first', 'what was acknowledged is not there'
     write(2, 'second')
-    lab.power(1, 'on')  # if Holdfast has not done so
+    lab.power(1, 'on')  # in case Holdfast has not powered it on
     wait_members(1, 2, 3)
     guest(2, 'drbdadm down r0')
 
 
 def test_remove_node():
-    """A machine leaves for good while a client is served"""
+    """A node is removed permanently while a client is served."""
     with expect_service(restart=True):
         guest(1, 'holdfast node remove vm3 --yes')
         wait_members(1, 2)
 
 
 def test_replace_node():
-    """A machine is lost, and a new one takes its place"""
+    """A new machine replaces a lost node."""
     lab.power(2, 'off')
     lab.renew(2)
     wait('another node to answer', is_address_reachable)

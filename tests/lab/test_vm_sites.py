@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Two sites of two real machines each, and a volume that DRBD copies from one to the other.
+"""Tests two sites with two VMs each, and a volume that DRBD replicates from one site to the other.
 """
 import json
 import os
@@ -16,13 +16,14 @@ CONFIG = """cluster = { name = "%s"; takeover = "fence"; detection_time = "5s"; 
 site = { address = "10.77.0.%d"; start_wait = "20s"; };
 groups = ();
 """
-# Each number is said to be there once it is on the disk; /share outlives a power cut.
+# The writer records each number in /share/last after it is on the disk. /share survives a power
+# cut.
 WRITER = f"""set -e; mount {VOLUME} /mnt; rm -f /mnt/numbers
 setsid --fork sh -c 'n=0; while n=$((n + 1)); echo $n >>/mnt/numbers && sync /mnt/numbers; do echo $n >/share/last; done' >/dev/null 2>&1 </dev/null"""
 
 
 def volume(site):
-    """What the nodes of a site say of theirs; None: they do not."""
+    """Returns the status of the site's volume, or None if no node of the site reports it."""
     for i in SITES[site]:
         try:
             return next(iter(json.loads(guest(i, 'holdfast volume list --json', 30, check=False))['volumes']), None)
@@ -32,7 +33,7 @@ def volume(site):
 
 
 def used_on(site):
-    """The node of a site where programs can use the volume."""
+    """Returns the node of the site on which the volume's device exists, or None."""
     return next((i for i in SITES[site] if guest(i, f'[ ! -b {VOLUME} ] || echo here', check=False)), None)
 
 
@@ -46,7 +47,7 @@ def wait_pair(state, sites=SITES):
 
 
 def switch(site, how=''):
-    """To this site: who has it there."""
+    """Makes `site` the active site, and returns the node that uses the volume there."""
     guest(SITES[site][0], f'holdfast volume switch data --wait {how}')
     return wait_used(site)
 
@@ -83,7 +84,7 @@ def active_in_tokyo():
 
 
 def test_switchover_in_both_directions():
-    """What is written at one site is read at the other, and back"""
+    """Data written at one site can be read at the other after a switchover, in both directions."""
     for site, other in (('osaka', 'tokyo'), ('tokyo', 'osaka')):
         owner = switch(site)
         assert not used_on(other), 'both sites use it'
@@ -93,7 +94,11 @@ def test_switchover_in_both_directions():
 
 
 def lose_tokyo(mode, more=0):
-    """Tokyo writes, loses the other site, writes so many `more` numbers, and its power fails. How many numbers Osaka has then, how many were acknowledged."""
+    """Powers off Tokyo while it writes. Returns the count of numbers that Osaka has and the count
+    acknowledged.
+
+    If `more` is set, Tokyo first loses its link to Osaka and writes that many more numbers.
+    """
     owner = wait_used('tokyo')
     guest(owner, 'dmesg --clear')
     guest(owner, f'holdfast volume pair data --mode {mode}')
@@ -109,11 +114,12 @@ def lose_tokyo(mode, more=0):
     assert 'Connected ->' not in guest(owner, 'dmesg'), 'the link was cut for the other mode'
     if more:
         lab.cut(owner, 0, 'drop')
-        wait_pair('cut', ['tokyo'])  # until then it writes for both
+        wait_pair('cut', ['tokyo'])  # until then its writes are still destined for both sites
         wait('tokyo to go on alone', lambda reached=last() + more: last() > reached)
-    for i in sorted(SITES['tokyo'], key=lambda i: i == owner):  # nobody is left who could use it for a moment
+    # the owner goes last, so that the other node cannot briefly take over
+    for i in sorted(SITES['tokyo'], key=lambda i: i == owner):
         lab.power(i, 'off')
-    if more:  # else what is not copied yet would be waited for
+    if more:  # otherwise the switch would wait for the data that is not yet replicated
         wait('osaka to miss tokyo', lambda: json.loads(guest(3, 'holdfast site list --json'))['sites'][0]['state'] == 'disconnected')
     successor = switch('osaka', '--accept-data-loss')
     found = [int(n) for n in guest(successor, f'mount {VOLUME} /mnt && cat /mnt/numbers && umount /mnt').split()]
@@ -128,7 +134,9 @@ def lose_tokyo(mode, more=0):
 
 
 def test_lost_site_in_sync_mode_keeps_all_writes():
-    """A site loses its power while it writes in mode Sync: the other one has every acknowledged write, and the first one becomes its copy"""
+    """When a site loses power in mode Sync, the other site has every acknowledged write, and the
+    first returns as its replica.
+    """
     found, acknowledged = lose_tokyo('Sync')
     assert found >= acknowledged, \
         f'{acknowledged - found} of {acknowledged} acknowledged numbers are lost'
@@ -137,7 +145,10 @@ def test_lost_site_in_sync_mode_keeps_all_writes():
 
 
 def test_lost_link_in_async_mode_splits_the_sites():
-    """In mode Async a site loses its link, goes on, and loses its power: the other one says what it lacks; of two states a person chooses"""
+    """In mode Async a site loses its link, keeps writing and then loses power.
+
+    The other site reports how much data it lacks, and the administrator resolves the split brain.
+    """
     found, acknowledged = lose_tokyo('Async', more=50)
     assert found < acknowledged, 'nothing was written without the other site'
     wait_pair('split')

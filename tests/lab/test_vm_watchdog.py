@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The agent's watchdog on real drivers: the i6300esb of QEMU and softdog, in a Debian VM."""
+"""Tests the daemon's watchdog with real drivers in a Debian VM: QEMU's i6300esb and softdog."""
 import json
 import os
 import re
@@ -56,8 +56,10 @@ def wait(condition, limit=30.0):
 
 
 class ResetListener:
-    """Listens to QEMU until the machine is reset, or for so long. `fired`: when a watchdog of QEMU's own did, which may
-    be seconds before the machine is seen to be reset, on a busy host."""
+    """Listens to QMP events until the VM is reset or `seconds` have passed.\\n\\n`fired` is the time
+    at which QEMU's own watchdog device fired. On a busy host that can be seconds before the reset
+    is seen.
+    """
 
     def __init__(self, seconds):
         self.at = self.fired = None
@@ -91,7 +93,9 @@ class ResetListener:
 
 
 def install():
-    """What the image lacks, the programs and the unit; they stay over a reset."""
+    """Installs the programs, the unit and a library that the image lacks, so that they survive a
+    reset.
+    """
     guest('mkdir -p /etc/holdfast /etc/systemd/system')
     library = re.search(r'libconfig\.so\.\d+ => (\S+)', subprocess.run(
         ['ldd', f'{BUILD}/bin/holdfastd'], capture_output=True, text=True, check=True).stdout).group(1)
@@ -106,7 +110,7 @@ def install():
 
 
 def prepare_vm():
-    """The VM answers, with the drivers and no agent."""
+    """Waits for the VM, stops the daemon and loads the watchdog drivers."""
     lab.wait(1)
     guest('systemctl stop holdfast; systemctl reset-failed holdfast; modprobe i6300esb; modprobe softdog; true', check=False)
 
@@ -160,7 +164,8 @@ def test_watchdog_resets_only_a_frozen_daemon(driver):
     check_step('held by another process: refused, with its name', held and words in journal(),
          next((x for x in journal().splitlines() if 'in use by' in x), journal()[-300:]))
     guest(f'systemctl stop {SERVICE}')
-    # it says no good-bye: its driver would reset the machine
+    # The holder exits without the magic close, so disarm the device before the driver resets the
+    # VM.
     guest(f'kill {holder}; python3 -c \'import os; f = os.open("/dev/{device}", 1); os.write(f, b"V"); os.close(f)\'')
 
     start(device)
@@ -180,7 +185,9 @@ def test_watchdog_resets_only_a_frozen_daemon(driver):
 
 
 def test_restarted_daemon_takes_over_watchdog(driver):
-    """The service manager keeps the device open and starts the next agent, which takes a while in such a VM."""
+    """After a crash, systemd keeps the device open and restarts the daemon, which is slow in this
+    VM.
+    """
     prepare_vm()
     device, boot = device_of(driver), boot_id()
     start(device, CRASH_TIMEOUT)

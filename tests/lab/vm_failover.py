@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Two real machines, a disk that both reach, an iSCSI target and a replicated volume: whatever fails, one of them serves, and no data is lost.
+"""Failover scenarios on two VMs with a shared disk, an iSCSI target and a replicated volume.
 
-Each machine fails as its case says. A client goes on to write numbers through a floating IP into files on the disk (`ledger`). The other
-machine must take over with every number that was acknowledged, and nothing may be written to the disk by the former owner from then on.
+Whatever fails, one node must serve and no data may be lost. During each fault, a client keeps
+sending numbers through a floating IP to the `ledger` service, which writes them to the disk. The
+other node must take over with every acknowledged number, and the former owner must not write to the
+disk from then on.
 """
 import collections
 import time
@@ -11,12 +13,13 @@ from vm_service import map_nodes, guest, healthy, install, lab, start_cluster, i
 from volume import are_replicas_in_sync, FENCED_NODES, SECRET, STORAGE, VOLUME, make_volume
 
 TARGET = 3
-FIRST, RELEASES = 1, ['12', '13']  # of Debian: the first machine has the older one until it is upgraded, the others have the newer one
+# Debian releases: VM FIRST has the older one until it is upgraded, the others the newer one
+FIRST, RELEASES = 1, ['12', '13']
 DISK = '/dev/disk/by-path/ip-10.79.0.3:3260-iscsi-iqn.2026-01.lab:'
 QUORUM = DISK + 'lio-lun-1'
 ADDRESS = {'shared': '10.77.0.201', 'san': '10.77.0.202', 'lvm': '10.77.0.203', 'copied': '10.77.0.204'}
-# Clusters: how one node knows that the other is off the disk
-# They fail one after the other, far more often than nodes do that are let in again.
+# The cluster configurations differ in how a node knows that its peer no longer writes to the disk.
+# The flap limit is raised because the nodes fail much more often than the default tolerates.
 REPLICATED = """cluster = { name = "check"; takeover = "fence"; detection_time = "2s"; flap_limit = 8; };
 %(quorum)s
 """ + FENCED_NODES + STORAGE
@@ -35,7 +38,9 @@ GROUP = """{ name = "%(name)s"; resources = ( %(first)s
 
 
 def verify(lines, acknowledged):
-    """What is wrong with the records and counts of a service; '' if nothing is."""
+    """Checks the records and write counts of a service. Returns a description of the violation, or
+    ''.
+    """
     rows = [line.split() for line in lines if line]
     lost = set(acknowledged) - {int(row[0]) for row in rows if row[0].isdigit()}
     if lost:
@@ -50,10 +55,10 @@ def verify(lines, acknowledged):
     return ''
 
 
-# ---- the machines ----
+# ---- set-up ----
 
 def owners():
-    """The machine that has each group."""
+    """Maps each group to the number of the VM that runs it."""
     return {g['name']: int(g['current'][2:]) for g in wait('the cluster to be healthy', healthy)['groups']}
 
 
@@ -71,12 +76,13 @@ def expand_config(text):
 def start(cluster):
     if cluster != REPLICATED:
         start_cluster(expand_config(cluster))
-    elif not guest(1, 'vgs copies', check=False):  # else it is there, and runs
+    # otherwise the volume exists and the cluster is running
+    elif not guest(1, 'vgs copies', check=False):
         make_volume(expand_config(REPLICATED), group('copied', VOLUME, 'depends = [ "volume" ];', '{ type = "volume"; name = "volume"; volume = "data"; },'), 'true')
 
 
 def attach(i):
-    # the zeros are what a power cut may leave where multipathd wrote a key
+    # The appended zeros emulate the damage that a power cut can leave where multipathd wrote a key.
     guest(i, f'lab-initiator 10.79.0.3 15 && lab-multipath paths {DISK}paths-lun-0; head -c 53 /dev/zero >>/etc/multipath/prkeys; '
              f'{SECRET}; systemctl -q enable holdfast')
 
@@ -91,7 +97,7 @@ def set_up():
     guest(1, f'holdfast disk init {QUORUM} --cluster check >/root/quorum')
 
 
-# ---- what fails ----
+# ---- faults ----
 
 def cut(i, links, how):
     for k in links:
@@ -104,13 +110,17 @@ def restore_links(i):
 
 
 def reboot(i):
-    """In a moment: the guest agent, which is to say that it was told so, ends with the rest."""
+    """Reboots after a short delay, so that the guest agent can still reply before it is stopped."""
     guest(i, "setsid --fork sh -c 'sleep 1; systemctl reboot' >/dev/null 2>&1 </dev/null")
 
 
 def upgrade(i):
-    """To the next release of Debian: the node stops in good order, and is back with its configuration and its state. Emulated, a full
-    upgrade of all packages would take half an hour, so the machine gets a system that was installed before."""
+    """Upgrades the VM to the next Debian release: the node stops gracefully and returns with its
+    configuration and state.
+
+    A real upgrade of all packages would take half an hour under emulation, so the VM gets a
+    preinstalled system instead.
+    """
     guest(i, 'systemctl stop holdfast && tar -C / -cf /share/kept.tar etc/holdfast var/lib/holdfast etc/multipath/prkeys root/quorum')
     guest(i, "sync; setsid --fork sh -c 'sleep 1; systemctl poweroff' >/dev/null 2>&1 </dev/null")
     wait(f'vm{i} to be off', lambda: not lab.pid(i))
@@ -135,7 +145,11 @@ def wait_paths(i, n):
 
 
 def lose_paths(i):
-    """To the logical volume, one after the other: by then the first one is back, and must have its reservation again."""
+    """Cuts the two paths to the logical volume in turn.
+
+    The first path is restored before the second is cut, and must have regained its reservation by
+    then.
+    """
     cut(i, (1,), 'drop')
     wait_paths(i, 1)
     lab.mend(i, 1)
@@ -147,7 +161,8 @@ def nothing(_):
     pass
 
 
-# Services that must move; what happens to the owner; how; what is mended then; services that must not move
+# Fields: cluster configuration, services that must move, description of the fault, function that
+# injects it, function that repairs it, and services that must not move.
 Case = collections.namedtuple('Case', 'cluster moved what fault heal stay', defaults=[()])
 CASES = {
     'reboot': Case(FENCED, ADDRESS, 'is restarted in good order', reboot, nothing),
@@ -169,24 +184,29 @@ CASES = {
 
 
 def verify_files(i, name, acknowledged):
-    """What is wrong with them; '' if nothing is."""
+    """Checks the files of a service on VM i. Returns a description of the violation, or ''."""
     text = guest(i, f"cat /srv/{name}/records; dd if=/srv/{name}/counts bs=4096 iflag=direct status=none | tr -d '\\0'")
     return verify(text.split('\n'), acknowledged)
 
 
 def verify_service(name, client, since, former):
-    """What is wrong with a service after a fault, else who has it."""
+    """Checks a service after a fault. Returns a description of the violation, or ''."""
     servers = client.served_since(since)
     if len(servers) > 1 and servers != [f'vm{former}', servers[-1]]:
         return f'{name} was served by {", ".join(servers)}'
-    acknowledged = client.numbers()  # before the look at the disk
+    acknowledged = client.numbers()  # must be read before the files
     owner = int(servers[-1][2:])
     wrong = verify_files(owner, name, acknowledged)
     return wrong and f'{name}: {wrong}'
 
 
 def verify_upgrade_outage(name, client, silence):
-    """It costs no more than a move by command, which is tried now: '' if so. Machines that are emulated are not punctual."""
+    """Checks that the upgrade's outage was comparable to that of a planned move, which is measured
+    now.
+
+    The margin is wide because emulated machines have irregular timing. Returns a description of the
+    violation, or ''.
+    """
     since = time.monotonic()
     guest(FIRST, f'holdfast group move {name} vm{FIRST} --wait')
     wait(f'{name} to be served by the upgraded machine', lambda: client.served_since(time.monotonic() - 1) == [f'vm{FIRST}'])

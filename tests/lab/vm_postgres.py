@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The PostgreSQL that soak-volume and bench-database have on a replicated volume: `database.service`."""
+"""Installs `database.service`, the PostgreSQL that soak-volume and bench-database run on a
+replicated volume.
+"""
 from vm_service import on_both
 
 BIN = '/usr/lib/postgresql/15/bin/'
@@ -10,7 +12,7 @@ min_wal_size = 32MB
 max_wal_size = 64MB
 jit = off
 """
-# Without Debian's wrappers: to start them takes the machines longer than PostgreSQL
+# Bypasses Debian's wrapper scripts, which take longer to start in the VMs than PostgreSQL itself.
 SERVICE = f"""[Service]
 Type=notify
 User=postgres
@@ -22,7 +24,7 @@ TimeoutStartSec=infinity
 
 
 def install_database():
-    """Clients of the lab's network may do anything with it."""
+    """Installs the unit and the configuration, which trusts all clients on the lab's network."""
     on_both(f"""cd /etc/postgresql/15/main || exit
 echo 'host all all 10.77.0.0/24 trust' >>pg_hba.conf
 {{ echo "cluster_name = '$(hostname)'"; cat; }} >>postgresql.conf <<'EOF'\n{POSTGRES}EOF

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What all programs here share that try services: commands in the machines of the lab, and clients of what fails over there."""
+"""Common code of the VM tests: runs commands in the lab's VMs, and provides clients for the
+services that fail over.
+"""
 import concurrent.futures
 import contextlib
 import ctypes
@@ -18,8 +20,8 @@ import time
 
 HERE = os.path.dirname(os.path.realpath(__file__))
 BUILD = os.path.join(HERE, '../..', os.environ.get('BUILD', 'build'))
-NODES = tuple(range(1, 1 + int(os.environ.get('MACHINES', '2'))))  # of the cluster
-WAIT_TIMEOUT = 400  # seconds, for whatever has to happen: a busy host may stand still for minutes
+NODES = tuple(range(1, 1 + int(os.environ.get('MACHINES', '2'))))  # the VMs that are cluster nodes
+WAIT_TIMEOUT = 400  # general timeout in seconds; a busy host can stall for minutes
 
 
 def load_lab():
@@ -44,7 +46,7 @@ def guest(i, command, limit=WAIT_TIMEOUT, check=True):
 
 
 def map_nodes(function):
-    """What it returns for both nodes, at the same time."""
+    """Calls `function` for all nodes concurrently and returns the results."""
     with concurrent.futures.ThreadPoolExecutor() as pool:
         return list(pool.map(function, NODES))
 
@@ -66,7 +68,7 @@ def wait(what, condition):
 # ---- Holdfast ----
 
 def status(i):
-    """What the agent there says; None: it does not."""
+    """Returns the status that the daemon on VM i reports, or None if it does not respond."""
     try:
         return json.loads(guest(i, 'holdfast status --json', 30, check=False))
     except (ValueError, lab.Fail):
@@ -74,8 +76,12 @@ def status(i):
 
 
 def healthy():
-    """What the first one says, if all say that all is well. The others are asked when it does: each question costs an emulated machine a good
-    part of the second in which it should start."""
+    """Returns the status of the first node if all nodes report a healthy cluster, otherwise a false
+    value.
+
+    The other nodes are queried only once the first is healthy, because each query takes a large
+    part of a second from an emulated machine that is trying to start.
+    """
     def good(seen):
         return seen and seen.get('verdict', {}).get('level') == 'healthy'
     first = status(NODES[0])
@@ -83,20 +89,22 @@ def healthy():
 
 
 def is_cluster_online():
-    """Both are in one cluster, and all groups are online."""
+    """Returns whether all nodes are members of the cluster and all groups are online."""
     seen = map_nodes(status)
     return all(s and s.get('view') and len(s['view']['members']) == len(NODES) and
                all(g['status'] == 'Online' for g in s['groups']) for s in seen)
 
 
 def start_cluster(text):
-    """On the same machines and disks, where another one may run."""
+    """Starts a cluster with the configuration `text`, after stopping any cluster that runs on the
+    VMs.
+    """
     guest(1, 'holdfast cluster stop --yes --wait', check=False)
     on_both(f"systemctl stop holdfast; umask 077; cat >/etc/holdfast/holdfast.conf <<'EOF'\n{text}\nEOF\nsync; systemctl start holdfast")
 
 
 def dump_diagnostics():
-    """For who looks for the cause. The end is read most."""
+    """Prints logs and status of all nodes. The most useful output comes last."""
     for command in ('dmesg | tail -n 20', 'journalctl -b -u holdfast -n 20 --no-pager', 'holdfast status --long', 'holdfast volume list; drbdsetup status --verbose', 'holdfast events -n 60'):
         for i in NODES:
             try:
@@ -106,7 +114,9 @@ def dump_diagnostics():
 
 
 def packages(name='holdfast', release=lab.THIS_RELEASE):
-    """For a release of Debian, by `make deb` or `make packages`; the newest one first."""
+    """Returns the packages that `make deb` or `make packages` built for a Debian release, newest
+    first.
+    """
     found = glob.glob(f'{BUILD}/{name}_*~deb{release}_*.deb') + glob.glob(f'{BUILD}/packages/*/{name}_*~deb{release}_*.deb')
     return sorted(found, key=os.path.getmtime, reverse=True)
 
@@ -121,7 +131,9 @@ def install_package(i):
 
 
 def install(nodes=NODES):
-    """The package, a key of theirs and the service that checks use, on these nodes; not started yet."""
+    """Installs the package, a shared key and the `ledger` service on `nodes`, without starting
+    anything.
+    """
     with tempfile.TemporaryDirectory() as directory, concurrent.futures.ThreadPoolExecutor() as pool:
         key = f'{directory}/key'
         subprocess.run([f'{BUILD}/bin/holdfast', 'keygen', key], check=True, stdout=subprocess.DEVNULL)
@@ -135,30 +147,31 @@ def install(nodes=NODES):
         list(pool.map(one, nodes))
 
 
-# ---- the service ----
+# ---- clients ----
 
 class Client(threading.Thread):
-    """Sends numbers to a `ledger`, each until it is acknowledged."""
-    PAUSE = 0  # seconds after a failure
+    """Sends consecutive numbers to a `ledger` service, repeating each until it is acknowledged."""
+    PAUSE = 0  # seconds to wait after a failure
 
     def __init__(self, address):
         super().__init__(daemon=True)
         self.address = address
         self.link = None
         self.stopped = False
-        self.first = time.time_ns() // 10**6  # no number of an earlier client
-        self.acknowledged = []  # (when, by whom) of the first number and those that follow
+        self.first = time.time_ns() // 10**6  # higher than any number of an earlier client
+        self.acknowledged = []  # (time, node) for each number, starting with `first`
         self.start()
 
     def run(self):
-        with open(f'/run/netns/{lab.NS}', encoding='ascii') as space:  # of this thread alone
+        # setns() affects only this thread
+        with open(f'/run/netns/{lab.NS}', encoding='ascii') as space:
             if ctypes.CDLL(None, use_errno=True).setns(space.fileno(), 0x40000000) < 0:
                 raise OSError(ctypes.get_errno(), 'setns')
         while not self.stopped:
             try:
                 self.link = self.link or self.connect()
                 node = self.ask(self.first + len(self.acknowledged))
-            except OSError:  # nobody there, or not yet
+            except OSError:  # the service is not reachable at the moment
                 self.disconnect()
                 node = None
                 time.sleep(self.PAUSE)
@@ -178,17 +191,17 @@ class Client(threading.Thread):
         return service
 
     def disconnect(self):
-        with contextlib.suppress(OSError):  # what is not sent yet
+        with contextlib.suppress(OSError):  # closing fails if unsent data remains
             if self.link:
                 self.link.close()
         self.link = None
 
     def ask(self, number):
-        """Who has acknowledged it."""
+        """Sends a number. Returns the name of the node that acknowledged it, or None."""
         self.link.send(b'%d' % number)
         try:
             answered, node = self.link.recv(64).split()
-        except TimeoutError:  # the answer may still come
+        except TimeoutError:  # keep the socket, because the reply may still arrive
             return None
         return node.decode() if int(answered) == number else None
 
@@ -196,7 +209,9 @@ class Client(threading.Thread):
         return range(self.first, self.first + len(self.acknowledged))
 
     def served_since(self, since):
-        """Who has answered since then, one after the other."""
+        """Returns the sequence of nodes that have replied since then, without consecutive
+        duplicates.
+        """
         return [node for node, _ in itertools.groupby(node for when, node in self.acknowledged if when > since)]
 
     def silence(self, since):
@@ -205,8 +220,10 @@ class Client(threading.Thread):
 
 
 class Database(Client):
-    """The same with PostgreSQL: each number is a row, and acknowledged when it is committed."""
-    PAUSE = 1  # it makes a process for each who asks, also while it recovers
+    """A client for PostgreSQL. Each number is a row, and counts as acknowledged once it is
+    committed.
+    """
+    PAUSE = 1  # PostgreSQL forks for each connection attempt, even during recovery
 
     def connect(self):
         with socket.create_connection((self.address, 5432), timeout=5) as service:
@@ -223,7 +240,7 @@ class Database(Client):
 
     @staticmethod
     def answer(link):
-        """The newest row, once all is done: it has one column."""
+        """Reads messages until ReadyForQuery, and returns the single column of the last row."""
         row = None
         link.flush()
         while True:

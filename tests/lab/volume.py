@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What vm_failover.py, soak-volume and bench-volume share: a replicated volume in two machines, which fence each other."""
+"""Common code of vm_failover.py, soak-volume and bench-volume: a replicated volume on two VMs that
+fence each other.
+"""
 import json
 
 from vm_service import NODES, map_nodes, guest, lab, start_cluster, is_cluster_online, wait
@@ -15,21 +17,24 @@ def fence_devices(nodes):
 
 
 def fenced_nodes_config(nodes):
-    """The configuration of nodes that fence each other."""
+    """Returns the configuration of `nodes` with their fence devices."""
     return fence_devices(nodes) + '\nnodes = ( ' + ', '.join(
         f'{{ name = "vm{i}"; links = [ "10.77.0.{i}", "10.78.0.{i}" ]; fence = ( {{ devices = "bmc{i}"; }} ); }}' for i in nodes) + ' );'
 
 
 FENCED_NODES = fenced_nodes_config(NODES)
 SECRET = 'umask 077; echo secret >/etc/holdfast/bmc.secret'
-# Copies have a link of their own, without clients.
+# Replication uses a dedicated link without client traffic.
 STORAGE = 'storage = { volume_group = "copies"; copy_link = 2; };'
 RESOURCES = f"""{{ type = "volume"; name = "volume"; volume = "data"; }},
   {{ type = "disk"; name = "disk"; device = "{VOLUME}"; mount_point = "%s"; depends = [ "volume" ]; }}"""
 
 
 def make_volume(cluster, groups, fill):
-    """As people do it: it is created while the cluster runs, gets a file system, which `fill` fills at /mnt, and is then used by a group."""
+    """Creates a volume as an administrator would, while the cluster runs, and then adds `groups`.
+
+    The shell command `fill` populates the new file system at /mnt.
+    """
     for i in NODES:
         guest(i, 'vgs copies 2>/dev/null || vgcreate -q copies $(readlink -f /dev/disk/by-id/virtio-data)')
     start_cluster(cluster + 'groups = ();\n')
@@ -41,7 +46,7 @@ def make_volume(cluster, groups, fill):
 
 
 def are_replicas_in_sync():
-    """Every copy of the volume has every acknowledged write, as all machines say."""
+    """Returns whether all nodes report that every replica has every acknowledged write."""
     def says(i):
         try:
             volumes = json.loads(guest(i, 'holdfast volume list --json', 30, check=False))

@@ -16,7 +16,9 @@ JUMPS = ('return', 'break', 'continue', 'goto')
 
 
 class Unsupported(Exception):
-    """The source has a construct that cannot be expanded correctly. The text starts with a line."""
+    """The source has a construct that cannot be expanded correctly. The message starts with the
+    line number.
+    """
 
 
 def calls(cleanups):

@@ -23,7 +23,7 @@ MAX_NODES = 75000
 MAX_NODES_DEEP = 225000
 
 # Structures in headers group their fields by subject, and the layout of some is part of the state
-# that an upgrade hands over. The advice to reorder fields applies only to private structures.
+# that a hot restart preserves. The advice to reorder fields applies only to private structures.
 HEADER_PADDING = re.compile(r'\S+\.h:\d+:\d+: warning: Excessive padding in ')
 
 # `findings` is a list of messages. `data` is the output that is cached if there are none.

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * I2 and I3 for cluster.pml: from any state that it reaches, faults stop, and the nodes of `set`
- * hear each other twice a tick while the others stay silent. After CALM ticks exactly one node
- * of the set must run the group, in a view of the set. A node that ran it, and that a member
- * has granted to without a break, must not lose it on the way.
+ * Checks I2 and I3 for cluster.pml. From any reachable state, faults stop: the nodes in `set`
+ * exchange heartbeats twice per tick, and the others stay unreachable. After CALM ticks, exactly
+ * one node of the set must run the group, in a view of that set. A node that ran the group and had
+ * uninterrupted grants from a member must not lose it in the meantime.
  *
- * One d_step, which ends the run: nothing of it is stored.
+ * The check is a single d_step that ends the run, so none of its states are stored.
  */
-/* Epochs beyond EMAX are free here, and so are rows beyond ROWS. */
+/* The bounds EMAX and ROWS do not apply here. */
 #define DIFFERS(c,j,set) (HAS(set, j) && \
 	(accepted[j] != set || promised[j] != promised[c]))
 #define GRANTED(i,b) ((b) != (i) && HAS(accepted[b], i) && HAS(stamp[b], i) && \

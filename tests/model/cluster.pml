@@ -1,35 +1,36 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Views, grants, leases and takeover of docs/protocol.md for one group, for spin. Rule numbers
- * are those of that page; README.md says what is modelled, the bounds, and what is not.
+ * Spin model of views, grants, leases and takeover for one group. Rule numbers refer to
+ * docs/protocol.md. README.md describes the scope and the bounds of the model.
  *
- * One process, whose every step is one step of one node's core, or one tick of time. A node that
- * is frozen, cut off or down is a node that takes no step. A vector is received as "j hears i":
- * the newest state of i, at any time or never; with LATE, one vector at a time may also travel
- * for as long as it likes (D2: unless a newer one is heard first). What a node wants as a view
- * (V1) is free, hence any view that V4 lets pass may be proposed and accepted at any time.
+ * There is one process. Each of its steps is one step of a node's core, or one tick of time. A
+ * frozen, partitioned or crashed node simply takes no steps. "j hears i" models the receipt of a
+ * heartbeat: j reads the newest state of i, at any time or never. With LATE, one heartbeat at a
+ * time may also be delayed indefinitely, unless a newer one arrives first (D2). The choice of
+ * membership (V1) is nondeterministic, so any view that V4 permits may be proposed and accepted at
+ * any time.
  *
- * -DMUTANT_X breaks one rule; test_model.py expects that spin then finds two owners.
+ * -DMUTANT_X breaks one rule; test_model.py expects spin to find two owners then.
  */
 #ifndef HOSTS
-#define HOSTS ALL /* mask: the other nodes are witnesses */
+#define HOSTS ALL /* nodes that may run the group; the others are witnesses */
 #endif
 #ifndef L
 #define L 2 /* lease, in ticks */
 #endif
 #ifdef WORD
-#define V7 /* nodes withdraw what they have accepted */
+#define V7 /* nodes may withdraw from an accepted view */
 #endif
 #ifndef EMAX
-#define EMAX 3 /* epochs; all nodes begin with view 1 of everybody installed */
+#define EMAX 3 /* highest epoch; initially view 1 of all nodes is installed */
 #endif
 #ifndef RESTARTS
 #define RESTARTS 0
 #endif
 #ifndef ROWS
-#define ROWS 1 /* times that a coordinator writes the row in one view */
+#define ROWS 1 /* record writes by a coordinator per view */
 #endif
-#ifdef PAIR /* two nodes, and nothing that breaks a tie */
+#ifdef PAIR /* two nodes without a tiebreaker */
 #define FIRST 3
 #else
 #define FIRST ALL
@@ -42,55 +43,55 @@
 #define HAS(m,i) (((m) >> (i)) & 1)
 #define HOST(i)	 HAS(HOSTS, i)
 #define COORD(m) (HAS(m, 0) -> 0 : (HAS(m, 1) -> 1 : 2)) /* V2: the lowest id */
-#define OTHER(m) (HAS(m, 0) -> (HAS(m, 1) -> 2 : 1) : 0) /* the absent one of a view of two */
+#define OTHER(m) (HAS(m, 0) -> (HAS(m, 1) -> 2 : 1) : 0) /* non-member of a two-node view */
 #define P(i,j)	 ((i) * N + (j))
 #define SAY(text,a,b) printf(text, a, b)
 
-/* What node i knows and has. Its accepted view is (promised, accepted); accepted 0: none. */
+/* State of node i. Its accepted view is (promised, accepted); accepted is 0 if it has none. */
 byte promised[N];
 byte accepted[N];  /* members */
 byte installed[N]; /* epoch; 0: none */
-byte since[N];	   /* L8: epoch that its present lease dates from; 0: no valid lease */
-byte lease[N];	   /* ticks left: one granter and the node itself are a quorum */
+byte since[N];	   /* epoch of its current lease; 0: no valid lease (L8) */
+byte lease[N];	   /* ticks left; the node and one granter form a quorum */
 byte group[N];
 #define OFF  0
 #define ON   1
-#define LEFT 2	   /* being stopped after a lapse, or left by a former agent: may still answer */
-byte owner[N];	   /* the row for the accepted view */
-byte version[N];   /* its version: epoch * 8 + counter */
+#define LEFT 2	   /* stopping after lease expiry, or orphaned; may still serve */
+byte owner[N];	   /* the group's record in the accepted view */
+byte version[N];   /* version of that record: epoch * 8 + counter */
 
-/* What a coordinator has heard from members, in vectors that accepted its view: masks. */
+/* Member masks that a coordinator builds from heartbeats that accept its view. */
 byte told[N], on[N], off[N];
-byte acked[N];	      /* have the newest row */
-byte wait[N];	      /* until their grants to the absent node are over */
+byte acked[N];	      /* members that have the newest record */
+byte wait[N];	      /* ticks until their grants to the absent node expire */
 
-/* What node i does for others. */
-byte stamp[N];	      /* mask: has a stamp of theirs that it grants */
-byte given[N * N];    /* ticks until its grants have surely run out (L4) */
-byte excluded[N * N]; /* L8: highest epoch that it accepted, or may have, without the other */
-byte before[N * N];   /* the same before its accepted view, if that left the other out */
+/* Grants of node i to other nodes. */
+byte stamp[N];	      /* mask of nodes whose timestamp it holds and grants */
+byte given[N * N];    /* ticks until its grants have certainly expired (L4) */
+byte excluded[N * N]; /* highest epoch that i may have accepted without j (L8) */
+byte before[N * N];   /* `excluded` before the accepted view, if that view omits j */
 byte restarts;
 #ifdef WORD
 /* Q5 */
-byte word[N * N];     /* i's newest word, as j heard it, was "I hold nothing, and have no view": its promise + 1 */
-byte included[N * N]; /* highest epoch that it accepted, or may have, with the other */
-byte left_out[N];     /* as coordinator: the highest of those that members told, for the absent node */
+byte word[N * N];     /* promise + 1 if j's last heartbeat had no view and no group */
+byte included[N * N]; /* highest epoch that i may have accepted with j */
+byte left_out[N];     /* coordinator: the members' highest `included` for the absent node */
 #endif
 #ifdef V7
-byte drew[N]; /* its newest own view that it has withdrawn (L8) */
+byte drew[N]; /* the newest own view that it has withdrawn (L8) */
 #endif
 #ifdef I4
-byte high[N]; /* highest epoch that it ever accepted */
+byte high[N]; /* highest epoch that it has ever accepted */
 #endif
 
-/* The vector that is being received, and the one that is late. */
+/* The heartbeat being received (v_), and the delayed heartbeat (l_). */
 hidden byte v_promised, v_accepted, v_installed, v_group, v_owner, v_version, v_grant, v_clear;
 #ifdef LATE
 byte l_to = NOBODY, l_from, l_promised, l_accepted, l_installed, l_group, l_owner, l_version;
 byte l_grant, l_clear, l_since, l_stamped;
 #endif
 #ifdef MUTANT_G3_LAST_OWNER
-byte known[N], known_version[N]; /* owner by the newest row of any view */
+byte known[N], known_version[N]; /* owner in the newest record of any view */
 #endif
 hidden byte k, base;
 #ifdef WORD
@@ -104,9 +105,9 @@ hidden byte round, pass, highest, kept, lapsed;
 #define I1 (!(ANSWERS(0) && ANSWERS(1)) && !(ANSWERS(0) && ANSWERS(2)) && \
 	    !(ANSWERS(1) && ANSWERS(2)))
 
-/* ---- canonical values: what can matter no more is not told apart ---- */
+/* ---- state reduction: values that no longer matter are normalized ---- */
 
-/* Exclusions of i by j from before the lease of i. */
+/* Clears exclusions of i by j that predate the lease of i. */
 inline settle_one(j, i)
 {
 	base = (since[i] -> since[i] : (installed[i] -> installed[i] : promised[i]));
@@ -119,7 +120,7 @@ inline settle(i)
 	settle_one(0, i); settle_one(1, i); settle_one(2, i)
 }
 
-/* A coordinator that has written its last row. */
+/* Normalizes a coordinator that has written its last record. */
 inline settle_done(j)
 {
 #ifdef CALM
@@ -132,7 +133,7 @@ inline settle_done(j)
 #endif
 }
 
-/* A node that may accept no further view. */
+/* Normalizes a node that cannot accept any further view. */
 inline settle_dead(j)
 {
 #ifdef CALM
@@ -169,8 +170,8 @@ inline forget_view(j)
 }
 
 /*
- * L7, D1: what was granted for stamps that j sent before its lapse or restart, or (but in the
- * same view) before its lease began, does not count.
+ * Grants do not count for timestamps that j sent before its lease expired, before it restarted, or,
+ * within the same view, before its lease began (L7, D1).
  */
 inline forget_stamps(j)
 {
@@ -181,7 +182,7 @@ inline forget_stamps(j)
 #endif
 }
 
-/* V6: the end of a lease. */
+/* The lease of j ends (V6). */
 inline lapse(j)
 {
 	lease[j] = 0;
@@ -199,7 +200,7 @@ inline lapse(j)
 	settle_dead(j)
 }
 
-/* L8: the coordinator k of j's accepted view has gone on without installing it. */
+/* True if k, the coordinator of j's accepted view, has abandoned it without installing it (L8). */
 #ifdef MUTANT_L8_NOT_HERE
 #define CAME_TO_NOTHING(j,k) (installed[j] != promised[j])
 #else
@@ -318,7 +319,7 @@ inline propose(i, e, m)
 #define MORE_ROWS(j) ((version[j] & 7) < ROWS)
 #endif
 
-/* V5, N1, G3 and L8, from a vector of i that accepted the same view as j. */
+/* j processes a heartbeat of i, which has accepted the same view (V5, N1, G3, L8). */
 inline same_view(j, i)
 {
 	if
@@ -342,7 +343,7 @@ inline same_view(j, i)
 	:: v_version > version[j] && (v_version & 7) -> version[j] = v_version; owner[j] = v_owner
 	:: else
 	fi;
-	/* a lease begins, or dates from now on from a newer view */
+	/* A lease begins, or is carried over into a newer view. */
 	if
 	:: v_grant && installed[j] == promised[j] && (since[j] || MAY_BEGIN(j)) ->
 		lease[j] = (v_grant > lease[j] -> v_grant : lease[j]);
@@ -370,10 +371,10 @@ inline other_view(j, i)
 	off[j] = off[j] & ~BIT(i); acked[j] = acked[j] & ~BIT(i)
 }
 
-/* j takes in the vector v_... of i; `takes`: it accepts the view proposed in it. */
+/* j processes the heartbeat v_... of i. With `takes`, it accepts the view proposed there. */
 inline receive(j, i, takes)
 {
-	/* L6: of a view that is installed there */
+	/* The sender has installed a newer view without j (L6). */
 	if
 	:: since[j] && v_accepted && v_installed == v_promised && !HAS(v_accepted, j) &&
 	   v_promised > installed[j] -> lapse(j)
@@ -394,7 +395,7 @@ inline receive(j, i, takes)
 		accept(j, v_promised, v_accepted)
 	:: else
 	fi;
-	/* L2, L3: a lease goes on */
+	/* Extend a running lease (L2, L3). */
 	if
 	:: since[j] && v_grant > lease[j] -> lease[j] = v_grant
 	:: else
@@ -425,7 +426,7 @@ inline load(j, i)
 #endif
 }
 
-/* L1, L8: j has the newest stamp of i, and in the same vector its `since`. */
+/* j receives the newest timestamp of i, together with its lease epoch `since` (L1, L8). */
 inline take_stamp(j, i, lease_since)
 {
 	if
@@ -452,11 +453,11 @@ inline read(j, i, takes)
 
 #define OFFERS(j,i) (HAS(accepted[i], j) && COORD(accepted[i]) == (i) && NEWER(j, promised[i]))
 
-#ifdef ARBITER /* node 2 is no agent: it answers a node at once, and takes the newest proposal */
+#ifdef ARBITER /* node 2 replies at once and accepts the newest proposal */
 inline exchange(i, takes)
 {
 #ifdef MUTANT_ARBITER_BOTH
-	promised[2] = 0; /* it does not remember whom it has promised itself to */
+	promised[2] = 0; /* it forgets its promise */
 #endif
 	read(2, i, takes);
 	read(i, 2, 0)
@@ -485,7 +486,7 @@ inline receive_late(j, i, takes)
 	v_group = l_group; v_owner = l_owner; v_version = l_version;
 	v_grant = l_grant; v_clear = l_clear;
 	receive(j, i, takes);
-	/* L2 would count from the sending; to count from here is the worse case. */
+	/* L2 counts from the time of sending. Counting from now is the worse case. */
 	if
 	:: l_stamped -> take_stamp(j, i, l_since)
 	:: else
@@ -496,11 +497,11 @@ inline receive_late(j, i, takes)
 
 /* ---- groups ---- */
 
-/* N3, N2: and only while its view is its newest promise. */
+/* A node coordinates only while its installed view is its newest promise (N2, N3). */
 #define COORDINATES(j) (accepted[j] && COORD(accepted[j]) == (j) && \
 	installed[j] == promised[j] && told[j] == accepted[j])
 
-/* Q1, for the absent node of j's view. */
+/* True if the node absent from j's view is confirmed to run nothing (Q1). */
 #ifdef MUTANT_NO_WAIT
 #define PROOF(j) true
 #elif defined(MUTANT_QUORUM)
@@ -509,7 +510,7 @@ inline receive_late(j, i, takes)
 #elif defined(MUTANT_G3_LAST_OWNER)
 #define PROOF(j) (known[j] == NOBODY || HAS(accepted[j], known[j]) || \
 	wait[j] == 0 && given[P(j, OTHER(accepted[j]))] == 0)
-#elif defined(WORD) /* and nothing else: as with takeover = fence */
+#elif defined(WORD) /* Q5 is the only confirmation, as with takeover = fence */
 #define ABSENT(j) P(j, OTHER(accepted[j]))
 #ifdef MUTANT_Q5_ANY_PROMISE
 #define PROOF(j) (accepted[j] == ALL || word[ABSENT(j)])
@@ -524,7 +525,10 @@ inline receive_late(j, i, takes)
 	wait[j] == 0 && given[P(j, OTHER(accepted[j]))] == 0)
 #endif
 
-/* G3: nobody but n may have it, and all others know that the row names nobody. G4: n runs it. */
+/*
+ * n may become the owner if no other node can run the group and all others know that the record
+ * names no owner (G3), or if n already runs the group (G4).
+ */
 #ifdef MUTANT_NO_ACK
 #define FREE(j,n)  (owner[j] != (n))
 #define ACKED(j,i) true
@@ -565,7 +569,7 @@ inline stop(i)
 
 /* ---- faults and time ---- */
 
-/* P2, L5, S1: the agent dies, its floating IP does not, its successor starts. */
+/* The daemon crashes and a new one starts. The floating IP stays configured (P2, L5, S1). */
 inline restart(j)
 {
 	restarts++;
@@ -600,7 +604,7 @@ inline restart(j)
 	settle_dead(j)
 }
 
-/* T3: nothing that j does comes between the end of its lease and this. */
+/* j takes no step between the expiry of its lease and this handler (T3). */
 inline expire(j)
 {
 	for (k : 0 .. N - 1) { stamp[j] = (given[P(j, k)] -> stamp[j] : stamp[j] & ~BIT(k)) }
@@ -631,7 +635,7 @@ inline begin(j)
 {
 	promised[j] = 1; accepted[j] = FIRST; installed[j] = 1;
 	owner[j] = NOBODY; version[j] = 8;
-#ifndef COLD /* nobody has granted yet */
+#ifndef COLD /* with COLD, there are no grants yet */
 	since[j] = HOST(j); lease[j] = (HOST(j) -> L : 0);
 	stamp[j] = HOSTS & FIRST & ~BIT(j);
 #endif
@@ -654,7 +658,10 @@ inline begin(j)
 #define HEARS(j,i)                                                                             \
 	:: d_step { true -> read(j, i, 0); SAY("%d hears %d\n", j, i) }                        \
 	:: d_step { OFFERS(j, i) -> read(j, i, 1); SAY("%d accepts the view of %d\n", j, i) }
-/* LATE 1: node 2 may hear node 0 late. LATE 2: any node any other. One vector at a time. */
+/*
+ * One heartbeat at a time may be delayed: from node 0 to node 2 with LATE=1, between any two nodes
+ * with LATE=2.
+ */
 #define HEARS_LATE(j,i)                                                                        \
 	:: d_step { l_to == NOBODY -> send_late(j, i); SAY("%d is to hear %d late\n", j, i) }  \
 	:: d_step { l_to == (j) && l_from == (i) -> receive_late(j, i, 0);                     \

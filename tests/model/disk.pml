@@ -1,27 +1,30 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The hold on a quorum disk (docs/disk.md, rules B5 to B9): two sides, a slot each on a disk whose
- * writes and reads take any time. A hold has L ticks, counted from the moment at which the write
- * that gave it was sent. Of the numbers of claims only the order counts: whoever claims anew takes
- * one above all that he has read, so it is the higher one, or any if the other has written since.
+ * Spin model of the quorum disk lock (docs/disk.md, rules B5 to B9). Each of two sides has a slot
+ * on a disk whose reads and writes take arbitrarily long. The lock is valid for L ticks from the
+ * moment at which the write that acquired it was submitted.
+ *
+ * Only the order of claim numbers is modelled. A new claim is higher than all claims that its side
+ * has read. It is therefore the higher one, unless the other side has written since; then either
+ * may be higher.
  */
 #ifndef L
 #define L 2
 #endif
-#define WAIT (L + 1) /* with what the clocks may differ by */
+#define WAIT (L + 1) /* includes the margin for clock drift */
 #ifndef RESTARTS
 #define RESTARTS 1
 #endif
 
-/* on the disk */
-byte top;	 /* whose claim is the higher one */
+/* Content of the disk. */
+byte top;	 /* the side with the higher claim */
 bool held[2];
-bool written[2]; /* the slot, since the other has read it */
+bool written[2]; /* the slot has changed since the other side read it */
 
-/* clocks, up to WAIT */
-byte left[2];	 /* of its hold */
-byte age[2];	 /* of its write under way; before the first one: of this life */
-byte quiet[2];	 /* since it has read something new of the other */
+/* Timers, which saturate at WAIT. */
+byte left[2];	 /* remaining validity of its lock */
+byte age[2];	 /* age of its pending write; initially, time since start-up */
+byte quiet[2];	 /* time since it last saw the other slot change */
 byte restarts;
 
 #define UP(x) x = (x < WAIT -> x + 1 : WAIT)
@@ -39,7 +42,7 @@ active proctype clock()
 	od
 }
 
-/* The moment at which a read, or a write that was sent, takes effect. */
+/* These steps are the moments at which a read or a submitted write takes effect. */
 inline look()
 {
 	d_step {
@@ -68,7 +71,7 @@ inline claim(h)
 	}
 }
 
-/* It ends at any moment; what it holds goes on (its groups run), and it begins anew. */
+/* A side may restart at any moment. Its lock stays valid, since its groups keep running. */
 #define MAY_END :: restarts < RESTARTS -> restarts++; goto start
 
 proctype side(byte i)
@@ -79,10 +82,10 @@ start:	atomic { above = false; other = false; news = false; age[i] = 0; quiet[i]
 #ifndef MUTANT_START
 	if /* B9 */
 	:: age[i] == WAIT
-	:: left[i] = 0 /* it has stopped what its last life left */
+	:: left[i] = 0 /* it has stopped the orphans of its previous incarnation */
 	fi;
 #endif
-free:	/* B6: the other has none, or was silent for as long as its hold may last */
+free:	/* The other side has no lock, or has not written for the duration of a lock (B6). */
 	atomic {
 		look();
 		if
@@ -122,13 +125,13 @@ take:	age[i] = 0;
 		left[i] = (age[i] < L && left[i] < L - age[i] -> L - age[i] : left[i]);
 		if
 		:: left[i] -> goto take
-		:: left[i] = 0 /* lets go, or is too late */
+		:: left[i] = 0 /* it releases the lock, or renews too late */
 		MAY_END
 		fi
 	}
 	put(false);
 	goto free;
-more:	/* B8: the other claims it, which this one may have, or has just written down */
+more:	/* The other side claims the lock, which this side may hold or has just written (B8). */
 	claim(true);
 	atomic {
 		look();

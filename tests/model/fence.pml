@@ -1,19 +1,23 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Two halves (docs/fencing.md, X3, X4, X7 to X9, L9, X11, X16) of one node each, for spin: takeover =
- * "fence", one group, one row of commands. README.md says what is modelled, the bounds, and what
- * is not.
+ * Spin model of an even split between two nodes (docs/fencing.md, X3, X4, X7 to X9, L9, X11, X16),
+ * with takeover = "fence", one group and one record that commands change. README.md describes the
+ * scope and the bounds of the model.
  *
- * One process, whose every step is one step of one node's core, of a device, of a person, or a
- * fault. "j hears i" is the newest state of i, at any time or never; its rows come with it or not,
- * since a head comes in each part of a vector and rows in one. Who counts as silent is free. There
- * is no time: a lease goes on for as long as its node likes and ends when it likes, and a group
- * answers until it has been stopped or its node is off, lease or not. So no lease decides
- * anything here.
+ * There is one process. Each of its steps is a step of a node's core, a fence device or an
+ * administrator, or a fault. "j hears i" means that j reads the newest state of i, at any time or
+ * never. The records may or may not be included, because every fragment of a heartbeat has the
+ * header but only one has the records. A node may consider the other unreachable at any time.
  *
- * -DMUTANT_X breaks one rule; test_model.py expects that spin then finds a violation.
+ * Time is not modelled. A lease lasts arbitrarily long, and a group serves until it is stopped or
+ * its node is off, with or without a lease. Safety therefore does not rest on leases here.
+ *
+ * -DMUTANT_X breaks one rule; test_model.py expects spin to find a violation then.
  */
-/* Lives of each node: both begin with the first one, in view 1 of both; COLD: before it. */
+/*
+ * Number of incarnations of each node. Both start in their first incarnation, in view 1 of both
+ * nodes. With COLD, they start powered off.
+ */
 #ifndef LIVES0
 #define LIVES0 2
 #endif
@@ -22,7 +26,7 @@
 #endif
 #define LIVES(i) ((i) == 0 -> LIVES0 : LIVES1)
 #ifndef VIEWS
-#define VIEWS 4 /* epochs in a block: up to this one */
+#define VIEWS 4 /* highest epoch within a block */
 #endif
 #ifndef COMMANDS
 #define COMMANDS 2
@@ -35,45 +39,45 @@
 #define MAX(a,b) ((a) > (b) -> (a) : (b))
 #define SAY(text,a,b) printf(text, a, b)
 
-/* The machine, and what outlives its agent. */
+/* State of the machine, which outlives the daemon. */
 bit up[2];
-byte life[2];	   /* incarnation of the agent that runs, or ran last */
+byte life[2];	   /* incarnation of the current or last daemon */
 byte group[2];
 #define OFF  0
 #define ON   1
-#define LEFT 2	   /* being stopped, or left by a former agent */
+#define LEFT 2	   /* stopping, or orphaned by a previous daemon */
 byte promised[2];
-byte row[2];	   /* epoch that it was written in: one a view */
-byte value[2];	   /* number of the command that it comes from */
+byte row[2];	   /* epoch of the record; at most one write per view */
+byte value[2];	   /* number of the command that wrote the record */
 
-/* What the agent knows and has. */
+/* State of the daemon. */
 bit stopped[2];	   /* S3 */
-byte seen[2];	   /* highest epoch */
-byte accepted[2];  /* members, of the view promised[i]; 0: none */
-bit installed[2];  /* that view */
-byte owner[2];	   /* the row for that view */
-byte heard[2];	   /* newest life of the other */
-byte over[2];	   /* newest life of the other that is known to be over: Q2, Q3 */
-#define UNBORN 9   /* it was off when no life of it had been heard */
+byte seen[2];	   /* highest epoch seen */
+byte accepted[2];  /* members of the view with epoch promised[i]; 0: none */
+bit installed[2];  /* that view is installed */
+byte owner[2];	   /* the group's owner in that view */
+byte heard[2];	   /* newest known incarnation of the peer */
+byte over[2];	   /* newest incarnation of the peer known to have ended (Q2, Q3) */
+#define UNBORN 9   /* the peer was off before any incarnation of it was seen */
 bit with[2], waived[2];
-/* Node 0, as coordinator of both, of node 1 by its newest vector. */
-bit newborn;	   /* it is not the life that the view is meant for */
-bit same;	   /* N3: has the same rows */
-byte tells;	   /* 0: nothing, else 1 + its group's state */
+/* The coordinator's (node 0) knowledge of node 1, from its newest heartbeat. */
+bit newborn;	   /* node 1 has restarted since the view was proposed */
+bit same;	   /* node 1 has the same records (N3) */
+byte tells;	   /* 0: unknown; otherwise 1 + the state of its group */
 
-/* An order of i to switch the other off. */
+/* Request by i to power the peer off. */
 byte order[2];
 #define ORDERED	 1
-#define DONE	 2 /* the other has been switched off; not yet confirmed */
-byte order_life[2]; /* that a confirmation is for */
+#define DONE	 2 /* the peer is off, but that is not yet confirmed */
+byte order_life[2]; /* incarnation to which the confirmation applies */
 
 /*
- * LYING: the device with which i fences the other may be connected to nothing. It then reads "off"
- * at all times. `verified` is on i's disk. A change of settings, once, makes it so.
+ * With LYING, the device with which i fences the peer may be connected to nothing, and then always
+ * reads "off". A single change of settings causes this. `verified` is stored on i's disk.
  */
 bit lies[2], verified[2], changed;
 
-byte commands, must; /* written; the newest that was answered "accepted" */
+byte commands, must; /* commands written; the newest one answered "accepted" */
 
 #define AUTHORITY(i) (up[i] && accepted[i] && installed[i])
 #define ALONE(i)     (AUTHORITY(i) && accepted[i] == BIT(i))
@@ -85,7 +89,7 @@ byte commands, must; /* written; the newest that was answered "accepted" */
 #define I5(i)	     (value[i] >= must)
 #endif
 
-/* ---- lives ---- */
+/* ---- incarnations ---- */
 
 inline forget_member(i)
 {
@@ -110,7 +114,7 @@ inline forget(i)
 	with[i] = 0;
 #endif
 	waived[i] = 0;
-	order[i] = 0; order_life[i] = 0 /* carried out later: as if the other lost power */
+	order[i] = 0; order_life[i] = 0 /* late execution equals a power loss of the peer */
 }
 
 inline switch_off(i)
@@ -123,7 +127,7 @@ inline switch_off(i)
 	fi
 }
 
-/* P2: a new agent, after the end of the last one or of the machine. */
+/* A new daemon starts after a crash of the daemon or of the machine (P2). */
 inline begin(i)
 {
 	group[i] = (group[i] == OFF -> OFF : LEFT);
@@ -143,7 +147,7 @@ inline accept(i, e, m)
 #endif
 }
 
-/* X9: the view of itself. */
+/* i installs a view that contains only itself (X9). */
 inline go_alone(i)
 {
 	accept(i, seen[i] + 1, BIT(i));
@@ -152,7 +156,7 @@ inline go_alone(i)
 	assert(I5(i))
 }
 
-/* V5, N3, N4, from a vector of i that accepted the same view of both. */
+/* j processes a heartbeat of i, which has accepted the same two-node view (V5, N3, N4). */
 inline same_view(j, i)
 {
 	if
@@ -165,7 +169,7 @@ inline same_view(j, i)
 	:: (j) == 1 && installed[i] -> installed[j] = 1
 	:: else
 	fi;
-	/* X9: it knows all that the other one knew */
+	/* j now has all of the peer's records (X9). */
 	if
 	:: installed[j] && row[i] == row[j] -> with[j] = 1
 #ifdef MUTANT_WITH_HEAD
@@ -189,7 +193,7 @@ inline merge(j, i)
 	fi
 }
 
-/* j hears i, with `rows` or without, and `takes` the view that is proposed. */
+/* j receives a heartbeat of i. `rows`: it includes the records. `takes`: j accepts its view. */
 inline hear(j, i, takes, rows)
 {
 	if
@@ -219,7 +223,7 @@ inline hear(j, i, takes, rows)
 	fi
 }
 
-/* ---- the other is out: X4, X7, X9, X11 ---- */
+/* ---- the peer is down: X4, X7, X9, X11 ---- */
 
 #ifdef MUTANT_BOOT_FENCE
 #define WITH_TO_FENCE(i) true
@@ -253,7 +257,7 @@ inline order_off(i)
 {
 	order[i] = ORDERED; order_life[i] = KNOWN(i);
 #ifndef I1_ONLY
-	assert(!waived[OTHER(i)]) /* whoever boots does not shoot who went on without it */
+	assert(!waived[OTHER(i)]) /* a booting node must not fence the survivor */
 #endif
 }
 
@@ -295,8 +299,9 @@ inline is_off(i, n)
 }
 
 /*
- * Epochs by 8: each jump leads to a block of its own. The later one is higher, as by a clock that
- * is right; CLOCKLESS: the next block of this node, by what it knows itself.
+ * Epochs come in blocks of 8, and each epoch jump enters a new block. A later jump gets a higher
+ * block, as with a correct clock. With MUTANT_JUMP_CLOCKLESS, a node takes its next own block based
+ * on local knowledge only.
  */
 #define BLOCK	   8
 #define NEXT(e)	   (((e) / BLOCK + 1) * BLOCK)
@@ -308,7 +313,7 @@ inline confirm_by_person(i)
 	order_life[i] = 0;
 	if
 	:: !with[i] ->
-		must = value[i]; /* the manual says so */
+		must = value[i]; /* the manual warns of this loss */
 #ifdef MUTANT_JUMP_SAME
 		seen[i] = NEXT(seen[i]);
 #elif defined(MUTANT_JUMP_CLOCKLESS)
@@ -398,7 +403,7 @@ active proctype halves()
 {
 	d_step {
 		owner[0] = NOBODY; owner[1] = NOBODY;
-#ifdef COLD /* nobody was ever on */
+#ifdef COLD /* no node has ever run */
 		skip
 #else
 		up[0] = 1; up[1] = 1; life[0] = 1; life[1] = 1;

@@ -1,26 +1,27 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The kernel path (docs/kernel.md, K1 to K10) on top of views and leases (docs/protocol.md), for
- * spin. Two granters, 0 and 1, and a holder, A, whose lease is looked at. Each node is an agent and
- * a kernel that goes on without it. README.md says what is modelled, the bounds, and what is not.
+ * Spin model of the BPF datapath (docs/kernel.md, K1 to K10) on top of views and leases
+ * (docs/protocol.md). Nodes 0 and 1 are granters, and A is the holder of the lease under test. Each
+ * node consists of a daemon and a kernel that keeps running without it. README.md describes the
+ * scope and the bounds of the model.
  *
- * One process, whose every step is one step of one agent, of one kernel, or one tick of time. What
- * an agent does after its core has decided (the stores into the map; the taking back of a
- * delegation) are steps of their own: it may be frozen, for ever, between any two, or die there.
- * A message goes from what its sender knows to its receiver in one step, when both are there to do
- * it; with LATE one at a time may stay under way as long as it likes.
+ * There is one process. Each of its steps is a step of one daemon or one kernel, or one tick of
+ * time. The actions that follow a decision of the core (stores into the map, revoking a delegation)
+ * are separate steps, so a daemon may crash or freeze forever between any two. A message carries
+ * the sender's current state to the receiver in a single step. With LATE, one message at a time may
+ * be delayed indefinitely.
  *
- * What is checked is Q1, that I1 stands on: when the coordinator of a view without A has its proof
- * that A's lease is over, then no lease of A that began before that view is valid in A's kernel,
- * then or later. Groups are not modelled: A is taken to answer whenever its kernel's lease is valid.
+ * The model checks Q1, on which I1 rests: once the coordinator of a view without A has confirmed
+ * that A's lease has expired, no lease that began before that view is ever valid in A's kernel.
+ * Groups are not modelled; A is assumed to serve whenever its kernel has a valid lease.
  *
- * -DMUTANT_X breaks one rule; test_model.py expects that spin then finds two owners.
+ * -DMUTANT_X breaks one rule; test_model.py expects spin to find two owners then.
  */
 #ifndef L
 #define L 2 /* lease, in ticks */
 #endif
 #ifndef EMAX
-#define EMAX 3 /* epochs; all nodes begin with view 1 of everybody installed */
+#define EMAX 3 /* highest epoch; initially view 1 of all nodes is installed */
 #endif
 #ifndef RESTARTS
 #define RESTARTS 0
@@ -34,37 +35,40 @@
 #define HAS(m,i)  (((m) >> (i)) & 1)
 #define MAX(a,b)  ((a) > (b) -> (a) : (b))
 #define LESS(t)	  ((t) -> (t) - 1 : 0)
-#ifdef FIRST /* V2, the lowest id: A is node 0, or the last one */
+#ifdef FIRST /* the lowest ID coordinates (V2): A is the first node, or else the last */
 #define COORD(m) (HAS(m, A) -> A : 0)
 #else
 #define COORD(m) (HAS(m, 0) -> 0 : 1)
 #endif
 #define SAY(text,a,b) printf(text, a, b)
 
-/* Every core. The accepted view is (promised, accepted); accepted 0: none. */
+/* State of every core. The accepted view is (promised, accepted); accepted is 0 if it has none. */
 byte promised[3], accepted[3];
-byte told[3]; /* by a coordinator: who has told that it accepted its view; all: installed */
+byte told[3]; /* coordinator: members that accepted its view; installed when all have */
 
-/* A's core. */
-byte installed, since, lease; /* epochs, L8; ticks left */
-/* What A's agent still has to store. */
+/* State of A's core. */
+byte installed, since, lease; /* two epochs (L8); ticks left */
+/* The map update that A's daemon still has to store. */
 byte todo;
-#define WORD  1 /* of the same lease */
+#define WORD  1 /* extends the current lease */
 #define BEGIN 2
 #define END   3
-byte half; /* which of the two stores is done already: they may come in either order */
-/* A's kernel. Its generation is not a number: what is of another one is forgotten at once. */
-byte k_lease; /* ticks left by word and grants together: K3, one granter is enough */
+byte half; /* the store that is already done; the two may occur in either order */
+/*
+ * State of A's kernel. Generations are not numbered; state of an older generation is dropped at
+ * once.
+ */
+byte k_lease; /* ticks left, from the daemon or any one granter (K3) */
 byte k_epoch; /* lease_epoch in the map */
-byte k_begun; /* not in the map: the epoch in which the lease of this generation began */
+byte k_begun; /* not in the map: epoch in which this generation's lease began */
 bit k_refused;
-#ifdef DARK /* K5: what it is told to be installed, and the newest view that it knows to be without it */
+#ifdef DARK /* adds its installed epoch and the newest known view without A (K5) */
 byte k_installed, k_dark;
-bit reborn; /* K10: what it knows is forgotten */
+bit reborn; /* k_dark is to be reset after a restart (K10) */
 #define OVER	  (k_refused || k_installed < k_dark)
 #define LEASE	  (k_lease && !OVER -> k_lease : 0)
 #define UNTOLD	  (installed != k_installed)
-#define MAY(part) (half != (part) && ((part) == 2 || half == 2)) /* the word comes last */
+#define MAY(part) (half != (part) && ((part) == 2 || half == 2)) /* the lease is stored last */
 #else
 #define OVER	  k_refused
 #define LEASE	  k_lease
@@ -72,35 +76,35 @@ bit reborn; /* K10: what it knows is forgotten */
 #define MAY(part) (half != (part))
 #endif
 
-/* The granters' agents: what they know of A. */
-byte at[2]; /* what the agent has to do next */
-#define CLEAR	    1 /* take back the delegation */
-#define READ	    2 /* granted_at */
-#define START_CLEAR 3 /* the same at the start of an agent */
+/* State of the granters' daemons regarding A. */
+byte at[2]; /* the daemon's next action */
+#define CLEAR	    1 /* revoke the delegation */
+#define READ	    2 /* read granted_at */
+#define START_CLEAR 3 /* the same two actions at daemon start-up */
 #define START_NOW   4
-byte given[2];		      /* ticks until its grants have surely run out, L4 */
+byte given[2];		      /* ticks until its grants have certainly expired (L4) */
 byte excluded[2];	      /* L8 */
-byte stamp[2], stamp_epoch[2]; /* newest one: ticks left of a grant for it, and what came with it */
-byte token[2], token_epoch[2]; /* likewise, from A's kernel */
+byte stamp[2], stamp_epoch[2]; /* A's newest timestamp: ticks left of a grant, lease epoch */
+byte token[2], token_epoch[2]; /* the same for a token from A's kernel */
 #ifdef MUTANT_START_KEEPS
-bit restarted[2]; /* what its former agent delegated is still in force, and it does not know */
+bit restarted[2]; /* unaware of its predecessor's delegation, which is still in force */
 #endif
-/* Their kernels. */
-byte deleg[2]; /* K8: 0: not; else 1 + grant_excluded */
-byte granted_at[2]; /* as ticks left of such a grant */
-/* A probe of A in the kernel of a granter, which may be held up in it as well. */
+/* State of the granters' kernels. */
+byte deleg[2]; /* 0: no delegation; otherwise 1 + grant_excluded (K8) */
+byte granted_at[2]; /* expressed as ticks left of the delegated grant */
+/* A probe of A inside a granter's kernel, which may be preempted while processing it. */
 byte p_state, p_at, p_left, p_epoch;
 #define CHECKED 1
 #define NOTED	2
-#define GRANTED 3 /* the answer is under way */
+#define GRANTED 3 /* the reply is in flight */
 
-byte wait; /* Q1, at node 0: until the grants of node 1 are over */
-byte cleared = 0; /* newest view without A whose coordinator had its proof */
+byte wait; /* node 0: ticks until the grants of node 1 expire (Q1) */
+byte cleared = 0; /* newest view without A whose coordinator has confirmed A down */
 byte restarts;
 #ifdef LATE
 byte l_kind, l_to, l_left;
 #define GRANT  1 /* to A's kernel; l_left: ticks */
-#define ANSWER 2 /* from it; l_left: lease epoch */
+#define ANSWER 2 /* from A's kernel; l_left: lease epoch */
 #endif
 hidden byte r;
 #ifdef CALM
@@ -109,7 +113,7 @@ hidden byte round, kept, highest, k;
 
 #define I1 (LEASE == 0 || k_begun >= cleared)
 
-/* ---- what is granted ---- */
+/* ---- conditions for grants ---- */
 
 #ifdef MUTANT_K6_OLD
 #define SINCE(e,b) true
@@ -123,14 +127,14 @@ hidden byte round, kept, highest, k;
 #endif
 #define STAMP_OK(b,e) ((e) == 0 || (e) >= excluded[b]) /* L8 */
 #define GRANTS(b)     (HAS(accepted[b], A))
-/* K8, as it is in the map */
+/* The delegation as stored in the map (K8). */
 #ifdef MUTANT_K8_EXCLUDED
 #define DELEGATED(b,e) (deleg[b] && (e))
 #else
 #define DELEGATED(b,e) (deleg[b] && (e) && (e) >= deleg[b] - 1)
 #endif
 
-/* What will never be granted is not told apart. */
+/* State reduction: clears timestamps and tokens that can never be granted. */
 inline settle(b)
 {
 	if
@@ -157,24 +161,24 @@ inline forget_late()
 #endif
 }
 
-/* L7, D1: stamps from before do not count. */
+/* Earlier timestamps no longer count (L7, D1). */
 inline forget_stamps()
 {
 	stamp[0] = 0; stamp[1] = 0; stamp_epoch[0] = 0; stamp_epoch[1] = 0;
 	forget_probe()
 }
 
-/* K1: tokens from before do not count. */
+/* Earlier tokens no longer count (K1). */
 inline next_generation()
 {
-#ifndef MUTANT_GENERATION /* only caution: README.md */
+#ifndef MUTANT_GENERATION /* only a precaution; see README.md */
 	token[0] = 0; token[1] = 0; token_epoch[0] = 0; token_epoch[1] = 0;
 	forget_late();
 #endif
 	k_refused = 0
 }
 
-/* ---- A's agent ---- */
+/* ---- A's daemon ---- */
 
 /* V6 */
 inline lapse()
@@ -184,7 +188,7 @@ inline lapse()
 	todo = END
 }
 
-/* What every step of the core begins with: K7, T3. */
+/* Runs at the start of every step of the core (K7, T3). */
 inline look()
 {
 	if
@@ -206,14 +210,14 @@ inline look()
 	fi
 }
 
-/* What it ends with. */
+/* Runs at the end of every step of the core. */
 inline leave()
 {
 	todo = (todo == 0 && since && (since != k_epoch || UNTOLD || lease > k_lease && !k_refused) ->
 		WORD : todo)
 }
 
-/* V5, L8: from a vector of b that accepted the same view. */
+/* A processes a heartbeat of b, which has accepted the same view (V5, L8). */
 inline same_view(b)
 {
 	if
@@ -237,7 +241,7 @@ inline same_view(b)
 
 #define OFFERS(j,i) (HAS(accepted[i], j) && COORD(accepted[i]) == (i) && promised[i] > promised[j])
 
-/* A hears the newest vector of b; `takes`: it accepts the view proposed in it. */
+/* A receives the newest heartbeat of b. With `takes`, it accepts the view proposed there. */
 inline hear(b, takes)
 {
 	look();
@@ -269,7 +273,7 @@ inline hear_answer()
 	leave()
 }
 
-/* K2, one of the two stores. */
+/* One of the two stores into the map (K2). */
 inline store_word()
 {
 	if
@@ -296,7 +300,7 @@ inline store(part)
 	half = (half -> 0 : part)
 }
 
-/* K10: its memory is lost at any instruction, and its kernel goes on. */
+/* A's daemon crashes at any instruction, while its kernel keeps running (K10). */
 inline restart_holder()
 {
 	restarts++;
@@ -315,7 +319,7 @@ inline restart_holder()
 /* K4 */
 inline take_grant(left)
 {
-#ifdef MUTANT_LAPSE /* only caution: README.md */
+#ifdef MUTANT_LAPSE /* only a precaution; see README.md */
 	k_lease = (k_begun && !k_refused && (left) > k_lease -> (left) : k_lease);
 #else
 	k_lease = (LEASE && (left) > k_lease -> (left) : k_lease);
@@ -329,7 +333,7 @@ inline refuse()
 	k_lease = 0; k_refused = 1
 }
 
-/* Q6: node 0 asks with its installed view, and is answered at once. */
+/* Node 0 probes A's kernel with its installed view and gets an immediate reply (Q6). */
 inline darken()
 {
 #ifdef DARK
@@ -344,7 +348,7 @@ inline darken()
 #endif
 }
 
-/* ---- the granters' agents ---- */
+/* ---- the granters' daemons ---- */
 
 inline accept(j, e, m)
 {
@@ -352,7 +356,7 @@ inline accept(j, e, m)
 	told[j] = (COORD(m) == (j) -> BIT(j) : 0)
 }
 
-/* K9: in the core's memory a view without A is accepted; nothing has told of it yet. */
+/* The core has accepted a view, possibly without A, but has not announced it yet (K9). */
 inline accept_granter(b, e, m)
 {
 	accept(b, e, m);
@@ -390,7 +394,7 @@ inline take_back(b)
 	fi
 }
 
-/* K10: an agent that grants dies at any instruction, and its kernel goes on. */
+/* A granter's daemon crashes at any instruction, while its kernel keeps running (K10). */
 inline restart_granter(b)
 {
 	restarts++;
@@ -401,12 +405,12 @@ inline restart_granter(b)
 	at[b] = START_CLEAR;
 #ifdef MUTANT_START_KEEPS
 	given[b] = L; at[b] = 0; restarted[b] = 1
-#elif defined(MUTANT_START_NOW) /* L5 is counted from before the taking back */
+#elif defined(MUTANT_START_NOW) /* the wait of L5 starts before the revocation */
 	given[b] = L
 #endif
 }
 
-/* b hears A's newest vector. */
+/* b receives A's newest heartbeat. */
 inline hear_holder(b)
 {
 	stamp[b] = L; stamp_epoch[b] = since;
@@ -415,7 +419,7 @@ inline hear_holder(b)
 	settle(b)
 }
 
-/* Node 0 hears node 1, and node 1 node 0: views between them. */
+/* View agreement between nodes 0 and 1. */
 #define TOGETHER (accepted[0] && accepted[0] == accepted[1] && promised[0] == promised[1])
 inline hear_told()
 {
@@ -427,7 +431,7 @@ inline hear_told()
 #define PROOF (accepted[0] == OUTSIDE && told[0] == OUTSIDE && at[0] == 0 && wait == 0 && \
 	given[0] == 0 && cleared != promised[0])
 
-/* b has an answer of A's kernel, whose lease epoch is e. */
+/* b receives a reply from A's kernel, whose lease epoch is e. */
 inline take_token(b, e)
 {
 	token[b] = L; token_epoch[b] = e;
@@ -502,7 +506,7 @@ inline begin()
 	told[COORD(ALL)] = ALL;
 	installed = 1;
 	stamp[0] = L; stamp[1] = L;
-#ifndef COLD /* nobody has granted yet */
+#ifndef COLD /* with COLD, there are no grants yet */
 	since = 1; lease = L; k_lease = L; k_epoch = 1; k_begun = 1;
 #ifdef DARK
 	k_installed = 1;
@@ -528,14 +532,14 @@ inline begin()
 		SAY("A hears %d, lease %d\n", b, lease) }                                      \
 	:: d_step { todo == 0 && at[b] == 0 && OFFERS(A, b) -> hear(b, 1);                     \
 		SAY("A accepts the view of %d, epoch %d\n", b, promised[A]) }
-/* K6: b's agent with A's kernel. */
+/* Steps between b's daemon and A's kernel (K6). */
 #define PROBES(b)                                                                              \
 	:: d_step { at[b] == 0 && TOKEN_OK(b, k_epoch) -> take_token(b, k_epoch);              \
 		SAY("%d hears A's kernel, lease epoch %d\n", b, k_epoch) }                     \
 	:: d_step { at[b] == 0 && GRANTS(b) && token[b] ->                                     \
 		given[b] = MAX(given[b], token[b]); take_grant(token[b]);                      \
 		SAY("%d probes A's kernel, which has %d\n", b, k_lease) }
-/* K22: a pacer grants from now on, by a token that is older. */
+/* During heartbeat offload, the prober grants a full lease from now on an older token (K22). */
 #ifdef MUTANT_AGED_RECEIPT
 #define COUNTED(b) token[b]
 #else
@@ -545,7 +549,7 @@ inline begin()
 	:: d_step { at[b] == 0 && GRANTS(b) && token[b] ->                                     \
 		given[b] = MAX(given[b], COUNTED(b)); take_grant(L);                           \
 		SAY("%d paces A's kernel, which has %d\n", b, k_lease) }
-/* K8: A's agent with b's kernel. */
+/* Steps between A's daemon and b's kernel (K8). */
 #define DELEGATES(b)                                                                           \
 	:: d_step { at[b] == 0 && GRANTS(b) && !deleg[b] -> deleg[b] = 1 + excluded[b];        \
 		SAY("%d delegates, excluded %d\n", b, excluded[b]) }                           \
@@ -644,7 +648,7 @@ active proctype kernel()
 		k_installed < promised[0] -> darken();
 		SAY("A's kernel says that it is dark, epoch %d (%d)\n", promised[0], 0) }
 #endif
-#ifdef CALM /* it takes nothing that a lease could use, so I1 does not need it */
+#ifdef CALM /* a refusal only shortens a lease, so I1 does not depend on it */
 	:: d_step { k_lease && (accepted[0] == OUTSIDE || accepted[1] == OUTSIDE) -> refuse();
 		SAY("A's kernel is refused (%d, %d)\n", 0, 0) }
 #endif

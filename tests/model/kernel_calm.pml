@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * I2 and I3 for kernel.pml, from any state that it reaches, when faults stop. Each is one d_step,
- * which ends the run: nothing of it is stored.
+ * Checks I2 and I3 for kernel.pml from any reachable state, once faults stop. Each check is a
+ * single d_step that ends the run, so none of its states are stored.
  */
 
 inline calm_stores()
@@ -41,7 +41,7 @@ inline calm_probe(b)
 	fi
 }
 
-/* 0 proposes, 1 accepts and tells. */
+/* Node 0 proposes a view, and node 1 accepts it and reports back. */
 inline calm_propose(m)
 {
 	highest = MAX(promised[0], promised[1]);
@@ -54,7 +54,7 @@ inline calm_propose(m)
 
 #define KEPT(b) (GRANTS(b) && TOKEN_OK(b, k_epoch))
 
-/* A's agent is frozen where it is. The two others hear its kernel, then they give it up. */
+/* A's daemon freezes. The other two nodes probe its kernel for a while and then evict it. */
 inline calm_stalled()
 {
 	calm_granters();
@@ -63,15 +63,15 @@ inline calm_stalled()
 		calm_probe(0); calm_probe(1);
 		tick()
 	}
-	assert(!kept || k_lease); /* I3: it keeps its group as long as its kernel is granted to */
+	assert(!kept || k_lease); /* A keeps its group while its kernel gets grants (I3) */
 	calm_propose(OUTSIDE); /* stall_timeout */
 	for (round : 1 .. L + 1) {
 		tick()
 	}
-	assert(PROOF && !k_lease) /* I2: it is taken over */
+	assert(PROOF && !k_lease) /* the group can be taken over (I2) */
 }
 
-/* The same, but A's agent comes back before it is given up: K7. */
+/* As above, but A's daemon resumes before it is evicted (K7). */
 inline calm_thawed()
 {
 	calm_granters();
@@ -86,7 +86,7 @@ inline calm_thawed()
 	assert(!kept || since && k_lease) /* I3 */
 }
 
-/* The agent of 1 is frozen where it is, 0 is silent: A goes on by the kernel of 1. */
+/* Node 1's daemon is frozen and node 0 is unreachable. Node 1's kernel keeps A's lease alive. */
 inline calm_named()
 {
 	calm_stores();
@@ -107,7 +107,7 @@ inline calm_named()
 	assert(!kept || k_lease) /* I3 */
 }
 
-/* All are awake: A's lease goes on or begins anew, in a view of all. */
+/* All daemons run. A must keep its lease or get a new one, in a view of all nodes. */
 inline calm_awake()
 {
 	forget_probe();

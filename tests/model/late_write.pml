@@ -99,7 +99,7 @@ end:	do
 		reset()
 #endif
 	   }
-	/* It stops what it has before it is a member again (S1, L8). */
+	/* The node stops its resources before it rejoins (S1, L8). */
 	:: d_step { absent[i] && !queued[i] -> reset(); state[i] = OFFLINE; absent[i] = false }
 #endif
 	od

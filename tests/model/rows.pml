@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * What the cluster remembers of a volume (docs/volumes.md, rules U4a and U11): a row that is written
- * anew in each view, and one word in it that somebody acts on once enough nodes have it. Nodes lose
- * what is not on their disks, and some all that is. Who may have a view is fence.pml's business,
- * and cluster.pml's: here a view needs a majority, or half of the votes and that the others are off
- * and were with whoever proposes it.
+ * Spin model of the cluster's record of a volume (docs/volumes.md, rules U4a and U11). The record
+ * is recommitted in each view. It holds one flag (`word`), on which a node acts once enough nodes
+ * have it. A crashed node loses its memory, and some nodes also lose their disks.
+ *
+ * View formation is covered by fence.pml and cluster.pml. Here a view needs a majority, or half of
+ * the votes if the other nodes are off and have shared a view with the proposer.
  */
 #ifndef N
 #define N 3
@@ -22,21 +23,21 @@
 #define HALF(m) (2 * COUNT(m) == N)
 #define LOWEST(m) ((m) & 1 -> 0 : ((m) & 2 -> 1 : ((m) & 4 -> 2 : 3)))
 
-/* by node: it runs; the view that it has; the row by epoch and word, in memory and on its disk */
+/* Per node: whether it runs, its view, and the record's epoch and flag in memory and on disk. */
 bool up[N], word[N], disk_word[N];
 byte view[N], row[N], disk_row[N];
-byte with[N];  /* whose rows it knew in this life (X4), */
-byte sure[N];  /* and since when it has known all of a volume */
-byte lost[N];  /* it may have forgotten rows from before that view, and says so; NEVER: any */
+byte with[N];  /* nodes whose records it has seen in this incarnation (X4) */
+byte sure[N];  /* those of them for which it knew the volume's current record */
+byte lost[N];  /* it may have lost records from before this view; NEVER: any record */
 #define NEVER 255
 byte loses = LOSES;
 
 byte last = 1;		   /* the newest view */
 byte members[EMAX + 1];
-byte know[EMAX + 1];	   /* who has told, in that view, that it knows the word, */
-byte keep[EMAX + 1];	   /* and that it is on its disk */
-byte stood;		   /* the newest view that members of the newest one came from */
-byte synced = 1, known = 1; /* the newest views with all rows told, and with the row */
+byte know[EMAX + 1];	   /* per view: nodes that have reported the flag */
+byte keep[EMAX + 1];	   /* per view: nodes that have the flag on disk */
+byte stood;		   /* newest earlier view of any member of the newest view */
+byte synced = 1, known = 1; /* newest view with records merged; with the record recommitted */
 bool known_word;
 bool acted;
 
@@ -81,7 +82,7 @@ inline learn(x, o)
 
 #define NEWER(o, x) (row[o] > row[x] || (row[o] == row[x] && word[o] && !word[x]))
 
-/* All of a view have told their rows: its coordinator writes what is known. */
+/* All members have reported their records. The coordinator merges and recommits them. */
 inline sync()
 {
 	newest = 0; said = false; knowing = 0; k = 0;
@@ -172,7 +173,7 @@ proctype node(byte i)
 	:: d_step { view[i] -> view[i] = 0 } /* its lease has ended */
 	:: d_step { view[i] && NEWER(LOWEST(members[view[i]]), i) -> learn(i, LOWEST(members[view[i]])) }
 
-	/* the coordinator's word, and who has it */
+	/* The coordinator sets the flag, and the members report it. */
 	:: d_step {
 		view[i] && row[i] == view[i] && !word[i] && i == LOWEST(members[view[i]]) -> word[i] = true
 	   }

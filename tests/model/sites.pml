@@ -1,17 +1,19 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Two sites, one active, with a record in etcd (docs/sites.md, Z1 to Z6). What a site has ordered is
- * done at any time or never, and it hears of it at any time or never. A right has L ticks from the
- * moment at which the write that gave it was sent; who waits counts one more, for clocks that differ.
- * All agents of a site end at any moment, while its groups run on until its right is over. The first
- * site has a member that hears of its row, and of rights, as late as it may, and renews the record.
+ * Spin model of two sites, one of them active, that share a record in etcd (docs/sites.md, Z1 to
+ * Z6). A site's write takes effect at any time or never, and its reply arrives at any time or
+ * never. A site lease (`right`) lasts L ticks from the moment at which the write that acquired it
+ * was sent. A waiting site counts one tick more, to allow for clock drift. All daemons of a site
+ * may crash at any moment, while its groups keep running until its lease expires. Site 0 has a
+ * second member, which learns of the site's role and leases arbitrarily late and also renews the
+ * etcd record.
  *
- * Nodes read at the moment at which they decide. To decide by what was read before would change
- * nothing: if somebody has written since, the order is void. Sites are taken to have stopped in time
- * when their right ends.
+ * Nodes read the record at the moment of their decision. An earlier read would change nothing,
+ * because a write fails if the record has changed since. Sites are assumed to stop their groups
+ * before their lease expires.
  *
- * PLEDGE: sites also go on by the other one's word (Z12). What the members of a site do for that is
- * one number here, which outlives its agents. The third node is left out.
+ * With PLEDGE, a site may also stay active on a peer-site lease (Z12). The granting site's state is
+ * a single counter that outlives its daemons, and the third node is omitted.
  */
 #ifndef L
 #define L 1
@@ -23,49 +25,49 @@
 #ifndef RESTARTS
 #define RESTARTS 1
 #endif
-#define MEMBER 2 /* the third node: of site 0 */
+#define MEMBER 2 /* the third node, which belongs to site 0 */
 #define NOBODY 3
 
 mtype = { passive, takes, acts, leaves };
-mtype = { none, flies, late, done }; /* an order: `late` is one whose answer nobody waits for */
+mtype = { none, flies, late, done }; /* state of a write; `late`: its reply is no longer awaited */
 
-/* the record */
+/* The record in etcd. */
 byte term = 1;
 bit who = 0;
 bool held = true;
 byte stands = 0; /* ticks since it was written */
-byte writer = NOBODY; /* the node that has written it, if it still knows */
+byte writer = NOBODY; /* the node that wrote it, unless that node has restarted */
 
 typedef node_state {
 	mtype role;
-	byte term;    /* of the row, as this node knows it */
-	bool runs;    /* groups do */
-	byte right;   /* ticks left */
-	byte rterm;   /* for which term */
-	bool kept;    /* nothing that gives the role away was ordered since it is to be */
+	byte term;    /* of the site's role record, as known to this node */
+	bool runs;    /* its groups are running */
+	byte right;   /* ticks left of the site lease */
+	byte rterm;   /* term of the site lease */
+	bool kept;    /* a handover has begun, but its write has not been sent */
 	bool undo;
-	/* an order to hold the record, on its way to etcd or answered late */
+	/* A write that acquires or renews the record. It is in flight, or its reply is. */
 	mtype order;
-	bool good;    /* nobody has written since */
-	bool old;     /* of a former life */
+	bool good;    /* the record has not changed since */
+	bool old;     /* sent by a previous incarnation */
 	byte oterm;
 	byte age;
-	/* an order to give it away */
-	byte gives;   /* its term; 0: nothing can come of it */
-	/* the other site's word */
-	byte asked;   /* ticks since then, and one; 0: it is not */
-	bool promised /* it was given, and is on its way */
+	/* A write that hands the record over to the other site. */
+	byte gives;   /* its term; 0: it cannot take effect */
+	/* A request for a peer-site lease. */
+	byte asked;   /* 1 + ticks since the request; 0: none */
+	bool promised /* granted; the reply is in flight */
 }
 node_state s[3];
 byte restarts;
-byte pledge[2]; /* ticks in which that site does not begin to be active */
+byte pledge[2]; /* ticks during which that site must not become active */
 
 #define SITE(n) (n == 1)
 #define HOLDS(n) (s[n].right > 0 && s[n].rterm == s[n].term)
 #define ACTIVE(n) (s[n].role == acts || s[n].role == leaves)
 #define SERVES(n) (s[n].runs && s[n].right > 0)
 #define TOP(n) (s[n].term > term -> s[n].term : term)
-/* The next number of this site: one makes even ones, the other odd ones. */
+/* The site's next term. One site uses even terms and the other odd ones. */
 #define NEXT(n) (TOP(n) + (TOP(n) % 2 == n -> 2 : 1))
 #ifdef MUTANT_OVER
 #define NEWEST(n) true
@@ -77,10 +79,10 @@ byte pledge[2]; /* ticks in which that site does not begin to be active */
 #else
 #define FREE (!held || stands >= WAIT)
 #endif
-/* It may go on as the active one. */
+/* True if the node's site may remain the active one. */
 #define MINE(n) (NEWEST(n) && (HOLDS(n) || (who == SITE(n) && (FREE || (writer == n && term == s[n].term)))))
 
-/* The other site may go on by its word (Z12). */
+/* The other site may be active on a peer-site lease from this one (Z12). */
 #define MAY_TAKE(n) (!pledge[n])
 #ifdef MUTANT_PLEDGE
 #define MAY_FOLLOW(n) true
@@ -89,7 +91,7 @@ byte pledge[2]; /* ticks in which that site does not begin to be active */
 #else
 #define MAY_FOLLOW(n) (who != n || !held || ACTIVE(n) || !pledge[n])
 #endif
-/* Who starts anew may have promised it. */
+/* A restarted site must assume that it has granted a peer-site lease. */
 #ifdef MUTANT_PLEDGE_START
 #define PLEDGE_AGAIN(n) pledge[n] = 0
 #elif defined(PLEDGE)
@@ -129,7 +131,7 @@ end:	do
 	od
 }
 
-/* The record is another one: what else is on its way to it is void. */
+/* The record has changed, so all other writes in flight will fail. */
 inline written()
 {
 #ifndef MUTANT_COMPARE
@@ -161,7 +163,7 @@ inline orders(n)
 	d_step { s[n].order = flies; s[n].good = true; s[n].old = false; s[n].age = 0; s[n].oterm = n_term; n_term = 0 }
 }
 
-/* What any node does: it renews, and runs what it may. */
+/* Steps of every node: renew the site lease and start the groups when allowed. */
 inline lives(n)
 {
 	if
@@ -174,7 +176,8 @@ inline lives(n)
 		fi }
 	:: s[n].order == done -> d_step { gets_right(n); forgets(n) }
 	:: s[n].order == flies && s[n].good -> s[n].order = late; s[n].age = 0
-	:: s[n].order != none -> d_step { forgets(n) } /* it was void, or lost, or its answer was */
+	/* the write failed, or it or its reply was lost */
+	:: s[n].order != none -> d_step { forgets(n) }
 	:: s[n].role == acts && HOLDS(n) && !s[n].runs ->
 		s[n].runs = true;
 		assert(!((SERVES(0) || SERVES(MEMBER)) && SERVES(1)))
@@ -223,16 +226,17 @@ end:	do
 		    !s[i].runs && (i == 1 || ALONE || (!s[MEMBER].runs && s[MEMBER].role == leaves && s[MEMBER].term == s[0].term)) &&
 #endif
 		    NEXT(i) <= TERMS -> s[i].kept = false; s[i].gives = NEXT(i) }
-	:: atomic { s[i].gives -> d_step { /* it takes effect */
+	:: atomic { s[i].gives -> d_step { /* the handover takes effect */
 		term = s[i].gives; who = 1 - i; held = false; writer = NOBODY; s[i].gives = 0; written() } }
 	:: atomic { s[i].role == passive -> s[i].role = takes }
 	:: atomic { s[i].role == takes && s[i].order == none && NEWEST(i) && FREE && MAY_TAKE(i) && NEXT(i) <= TERMS ->
 		n_term = NEXT(i); orders(i) }
 #ifdef PLEDGE
-	:: atomic { s[i].role == takes -> s[i].role = passive } /* what it has ordered may be done later */
+	/* its write may still take effect */
+	:: atomic { s[i].role == takes -> s[i].role = passive }
 #endif
 
-	/* all its agents end: what they had on disk stays, and what runs, runs */
+	/* All daemons of the site restart. State on disk and running groups are unaffected. */
 	:: atomic { restarts < RESTARTS -> d_step {
 		restarts++; PLEDGE_AGAIN(i); s[i].undo = false; s[i].kept = false; s[i].rterm = 0;
 		writer = (writer == i -> NOBODY : writer);
@@ -243,7 +247,7 @@ end:	do
 	od
 }
 
-/* It hears of the row at any time, and of a right that another node has. */
+/* The second member of site 0 learns of the role record and of site leases at any time. */
 proctype member()
 {
 end:	do

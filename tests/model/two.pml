@@ -30,31 +30,31 @@
 #define PROBES 1
 #endif
 
-bool port[2] = true;  /* its cable to the segment */
-bool arbiter = true;  /* it answers */
-bool filter;	      /* heartbeats between the two are lost, all else passes */
+bool port[2] = true;  /* its cable to the segment is plugged in */
+bool arbiter = true;  /* the arbiter is up */
+bool filter;	      /* only heartbeats between the two nodes are dropped */
 bool lossy[2];	      /* while it is a standby, its inbound packets may be lost or late */
 bool limited;	      /* the switch limits broadcasts */
-byte state[2];	      /* of the agent */
+byte state[2];	      /* of the daemon */
 #define RUNS	0
-#define FROZEN	1     /* its kernel goes on */
-#define STOPPED 2     /* cleanly */
+#define FROZEN	1     /* its kernel keeps running */
+#define STOPPED 2     /* stopped gracefully */
 
 bool on[2];	      /* the address is configured */
-byte lease[2];	      /* of the kernel, which answers for the address while it runs */
-byte silent[2];	      /* ticks without a heartbeat of the other */
-byte unserved[2];     /* ticks in which it probed the address and nobody answered */
+byte lease[2];	      /* ticks left in the kernel, which serves the address until then */
+byte silent[2];	      /* ticks without a heartbeat from the peer */
+byte unserved[2];     /* ticks in which its probes of the address got no reply */
 byte valid[2];	      /* those of them in which the control ping was answered */
 byte luck[2];	      /* how much of LUCK has been used */
 bool late[2];	      /* a reply to its probe is on the way */
-bool left[2];	      /* it has heard the other stop, and nothing since (A3) */
+bool left[2];	      /* the peer's last heartbeat announced a stop (A3) */
 bool mark[2];	      /* the stop mark on its disk (A12) */
 bool queued[2];	      /* its queue holds a heartbeat that says that it serves */
-bool outdated[2];     /* the other has started the group since that was queued */
-byte newer;	      /* whose row is: who took it last (A4) */
-byte none;	      /* ticks in which nobody served it */
+bool outdated[2];     /* the peer has started the group since that was queued */
+byte newer;	      /* node with the newer record: the last to take over (A4) */
+byte none;	      /* ticks in which no node served the address */
 byte faults, quiet;   /* quiet: ticks since the last fault */
-bool claim[2];	      /* it has probed in its own name, as a node that is about to take it */
+bool claim[2];	      /* it has sent a claim, announcing that it will take over */
 
 /* What each node observes in the current tick; false between ticks. */
 bool hears[2], serves[2], reaches[2], claims[2], replied[2], echoed[2], stale[2];
@@ -89,12 +89,12 @@ inline take(i)
 	on[i] = true; lease[i] = L; newer = i; outdated[1 - i] = queued[1 - i]
 }
 
-/* What one agent does in a tick, by what it saw at its beginning. */
+/* One tick of a daemon, based on its observations at the start of the tick. */
 inline act(i)
 {
 	if
 	:: state[i] != RUNS ->
-		unserved[i] = 0; valid[i] = 0; /* it notices that time has passed */
+		unserved[i] = 0; valid[i] = 0; /* it will notice the gap in time */
 		claim[i] = false
 	:: else ->
 		silent[i] = (hears[i] -> 0 : MIN(silent[i] + 1, WAIT));
@@ -104,7 +104,10 @@ inline act(i)
 			       claims[1 - i] && SEGMENT && !claim[i] -> 0 : MIN(unserved[i] + 1, WAIT));
 		valid[i] = (unserved[i] == 0 -> 0 : MIN(valid[i] + echoed[i], ROUNDS));
 		if
-		/* A2, A3: the other's grants, answers of the arbiter, or the other's clean stop */
+		/*
+		 * The peer's grants, the arbiter's replies or the peer's graceful stop renew the
+		 * lease (A2, A3).
+		 */
 		:: ANSWERS(i) && (TOGETHER || reaches[i] || left[i]) -> lease[i] = L
 #ifdef MUTANT_A3
 		:: on[i] && !hears[i] && !reaches[i] -> lease[i] = L
@@ -113,14 +116,20 @@ inline act(i)
 		fi;
 		if
 		:: on[i] && !lease[i] -> on[i] = false
-		/* A8: both have it: the older row lets go; or, if they do not hear each other, node 1 */
+		/*
+		 * If both have the address, the older record yields; without heartbeats, node 1
+		 * does (A8).
+		 */
 		:: on[i] && hears[i] && serves[1 - i] && newer != i -> on[i] = false
 		:: on[i] && !hears[i] && replied[i] && i == 1 -> on[i] = false
-		/* A8: a heartbeat says that the other serves and does not hear this node */
+		/* A heartbeat says that the peer serves and cannot reach this node (A8). */
 		:: on[i] && stale[i] && CURRENT(i) -> assert(serves[1 - i]); on[i] = false
-		/* they hear each other: the first of them has it */
+		/* If the nodes reach each other, node 0 gets the address. */
 		:: !on[i] && TOGETHER && !on[1 - i] && !serves[1 - i] && i == 0 -> take(i)
-		/* A5, A6: it claims the address, and takes it in the next tick if nobody else does either */
+		/*
+		 * The node claims the address, and takes it in the next tick if there is no rival
+		 * claim (A5, A6).
+		 */
 		:: !on[i] && !hears[i] && reaches[i] && !mark[i] && silent[i] >= WAIT && PROVEN(i) ->
 			if
 #ifndef MUTANT_A6
@@ -134,7 +143,7 @@ inline act(i)
 	fi
 }
 
-/* A12: the node announces its stop only if it hears the other, and then with the mark on disk. */
+/* A node announces its stop only if the peer is reachable, and writes the stop mark first (A12). */
 inline stop_or_boot(i)
 {
 	if
@@ -191,7 +200,7 @@ inline maybe(what)
 	fi
 }
 
-/* A round in which the owner cannot reply uses up luck too. */
+/* A round in which the owner cannot reply also counts against LUCK. */
 #define UNDROPPED(i) (SEGMENT && ANSWERS(1 - (i)) || on[i] -> 0 : MIN(luck[i] + 1, LUCK))
 
 inline choose_loss(i)
@@ -248,7 +257,7 @@ active proctype world()
 	do
 	:: atomic { faults < FAULTS -> fault() }
 	:: atomic {
-		skip; /* or the `else` below would wait until no fault is left */
+		skip; /* otherwise the `else` below would wait until no fault is left */
 #ifdef LOSS
 		choose_loss(0); choose_loss(1);
 #endif
@@ -262,7 +271,10 @@ active proctype world()
 			       port[0], port[1], arbiter, filter, lossy[0], lossy[1], limited, state[0], state[1],
 			       on[0], on[1], lease[0], lease[1], claim[0], claim[1]);
 			assert(!(ANSWERS(0) && ANSWERS(1)));
-			/* and in calm times it is served, if a node can */
+			/*
+			 * Liveness: without recent faults, the address is served if any node can
+			 * serve it.
+			 */
 			assert(!(quiet > LONG && none > LONG && arbiter && (WELL(0) || WELL(1))))
 		}
 	   }

@@ -1,42 +1,43 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Which copy of a volume may be promoted (docs/volumes.md, rules U3 to U8): two copies, the link of
- * DRBD between them, and the cluster's row of who has everything. That a row is durable and its
- * coordinator the only one is cluster.pml's business: here it is one variable, heard of late.
- * Nothing is asked of a former owner: its agent may be frozen for ever, while its kernel goes on.
+ * Spin model of which replica of a volume may be promoted (docs/volumes.md, rules U3 to U8). It has
+ * two replicas, the DRBD link between them, and the cluster's record of the in-sync replicas.
+ * cluster.pml covers the durability of records and the uniqueness of the coordinator, so here the
+ * record is a single variable that nodes see with a delay. Nothing is required of a previous owner:
+ * its daemon may freeze forever while its kernel keeps running.
  */
 
 #define BIT(x) (1 << (x))
 #define BOTH   3
 
-/* the cluster */
-byte current = BOTH; /* the row: who has every acknowledged write */
-bool known = true;   /* U11: somebody remembers it. Else the copies find out by themselves */
+/* State of the cluster. */
+byte current = BOTH; /* the record: replicas with every acknowledged write */
+bool known = true;   /* the record still exists; otherwise the replicas decide (U11) */
 #define NONE   2
 byte owner;	     /* of the group */
 
-/* DRBD */
+/* State of DRBD. */
 #define CUT    0
-#define RESYNC 1 /* the one that is not `good` is written anew */
-#define SAME   2 /* a write is acknowledged when both have it */
+#define RESYNC 1 /* the replica that is not `good` is being overwritten */
+#define SAME   2 /* a write is acknowledged when both replicas have it */
 byte link = SAME;
 bool primary[2];
-bool alone[2]; /* primary, and acknowledges what the other has not; else it is frozen while CUT */
-bool good[2];  /* its own metadata: it is whole, and nobody has told it that it is old */
-bool ahead[2]; /* its generation numbers say that it has gone on without the other */
-bool has[2];   /* the truth: every acknowledged write */
+bool alone[2]; /* acknowledges writes without the peer; otherwise CUT suspends I/O */
+bool good[2];  /* its metadata says that it is consistent and not outdated */
+bool ahead[2]; /* its generation IDs show writes without the peer */
+bool has[2];   /* ground truth: it has every acknowledged write */
 #define OFF    1
 #define BOOTED 2
-byte anew[2]; /* lost its power since they last met; then in the cluster again, its copy attached anew */
+byte anew[2]; /* since the last connection: OFF after a power loss, BOOTED after rejoining */
 
-/* what an agent says of its volume, and what became of it */
-byte word[2];	/* who has everything, by the owner; 0: it says nothing */
-byte heard[2];	/* the same, at the coordinator */
-bool newest[2]; /* `heard` is the newest word, */
-bool in_row[2]; /* and so is the row */
-byte leave[2];	/* the agent has seen that: 1; 2: of an older word */
-bool solo[2];	/* about to be promoted without the other: it does not connect */
-byte before[2]; /* the row, when that began */
+/* A daemon's report on the volume, and its progress. */
+byte word[2];	/* in-sync replicas according to the owner; 0: no report */
+byte heard[2];	/* the report as received by the coordinator */
+bool newest[2]; /* `heard` is the newest report */
+bool in_row[2]; /* the record reflects the newest report */
+byte leave[2];	/* 1: the daemon has seen that; 2: it has, for an older report */
+bool solo[2];	/* about to be promoted standalone, so it does not connect */
+byte before[2]; /* the record before the standalone promotion began */
 
 #define ACKNOWLEDGES(x) (primary[x] && (alone[x] || link == SAME))
 #define SOUND                                                      \
@@ -79,7 +80,7 @@ inline cut()
 #define WHOLE(x)  good[x]
 #define OWNS(x)	  (owner == x)
 #define SHRUNK(x) MAY(x)
-/* the row names it alone for nothing: so the other one is as good */
+/* The record names only x, but x has written nothing alone, so the peer is in sync too. */
 #define FOR_NOTHING(x) (current == BIT(x) && !ahead[x] && good[x] && !primary[x] && link == CUT)
 #ifdef MUTANT_NOTHING
 #undef FOR_NOTHING
@@ -122,17 +123,25 @@ proctype side(byte i)
 	/* ---- DRBD ---- */
 	:: d_step { primary[i] && alone[i] -> has[o] = false; SOUND }
 	:: d_step { link != CUT -> cut(); SOUND }
-	:: d_step { /* a person disconnects it in good order: the other one is told that it is old */
+	:: d_step { /* graceful disconnect by an admin: the peer is marked outdated */
 		link == SAME && primary[i] ->
 		link = CUT; good[o] = false; alone[i] = true; ahead[i] = true; SOUND
 	   }
-	:: d_step { /* they meet: U8. Of two that are not ahead any may be the source: the last primary */
+	/*
+	 * The replicas connect (U8). If neither is ahead, either may be the source, as the last
+	 * primary.
+	 */
+	:: d_step {
 		link == CUT && !primary[o] && !solo[0] && !solo[1] && !ahead[o] && good[i] &&
 		JOINS(0) && JOINS(1) ->
 		link = RESYNC; good[o] = false; alone[i] = primary[i]; ahead[i] = true;
 		anew[0] = 0; anew[1] = 0; SOUND
 	   }
-	:: d_step { /* frozen, it meets one that has rebooted: what waits is acknowledged before that one is told that it is old */
+	/*
+	 * A suspended primary connects to a rebooted peer. Its pending writes are acknowledged
+	 * before the peer is marked outdated.
+	 */
+	:: d_step {
 		link == CUT && primary[i] && !primary[o] && !alone[i] && !ahead[0] && !ahead[1] && anew[o] && !solo[o] && good[0] && good[1] &&
 		JOINS(0) && JOINS(1) ->
 		has[o] = false; ahead[i] = true; SOUND
@@ -142,7 +151,7 @@ proctype side(byte i)
 		alone[i] = false; ahead[i] = false; SOUND
 	   }
 
-	/* ---- the owner's agent: U4 ---- */
+	/* ---- the owner's daemon: U4 ---- */
 	:: d_step { primary[i] && link != SAME && word[i] != BIT(i) -> say(BIT(i)) }
 	:: d_step { primary[i] && link == SAME && word[i] != BOTH -> say(BOTH) }
 	:: d_step { in_row[i] && leave[i] != 1 -> leave[i] = 1 }
@@ -151,7 +160,7 @@ proctype side(byte i)
 		alone[i] = true; ahead[i] = true; SOUND
 	   }
 
-	/* ---- it is promoted: U5, U6 ---- */
+	/* ---- promotion: U5, U6 ---- */
 	:: d_step {
 		owner == i && !primary[0] && !primary[1] && link == SAME && !solo[i] ->
 		assert(has[i]); primary[i] = true; SOUND
@@ -161,22 +170,22 @@ proctype side(byte i)
 		before[i] = (FOR_NOTHING(i) -> BOTH : current);
 		cut(); solo[i] = true; say(BIT(i)); SOUND
 	   }
-	:: d_step { solo[i] -> forget(i) } /* its agent begins anew in the middle of that, in another view */
+	:: d_step { solo[i] -> forget(i) } /* its daemon restarts meanwhile, in another view */
 	:: d_step { owner == i && !solo[i] && word[i] != BOTH && FOR_NOTHING(i) -> say(BOTH) }
 	:: d_step {
 		owner == i && solo[i] && word[i] == BIT(i) && SHRUNK(i) ->
 		assert(has[i]); primary[i] = true; alone[i] = true; ahead[i] = true; solo[i] = false; SOUND
 	   }
-	:: d_step { /* it could not: nothing was written, so the row is as it was */
+	:: d_step { /* promotion failed before any write: restore the record */
 		owner == i && solo[i] && word[i] == BIT(i) -> say(before[i])
 	   }
 	:: d_step { solo[i] && word[i] == before[i] && leave[i] == 1 -> solo[i] = false }
 	:: d_step { primary[i] -> primary[i] = false; alone[i] = false; SOUND }
 	:: d_step { owner != i && !primary[i] && word[i] -> forget(i) }
-	:: d_step { /* loses its power */
+	:: d_step { /* power loss */
 		primary[i] = false; alone[i] = false; link = CUT; anew[i] = OFF; forget(i); SOUND
 	   }
-	:: d_step { /* a view with it again: no word from before that names it counts any more */
+	:: d_step { /* it rejoins a view: earlier reports that name it are void */
 		anew[i] == OFF -> anew[i] = BOOTED;
 		if
 		:: heard[o] & BIT(i) -> heard[o] = 0; newest[o] = false

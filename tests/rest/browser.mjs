@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: GPL-3.0-or-later
-// A real browser for page.py. Each line on standard input is a JSON string of JavaScript, run with `browser`, `page`, `look(options)`, which
-// opens a window of its own, and `audit()`, which says what of the page shuts people out; each line on standard output is what came of it: {value} or {error}.
+// Drives a real browser for test_rest_web_ui.py.
+//
+// Each line on stdin is a JSON string of JavaScript. The code can use `browser`, `page`,
+// `look(options)`, which opens a new window, and `audit()`, which returns the accessibility
+// violations of the page. Each line on stdout is the result: {value} or {error}.
 import {readFileSync} from 'node:fs';
 import {createRequire} from 'node:module';
 import {createInterface} from 'node:readline';
@@ -9,7 +12,7 @@ const require = createRequire('/usr/local/lib/holdfast-test/');
 const {chromium} = require('playwright-core');
 const Run = (async () => {}).constructor;
 const browser = await chromium.launch({executablePath: '/usr/bin/chromium', args: ['--no-sandbox', '--disable-gpu', '--disable-dev-shm-usage']});
-const complaints = []; // of any page: refused scripts are among them
+const complaints = []; // errors of all pages, including blocked scripts
 let page;
 
 async function look(options) {
@@ -22,7 +25,8 @@ async function look(options) {
 	return page;
 }
 
-// By the rules of WCAG 2.2 AA and good practice that a program can check; null: axe-core is missing.
+// Checks the rules of WCAG 2.2 AA and the best practices that can be automated. Returns null if
+// axe-core is missing.
 async function audit() {
 	let axe;
 	try {
@@ -30,7 +34,8 @@ async function audit() {
 	} catch {
 		return null;
 	}
-	await page.emulateMedia({reducedMotion: 'reduce'}); // what is half faded in has no contrast
+	// an element that is still fading in would fail the contrast check
+	await page.emulateMedia({reducedMotion: 'reduce'});
 	await page.evaluate(axe);
 	const {violations} = await page.evaluate(() => globalThis.axe.run({runOnly: ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22aa', 'best-practice'],
 		rules: {'target-size': {enabled: true}}}));

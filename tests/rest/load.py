@@ -1,6 +1,8 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Requests of every kind, by processes of their own, and what they leave behind in the gateway: nothing."""
+"""Sends a mix of requests from separate processes, and checks that the API server leaks no memory
+or descriptors.
+"""
 import contextlib
 import itertools
 import random
@@ -15,13 +17,15 @@ PATHS = ('cluster', 'cluster/toratio', 'servers', 'servers/server1', 'groups', '
          'resources', 'monitors', 'metrics/groups/uptime', 'metrics/config/last-applied-date', '/metrics')
 INVALID_REQUESTS = (('GET', 'nothing', None, 400), ('GET', 'groups/nothing', None, 400), ('DELETE', 'cluster', None, 405),
          ('POST', 'groups/start', '{"target": ', 400), ('POST', 'groups/nothing/stop', None, 400))
-GROWTH_KB = 1024  # that is let pass as noise
+GROWTH_KB = 1024  # growth that is tolerated as noise
 
 
 def send_random_request(gateway, client, chance):
-    """One of them, drawn by its share: the reply (None: nobody waited for it), and what its status may be."""
+    """Sends one request of a randomly chosen kind. Returns the reply (None if not awaited) and its
+    allowed statuses.
+    """
     kind = chance.random()
-    if kind < 0.877:  # polling, on a connection that is kept
+    if kind < 0.877:  # polling on a persistent connection
         return client.ask('GET', chance.choice(PATHS)), (200,)
     if kind < 0.927:
         with rig.Client(gateway, look=False) as c:
@@ -29,10 +33,10 @@ def send_random_request(gateway, client, chance):
     if kind < 0.967:
         method, path, body, status = chance.choice(INVALID_REQUESTS)
         return client.ask(method, path, body), (status,)
-    if kind < 0.97:  # each is held up for a second
+    if kind < 0.97:  # rare, because each failed login is delayed by a second
         with rig.Client(gateway, 'intruder', 'guess', look=False) as c:
             return c.ask('GET', 'cluster'), (401,)
-    if kind < 0.98:  # one may come while that of another process is under way
+    if kind < 0.98:  # may conflict with the same operation from another process
         return client.ask('POST', f'monitors/spare2/{chance.choice(("suspend", "resume"))}', '{"target": "server2"}'), (200, 409)
     with contextlib.suppress(ConnectionError), rig.ApiServer.raw(gateway) as s:
         s.sendall(rig.request_head()[:chance.randrange(100)] if kind < 0.99 else rig.request_head() + b'\r\n')
@@ -40,7 +44,7 @@ def send_random_request(gateway, client, chance):
 
 
 def run_worker(address, port, scheme, n, seed):
-    """In a process of its own."""
+    """Main function of a worker process: sends `n` requests."""
     gateway = types.SimpleNamespace(address=address, port=int(port), tls=scheme == 'https')
     chance = random.Random(int(seed))
     with rig.Client(gateway, look=False) as client:
@@ -52,7 +56,9 @@ def run_worker(address, port, scheme, n, seed):
 
 
 def soak(r, requests):
-    """Over http and https. Memory and descriptors after a tenth of them are those of the end."""
+    """Sends requests over HTTP and HTTPS, and checks that memory and descriptor usage do not grow
+    after a warm-up.
+    """
     seeds = itertools.count(1)
 
     def batch(n):

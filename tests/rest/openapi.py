@@ -1,8 +1,8 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""rest/openapi.json: whether it is a right OpenAPI 3.1 document, and whether a reply is as it says.
+"""Validates rest/openapi.json as an OpenAPI 3.1 document, and replies against that document.
 
-As a program it checks the document; for tests there is check_reply().
+faults() checks the document, and check_reply() checks a reply.
 """
 import copy
 import functools
@@ -15,9 +15,10 @@ import jsonschema
 import yaml
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-# Of the package openapi-specification. There is none of 3.1, which differs mostly in what a schema is.
+# From the package openapi-specification. It has no schema for 3.1, which differs mainly in its
+# Schema Objects.
 OFFICIAL = '/usr/share/openapi-specification/schemas/v3.0/schema.yaml'
-# What any request may be answered with, though there is no such path, or no such method of it.
+# Statuses that any request may receive, even if its path or method does not exist.
 GENERIC_ERRORS = (400, 401, 403, 405, 413, 431, 503)
 warnings.filterwarnings('ignore', category=DeprecationWarning, module='jsonschema|openapi')
 
@@ -28,12 +29,13 @@ class SpecViolation(AssertionError):
 
 @functools.cache
 def document():
-    with open(f'{TOP}/rest/openapi.json', encoding='ascii') as f:  # C and shell take it for plain characters
+    # the C code and shell scripts that read it assume ASCII
+    with open(f'{TOP}/rest/openapi.json', encoding='ascii') as f:
         return json.load(f)
 
 
 def resolve_reference(part):
-    """What a part stands for, if it is a reference."""
+    """Resolves `part` if it is a reference."""
     while '$ref' in part:
         where, part = part['$ref'], document()
         for key in where.removeprefix('#/').split('/'):
@@ -44,7 +46,8 @@ def resolve_reference(part):
 
 
 def schema_violation(schema, value):
-    """The first thing in which `value` is not as `schema` says; None: it fits."""
+    """Describes the most relevant violation of `schema` by `value`, or returns None if it is valid.
+    """
     resolver = jsonschema.RefResolver('', document())
     error = jsonschema.exceptions.best_match(jsonschema.Draft202012Validator(schema, resolver=resolver).iter_errors(value))
     if not error:
@@ -56,7 +59,9 @@ def schema_violation(schema, value):
 # ---- replies ----
 
 def find_operation(method, path):
-    """The operation for a request, or None. What is written out goes before what has a name in it."""
+    """Returns the operation for a request, or None. Literal paths take precedence over templated
+    ones.
+    """
     path = path.partition('?')[0].removesuffix('/')
     for pattern in sorted(document()['paths'], key=lambda p: p.count('{')):
         if re.fullmatch(re.sub(r'\\{\w+\\}', '[^/]+', re.escape(pattern)), path):
@@ -67,7 +72,9 @@ def find_operation(method, path):
 
 
 def check_reply(method, path, http_status, content_type, body):
-    """Raises Wrong if the document does not have this reply, or has another. Requests that it does not have must be refused."""
+    """Raises an assertion error if the reply contradicts the document. An undocumented request must
+    be rejected.
+    """
     what = f'{method} {path}: HTTP {http_status}'
     operation = find_operation(method, path)
     if operation:
@@ -95,7 +102,9 @@ def check_reply(method, path, http_status, content_type, body):
 # ---- the document ----
 
 def walk(part, path=()):
-    """Every object in the document, with the keys that lead to it. Schemas and examples are not gone into."""
+    """Yields every object of the document with its key path, without descending into schemas and
+    examples.
+    """
     if isinstance(part, dict):
         yield path, part
     for key, value in part.items() if isinstance(part, dict) else enumerate(part) if isinstance(part, list) else ():
@@ -104,7 +113,7 @@ def walk(part, path=()):
 
 
 def schemas():
-    """Every Schema Object that does not lie in another one, with its place."""
+    """Yields every top-level Schema Object with its location."""
     for name, schema in document()['components']['schemas'].items():
         yield f'schema {name}', schema
     for path, part in walk(document()):
@@ -113,7 +122,9 @@ def schemas():
 
 
 def as_3_0():
-    """The document without what 3.0 does not know: schemas are checked by themselves."""
+    """Returns the document converted to OpenAPI 3.0, without its schemas, which are validated
+    separately.
+    """
     old = copy.deepcopy(document())
     old['openapi'] = '3.0.3'
     del old['info']['summary'], old['info']['license']['identifier']
@@ -134,7 +145,9 @@ def references(part):
 
 
 def find_schema_errors():
-    """By the official schemas: of OpenAPI, and of JSON Schema for each schema in it."""
+    """Validates the document against the official OpenAPI schema, and each of its schemas against
+    JSON Schema.
+    """
     if document()['openapi'] != '3.1.0':
         yield 'it is not OpenAPI 3.1.0'
     with open(OFFICIAL, encoding='utf-8') as f:
@@ -182,15 +195,16 @@ def find_operation_errors():
 
 
 def faults():
-    """All that is wrong with the document, or as much as can be told."""
+    """Returns the errors of the document. Structural errors hide those of examples and operations.
+    """
     return [*find_schema_errors(), *find_reference_errors()] or [*find_example_errors(), *find_operation_errors()]
 
 
-# ---- whether check_reply() would notice ----
+# ---- self-test of check_reply() ----
 
 GOOD = '{"result": {"code": 0, "message": ""}, "cluster": {"name": "c", "status": "Normal"}}'
 GONE = '{"result": {"code": 400, "message": "The requested URL has an error."}}'
-REPLIES = [  # method, path, status, type, body, what is wrong
+REPLIES = [  # method, path, status, content type, body, expected error
     ('GET', '/api/v1/cluster', 200, 'application/json', GOOD, None),
     ('GET', '/api/v1/cluster/?x=1', 200, 'application/json; charset=utf-8', GOOD.encode(), None),
     ('GET', '/api/v1/cluster', 200, 'text/html', GOOD, 'text/html'),

@@ -1,10 +1,14 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What a client of another product says to two gateways, and what they answer, for tests/rest/test_rest_storage_apis.py to say again.
+"""Records the traffic between a third-party client and two API servers, for replay by
+tests/rest/test_rest_storage_apis.py.
 
-Usage: record.py FILE CERTIFICATE KEY NAME=ADDRESS:PORT=ADDRESS:PORT OF THE GATEWAY...
-It stands before gateways of tests/rest/two_sites.py, takes TLS off, and writes FILE when it is told to end. Tokens of sessions, which
-are new each time, become <NAME token>."""
+  record.py FILE CERTIFICATE KEY NAME=LISTEN_ADDRESS:PORT=SERVER_ADDRESS:PORT...
+
+The script is a TLS-terminating proxy in front of API servers that use
+tests/rest/two_sites.py. It writes FILE on SIGTERM. Session tokens differ between runs,
+so they are replaced by <NAME token>.
+"""
 import json
 import re
 import signal
@@ -19,7 +23,7 @@ exchanges, tokens, lock = [], {}, threading.Lock()
 
 
 def read_message(stream):
-    """The bytes of one request or reply; b'': none follows."""
+    """Returns the bytes of one HTTP request or reply, or b'' at the end of the stream."""
     head = b''
     while not head.endswith(b'\r\n\r\n'):
         line = stream.readline()
@@ -40,7 +44,8 @@ def listen(name, place, to, context):
     class Handler(socketserver.BaseRequestHandler):
         def handle(self):
             client = context.wrap_socket(self.request, server_side=True)
-            trusting = ssl._create_unverified_context()  # it is our own, on this machine
+            # the API server is our own, on this machine
+            trusting = ssl._create_unverified_context()
             gateway = trusting.wrap_socket(socket.create_connection(to))
             asked, answered = client.makefile('rb'), gateway.makefile('rb')
             while request := read_message(asked):
@@ -49,7 +54,7 @@ def listen(name, place, to, context):
                 with lock:
                     if token := TOKEN.search(reply.decode()):
                         tokens[token[1]] = name
-                    if b'/objects/holdfast ' not in request:  # one gateway to another
+                    if b'/objects/holdfast ' not in request:  # skip calls between the API servers
                         exchanges.append({'to': name, 'request': without_tokens(request.decode()), 'status': int(reply.split()[1]),
                                      'reply': without_tokens(reply.decode().partition('\r\n\r\n')[2])})
                 client.sendall(reply)

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The cluster of the guide's examples, users of its own, gateways on its servers, and a client that looks at every reply.
+"""Fixture of the REST tests: the cluster of the CLUSTERPRO guide's examples, its users and API
+servers, and a client that validates every reply.
 
-Each node has its own /etc/passwd, shadow, group and PAM service in an overlay on /etc, so the
-users of this machine are not changed.
+Each node has its own /etc/passwd, shadow, group and PAM service in an overlay on /etc, so the users
+of this machine are not changed.
 """
 import base64
 import contextlib
@@ -26,10 +27,11 @@ from test_operations import FlagFileCluster, check, group_config, config_list  #
 
 PORT = 29009
 V1 = '/api/v1/'
-PASSWORD = '$6$holdfast$v2gLVv90syKCvBuMP7DKe7QAE.xHYBmV9hJ8TaTkf3H04uDkmhyWo83feSxbPNHZ0joKsHatCr0p1An0Q0LeJ0'  # password
-ODD_PASSWORD = 'p:ä ß"'  # a password that a careless parser would cut
+# hash of "password"
+PASSWORD = '$6$holdfast$v2gLVv90syKCvBuMP7DKe7QAE.xHYBmV9hJ8TaTkf3H04uDkmhyWo83feSxbPNHZ0joKsHatCr0p1An0Q0LeJ0'
+ODD_PASSWORD = 'p:ä ß"'  # a password that a careless parser would truncate
 ODD_HASH = '$6$holdfast$sNlH7n2zZSnWBPd0zMG6Ano/j71Vy/jhTYQIDjmoW8.inD88Gjy6VvpACq/gOPhJzMbIamDOQqwSrZD15REZ51'
-USERS = {  # name: group, password, day on which the account ends
+USERS = {  # name: (group, password hash, day of account expiry)
     'holdfast-rest': ('holdfast', '!', ''),
     'user': ('holdfast', PASSWORD, ''),
     'leaver': ('holdfast', PASSWORD, ''),
@@ -38,7 +40,8 @@ USERS = {  # name: group, password, day on which the account ends
     'locked': ('holdfast', '!' + PASSWORD, ''),
     'closed': ('holdfast', PASSWORD, '1'),
     'odd': ('holdfast', ODD_HASH, ''),
-    'poller': ('holdfast', PASSWORD, ''),   # those of one scenario each, which counts how often PAM is asked for them
+    # each of the following belongs to one test, which counts the PAM calls for that user
+    'poller': ('holdfast', PASSWORD, ''),
     'crowd': ('holdfast-view', PASSWORD, ''),
     'fickle': ('holdfast', PASSWORD, ''),
     'slow': ('holdfast', PASSWORD, ''),
@@ -48,12 +51,13 @@ USERS = {  # name: group, password, day on which the account ends
     'resolute': ('holdfast', PASSWORD, ''),
     'patient': ('holdfast', PASSWORD, ''),
     'nomad': ('holdfast', PASSWORD, ''),
-    'local_user': ('holdfast', '$6$holdfast$4nENfGl..ff3MuVMxqNAcE6bupiicaa5XDnD/7XAnrTOcMHaFWPUXcjx9qaSVswRN3Y.FlGnQg6Ktpj1mmFed0', ''),  # of recordings: local_pass, remote_pass
+    # users of the recordings, with the passwords local_pass and remote_pass
+    'local_user': ('holdfast', '$6$holdfast$4nENfGl..ff3MuVMxqNAcE6bupiicaa5XDnD/7XAnrTOcMHaFWPUXcjx9qaSVswRN3Y.FlGnQg6Ktpj1mmFed0', ''),
     'remote_user': ('holdfast', '$6$holdfast$77xx2J9Azu8uAihfVhf59gZAh6OHqT6YfHUnpSI7DGF.WbP8kzR0kdSt3kRDsxO0tLQI8dWULBezQ7WzAKcB31', ''),
 }
 GROUPS = ('holdfast', 'holdfast-view')
-ID = 64100  # of the first of them
-MESSAGES = {  # the guide's chapter 4
+ID = 64100  # first user and group ID
+MESSAGES = {  # from chapter 4 of the guide
     400: ['The requested URL has an error.'], 401: ['Authentication failed.'], 403: ['The request has not been allowed.'],
     405: ['The request has an error.'],
     500: ['An error occurred while sending the request.', 'An error occurred while processing the request.',
@@ -80,12 +84,15 @@ def groups(c):
 def monitors(_):
     fips = [f'{{ name = "fipw{n}"; type = "fip"; resource = "fip{n}"; interval = "200ms"; timeout = "5s"; }}' for n in (1, 2)]
     spares = [f'{{ name = "{n}"; type = "script"; command = [ "/bin/true" ]; interval = "1s"; timeout = "30s"; }}'
-              for n in ('spare1', 'spare2', 'spare3')]  # of scenarios that run beside the others
+              # for tests that run concurrently with others
+              for n in ('spare1', 'spare2', 'spare3')]
     return ', '.join(fips + spares)
 
 
 class ApiServerMixin:
-    """What a cluster needs for gateways: users on its nodes, and a place for clients."""
+    """Adds what API servers need to a cluster: user accounts on the nodes and a network namespace
+    for clients.
+    """
 
     def __init__(self, *args, **kw):
         super().__init__(*args, **kw)
@@ -125,9 +132,11 @@ class ApiServerMixin:
                 f.writelines(f'{line}\n' for line in kept + more)
             shutil.copymode(f'/etc/{name}', f'{etc}/{name}')
 
-    # ---- where clients are ----
+    # ---- the clients' namespace ----
     def enter(self, fd=None):
-        """This thread, and those and programs that it starts, are from now on where the clients are; or back home."""
+        """Moves this thread, and all threads and processes it starts later, into the clients'
+        namespace or into `fd`.
+        """
         new = os.open(f'/run/netns/{self.ns("c")}', os.O_RDONLY) if fd is None else fd
         if LIBC.setns(new, CLONE_NEWNET):
             raise OSError(ctypes.get_errno(), 'setns')
@@ -135,7 +144,7 @@ class ApiServerMixin:
             os.close(new)
 
     def close(self):
-        self.enter(self.home)  # who is in there when it is cleared away would be ended with it
+        self.enter(self.home)  # the cleanup kills every process that is still in the namespace
         super().close()
 
 
@@ -158,7 +167,7 @@ class RestCluster(ApiServerMixin, FlagFileCluster):
 
     # ---- users ----
     def change_file(self, node, name, old, new):
-        """In place: the file is mounted where it is read."""
+        """Edits an account file in place, because it is mounted on the node."""
         with open(f'{self.etc(node)}/{name}', 'r+', encoding='utf-8') as f:
             text = f.read().replace(old, new)
             f.seek(0)
@@ -175,7 +184,7 @@ class RestCluster(ApiServerMixin, FlagFileCluster):
         self.change_file(node, 'passwd', f'\n{old}:', f'\n{new}:')
 
     def asked(self, user):
-        """The sources from which PAM was asked for this user, oldest first."""
+        """Returns the source address of each PAM call for this user, oldest first."""
         with contextlib.suppress(FileNotFoundError), open(f'{self.dir}/asked.log', encoding='utf-8') as f:
             return [line.partition(' ')[2].strip() for line in f if line.partition(' ')[0] == user]
         return []
@@ -185,7 +194,7 @@ class RestCluster(ApiServerMixin, FlagFileCluster):
             lib.sh('ip', '-n', self.ns('c'), 'addr', 'add', f'{a}/24', 'dev', 'eth0')
 
     def isolate(self, node, isolated=True):
-        """Its other servers and it do not reach each other; clients still do."""
+        """Blocks the traffic between `node` and the other nodes. Clients can still reach it."""
         if not isolated:
             self.run_in(node, 'nft', 'delete', 'table', 'inet', 'alone')
             return
@@ -193,23 +202,25 @@ class RestCluster(ApiServerMixin, FlagFileCluster):
         self.run_in(node, 'nft', f'table inet alone {{ chain in {{ type filter hook input priority 0; ip saddr {others} drop; }}; '
                                  f'chain out {{ type filter hook output priority 0; ip daddr {others} drop; }}; }}')
 
-    # ---- gateways ----
+    # ---- API servers ----
     def gateway(self, node='server2', **keys):
-        """One for who wants to do as he likes with it."""
+        """Returns a new API server, not yet started, for the exclusive use of one test."""
         return ApiServer(self, node, next(self.ports), **keys)
 
     def serve(self):
-        """One on each server, as a user has them; the last by https."""
+        """Starts an API server on each node at the default port. The last one uses HTTPS."""
         self.main = {n: ApiServer(self, n, PORT, **({'scheme': 'https'} if n == 'server3' else {})).start() for n in self.names}
 
     def ran(self, script):
-        """The server on which a script of ours has run last."""
+        """Returns the node on which the test script last ran."""
         with contextlib.suppress(FileNotFoundError), open(f'{self.dir}/{script}-ran', encoding='ascii') as f:
             return {f'net:[{os.stat(f"/run/netns/{self.ns(n)}").st_ino}]': n for n in self.names}.get(f.read().strip())
         return None
 
     def tidy(self):
-        """Every server in the view, and group N on server N, whatever a scenario before has left."""
+        """Restores the initial state after a previous test: all nodes are members, and group N runs
+        on node N.
+        """
         for name in os.listdir(self.dir):
             if name.startswith('slow-'):
                 self.flag(name, False)
@@ -225,7 +236,7 @@ class RestCluster(ApiServerMixin, FlagFileCluster):
         self.wait(f'{name} to be what is wanted', so)
 
     def state(self, path, at='server1'):
-        """What a client sees of one object, or of the first of many."""
+        """Returns the object at `path` as a client sees it, or the first object of a list."""
         data = self.main[at].get(path).data
         kind = next(k for k in data if k != 'result')
         return data[kind][0] if isinstance(data[kind], list) else data[kind]
@@ -248,7 +259,9 @@ class Reply:
 
 
 def validate_reply(method, path, reply):
-    """What holds for every reply: the envelope, and what the gateway's own description says of it."""
+    """Checks the properties of every reply: the result envelope, and conformance with the OpenAPI
+    document.
+    """
     kind = reply.headers.get('Content-Type', '')
     openapi.check_reply(method, path, reply.status, kind, reply.body)
     if reply.status == 200 and path in ('/metrics', '/openapi.json'):
@@ -271,14 +284,14 @@ def make_certificate(certificate, key, kind=('ec', '-pkeyopt', 'ec_paramgen_curv
 
 
 def insecure_tls_context():
-    """TLS that takes any certificate."""
+    """Returns a TLS context that accepts any certificate."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
     return context
 
 
 class Client:
-    """One connection, which is kept as long as the gateway lets it."""
+    """An HTTP client with one persistent connection."""
 
     def __init__(self, gateway, user='user', password='password', source=None, look=True):
         kind, more = (http.client.HTTPSConnection, {'context': insecure_tls_context()}) if gateway.tls else (http.client.HTTPConnection, {})
@@ -310,7 +323,8 @@ class Client:
 
 
 class ApiServer:
-    """`holdfast-rest` on one server, with port, settings and memory of its own."""
+    """A `holdfast-rest` process on one node, with its own port, configuration and state directory.
+    """
 
     def __init__(self, rig, node, port, **keys):
         self.rig, self.node, self.port, self.address = rig, node, port, rig.address(node, 0)
@@ -333,7 +347,8 @@ class ApiServer:
     def start(self):
         self.configure()
         self.process = self.rig.spawn(self.node, [self.rig.gateway_program, '--config', self.config], f'{self.name}.log')
-        self.rig.agents[self.name] = self.process  # so that tree(), signal() and memory_kb() know it
+        # so that tree(), signal() and memory_kb() work for it
+        self.rig.agents[self.name] = self.process
         self.rig.wait(f'{self.name} to listen', self.listens)
         return self
 
@@ -348,7 +363,7 @@ class ApiServer:
         os.kill(self.process.pid, signal.SIGHUP)
 
     def stop(self):
-        """Its exit code."""
+        """Stops the server and returns its exit status."""
         self.process.terminate()
         return self.process.wait(lib.WAIT_TIMEOUT)
 
@@ -357,10 +372,12 @@ class ApiServer:
             return f.read()
 
     def usage(self):
-        """Memory in kB and descriptors of keeper and gateway."""
+        """Returns the memory in kB and the number of descriptors of the server and its privileged
+        parent.
+        """
         kb = fds = 0
         for pid in self.rig.tree(self.name):
-            with contextlib.suppress(OSError):  # a login that ends
+            with contextlib.suppress(OSError):  # a login process may exit meanwhile
                 fds += len(os.listdir(f'/proc/{pid}/fd'))
                 with open(f'/proc/{pid}/status', encoding='ascii') as f:
                     kb += sum(int(x.split()[1]) for x in f if x.startswith('VmRSS'))
@@ -380,7 +397,7 @@ class ApiServer:
         return self.ask('POST', path, parameters or None)
 
     def raw(self, data=b'', source=None):
-        """A connection for who does not keep to the protocol."""
+        """Returns a raw connection, for tests that violate the protocol."""
         s = socket.create_connection((self.address, self.port), lib.WAIT_TIMEOUT, source and (source, 0))
         if self.tls:
             s = insecure_tls_context().wrap_socket(s)
@@ -399,13 +416,13 @@ class ApiServer:
 
 
 def request_head(method='GET', path=V1 + 'cluster', user='user', *lines):
-    """The bytes of a request's head without the empty line."""
+    """Returns the request line and headers as bytes, without the terminating empty line."""
     rows = [f'{method} {path} HTTP/1.1', 'Host: x', f'Authorization: {basic(user, "password")}', *lines]
     return ''.join(f'{row}\r\n' for row in rows).encode()
 
 
 def read_reply(sock):
-    """One reply from a raw connection."""
+    """Reads one reply from a raw connection."""
     response = http.client.HTTPResponse(sock)
     response.begin()
     return Reply.read(response)
@@ -418,7 +435,9 @@ def expect(reply, status, reason=None):
 
 
 def retry_while_busy(rig, ask):
-    """An order, again as long as an operation that was given before has not ended."""
+    """Repeats the request `ask` for as long as it is rejected because an earlier operation is in
+    progress.
+    """
     def settled():
         reply = ask()
         return reply if (reply.status, reply.data['result'].get('reason')) != (409, 'busy') else None

@@ -1,7 +1,10 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The alert rules of the package, by promtool, on what the gateways of real nodes say in planned work and in real faults.
+"""Evaluates the package's alert rules with promtool, on the metrics of real nodes during planned
+work and real faults.
 
-Each stage of a story is what all nodes say at one moment, held for STAGE_MIN minutes: a fault of minutes in seconds."""
+Each stage is one scrape of all nodes, repeated for STAGE_MIN minutes of simulated time. A fault
+that lasts minutes is thus tested in seconds.
+"""
 import os
 import re
 import shutil
@@ -18,11 +21,12 @@ pytestmark = pytest.mark.root
 RULES = os.path.join(lib.TOP, 'packaging/prometheus/holdfast.rules.yml')
 STEP_S = 15
 STAGE_MIN = 12
-CHECK_MINUTES = (3, 11)  # minutes into a stage: alerts of moments, and those that wait for long
+# minutes into a stage: one check for immediate alerts, one for those with a long delay
+CHECK_MINUTES = (3, 11)
 
 
 def scrape(r, used):
-    """(series, value) of all nodes that answer."""
+    """Returns {series: value} for all nodes that respond."""
     out = {}
     for name, gateway in r.main.items():
         for line in metrics(r, gateway).splitlines():
@@ -35,7 +39,9 @@ def scrape(r, used):
 
 
 def all_served(said):
-    """Some node knows each group that is wanted to be served, and nobody still tells of where it was a moment ago."""
+    """Returns whether every group that should run is online, and no node still reports a previous
+    owner.
+    """
     def groups(metric):
         return [re.search('group="([^"]*)"', s)[1] for s, v in said.items() if s.startswith(f'{metric}{{') and v == '1']
     here = groups('holdfast_group_here')
@@ -47,7 +53,9 @@ def quoted(text):
 
 
 def rule_test(stages):
-    """A file for `promtool test rules`; stages: (what all say, the alerts that are to ring)."""
+    """Returns input for `promtool test rules`. Each stage is (metrics of all nodes, alerts that
+    must fire).
+    """
     n = STAGE_MIN * 60 // STEP_S
     every = sorted({s for samples, _ in stages for s in samples})
     lines = [f'rule_files: [{RULES}]', f'evaluation_interval: {STEP_S}s', 'tests:', f'  - interval: {STEP_S}s', '    input_series:']
@@ -67,7 +75,9 @@ def rule_test(stages):
 
 
 def test_alerts_fire_only_for_real_faults(r):
-    """Planned work rings nothing; a node that is cut off, and the loss of the quorum, ring what they are."""
+    """Planned work fires no alert. An isolated node and the loss of quorum fire the matching
+    alerts.
+    """
     tool = shutil.which('promtool') or PROMTOOL
     if not os.path.exists(tool):
         pytest.skip('promtool is missing: packaging/install-deps tools')

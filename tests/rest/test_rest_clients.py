@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Clients as they come: old ones, many, slow ones, and those that mean no good."""
+"""Tests the API server with legacy, numerous, slow and malicious clients."""
 import contextlib
 import json
 import random
@@ -21,13 +21,15 @@ from rig import V1, check, expect, lib
 
 pytestmark = pytest.mark.root
 
-CONNECTIONS, OVERFLOW_SLOTS = 64, 16  # served, and those that are only told that there is no place
+# connections that are served, and additional ones that only receive a 503
+CONNECTIONS, OVERFLOW_SLOTS = 64, 16
 GET = rig.request_head() + b'\r\n'
 
 
 def test_nec_client(r):
-    """As NEC's sample clients do it: reads JSON from every reply, and trusts result.code and result.message without a look
-    at the HTTP status."""
+    """Acts like NEC's sample clients, which parse every reply as JSON and rely on result.code and
+    result.message, ignoring the HTTP status.
+    """
     def call(path, method='GET', body=None, password='password', base=f'http://10.0.0.1:29009{V1}'):
         request = urllib.request.Request(base + path, body and json.dumps(body).encode(), method=method,
                                          headers={'Authorization': rig.basic('user', password)})
@@ -49,8 +51,9 @@ def test_nec_client(r):
 
 @pytest.mark.slow
 def test_http_features_are_supported(r):
-    """What HTTP allows, and curl and proxies do."""
-    post = rig.request_head('POST', f'{V1}groups/nothing/stop', 'user')  # 400, but only for who understood the request
+    """HTTP features that curl and proxies use are supported."""
+    # yields 400 from the API if the server has parsed the request
+    post = rig.request_head('POST', f'{V1}groups/nothing/stop', 'user')
     with r.gateway() as g:
         with g.raw(GET + GET) as s:  # pipelined
             text = b''
@@ -79,12 +82,15 @@ def alive(sock):
 
 @pytest.mark.slow
 def test_connection_limit(r):
-    """64 that have logged in are served, idle or not; the next are told so; one that ends makes room."""
+    """64 authenticated connections are served, even if idle. Further ones get a 503 until one
+    closes.
+    """
     with r.gateway() as g, contextlib.ExitStack() as stack:
         held = []
 
         def all_taken():
-            held[:] = [s for s in held if alive(s)]  # on a slow machine idle ones may have been cut meanwhile
+            # on a slow machine, idle connections may have timed out
+            held[:] = [s for s in held if alive(s)]
             while len(held) < CONNECTIONS:
                 held.append(stack.enter_context(g.raw(GET)))
                 expect(rig.read_reply(held[-1]), 200)
@@ -94,7 +100,7 @@ def test_connection_limit(r):
                 return reply.status == 503 and rig.validate_reply('GET', f'{V1}cluster', reply)
         r.wait('all connections to be taken', all_taken)
         before = g.usage()
-        for _ in range(20):  # never a reset instead of the answer
+        for _ in range(20):  # the client always gets the reply, never a reset
             with g.raw(GET) as s:
                 expect(rig.read_reply(s), 503)
         crowd = [stack.enter_context(g.raw()) for _ in range(100)]
@@ -110,7 +116,9 @@ def test_connection_limit(r):
 
 @pytest.mark.slow
 def test_event_stream_limit_per_user(r):
-    """Eight of one user may wait for events; those that leave make room, long before a comment would have shown that they are gone."""
+    """A user may have eight event streams. A closed stream frees its slot long before a keep-alive
+    comment would detect it.
+    """
     ask = rig.request_head('GET', f'{V1}events', 'user', 'Accept: text/event-stream') + b'\r\n'
 
     def status(s):
@@ -133,7 +141,9 @@ def test_event_stream_limit_per_user(r):
 
 @pytest.mark.slow
 def test_one_source_cannot_take_all_connections(r):
-    """Who takes all connections, silently or with wrong passwords, leaves one to who comes from elsewhere."""
+    """One source that takes all connections, idle or with wrong passwords, cannot lock out other
+    sources.
+    """
     r.add_sources('10.0.0.249')
     with r.gateway(connections=8) as g:
         for first in (lambda _: b'', lambda n: rig.request_head(user=f'guess{n}') + b'\r\n'):
@@ -146,7 +156,9 @@ def test_one_source_cannot_take_all_connections(r):
 
 @pytest.mark.slow
 def test_unauthenticated_clients(r):
-    """Who has not logged in never keeps out who has: silent ones and guesses, of two sources or of twenty, with all that they can hold."""
+    """Unauthenticated connections, idle or guessing, from two or from twenty sources, never lock
+    out a valid user.
+    """
     sources = [f'10.0.0.{n}' for n in range(200, 220)]
     r.add_sources(*sources)
     with r.gateway() as g:
@@ -155,13 +167,13 @@ def test_unauthenticated_clients(r):
                 with contextlib.ExitStack() as stack:
                     for n in range(CONNECTIONS + 2 * OVERFLOW_SLOTS):
                         stack.enter_context(g.raw(first(n), source=sources[n % few]))
-                    for source in (*sources[:3], None):  # also from where strangers are
+                    for source in (*sources[:3], None):  # also from the attackers' addresses
                         expect(g.get('cluster', source=source), 200)
     report(f'{len(sources)} sources, each user served')
 
 
 def churn_connections(g, n):
-    """Connections that end anywhere, half of them with a reset."""
+    """Opens `n` connections and closes each at a random point, half of them with a reset."""
     rng, refused = random.Random(n), 0
     for _ in range(n):
         try:
@@ -176,7 +188,8 @@ def churn_connections(g, n):
 
 @pytest.mark.slow
 def test_connection_flood_leaks_nothing(r):
-    """Thousands of connections: who is connected is served all the while, and nothing is left of them."""
+    """During a flood of connections, an established client is served throughout, and nothing leaks.
+    """
     with r.gateway() as g, g.client(look=False) as c:
         expect(c.get('cluster'), 200)
         before, served, worst = g.usage(), 0, 0
@@ -195,7 +208,7 @@ def test_connection_flood_leaks_nothing(r):
 
 @pytest.mark.slow
 def test_tls_handshakes_do_not_block_clients(r):
-    """Who does nothing but begin TLS, where that costs us most, holds up nobody who is connected."""
+    """A flood of expensive TLS handshakes does not delay established clients."""
     own = (f'{r.dir}/rsa.pem', f'{r.dir}/rsa.key')
     rig.make_certificate(*own, ('rsa:4096',))
     with r.gateway(scheme='https', certificate=own[0], key=own[1]) as g, g.client(look=False) as c, ThreadPoolExecutor(8) as pool:
@@ -224,10 +237,12 @@ def test_tls_handshakes_do_not_block_clients(r):
 
 @pytest.mark.slow
 def test_slow_clients_time_out(r):
-    """Each is cut when its time is over and not before, whatever it does to look alive; others are served."""
+    """Each kind of slow client is disconnected at its timeout, not earlier, while other clients are
+    served.
+    """
     post = rig.request_head('POST', f'{V1}groups/nothing/stop', 'user', 'Content-Length: 60000') + b'\r\n{'
     many = rig.request_head(path='/openapi.json') + b'\r\n'
-    kinds = {  # what is sent first, what then goes on for ever, its limit in seconds
+    kinds = {  # (initial data, data that is repeated forever, timeout in seconds)
         'silent': (b'', b'', 12), 'half a head': (GET[:-2], b'', 12), 'head byte by byte': (GET[:-2] + b'X: ', b'x', 12),
         'idle': (GET, b'', 35), 'body byte by byte': (post, b' ', 30), 'does not read': (many * 200, many, 35)}
     with r.gateway() as g, g.client() as c, contextlib.ExitStack() as stack:
@@ -264,5 +279,5 @@ def test_slow_clients_time_out(r):
 
 @pytest.mark.slow
 def test_short_soak(r):
-    """`make soak-rest` is the long form."""
+    """A short version of `make soak-rest`."""
     report(load.soak(r, 4000))

@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Which of two sites is active: each example of the document of TCF-worker, run by the shell as it is printed, and what load balancers
-send. The agent is played by two_sites.py."""
+"""Tests the API that reports the active site.
+
+Runs each example of the TCF-worker documentation verbatim in a shell, and sends the health checks
+of load balancers. two_sites.py fakes the daemon.
+"""
 import subprocess
 
 import pytest
@@ -15,7 +18,7 @@ pytestmark = pytest.mark.root
 ADDRESS = '192.168.64.9'
 AT = f'"http://{ADDRESS}:8080/tcf'
 BOTH = '[{"status":"active","name":"cluster1","id":"cluster_1"},{"status":"passive","name":"cluster2","id":"cluster_2"}]'
-EXAMPLES = [  # as printed; the reply and its status
+EXAMPLES = [  # command as printed, expected reply, expected status
     (f'curl -X GET --location {AT}/status"', 'active', 200),
     (f'curl -X GET {AT}/is_active"', 'active', 200),
     (f'curl -X GET {AT}/clusters"', BOTH, 200),
@@ -23,17 +26,19 @@ EXAMPLES = [  # as printed; the reply and its status
     (f'curl -X GET {AT}/is_active"', 'passive', 418),
     (f'curl -X POST --location {AT}/promote"', 'active', 200),
     (f'curl -X POST --location {AT}/promote"', 'active', 200),
-    (f'curl -X POST --location {AT}/demote"', 'passive', 200),  # the document has the path of promote here
+    # the documentation has the path of promote here
+    (f'curl -X POST --location {AT}/demote"', 'passive', 200),
     (f'curl -X GET --location {AT}/status"', 'passive', 200),
 ]
-HAPROXY_CHECKS = [  # of HAProxy, by "option httpchk" alone, with an URI, and with http-check
+# HAProxy's health checks: from a bare "option httpchk", and with a URI or http-check
+HAPROXY_CHECKS = [
     b'OPTIONS /tcf/is_active HTTP/1.0\r\n\r\n',
     b'GET /tcf/is_active HTTP/1.0\r\n\r\n',
 ]
 
 
 def run_curl(command):
-    """The reply, and its status."""
+    """Runs a curl command and returns the reply and its status."""
     done = subprocess.run(['sh', '-c', f'{command} -s -w " %{{http_code}}"'], capture_output=True, text=True, check=False)
     text, _, status = done.stdout.rpartition(' ')
     return text, int(status)

@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Every request example of the guide's chapter 3, run by the shell as it is printed: the cluster has the guide's names and
-addresses. The replies have the shape that is printed there, and operations really happen."""
+"""Runs every request example of chapter 3 of the CLUSTERPRO guide verbatim in a shell.
+
+The cluster uses the guide's names and addresses. Replies must have the documented structure, and
+operations must take effect.
+"""
 import json
 import os
 import subprocess
@@ -19,7 +22,8 @@ GROUPS = [{'name': 'failover1', 'status': 'Online', 'current': 'server1', 'resou
 RESOURCES = [{'name': 'fip1', 'type': 'fip', 'status': 'Online', 'current': 'server1', 'group': 'failover1'}]
 MONITORS = [{'name': 'fipw1', 'type': 'fip', 'status': 'Normal', 'servers': [{'name': 'server1', 'status': 'Normal'}]}]
 
-READ = [  # as printed; what comes beside "result", where a list stands for any number of such elements
+# command as printed, and the reply without "result"; a list stands for any number of such elements
+READ = [
     ('curl -u user:password http://10.0.0.1:29009/api/v1/cluster', {'cluster': {'name': 'cluster', 'status': 'Normal'}}),
     ('curl -u user:password http://10.0.0.1:29009/api/v1/cluster/toratio', {'cluster': {'toratio': 2}}),
     ('curl -u user:password http://10.0.0.1:29009/api/v1/servers', {'servers': [{'name': 'server1', 'status': 'Online'}]}),
@@ -44,8 +48,9 @@ READ = [  # as printed; what comes beside "result", where a list stands for any 
      {'config': {'last-applied-date': '2023-07-17T01:19:03+09:00'}}),
 ]
 
-# As printed, and what a client sees afterwards: path and values. In an order in which each has something to do; what begins
-# with no "curl" is a step of ours between them.
+# Each entry is a command as printed, and a path with the values that a client must see afterwards.
+# The order ensures that each command has an effect. Entries that do not start with "curl" are our
+# own intermediate steps.
 OPERATE = [
     ('curl -u user:password -X POST http://10.0.0.1:29009/api/v1/cluster/suspend', 'cluster', {'status': 'Suspend'}),
     ('curl -u user:password -X POST http://10.0.0.1:29009/api/v1/cluster/resume', 'cluster', {'status': 'Normal'}),
@@ -95,7 +100,9 @@ OPERATE = [
 
 
 def shape(value):
-    """Names of keys and kinds of values; of a list that of its elements, which must be alike."""
+    """Returns the structure of a JSON value: its keys and types. All elements of a list must have
+    the same structure.
+    """
     if isinstance(value, dict):
         return {key: shape(v) for key, v in value.items()}
     if isinstance(value, list):
@@ -106,7 +113,7 @@ def shape(value):
 
 
 def curl(r, line):
-    """The line as it is; what we want besides stands in curl's own file of settings."""
+    """Runs the command line unchanged. Our additional options are in a .curlrc file."""
     with open(f'{r.dir}/.curlrc', 'w', encoding='ascii') as f:
         f.write('silent\nshow-error\nmax-time = 60\nwrite-out = "\\n%{http_code} %{content_type}"\n')
     out = subprocess.run(['sh', '-c', line], env={**os.environ, 'CURL_HOME': r.dir}, capture_output=True, text=True, check=False)
@@ -118,7 +125,7 @@ def curl(r, line):
 
 
 def test_guide_reads(r):
-    """All requests for information."""
+    """Runs all examples that read information."""
     for line, wanted in READ:
         reply = curl(r, line)
         check(reply.status == 200, f'{line}: {reply}')
@@ -131,7 +138,7 @@ def test_guide_reads(r):
 
 
 def has_values(r, path, values):
-    """Whether a client sees these values by now, in every object of the reply."""
+    """Returns whether every object at `path` has these values."""
     if path == 'power':
         return all(r.powered(n) == done for n, done in values.items())
     if path == 'ran':
@@ -146,7 +153,7 @@ def has_values(r, path, values):
 
 
 def test_guide_operations(r):
-    """All operations, each followed until it is done."""
+    """Runs all examples of operations, and waits for each to take effect."""
     r.script(f'{r.dir}/scripts/script.bat', f'readlink /proc/self/ns/net >{r.dir}/script.bat-ran\n')
     r.tidy()
 
@@ -162,7 +169,9 @@ def test_guide_operations(r):
 
 @pytest.mark.slow
 def test_stopped_cluster_reports_offline(r):
-    """Of a cluster that was stopped it is known that nothing runs: a client waits for that."""
+    """After a cluster stop, all objects are reported as Offline, because clients wait for that
+    state.
+    """
     main = r.main['server1']
     rig.expect(retry_while_busy(r, lambda: main.post('cluster/stop')), 200)
     for kind in ('servers', 'groups', 'resources', 'monitors'):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""How often PAM is asked, who waits for it, and who is locked out."""
+"""Tests logins: caching of PAM results, blocking on PAM, and lockout."""
 import time
 from concurrent.futures import ThreadPoolExecutor
 
@@ -14,7 +14,9 @@ pytestmark = pytest.mark.root
 
 @pytest.mark.slow
 def test_wrong_passwords_cause_lockout(r):
-    """Five wrong passwords: this user is refused from there, with the right one as well; nobody else is."""
+    """Five wrong passwords lock out this user from this source, even with the right password, and
+    affect no other login.
+    """
     r.add_sources('10.0.0.250')
     with r.gateway(lockout_time='20s') as g:
         for n in range(5):
@@ -38,7 +40,7 @@ def test_wrong_passwords_cause_lockout(r):
 
 @pytest.mark.slow
 def test_repeated_old_password_causes_no_lockout(r):
-    """A program that polls with an old password, and keeps nobody from the host that it runs on."""
+    """A program that keeps polling with the same old password does not lock the user out."""
     with r.gateway(lockout_failures=2) as g:
         for _ in range(4):
             expect(g.get('cluster', user='patient', password='old'), 401)
@@ -47,7 +49,9 @@ def test_repeated_old_password_causes_no_lockout(r):
 
 @pytest.mark.slow
 def test_failure_count_survives_reload(r):
-    """Who guesses is counted on when the gateway is reloaded, and when his host has logged in meanwhile."""
+    """Failed attempts stay counted across a reload and across a successful login from the same
+    host.
+    """
     with r.gateway(lockout_failures=3) as g:
         expect(g.get('cluster', user='resolute', password='first'), 401)
         expect(g.get('cluster', user='resolute'), 200)
@@ -61,7 +65,9 @@ def test_failure_count_survives_reload(r):
 
 @pytest.mark.slow
 def test_unknown_user_is_not_locked_out(r):
-    """A user whom this system does not know for a while may try what he likes."""
+    """Attempts for a user that the system temporarily does not know do not count towards the
+    lockout.
+    """
     with r.gateway(lockout_failures=2) as g:
         r.rename_user(g.node, 'nomad', 'nobody-else')
         for password in ('password', 'Password', 'pass word', 'password'):
@@ -72,7 +78,7 @@ def test_unknown_user_is_not_locked_out(r):
 
 @pytest.mark.slow
 def test_parallel_guesses_do_not_bypass_lockout(r):
-    """Many wrong passwords at once are no way around the lock-out."""
+    """Concurrent wrong passwords cannot bypass the lockout."""
     with r.gateway(lockout_failures=2) as g, ThreadPoolExecutor(8) as pool:
         for reply in pool.map(lambda n: g.get('cluster', user='guessed', password=f'guess{n}'), range(8)):
             expect(reply, 401)
@@ -81,7 +87,8 @@ def test_parallel_guesses_do_not_bypass_lockout(r):
 
 
 def test_login_cache(r):
-    """Polling costs PAM one question in 7.5 seconds, a crowd that comes at once a single one."""
+    """Polling causes one PAM call per 7.5 seconds, and many concurrent requests cause a single one.
+    """
     with r.gateway() as g:
         for user, jobs, n in (('crowd', 20, 20), ('poller', 1, 300)):
             since = time.monotonic()
@@ -99,7 +106,9 @@ def test_login_cache(r):
 
 @pytest.mark.slow
 def test_changed_password(r):
-    """The old one holds no longer than a login is remembered; that it ended meanwhile is no guess of its user."""
+    """An old password works only until the cached login expires, and its expiry does not count as a
+    failed attempt.
+    """
     with r.gateway(login_cache='1s', lockout_failures=2) as g:
         expect(g.get('cluster', user='fickle'), 200)
         r.change_password(g.node, 'fickle', rig.PASSWORD, rig.ODD_HASH)
@@ -109,7 +118,7 @@ def test_changed_password(r):
 
 @pytest.mark.slow
 def test_hanging_login_blocks_no_other_user(r):
-    """PAM hangs for one: who is known is served, and so is who comes from elsewhere."""
+    """While PAM hangs for one user, cached users and clients from other sources are served."""
     r.add_sources('10.0.0.251')
     with r.gateway() as g, ThreadPoolExecutor(1) as pool:
         expect(g.get('cluster'), 200)
@@ -125,7 +134,9 @@ def test_hanging_login_blocks_no_other_user(r):
 
 @pytest.mark.slow
 def test_login_is_renewed_in_background(r):
-    """Who polls waits for PAM once: it is asked again while the old answer still holds."""
+    """A polling client waits for PAM only once, because the login is renewed before the cached
+    result expires.
+    """
     with r.gateway(login_cache='36s') as g:
         expect(g.get('cluster', user='regular'), 200)
         r.flag('hang-regular')

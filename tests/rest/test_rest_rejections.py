@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What is refused, and how: wrong requests, users, versions and schemes, as docs/rest.md has it."""
+"""Tests how invalid requests, users, API versions and schemes are rejected, as docs/rest.md
+specifies.
+"""
 import json
 from concurrent.futures import ThreadPoolExecutor
 
@@ -12,7 +14,7 @@ from rig import V1, check, expect
 pytestmark = pytest.mark.root
 
 LONG = 'x' * 200
-READS = [  # path, status, what the reason names
+READS = [  # path, status, word that the reason must contain
     ('/page', 400, ''), ('/page/none.js', 400, ''), ('/api/v1', 400, ''), ('/api/v2/cluster', 400, ''), ('nothing', 400, 'nothing'), ('clusters', 400, ''),
     ('cluster/status', 400, ''), ('servers/server1/status', 400, ''), ('metrics/groups', 400, ''),
     ('servers/server9', 400, 'server9'), ('groups/nothing', 400, 'nothing'), ('resources/nothing', 400, 'nothing'),
@@ -21,13 +23,13 @@ READS = [  # path, status, what the reason names
     ('servers?select=status', 400, 'select'), ('servers?select=resources', 400, 'select'), ('groups?select=resources', 400, 'select'),
     ('cluster?select=name', 400, 'select'), ('servers?nothing=1', 400, 'nothing'),
 ]
-METHODS = [  # method, path, what is allowed there
+METHODS = [  # method, path, expected Allow header
     ('POST', 'cluster', 'GET'), ('POST', 'servers/server1', 'GET'), ('GET', 'cluster/resume', 'POST'),
     ('GET', 'monitors/spare1/resume', 'POST'), ('PUT', 'cluster', 'GET'), ('DELETE', 'groups/failover1', 'GET'),
     ('PATCH', 'cluster/resume', 'POST'), ('OPTIONS', 'cluster', 'GET'),
 ]
-# What is refused for its body would do nothing, or nothing bad, if it were not.
-BODIES = [  # path, body, what the reason names
+# These requests would be harmless even if they were wrongly accepted.
+BODIES = [  # path, body, word that the reason must contain
     ('cluster/resume', '{', ''), ('cluster/resume', '[]', ''), ('cluster/resume', '"x"', ''), ('cluster/resume', '{} {}', ''),
     ('cluster/resume', '\0', ''), ('cluster/resume', b'{"a": "\xff"}', ''), ('cluster/resume', '[' * 60000, ''),
     ('cluster/resume', '{"force": true}', 'force'),
@@ -60,7 +62,8 @@ def expect_reason(what, reply, status, word):
 
 
 def test_invalid_requests_are_rejected(r):
-    """Each by the documented status and message, on one connection, which outlives them."""
+    """Each invalid request gets the documented status and message, and the connection stays usable.
+    """
     with r.gateway() as g, g.client() as c:
         for path, status, word in READS:
             expect_reason(f'GET {path}', c.get(path), status, word)
@@ -71,8 +74,10 @@ def test_invalid_requests_are_rejected(r):
             expect_reason(f'POST {path} {body[:80]!r}', c.ask('POST', path, body), 400, word)
         body = '{"target": "server1"' + ' ' * 65536 + '}'
         expect(g.ask('POST', 'groups/start', body), 413)
-        expect(g.ask('POST', 'groups/start', iter([body.encode()])), 413)  # in chunks: nobody says before how much it is
-        for large in (b' ' * 5000000, iter([b' ' * 50000] * 100)):  # Python looks for the answer only when it has sent all
+        # chunked, so the size is not announced
+        expect(g.ask('POST', 'groups/start', iter([body.encode()])), 413)
+        # Python reads the reply only after it has sent the whole body
+        for large in (b' ' * 5000000, iter([b' ' * 50000] * 100)):
             expect(g.ask('POST', 'groups/start', large), 413)
         with g.raw(rig.request_head('GET', V1 + 'cluster', 'user', 'X-Long: ' + 'x' * 9000) + b'\r\n') as s:
             rig.validate_reply('GET', V1 + 'cluster', expect(rig.read_reply(s), 431))
@@ -82,7 +87,7 @@ def test_invalid_requests_are_rejected(r):
     report(f'{len(READS) + len(METHODS) + len(BODIES) + 4} requests')
 
 
-LOGINS = [  # header, status
+LOGINS = [  # Authorization header, expected status
     (None, 401), ('', 401), ('Basic', 401), ('Basic !!!', 401), ('Basic dXNlcg==', 401), ('Bearer dXNlcjpwYXNzd29yZA==', 401),
     (rig.basic('user', ''), 401), (rig.basic('user', 'Password'), 401), (rig.basic('user', 'password '), 401),
     (rig.basic('', 'password'), 401), (rig.basic('nobody-at-all', 'password'), 401), (rig.basic('locked', 'password'), 401),
@@ -90,26 +95,29 @@ LOGINS = [  # header, status
     (rig.basic('stranger', 'password'), 403), (rig.basic('closed', 'password'), 403),
     (rig.basic('reader', 'password'), 200), (rig.basic('odd', rig.ODD_PASSWORD), 200), (rig.basic('user', 'password'), 200),
 ]
-MISSING_GROUP_STOP = 'groups/nothing/stop'  # who may operate is told that there is none, whatever the cluster does meanwhile
+# an operator gets "no such group" regardless of the cluster's state
+MISSING_GROUP_STOP = 'groups/nothing/stop'
 STATUS_IF_PERMITTED = 400
 
 
 @pytest.mark.slow
 def test_permissions_follow_groups(r):
-    """Who may read, who may operate, who neither; by the groups of the system or those that are configured."""
+    """Read and operate permissions follow the default or the configured groups."""
     with r.gateway(lockout_failures=0) as g:
         for header, status in LOGINS:
             with g.client(None) as c:
                 reply = expect(c.ask('GET', 'servers', headers={'Authorization': header} if header is not None else {}), status)
                 check(status != 401 or reply.headers.get('WWW-Authenticate', '').startswith('Basic '), f'{header}: {reply.headers}')
-        expect(g.get('nothing', user=None), 401)  # who is not logged in learns nothing
+        # an unauthenticated client does not learn which paths exist
+        expect(g.get('nothing', user=None), 401)
         for user, status in (('reader', 403), ('stranger', 403), ('closed', 403), ('user', STATUS_IF_PERMITTED)):
             with g.client(user) as c:
                 expect(c.post(MISSING_GROUP_STOP), status)
                 line = f'{V1}{MISSING_GROUP_STOP} by user {user} from 10.0.0.254: refused'
                 if status != STATUS_IF_PERMITTED:
                     r.wait(f'the log line "{line}"', lambda line=line: line in g.log())
-    with r.gateway(read_groups=['stranger'], operate_groups=['reader', 'nobody-at-all']) as g:  # their own, primary groups
+    # the users' primary groups
+    with r.gateway(read_groups=['stranger'], operate_groups=['reader', 'nobody-at-all']) as g:
         for user, read, operate in (('stranger', 200, 403), ('reader', 200, STATUS_IF_PERMITTED), ('user', 403, 403)):
             with g.client(user) as c:
                 expect(c.get('cluster'), read)
@@ -119,16 +127,18 @@ def test_permissions_follow_groups(r):
 
 @pytest.mark.slow
 def test_wrong_scheme_is_rejected(r):
-    """The wrong one of http and https is answered in its own language."""
+    """A client that uses the wrong one of HTTP and HTTPS gets an error in the protocol that it
+    used.
+    """
     for served, tried in (('http', 'https'), ('https', 'http')):
         with r.gateway(scheme=served) as g:
             expect(g.get('cluster'), 200)
-            g.keys['scheme'] = tried  # what the client takes it for
+            g.keys['scheme'] = tried  # makes the client use the wrong scheme
             expect(g.get('cluster'), 405)
             expect(g.post('monitors/spare1/resume'), 405)
 
 
-ADDED_IN_VERSION = {  # what came with which version
+ADDED_IN_VERSION = {  # the requests that each API version introduced
     1: [('GET', 'groups/failover1?select=resources', None)],
     2: [('GET', 'cluster/toratio', None), ('POST', 'cluster/toratio/set', {'ratio': 1}), ('POST', 'cluster/toratio/reset', None),
         ('POST', 'scripts/run', {'script': 'true', 'target': '10.0.0.2'})],
@@ -139,7 +149,7 @@ ADDED_IN_VERSION = {  # what came with which version
 
 @pytest.mark.slow
 def test_older_api_version_hides_later_paths(r):
-    """Of an older version later paths and fields are unknown."""
+    """With an older api_version, later paths and fields do not exist."""
     r.script(f'{r.dir}/scripts/true', 'true\n')
     for version in range(4):
         with r.gateway(api_version=f'1.{version}') as g, g.client() as c:
@@ -153,7 +163,9 @@ def test_older_api_version_hides_later_paths(r):
 
 @pytest.mark.slow
 def test_rejected_operations(r):
-    """What the cluster does not do: 409, its own sentence, and a word that programs know."""
+    """An operation that the cluster rejects gets status 409, the cluster's message and a
+    machine-readable reason.
+    """
     main = r.main['server1']
 
     def post(path, **parameters):
@@ -194,13 +206,15 @@ def test_rejected_operations(r):
 
 @pytest.mark.slow
 def test_concurrent_operations(r):
-    """Of two operations on one object one is accepted, wherever they are given, and until it is done no other."""
+    """Of two operations on one object, even on different nodes, only one is accepted until it
+    completes.
+    """
     r.tidy()
     for path, slow in (('groups/failover1/stop', 'slow-stop-exec1'), ('servers/server2/stop', 'slow-stop-exec2')):
         r.flag(slow)
         with r.main['server1'].client() as a, r.main['server2'].client() as b, ThreadPoolExecutor(2) as pool:
             for c in (a, b):
-                expect(c.get('cluster'), 200)  # logged in
+                expect(c.get('cluster'), 200)  # log in beforehand
             replies = list(pool.map(lambda c, path=path: c.post(path), (a, b)))
             check(sorted(reply.status for reply in replies) == [200, 409], f'{path} twice at once: {replies}')
             expect(max(replies, key=lambda reply: reply.status), 409, 'busy')
@@ -210,9 +224,9 @@ def test_concurrent_operations(r):
             r.wait('server2 to stop', lambda: r.state('servers/server2')['status'] == 'Offline')
             expect(rig.retry_while_busy(r, lambda: c.post('servers/server2/start')), 200)
             reply = c.post('servers/server2/stop')
-            if reply.status != 200:  # else a view had it already: we were too slow
+            if reply.status != 200:  # otherwise the node had already joined a view, so try again
                 break
-        expect(reply, 409, 'busy')  # it is heard, and no view has it yet
+        expect(reply, 409, 'busy')  # the node is reachable but not yet in a view
     r.wait('server2 to start', lambda: r.state('servers/server2')['status'] == 'Online')
     main = r.main['server1']
     expect(rig.retry_while_busy(r, lambda: main.post('groups/failover1/start', target='server1')), 200)

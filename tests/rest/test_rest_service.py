@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The gateway as a service: its processes, settings and certificate, its agent, and what it tells of the cluster."""
+"""Tests the API server as a service: its processes, configuration, certificate, connection to the
+daemon, and reports about the cluster.
+"""
 import glob
 import json
 import os
@@ -26,7 +28,7 @@ PROMTOOL = '/usr/local/lib/holdfast-test/promtool'
 
 
 def test_reload_loses_no_request(r):
-    """Settings change under clients that never pause, and none of their requests is lost; a wrong file changes nothing."""
+    """A reload under continuous load loses no request, and an invalid file changes nothing."""
     with r.gateway(operate_groups=['holdfast', 'admims']) as g, ThreadPoolExecutor(2) as pool:
         r.wait('the misspelt group to be told', lambda: 'operate_groups: there is no group "admims"' in g.log())
         enough = threading.Event()
@@ -58,7 +60,7 @@ def test_reload_loses_no_request(r):
 
 @pytest.mark.slow
 def test_graceful_stop(r):
-    """What has begun is answered first; nobody new is let in."""
+    """On shutdown, requests in progress complete and new connections are refused."""
     r.script(f'{r.dir}/scripts/wait', f': >{r.dir}/wait-began\nwhile [ ! -e {r.dir}/wait-end ]; do sleep 0.05; done\n')
 
     def closed():
@@ -66,7 +68,8 @@ def test_graceful_stop(r):
             g.raw().close()
         except ConnectionRefusedError:
             return True
-        except ConnectionResetError:  # it closed its socket before it accepted us: ask again
+        # the server closed its socket before accepting this connection: try again
+        except ConnectionResetError:
             pass
         return False
     with r.gateway() as g, ThreadPoolExecutor(1) as pool:
@@ -86,7 +89,7 @@ def read_proc_status(pid):
 
 @pytest.mark.slow
 def test_worker_is_unprivileged_and_restarted(r):
-    """Who reads what clients send has no rights, and when it dies another takes its place."""
+    """The process that parses client input has no privileges, and is replaced when it dies."""
     own = str(rig.ID + len(rig.GROUPS) + list(rig.USERS).index('holdfast-rest'))
     with r.gateway() as g:
         expect(g.get('cluster'), 200)
@@ -104,7 +107,10 @@ def test_worker_is_unprivileged_and_restarted(r):
 
 @pytest.mark.slow
 def test_compromised_process(r):
-    """Whoever has the process that strangers reach finds no key of the cluster in it. He can operate in anybody's name, and no more."""
+    """An attacker who controls the network-facing process cannot get the cluster key.
+
+    The attacker can issue operator commands in any user's name, but nothing more.
+    """
     with open(f'{r.dir}/key', encoding='ascii') as f:
         key = next(word for word in f.read().split() if len(word) == 64)
     calls = [('Introduce', {'user': 'root'}), ('RatioReset', {}), ('ConfigGet', {}), ('ConfigPrepare', {'id': 'x'}), ('VolumeStep', {'volume': 1, 'step': 'down'}),
@@ -123,19 +129,22 @@ def test_compromised_process(r):
 
 
 def server_certificate(g):
-    """The certificate that a client sees."""
+    """Returns the certificate that the server presents."""
     return ssl.get_server_certificate((g.address, g.port))
 
 
 def test_certificate_is_kept_and_reloaded(r):
-    """Made at first start and kept; replaced by a reload, without a word to who is connected."""
+    """The certificate is created at the first start and kept. A reload replaces it without
+    disturbing connections.
+    """
     own = {'certificate': f'{r.dir}/own.pem', 'key': f'{r.dir}/own.key'}
     rig.make_certificate(*own.values())
     with r.gateway(scheme='https') as g:
         made = server_certificate(g)
         context = ssl.create_default_context(cadata=made)
         context.check_hostname = False
-        with socket.create_connection((g.address, g.port)) as s, context.wrap_socket(s) as tls:  # valid, and by itself
+        # validates with itself as the only CA
+        with socket.create_connection((g.address, g.port)) as s, context.wrap_socket(s) as tls:
             check(tls.version() in ('TLSv1.2', 'TLSv1.3'), tls.version())
         for path in glob.glob(f'{g.keys["state_directory"]}/**', recursive=True):
             check(os.path.isdir(path) or os.stat(path).st_mode & 0o077 == 0 or 'PRIVATE' not in open(path, encoding='ascii').read(),
@@ -149,7 +158,7 @@ def test_certificate_is_kept_and_reloaded(r):
                 wanted = f.read()
             r.wait('the new one', lambda: server_certificate(g).split() == wanted.split())
             expect(c.get('cluster'), 200)
-        g.configure(key=f'{r.dir}/key')  # no PEM at all
+        g.configure(key=f'{r.dir}/key')  # not a PEM file
         g.reload()
         r.wait('the error to be told', lambda: f'{r.dir}/key' in g.log())
         expect(g.get('cluster'), 200)
@@ -166,7 +175,7 @@ def metrics(r, gateway):
 
 
 def test_metrics_format_is_valid(r):
-    """In the format of Prometheus, by its own tool."""
+    """promtool accepts the format of the metrics."""
     tool = shutil.which('promtool') or PROMTOOL
     text = metrics(r, r.main['server1'])
     lines = f'{text.count(chr(10))} lines'
@@ -179,7 +188,7 @@ def test_metrics_format_is_valid(r):
 
 @pytest.mark.slow
 def test_event_stream_resumes_without_gaps(r):
-    """As they happen; who comes back with the last number he has misses none."""
+    """Events are streamed live, and a client that reconnects with Last-Event-ID misses none."""
     main = r.main['server1']
 
     def stream(last=None):
@@ -205,20 +214,20 @@ def test_event_stream_resumes_without_gaps(r):
             expect(main.post(f'monitors/spare3/{what}', target='server1'), 200)
         return r.events('server1')[-1]['number']
     s, response = stream()
-    known = r.events('server1')[-1]['number']  # what comes from now on is not missed
+    known = r.events('server1')[-1]['number']  # the stream must contain all later events
     with s:
         last, seen, live = cause(), [], numbers(response)
         while not seen or seen[-1] < last:
             seen.append(next(live))
     check(seen == list(range(seen[0], seen[-1] + 1)) and seen[0] <= known + 1, f'{seen}, while {known} was the last before')
-    last = cause()  # nobody listens
+    last = cause()  # while no client is connected
     s, response = stream(seen[-1])
     with s:
         live, again = numbers(response), []
         while not again or again[-1] < last:
             again.append(next(live))
     check(again == list(range(seen[-1] + 1, again[-1] + 1)), f'{again} after {seen[-1]}')
-    for _ in range(60):  # more than the gateway keeps for a client that does not take it
+    for _ in range(60):  # more events than the server buffers for a slow client
         last = cause()
     s, response = stream(1)
     with s:
@@ -226,7 +235,7 @@ def test_event_stream_resumes_without_gaps(r):
         while not every or every[-1] < last:
             every.append(next(live))
     check(every == list(range(every[0], every[-1] + 1)), f'{len(every)} from {every[0]} to {every[-1]}')
-    s, response = stream(last + 10 ** 6)  # of another server, or of a journal that is lost
+    s, response = stream(last + 10 ** 6)  # an ID from another node or from a lost event log
     with s:
         last = cause()
         line = next(line for line in response if line[:1] in b'i:')
@@ -241,7 +250,9 @@ def test_event_stream_resumes_without_gaps(r):
 
 @pytest.mark.slow
 def test_stopped_node_still_serves_api(r):
-    """The gateway of a server that was stopped tells of the whole cluster, and takes orders for it."""
+    """The API server of a stopped node still reports on the whole cluster and accepts commands for
+    it.
+    """
     here, there = r.main['server3'], r.main['server1']
     r.tidy()
     expect(rig.retry_while_busy(r, lambda: there.post('servers/server3/stop')), 200)
@@ -259,7 +270,9 @@ def test_stopped_node_still_serves_api(r):
 
 @pytest.mark.slow
 def test_isolated_node_serves_health_checks(r):
-    """Who watches a server that reaches no other one is not kept waiting while its gateway looks for them."""
+    """On an isolated node, health checks and metrics do not wait while the API server searches for
+    the other nodes.
+    """
     here = r.main['server3']
     r.tidy()
     r.isolate('server3')
@@ -278,7 +291,10 @@ def test_isolated_node_serves_health_checks(r):
 
 @pytest.mark.slow
 def test_agent_lost(r):
-    """500 and not healthy where the agent has died; elsewhere the failover is seen and explained. It comes back by itself."""
+    """If the daemon dies, its API server returns 500 and is unhealthy until the daemon is back.
+
+    The other nodes show and explain the failover.
+    """
     here, there = r.main['server3'], r.main['server1']
     r.tidy()
     r.wait('it to be healthy', lambda: here.get('/healthz').status == 200)
@@ -297,7 +313,7 @@ def test_agent_lost(r):
         steps = expect(there.get('explain'), 200).data['steps']
         return any(s['event'].get('group') == 'failover3' for s in steps) and steps
     steps = r.wait('the failover to be explained', explained)
-    r.kill_agent('server1')  # nobody can take its groups over: two of three have gone
+    r.kill_agent('server1')  # with two of three nodes gone, no node can take over its groups
     r.wait('its group to be unknown', lambda: r.state('groups/failover1', 'server2')['status'] == 'Unknown')
     r.start('server1')
     r.start('server3')
@@ -308,7 +324,7 @@ def test_agent_lost(r):
 
 @pytest.mark.slow
 def test_agent_unresponsive(r):
-    """An agent that takes calls but answers none is told of to everybody who waits."""
+    """If the daemon accepts connections but never replies, every waiting client gets an error."""
     path = f'{r.dir}/silent'
     with socket.socket(socket.AF_UNIX) as agent, r.gateway(socket=path) as g, ThreadPoolExecutor(5) as pool:
         expect(g.get('/openapi.json'), 200)  # the login is not part of the measurement
@@ -317,7 +333,7 @@ def test_agent_unresponsive(r):
         os.chmod(path, 0o666)
         since = time.monotonic()
         waiting = pool.map(g.get, ('cluster', 'groups', 'servers/server1'))
-        for _ in range(12):  # more than its queue holds
+        for _ in range(12):  # overflow the socket's backlog
             with socket.socket(socket.AF_UNIX) as client:
                 client.setblocking(False)
                 client.connect_ex(path)
@@ -333,7 +349,7 @@ def test_agent_unresponsive(r):
 
 @pytest.mark.slow
 def test_config_check_json_matches_text(r):
-    """What programs are told of a file: the problems that people see, and else every setting."""
+    """The --json output has the same problems and settings as the human-readable output."""
     wrong, good = f'{r.dir}/wrong.conf', f'{r.dir}/good.conf'
     for path, text in (wrong, 'port = 0;\nprot = "\\xff";\n'), (good, 'port = 5;\n'):
         with open(path, 'w', encoding='ascii') as f:

@@ -1,6 +1,10 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Clients of other products: gateways of two sites, with stand-ins for their agents (two_sites.py). What real clients have said is said
-again, byte for byte, and the answers must be the same; then what is wrong, which must change nothing."""
+"""Tests the compatibility APIs for third-party storage clients, with API servers of two sites and
+fake daemons (two_sites.py).
+
+Recorded requests of real clients are replayed byte for byte and must get the same replies. Invalid
+requests must change nothing.
+"""
 import contextlib
 import glob
 import json
@@ -23,32 +27,32 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 
 
 class Clients:
-    """What they say to the gateways of two sites."""
+    """Sends requests to the API servers of two sites."""
 
     def __init__(self):
         super().__init__()
         self.gateways = {}
 
     def say(self, name, request):
-        """The raw bytes of a request; its reply."""
+        """Sends the raw bytes of a request and returns the reply."""
         with self.gateways[name].raw(request) as s:
             return rig.read_reply(s)
 
     def call(self, name, method, params=None, user='user', path='/json-rpc/12.3', **more):
-        """Of Element: the result, or the name of the error."""
+        """Calls a method of the Element API. Returns the result or the name of the error."""
         body = json.dumps({'method': method, 'params': params or {}, 'id': 7, **more}).encode()
         reply = self.say(name, rig.request_head('POST', path, user, f'Content-Length: {len(body)}') + b'\r\n' + body)
         check(reply.status == 200 and reply.data.get('id') == 7, reply)
         return reply.data.get('result', reply.data.get('error', {}).get('name'))
 
     def ask(self, name, method, path, body=None, *headers, user='user'):
-        """Of Configuration Manager."""
+        """Sends a request of the Configuration Manager API."""
         data = json.dumps(body).encode() if body is not None else b''
         return self.say(name, rig.request_head(method, f'/ConfigurationManager{path}', user, f'Content-Length: {len(data)}', *headers) + b'\r\n' + data)
 
 
 class Pair(Clients, contextlib.ExitStack):
-    """Gateways of two new sites on one node, at the addresses that the recordings name."""
+    """API servers for two new sites on one node, at the addresses used in the recordings."""
 
     def __init__(self, r):
         super().__init__()
@@ -60,7 +64,8 @@ class Pair(Clients, contextlib.ExitStack):
             self.callback(server.server_close)
             self.callback(server.shutdown)
             g = r.gateway('server2', socket=path, address=address, scheme='https', second_port=23451, storage_id=storage, login_cache='1s')
-            g.address, g.port, g.keys['port'] = address, 443, 443  # where some clients have one gateway call the other
+            # some clients make one API server call the other on this port
+            g.address, g.port, g.keys['port'] = address, 443, 443
             self.gateways[name] = self.enter_context(g)
 
     def state(self):
@@ -74,12 +79,12 @@ def make_addresses(r):
 
 
 def masked(text):
-    """Without what is new each time: times, and names of volumes that were given none."""
+    """Masks the parts that differ between runs: times and generated volume names."""
     return re.sub(r'\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ|[a-z]+-[0-9a-f]{8}(?![0-9a-f-])', 'NEW', text)
 
 
 def replay_recording(pair, path):
-    """All that a client has said, with its order and bytes."""
+    """Replays a recording and compares the replies. Returns the number of requests."""
     with open(path, encoding='utf-8') as f:
         steps, tokens = json.load(f), {}
     for step in steps:
@@ -100,7 +105,7 @@ KEY = 'clusterPairingKey'
 
 
 def corrupt_key_variants(key):
-    """What happens to keys on their way, and what is none."""
+    """Returns variants of `key` that were corrupted in transit, and strings that are not keys."""
     return [key[:-1], key[:-2], key + '2d', key[:40] + '\n' + key[40:], key.upper(), 'key', '7b7d', key.replace('22', '27', 1)]
 
 
@@ -116,7 +121,7 @@ def check_invalid_keys(pair):
 
 
 def check_element_errors(pair):
-    """Errors of Element have its own names."""
+    """Invalid Element calls return Element's error names."""
     volume = pair.call('local', 'CreateVolume', {'name': 'a', 'accountID': 0, 'totalSize': 1 << 30})['volumeID']
     before = pair.state()
     for wanted, method, params in (
@@ -139,7 +144,10 @@ def check_element_errors(pair):
 
 
 def check_site_failover(pair):
-    """In order: the source first, then the target. Without the source: only the target, and only if nothing is heard of it."""
+    """A planned switch demotes the source and then promotes the target.
+
+    Promoting the target alone is allowed only if the source is unreachable.
+    """
     pair.call('remote', 'CompleteClusterPairing', {KEY: pair.call('local', 'StartClusterPairing')[KEY]})
     volumes = {site: pair.call(site, 'CreateVolume', {'name': 'db', 'accountID': 0, 'totalSize': 1 << 30})['volumeID'] for site in SITES}
 
@@ -169,7 +177,7 @@ def check_site_failover(pair):
 
 
 def check_repeated_takeover(pair):
-    """Who repeats the order to use the copy does not give it back."""
+    """Repeating a takeover does not switch the volume back."""
     pair.call('remote', 'CompleteClusterPairing', {KEY: pair.call('local', 'StartClusterPairing')[KEY]})
     volume, target = ({'volumeID': pair.call(site, 'CreateVolume', {'name': 'db', 'accountID': 0, 'totalSize': 1 << 30})['volumeID']} for site in SITES)
     pair.call('remote', 'ModifyVolume', {**target, 'access': 'replicationTarget'})
@@ -184,7 +192,11 @@ def check_repeated_takeover(pair):
 
 
 def check_deletion_rules(pair):
-    """As clients do it: accounts that have volumes stay, a paired volume goes with its pair, a cluster is paired once."""
+    """Deletion and pairing work as clients expect.
+
+    An account with volumes cannot be removed, deleting a volume removes its pairing, and two
+    clusters can be paired only once.
+    """
     pair.call('remote', 'CompleteClusterPairing', {KEY: pair.call('local', 'StartClusterPairing')[KEY]})
     check(pair.call('remote', 'CompleteClusterPairing', {KEY: pair.call('local', 'StartClusterPairing')[KEY]}) == 'xPairingAlreadyExists', 'a second pair')
     account = {'accountID': pair.call('local', 'AddAccount', {'username': 'tenant'})['accountID']}
@@ -208,7 +220,7 @@ def check_deletion_rules(pair):
 
 
 def check_ldev_numbers(pair):
-    """LDEVs have the number that a client chooses, if nothing had it."""
+    """An LDEV gets the number that the client chooses, if that number was never used."""
     base = '/v1/objects/ldevs'
     free = pair.ask('local', 'GET', f'{base}?ldevOption=undefined&count=1').data['data'][0]['ldevId']
     made = pair.ask('local', 'POST', base, {'blockCapacity': 2097152.0, 'poolId': 0, 'ldevId': free + 5})
@@ -222,7 +234,7 @@ def check_ldev_numbers(pair):
 
 
 def check_manager_errors(pair):
-    """Errors of Configuration Manager have all its members, and its numbers."""
+    """Configuration Manager errors have all the fields and message IDs of that API."""
     base = f'/v1/objects/storages/{SITES["local"][1]}'
     before = pair.state()
     for status, message, method, path, body in (
@@ -243,7 +255,9 @@ def check_manager_errors(pair):
 
 
 def sessions(pair):
-    """16 of a user, each good until its end; a token of the other site that is not right pairs nothing."""
+    """A user may have 16 sessions, each valid until it ends. An invalid remote token creates no
+    pairing.
+    """
     base = '/v1/objects'
     made = [pair.ask('local', 'POST', f'{base}/sessions') for _ in range(17)]
     check([m.status for m in made] == [200] * 16 + [503], f'{made[-2:]}')
@@ -268,7 +282,9 @@ def sessions(pair):
 
 
 def check_helper_functions():
-    """Names and sizes that clients choose, what they attach, and how a gateway proves that it is the one whose token was shown."""
+    """Tests the helpers for names, sizes and notes, and the proof by which an API server shows that
+    it issued a token.
+    """
     sys.path.insert(0, f'{rig.TOP}/rest/clients')
     import common
     import remote
@@ -286,7 +302,7 @@ def check_helper_functions():
 
 
 def check_session_expiry():
-    """Sessions end by themselves, and make room."""
+    """Sessions expire, which frees their slots."""
     import sessions as module
 
     def begin(n):
@@ -307,7 +323,7 @@ def check_session_expiry():
 
 
 def test_storage_apis(r):
-    """One after the other, each with new clusters."""
+    """Runs all scenarios in sequence, each with new sites."""
     check_helper_functions()
     check_session_expiry()
     make_addresses(r)

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The page, in a real browser: what people see and do while the cluster changes, and what strangers cannot do with it.
+"""Tests the web UI in a real browser: what users see and do while the cluster changes, and what
+attackers cannot do.
 
-PICTURES=FOLDER keeps the pictures that docs/ has.
+PICTURES=DIRECTORY saves the screenshots that docs/ uses.
 """
 import contextlib
 import json
@@ -42,14 +43,14 @@ class Browser:
         return self.hear()
 
     def see(self, selector, text=''):
-        """Waits for it."""
+        """Waits until an element that matches `selector` contains `text`."""
         self.do(f'await page.locator({json.dumps(selector)}, {{hasText: {json.dumps(text)}}}).first().waitFor()')
 
     def click(self, name, inside='body'):
         self.do(f'await page.locator({json.dumps(inside)}).getByRole("button", {{name: {json.dumps(name)}, exact: true}}).first().click()')
 
     def go_to(self, name):
-        """By the keyboard alone."""
+        """Moves the focus to the named element, using only the keyboard."""
         self.do(f'for (let i = 0; i < 60; i++) {{ await page.keyboard.press("Tab"); '
                 f'if (await page.evaluate("document.activeElement.innerText.trim()") === {json.dumps(name)}) return; }} '
                 f'throw new Error({json.dumps(f"{name} is out of reach for the keyboard")})')
@@ -59,7 +60,7 @@ class Browser:
         self.do('await page.keyboard.press("Enter")')
 
     def check_accessibility(self, what):
-        """Whoever sees little, hears the page, has no mouse or a narrow screen can use what is shown now."""
+        """Checks that the current view passes the accessibility audit and fits a narrow screen."""
         faults = self.do('return await audit()')
         self.audited = faults is not None
         check(not faults, f'{what}: {faults}')
@@ -92,7 +93,7 @@ def expect_group_on_node(b, group, node):
 
 
 def check_login_and_move(r, b):
-    """Logged in, by the keyboard alone; a group is moved, and the events say by whom."""
+    """Logs in and moves a group using only the keyboard. The events must name the user."""
     b.log_in(r.main['server1'], 'user', 'wrong')
     b.see('#login-why', 'Authentication failed.')
     b.check_accessibility('the login')
@@ -130,7 +131,8 @@ def process_tree(pid):
 
 @contextlib.contextmanager
 def raised_priority(*pids):
-    """These processes and their children do not wait for what else this machine does."""
+    """Raises the priority of these processes and their descendants above the machine's other load.
+    """
     old_priorities = {}
     for pid in (p for top in pids for p in process_tree(top)):
         with contextlib.suppress(OSError):
@@ -146,12 +148,13 @@ def raised_priority(*pids):
 
 
 def measure_first_view(r, b):
-    """From the request until the cluster is seen, in ms, of who is logged in."""
+    """Measures the time in ms from a reload until a logged-in user sees the cluster."""
     seen = 'new Promise(done => { const look = () => document.querySelector(".verdict") ? done(performance.now()) : requestAnimationFrame(look); look(); })'
     with raised_priority(b.process.pid, r.main['server1'].process.pid):
         took = [b.do(f'await page.reload({{waitUntil: "commit"}}); return await page.evaluate({json.dumps(seen)})') for _ in range(6)]
     files = b.do('return await page.evaluate(`["navigation", "resource"].flatMap(t => performance.getEntriesByType(t)).map(e => [e.name, e.transferSize]).filter(([name]) => !name.includes("/api/"))`)')
-    # 300 bytes: it was asked whether the file has changed, and has not. What that takes depends on the machine
+    # 300 bytes is the size of a "not modified" reply. The duration is not checked, because it
+    # depends on the machine.
     check(len(files) <= 14 and all(n <= 300 for _, n in files), f'a page that the browser knows loads {files}')
     return f'first view after {min(took):.0f} ms'
 
@@ -169,7 +172,7 @@ def pause_monitor(b):
 
 
 def check_rejected_command(r, b):
-    """The page says what the cluster says."""
+    """The UI shows the cluster's reason for rejecting a command."""
     r.flag('slow-stop-exec1')
     expect(r.main['server2'].post('groups/failover1/move', target='server3'), 200)
     b.open_group('failover1')
@@ -182,7 +185,9 @@ def check_rejected_command(r, b):
 
 
 def check_node_loss(r, b):
-    """The node that serves the page goes, with a group: the page says so, goes on with another node, and shows the failover."""
+    """When the node that serves the UI fails, the UI says so, switches to another node and shows
+    the failover.
+    """
     expect(rig.retry_while_busy(r, lambda: r.main['server2'].post('groups/failover1/move', target='server1')), 200)
     expect_group_on_node(b, 'failover1', 'server1')
     r.settle_group('failover1')
@@ -202,7 +207,9 @@ def check_node_loss(r, b):
 
 
 def check_read_only_user(r, b):
-    """Sees everything, and has nothing to press; who asks all the same is refused."""
+    """A read-only user sees everything but has no buttons, and the API rejects that user's
+    commands.
+    """
     b.do('await look({colorScheme: "dark"})')
     b.log_in(r.main['server2'], 'reader')
     b.see('.verdict', 'healthy')
@@ -216,7 +223,9 @@ def check_read_only_user(r, b):
 
 
 def check_database_card(r, b):
-    """The card of a pair, as an agent of `pytest tests/e2e/test_postgres.py::test_postgres_faults` has told it."""
+    """Checks the card of a database pair, with a status taken from test_postgres_faults in
+    tests/e2e/test_postgres.py.
+    """
     with r.main['server2'].client(look=False) as c:
         status = c.get('status').data['status']
     copies = [{'server': 'server1', 'state': 'old', 'percent': None, 'left_us': None}, {'server': 'server2', 'state': 'complete', 'percent': None, 'left_us': None}]
@@ -232,7 +241,9 @@ def check_database_card(r, b):
 
 
 def check_hostile_input(r, b):
-    """Names and texts of strangers are text; no script but our own runs; no other page can ask, or show this one in itself."""
+    """Untrusted strings are shown as text, only our own scripts run, and other origins can neither
+    call the API nor frame the UI.
+    """
     g = r.main['server2']
     with g.client(look=False) as c:
         head = c.ask('GET', '/').headers
@@ -261,7 +272,7 @@ def check_hostile_input(r, b):
 
 
 def measure_open_pages_cost(r):
-    """So many open pages cost the agent next to nothing."""
+    """Many open pages cost the daemon almost no CPU time."""
     with r.gateway() as g:
         head = rig.request_head('GET', f'{rig.V1}status', 'user', 'Accept: text/event-stream') + b'\r\n'
         pages = [g.raw(head) for _ in range(OPEN_PAGES)]
@@ -270,10 +281,10 @@ def measure_open_pages_cost(r):
                 check(b'text/event-stream' in p.recv(4096), 'no stream')
             pid = r.agents['server2'].pid
 
-            def used():  # it is one thread
+            def used():  # the daemon has only one thread
                 with open(f'/proc/{pid}/schedstat', encoding='ascii') as f:
                     return int(f.read().split()[0]) / 1e9
-            time.sleep(1)  # the first picture has been made
+            time.sleep(1)  # wait until the first status has been sent
             began, before = time.monotonic(), used()
             time.sleep(4)
             with_pages = (used() - before) / (time.monotonic() - began)
@@ -289,7 +300,7 @@ def measure_open_pages_cost(r):
 
 
 def test_web_ui(r):
-    """Everything in one browser: it is slow to start."""
+    """All checks share one browser, because it starts slowly."""
     modules = [f'/usr/local/lib/holdfast-test/node_modules/{name}-core' for name in ('playwright', 'axe')]
     if not shutil.which('chromium') or not all(map(os.path.exists, modules)):
         pytest.skip('chromium, playwright-core or axe-core is missing: packaging/install-deps page')

@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A stand-in for the agents of two sites, as far as clients ask for volumes: the methods of ctl/io.holdfast.Agent.varlink over
-a socket of each, without a disk behind them. Orders are done at once, or by their third look if `slow` is set."""
+"""Fakes the daemons of two sites for the tests of the volume APIs.
+
+Each site serves the volume methods of ctl/io.holdfast.Agent.varlink on its own socket, without any
+disk. Jobs complete immediately or, if `slow` is set, at the third poll.
+"""
 import contextlib
 import json
 import os
@@ -17,7 +20,7 @@ VOLUME_KEY = {'mvip': str, 'volumeID': int, 'volumeName': str, 'volumePairUUID':
 
 
 class VarlinkError(Exception):
-    """An error of the interface."""
+    """An error reply of the varlink interface."""
 
     def __init__(self, name, **parameters):
         super().__init__(name)
@@ -52,17 +55,17 @@ class Site:
     def __init__(self, world, name, address):
         self.world, self.name, self.address, self.uuid = world, name, address, str(uuid.uuid5(uuid.NAMESPACE_DNS, name))
         self.volumes, self.sites, self.accounts, self.jobs, self.last, self.calls, self.slow = {}, {}, {}, {}, 0, [], False
-        self.snapshots = {}  # by the volume
+        self.snapshots = {}  # by volume ID
 
     def number(self):
         self.last += 1
         return self.last
 
     def deterministic_uuid(self):
-        """The same in each run: recordings have them."""
+        """Returns a UUID that is the same in every run, because the recordings contain it."""
         return str(uuid.uuid5(uuid.NAMESPACE_DNS, f'{self.name} {self.number()}'))
 
-    # ---- what there is ----
+    # ---- lookups ----
     def volume(self, name):
         for v in self.volumes.values():
             if name in (v['name'], str(v['id'])):
@@ -81,7 +84,7 @@ class Site:
         return v['pair']
 
     def twin(self, v):
-        """The volume at the other site, if its key has been used."""
+        """Returns the paired volume at the other site, or None if the pairing is not complete."""
         p = v['pair']
         return self.world.at(self.site(p['site'])['address']).volumes[p['remote_id']] if p and p['site'] else None
 
@@ -134,7 +137,7 @@ class Site:
         return self.job('VolumeSnapshot', v)
 
     def VolumeSnapshots(self, volume=None, own=False):
-        """The node that is asked has no copy: only this tells of them."""
+        """The queried node has no replica, so only this method reports the snapshots."""
         return {'missing': [], 'snapshots': [{**s, 'volume': v['name'], 'id': v['id'], 'bytes': v['bytes'], 'servers': ['n1', 'n2']}
                                              for v in ([self.volume(volume)] if volume else self.volumes.values()) for s in self.snapshots.get(v['id'], [])]}
 
@@ -221,7 +224,9 @@ class Site:
         return self.job('PairModify', v)
 
     def PairSwitch(self, volume, accept_data_loss=False):
-        """The other end is used from now on; without the other site ours is, if that is accepted."""
+        """Swaps source and target. If the other site is unreachable, takes over locally, provided
+        that data loss is accepted.
+        """
         v = self.volume(volume)
         there = self.site(self.pair(v)['site'])['state'] == 'connected'
         if not there and not accept_data_loss:
@@ -260,7 +265,7 @@ class Site:
     def AccountList(self):
         return {'accounts': [{'id': n, 'name': name} for n, name in self.accounts.items()]}
 
-    # ---- which site is active ----
+    # ---- active site ----
     def SiteStatus(self):
         active, names = self.world.active, list(self.world.sites)
         if not active:
@@ -283,7 +288,7 @@ class Site:
     def SiteSwitch(self, wait=False):
         return self.become(self.world.active != self.name)
 
-    # ---- the socket ----
+    # ---- varlink server ----
     def answer(self, message):
         method = message['method'].removeprefix(AGENT)
         with self.world.lock:
@@ -317,7 +322,7 @@ class Site:
 
 
 class FakeSites:
-    """Sites by the addresses that they have for each other."""
+    """All fake sites, which find each other by address."""
 
     def __init__(self, **addresses):
         self.lock = threading.Lock()
@@ -329,7 +334,7 @@ class FakeSites:
 
 
 def main():
-    """For clients that are tried by hand: two_sites.py SOCKET SOCKET [ADDRESS ADDRESS]"""
+    """Serves two sites for manual tests of clients: two_sites.py SOCKET SOCKET [ADDRESS ADDRESS]"""
     import sys
     addresses = sys.argv[3:] or ['192.0.2.100', '192.0.2.200']
     world = FakeSites(local=addresses[0], remote=addresses[1])

@@ -1,15 +1,16 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 #include "tests/sim/world.h"
 
-/* The commands of administrators, who may have looked first, and try again. */
+/* Simulates administrators' commands, including conditional commands and retries. */
 
-/* Whoever is told to go may go. */
+/* Tells the invariant checker which nodes are allowed to leave because of this command. */
 static void record_expected_departures(struct world *w, const struct sim_command *cmd)
 {
-	bool whole_cluster = cmd->kind == REQUEST_CLUSTER_STOP || cmd->kind == REQUEST_CLUSTER_SHUTDOWN ||
-		   cmd->kind == REQUEST_CLUSTER_REBOOT;
+	bool whole_cluster = cmd->kind == REQUEST_CLUSTER_STOP ||
+			     cmd->kind == REQUEST_CLUSTER_SHUTDOWN ||
+			     cmd->kind == REQUEST_CLUSTER_REBOOT;
 	bool single_node = cmd->kind == REQUEST_NODE_STOP || cmd->kind == REQUEST_NODE_SHUTDOWN ||
-		   cmd->kind == REQUEST_NODE_REBOOT;
+			   cmd->kind == REQUEST_NODE_REBOOT;
 
 	for (unsigned int i = 0; i < w->n_nodes; i++)
 		if (whole_cluster || (single_node && cmd->target == i))
@@ -51,18 +52,17 @@ void command_issue(struct world *w, const struct sim_command *cmd)
 	event.request.value = cmd->value;
 	event.request.token = index;
 	if (cmd->kind >= REQUEST_NODE_STOP && cmd->kind <= REQUEST_NODE_REBOOT)
-		event.request.ratio = 1; /* forced: who is not asked whether it is wise (rule O5) */
+		event.request.ratio = 1; /* force the command, skipping the safety check (O5) */
 	w->command[index].precondition = 0;
-	if (!cmd->value && index % 4 == 3) /* some clients have looked first (rule N4) */
+	if (!cmd->value && index % 4 == 3) /* some commands are conditional (N4) */
 		event.request.value = w->command[index].precondition = newest_known_command(n, cmd);
 	w->stats.commands++;
-	sim_trace(w, n->id, "command %zu: %s g%u target %u", index, event_request_command_name(cmd->kind),
-	      cmd->group, cmd->target);
+	sim_trace(w, n->id, "command %zu: %s g%u target %u", index,
+		  event_request_command_name(cmd->kind), cmd->group, cmd->target);
 	record_expected_departures(w, cmd);
 	node_post_event(w, n, &event);
 }
 
-/* The client tries again, at the same node. */
 void command_retry(struct world *w, uint32_t index)
 {
 	struct sim_command next = w->command[index];
@@ -73,8 +73,8 @@ void command_retry(struct world *w, uint32_t index)
 
 static bool is_retryable_reply(uint8_t code)
 {
-	return code != REPLY_ACCEPTED && code != REPLY_NOTHING_TO_DO &&
-	       code != REPLY_BAD_TARGET && code != REPLY_OFFLINE;
+	return code != REPLY_ACCEPTED && code != REPLY_NOTHING_TO_DO && code != REPLY_BAD_TARGET &&
+	       code != REPLY_OFFLINE;
 }
 
 void command_on_reply(struct world *w, struct node *n, const struct core_action *action)
@@ -82,9 +82,10 @@ void command_on_reply(struct world *w, struct node *n, const struct core_action 
 	uint64_t index = action->reply.token;
 	struct sim_command *cmd;
 
-	if (index >= w->n_commands || !w->command[index].awaiting_reply || w->command[index].node != n->id) {
-		world_report_violation(w, "N4", "n%u answers command %llu, which does not wait", n->id,
-			      (unsigned long long)index);
+	if (index >= w->n_commands || !w->command[index].awaiting_reply ||
+	    w->command[index].node != n->id) {
+		world_report_violation(w, "N4", "n%u answers command %llu, which does not wait",
+				       n->id, (unsigned long long)index);
 		return;
 	}
 	cmd = &w->command[index];
@@ -99,7 +100,7 @@ void command_on_reply(struct world *w, struct node *n, const struct core_action 
 		return;
 	cmd->retries--;
 	world_schedule_event(w, w->now + w->s->config.timeout_us,
-		   (struct sim_event){.type = SIM_EVENT_RETRY, .a = (uint32_t)index});
+			     (struct sim_event){.type = SIM_EVENT_RETRY, .a = (uint32_t)index});
 }
 
 void command_issue_from_fault(struct world *w, const struct fault *f)

@@ -1,26 +1,29 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Sets of directed cuts between nodes that are well (--cuts), and what must hold while they last:
+ * Generates sets of one-way link cuts between healthy nodes (--cuts), and checks these invariants
+ * while the cuts last:
  *
- * I2 Whenever some majority hears each other, every group is served by one of it, within a bound
- *    and without a person.
- * I3 A view whose members hear each other is only added to, whatever anybody else says.
- * I3 No needless move: as long as some majority of a view hears each other and has the nodes that
- *    serve, they go on, whatever those outside say, and when the cuts end, too.
+ * I2  If the nodes of some majority all reach each other, one of them serves each group,
+ *     within a time bound and without help from an administrator.
+ * I3  A view whose members reach each other never loses a member, regardless of the claims
+ *     of other nodes.
+ * I3  No needless move: as long as a fully connected majority of a view includes the nodes
+ *     that serve, they keep serving, regardless of outside nodes and of the cuts ending.
  *
- * The first seeds are all 63 sets between three nodes, with the owner on each and both kinds of
- * takeover; the others are several sets one after the other, of three to five nodes.
+ * The first seeds enumerate all 63 sets of cuts between three nodes, with each node as the
+ * owner and both takeover modes. Later seeds apply several sets in sequence to three to
+ * five nodes.
  */
 #include "tests/sim/world.h"
 
 #include <string.h>
 
 #define THREE_NODE_CUT_SETS 63
-#define ENUMERATED_SEEDS	      (THREE_NODE_CUT_SETS * 3 * 2)
-#define PHASES_MAX    6
-#define FENCE_DEVICE_US     20000
+#define ENUMERATED_SEEDS    (THREE_NODE_CUT_SETS * 3 * 2)
+#define PHASES_MAX	    6
+#define FENCE_DEVICE_US	    20000
 
-/* ---- the schedule ---- */
+/* ---- schedule generation ---- */
 
 static void init_small_nodes(struct schedule *s, struct rng *rng)
 {
@@ -36,8 +39,9 @@ static void init_small_nodes(struct schedule *s, struct rng *rng)
 		n->n_fence_levels = 1;
 		n->fence_timeout_us[0] = 20 * (uint64_t)FENCE_DEVICE_US;
 		s->level[i][0].n_devices = 1;
-		s->level[i][0].device[0] = (struct sim_device){
-			.action_us = FENCE_DEVICE_US, .readback_us = FENCE_DEVICE_US / 4, .recovers = true};
+		s->level[i][0].device[0] = (struct sim_device){.action_us = FENCE_DEVICE_US,
+							       .readback_us = FENCE_DEVICE_US / 4,
+							       .recovers = true};
 	}
 	s->fencing = c->takeover == TAKEOVER_FENCE;
 	s->fence_check_us = 50 * c->timeout_us;
@@ -101,7 +105,7 @@ void schedule_init_small_cluster(struct schedule *s, struct rng *rng)
 	init_small_nodes(s, rng);
 }
 
-/* How long a set lasts: until all has surely been noticed and served again. */
+/* A set of cuts lasts long enough for the cluster to detect it and restore the service. */
 static uint64_t phase_duration_us(const struct schedule *s)
 {
 	return 2 * partitions_recovery_bound(s) + 4 * s->config.timeout_us;
@@ -125,7 +129,7 @@ static void add_cut_set_faults(struct schedule *s, uint64_t at, uint64_t set, ui
 	}
 }
 
-/* Mostly few directions; sometimes a node is cut off whole, as by its cable. */
+/* Usually cuts a few directions. Sometimes isolates a node, as if its cable were pulled. */
 static uint64_t gen_cut_set(const struct schedule *s, struct rng *rng)
 {
 	unsigned int n = s->config.n_nodes, bit = 0, isolated = (unsigned int)rng_below(rng, n);
@@ -134,7 +138,8 @@ static uint64_t gen_cut_set(const struct schedule *s, struct rng *rng)
 
 	for (unsigned int from = 0; from < n; from++)
 		for (unsigned int to = 0; to < n; to++)
-			if (from != to && (isolate_node ? from == isolated || to == isolated : rng_chance(rng, 250)))
+			if (from != to && (isolate_node ? from == isolated || to == isolated
+							: rng_chance(rng, 250)))
 				set |= 1ULL << bit++;
 			else
 				bit += from != to;
@@ -154,18 +159,22 @@ void partitions_gen_schedule(const struct schedule_options *options, struct sche
 	s->partitions = true;
 	c->n_nodes = (uint8_t)(enumerated ? 3 : rng_range(&rng, 3, 5));
 	c->n_groups = (uint16_t)(enumerated || rng_chance(&rng, 700) ? 1 : 2);
-	c->takeover = (enumerated ? i / THREE_NODE_CUT_SETS / 3 : rng_below(&rng, 2)) ? TAKEOVER_FENCE
-									    : TAKEOVER_LEASE;
+	c->takeover = (enumerated ? i / THREE_NODE_CUT_SETS / 3 : rng_below(&rng, 2))
+			      ? TAKEOVER_FENCE
+			      : TAKEOVER_LEASE;
 	schedule_init_small_cluster(s, &rng);
-	schedule_init_small_groups(
-		s, (unsigned int)(enumerated ? i / THREE_NODE_CUT_SETS % 3 : rng_below(&rng, c->n_nodes)),
-		&rng);
+	schedule_init_small_groups(s,
+				   (unsigned int)(enumerated ? i / THREE_NODE_CUT_SETS % 3
+							     : rng_below(&rng, c->n_nodes)),
+				   &rng);
 	s->probes = !options->no_kernel && rng_chance(&rng, 500);
 	s->bpf_nodes = s->probes ? (node_mask)((1ULL << c->n_nodes) - 1) : 0;
 	at = partitions_recovery_bound(s) + 2 * c->timeout_us;
 	for (unsigned int p = 0; p < (enumerated ? 1 : rng_range(&rng, 2, PHASES_MAX)); p++) {
 		at += rng_below(&rng, c->interval_us);
-		add_cut_set_faults(s, at, enumerated ? 1 + i % THREE_NODE_CUT_SETS : gen_cut_set(s, &rng), phase_duration_us(s));
+		add_cut_set_faults(s, at,
+				   enumerated ? 1 + i % THREE_NODE_CUT_SETS : gen_cut_set(s, &rng),
+				   phase_duration_us(s));
 		at += phase_duration_us(s) + (rng_chance(&rng, 500) ? phase_duration_us(s) : 0);
 	}
 	s->faults_end_us = at;
@@ -173,9 +182,9 @@ void partitions_gen_schedule(const struct schedule_options *options, struct sche
 		s->faults[f].dropped = !(options->keep >> f & 1);
 }
 
-/* ---- what must hold ---- */
+/* ---- invariants ---- */
 
-/* From any change of cuts until everything that can be served is. */
+/* Returns the longest time from a change of the cuts until every group that can run is served. */
 uint64_t partitions_recovery_bound(const struct schedule *s)
 {
 	const struct core_config *c = &s->config;
@@ -183,7 +192,7 @@ uint64_t partitions_recovery_bound(const struct schedule *s)
 	uint64_t bound = 4 * t + 8 * (s->delay_us + s->delay_jitter_us) + 4 * s->disk_us;
 
 	bound += 2 * (c->lease_us + c->lease_margin_us) + 2 * (s->start_us + s->stop_us);
-	if (s->fencing) /* also one that says that it stops first; then it boots */
+	if (s->fencing) /* includes waiting for a node that is stopping, and its reboot */
 		bound += 4 * (uint64_t)FENCE_DEVICE_US + 6 * t + c->resources[0].stop_timeout_us;
 	return bound;
 }
@@ -203,12 +212,12 @@ static node_mask mutually_reachable_peers(const struct world *w, unsigned int n)
 	return mask;
 }
 
-/* Some majority within `among`, of which all hear each other, has all of `with`. */
+/* True if some fully connected majority within `among` contains all nodes of `required`. */
 static bool has_majority_clique(const struct world *w, node_mask required, node_mask among)
 {
 	for (node_mask set = 1; set <= among; set++) {
-		bool clique =
-			!(required & ~set) && !(set & ~among) && node_mask_count(set) * 2 > w->n_nodes;
+		bool clique = !(required & ~set) && !(set & ~among) &&
+			      node_mask_count(set) * 2 > w->n_nodes;
 		unsigned int n;
 
 		node_mask_for_each (n, clique ? set : 0)
@@ -224,7 +233,7 @@ static node_mask serving_nodes(const struct world *w)
 	node_mask mask = 0;
 
 	for (unsigned int g = 0; g < w->s->config.n_groups; g++)
-		mask |= w->inv.running[g]; /* a resource each */
+		mask |= w->inv.running[g]; /* each group has one resource */
 	return mask;
 }
 
@@ -233,7 +242,10 @@ static node_mask all_nodes_mask(const struct world *w)
 	return (node_mask)((1ULL << w->n_nodes) - 1);
 }
 
-/* Who is in a view with all of them: to let anybody else in takes longer than a lease. */
+/*
+ * Returns the nodes that are in the views of all `nodes`. Admitting any other node takes longer
+ * than a lease.
+ */
 static node_mask common_view_members(const struct world *w, node_mask nodes)
 {
 	node_mask mask = all_nodes_mask(w);
@@ -244,11 +256,12 @@ static node_mask common_view_members(const struct world *w, node_mask nodes)
 	return mask;
 }
 
-/* Also a node that was switched off, or has booted, is a change. */
+/* A node that is powered off or boots also changes the reachability. */
 static void update_reachability(struct world *w)
 {
 	struct partition_checker *k = &w->partitions;
-	bool was_stable = w->now >= k->changed_at + partitions_recovery_bound(w->s), changed = false;
+	bool was_stable = w->now >= k->changed_at + partitions_recovery_bound(w->s),
+	     changed = false;
 
 	for (unsigned int n = 0; n < w->n_nodes; n++) {
 		node_mask reachable = mutually_reachable_peers(w, n);
@@ -261,11 +274,12 @@ static void update_reachability(struct world *w)
 	}
 	if (!changed)
 		return;
-	/* several cuts of one instant are one change */
+	/* Several cuts at the same instant count as one change. */
 	if (w->now != k->changed_at)
 		k->serving = was_stable ? serving_nodes(w) : 0;
 	k->changed_at = w->now;
-	k->must_continue = k->serving && has_majority_clique(w, k->serving, common_view_members(w, k->serving));
+	k->must_continue = k->serving &&
+			   has_majority_clique(w, k->serving, common_view_members(w, k->serving));
 }
 
 void partitions_on_link_change(struct world *w)
@@ -276,17 +290,20 @@ void partitions_on_link_change(struct world *w)
 
 void partitions_check_stop(struct world *w, const struct node *n, unsigned int resource)
 {
-	if (!w->s->partitions || !w->partitions.must_continue || !node_mask_has(w->partitions.serving, n->id))
+	if (!w->s->partitions || !w->partitions.must_continue ||
+	    !node_mask_has(w->partitions.serving, n->id))
 		return;
-	world_report_violation(w, "I3", "n%u gives up %s though a majority with %#x hears each other", n->id,
-		      w->s->config.resources[resource].name, w->partitions.serving);
+	world_report_violation(w, "I3",
+			       "n%u gives up %s though a majority with %#x hears each other", n->id,
+			       w->s->config.resources[resource].name, w->partitions.serving);
 }
 
-/* Without such a majority a node may still serve, if a majority hears it (L3). */
+/* Without such a majority, a node may still serve if a majority receives its heartbeats (L3). */
 /*
- * Whoever was let in while a link was just breaking is no member for long; and if all are needed,
- * one that has restarted may not grant to the others before their leases date from the new view
- * (L8).
+ * True if the node's view is a fully connected majority and has been so for some time. A young view
+ * may still change: a node that was admitted just as a link failed does not remain a member, and a
+ * restarted member whose vote is needed cannot grant to the others until their leases date from the
+ * new view (L8).
  */
 static bool is_view_stable(const struct world *w, const struct node *node)
 {
@@ -313,8 +330,9 @@ void partitions_check_view_change(struct world *w, const struct node *n, node_ma
 		return;
 	update_reachability(w);
 	if ((n->view.members & ~members) && is_view_stable(w, n))
-		world_report_violation(w, "I3", "n%u leaves the view of %#x for %#x, though it stands",
-			      n->id, n->view.members, members);
+		world_report_violation(w, "I3",
+				       "n%u leaves the view of %#x for %#x, though it stands",
+				       n->id, n->view.members, members);
 	w->partitions.view_changed_at[n->id] = w->now;
 }
 
@@ -323,14 +341,16 @@ void partitions_check_service(struct world *w)
 	if (!w->s->partitions)
 		return;
 	update_reachability(w);
-	if (w->now < w->partitions.changed_at + partitions_recovery_bound(w->s) || !has_majority_clique(w, 0, all_nodes_mask(w)))
+	if (w->now < w->partitions.changed_at + partitions_recovery_bound(w->s) ||
+	    !has_majority_clique(w, 0, all_nodes_mask(w)))
 		return;
 	for (unsigned int g = 0; g < w->s->config.n_groups; g++) {
 		node_mask on = w->inv.running[g];
 
 		if (node_mask_count(on) != 1 || !has_majority_clique(w, on, all_nodes_mask(w)) ||
 		    !w->node[node_mask_first(on)].resource[g].online)
-			world_report_violation(w, "I2", "g%u runs on %#x though a majority hears each other",
-				      g, on);
+			world_report_violation(w, "I2",
+					       "g%u runs on %#x though a majority hears each other",
+					       g, on);
 	}
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 #include "tests/sim/world.h"
 
-/* What is done to the cluster: the faults of the schedule when their time comes. */
+/* Applies the faults of a schedule to the simulated cluster, and reverts them when they end. */
 
 static struct node *resolve_node_role(struct world *w, uint8_t node, uint32_t index)
 {
@@ -16,7 +16,7 @@ static struct node *resolve_node_role(struct world *w, uint8_t node, uint32_t in
 	return &w->node[id];
 }
 
-/* ---- cuts ---- */
+/* ---- link cuts ---- */
 
 static bool is_link_cut_fault(enum fault_type type)
 {
@@ -72,16 +72,17 @@ static void apply_link_cuts(struct world *w, const struct fault *f, int delta)
 		for (uint8_t to = 0; to < w->s->config.n_nodes; to++) {
 			if (from == to || !fault_cuts_path(f, from, to))
 				continue;
-			sim_net_adjust_cut(f->type == FAULT_CUT_PROBES    ? net->cut_probes[from]
-				: f->type == FAULT_CUT_HEARTBEATS ? net->cut_heartbeats[from]
-							       : net->cut[from],
-				to, f->link, delta);
+			sim_net_adjust_cut(f->type == FAULT_CUT_PROBES ? net->cut_probes[from]
+					   : f->type == FAULT_CUT_HEARTBEATS
+						   ? net->cut_heartbeats[from]
+						   : net->cut[from],
+					   to, f->link, delta);
 		}
 	}
 	partitions_on_link_change(w);
 }
 
-/* Whether some pair of nodes is left without any link one way. */
+/* True if some node has no working link for heartbeats to some other node. */
 static bool is_any_path_severed(const struct world *w)
 {
 	const struct core_config *c = &w->s->config;
@@ -99,18 +100,19 @@ static bool is_any_path_severed(const struct world *w)
 	return false;
 }
 
-/* ---- one node ---- */
+/* ---- faults of a single node ---- */
 
 static void schedule_boot(struct world *w, const struct node *n, uint64_t after_us)
 {
 	world_schedule_event(w, w->now + after_us,
-		   (struct sim_event){.type = SIM_EVENT_BOOT, .node = n->id});
+			     (struct sim_event){.type = SIM_EVENT_BOOT, .node = n->id});
 }
 
-static void crash_and_reboot_later(struct world *w, struct node *n, bool daemon_only, uint64_t for_us)
+static void crash_and_reboot_later(struct world *w, struct node *n, bool daemon_only,
+				   uint64_t for_us)
 {
 	if (daemon_only ? !n->core || n->paused : !n->up)
-		return; /* in a machine that is paused nothing happens, not even a crash */
+		return; /* a paused machine cannot even crash */
 	invariant_on_departure(w, n);
 	node_crash(w, n, daemon_only);
 	n->unpowered = !daemon_only;
@@ -128,7 +130,10 @@ static void request_graceful_leave(struct world *w, struct node *n)
 	node_post_event(w, n, &event);
 }
 
-/* The device works: the node is off for certain before anybody is told, however late. */
+/*
+ * Simulates a working fence device: the node is certainly off before the confirmation is delivered,
+ * possibly much later.
+ */
 static void inject_external_fence(struct world *w, const struct fault *f)
 {
 	struct node *victim = &w->node[f->node], *observer = &w->node[f->peer];
@@ -136,7 +141,8 @@ static void inject_external_fence(struct world *w, const struct fault *f)
 
 	if (victim == observer || !observer->core || node_is_stalled(observer))
 		return;
-	core_get_peer_info(observer->core, victim->id, (ha_time){node_local_time(observer, w->now)}, &info);
+	core_get_peer_info(observer->core, victim->id, (ha_time){node_local_time(observer, w->now)},
+			   &info);
 	if (!info.incarnation)
 		return;
 	if (victim->up) {
@@ -145,13 +151,13 @@ static void inject_external_fence(struct world *w, const struct fault *f)
 		schedule_boot(w, victim, f->duration_us);
 	}
 	world_schedule_event(w, w->now + f->value,
-		   (struct sim_event){.type = SIM_EVENT_FENCED,
-					    .node = observer->id,
-					    .a = victim->id,
-					    .b = info.incarnation});
+			     (struct sim_event){.type = SIM_EVENT_FENCED,
+						.node = observer->id,
+						.a = victim->id,
+						.b = info.incarnation});
 }
 
-/* Of two nodes with an arbiter; any fault is a change to them. */
+/* Applies the faults specific to two nodes with an arbiter. Any fault counts as a change there. */
 static void apply_arbiter_fault(struct world *w, const struct fault *f, int delta)
 {
 	uint8_t *frames = &w->arbiter.cut_frames[f->node % PAIR_SIZE][f->peer % PAIR_SIZE];
@@ -203,7 +209,7 @@ static void apply_node_fault(struct node *n, const struct fault *f, int delta)
 	}
 }
 
-/* ---- what harms a healthy node ---- */
+/* ---- faults that may disrupt a healthy node ---- */
 
 static bool is_stall_fault(enum fault_type type)
 {
@@ -211,7 +217,7 @@ static bool is_stall_fault(enum fault_type type)
 	       type == FAULT_KILL;
 }
 
-/* While the nodes hear each other it decides nothing (docs/disk.md, B10). */
+/* The quorum disk decides nothing while the nodes reach each other (docs/disk.md, B10). */
 static bool is_qdisk_fault(enum fault_type type)
 {
 	return type >= FAULT_QDISK_HANG && type <= FAULT_QDISK_CUT;
@@ -222,11 +228,11 @@ static bool is_harmless_fault_type(enum fault_type type)
 	return (type >= FAULT_START_SLOW && type <= FAULT_RESOURCE_LOST) || type == FAULT_REQUEST ||
 	       type == FAULT_DUPLICATE || type == FAULT_REPLAY || type == FAULT_MONITOR ||
 	       type == FAULT_CONFIG || type == FAULT_FENCE_DEVICE || type == FAULT_CONFIRM ||
-	       type == FAULT_CLIENT_LINK || type == FAULT_REPLICA_CUT || type == FAULT_REPLICA_SLOW ||
-	       is_qdisk_fault(type);
+	       type == FAULT_CLIENT_LINK || type == FAULT_REPLICA_CUT ||
+	       type == FAULT_REPLICA_SLOW || is_qdisk_fault(type);
 }
 
-/* From the last vector before a stall to the first one after it, at all peers. */
+/* The amount by which the heartbeat gap that peers observe can exceed the stall itself. */
 static uint64_t stall_margin_us(const struct schedule *s)
 {
 	return 3 * s->config.interval_us + 2 * (s->delay_us + s->delay_jitter_us) +
@@ -234,8 +240,8 @@ static uint64_t stall_margin_us(const struct schedule *s)
 }
 
 /*
- * Rules K4 to K11: an agent that stands still for less than stall_timeout harms nobody, neither
- * its own node nor its peers, if the kernel path is whole and nothing else is wrong meanwhile.
+ * A daemon that stalls for less than stall_timeout harms neither its node nor its peers, provided
+ * that every node has the BPF datapath and no other fault is active (K4 to K11).
  */
 static bool is_stall_harmless(const struct world *w, const struct fault *f)
 {
@@ -243,8 +249,8 @@ static bool is_stall_harmless(const struct world *w, const struct fault *f)
 	uint64_t stalled = f->type == FAULT_OVERLOAD ? f->value : f->duration_us;
 	node_mask all = (node_mask)((1ULL << s->config.n_nodes) - 1);
 
-	if ((s->arbiter && !sim_arbiter_both_nodes_up(w)) || sim_qdisk_is_needed(w) || s->bpf_nodes != all ||
-	    w->inv.disruptive_faults || w->now < w->changing_until ||
+	if ((s->arbiter && !sim_arbiter_both_nodes_up(w)) || sim_qdisk_is_needed(w) ||
+	    s->bpf_nodes != all || w->inv.disruptive_faults || w->now < w->changing_until ||
 	    stalled + stall_margin_us(s) >= s->config.stall_timeout_us)
 		return false;
 	for (uint32_t i = 0; i < s->n_faults; i++) {
@@ -256,7 +262,7 @@ static bool is_stall_harmless(const struct world *w, const struct fault *f)
 	return true;
 }
 
-/* What else begins while an agent stands still may be one too many. */
+/* A stall is no longer guaranteed to be harmless once another fault overlaps it. */
 static void mark_stalls_disruptive(struct world *w, const struct fault *f)
 {
 	if (is_harmless_fault_type(f->type))
@@ -264,14 +270,15 @@ static void mark_stalls_disruptive(struct world *w, const struct fault *f)
 	for (uint32_t i = 0; i < w->s->n_faults; i++) {
 		struct active_fault *a = &w->active[i];
 
-		if (&a->fault == f || !a->in_effect || a->disruptive || !is_stall_fault(a->fault.type))
+		if (&a->fault == f || !a->in_effect || a->disruptive ||
+		    !is_stall_fault(a->fault.type))
 			continue;
 		a->disruptive = true;
 		invariant_count_disruption(w, 1);
 	}
 }
 
-/* Whether a healthy node may lose its view or its lease by it. */
+/* True if the fault may cause a healthy node to lose its view or its lease. */
 static bool is_disruptive_fault(const struct world *w, const struct fault *f)
 {
 	switch (f->type) {
@@ -281,7 +288,7 @@ static bool is_disruptive_fault(const struct world *w, const struct fault *f)
 	case FAULT_LEAVE:
 	case FAULT_FENCE:
 	case FAULT_BLACKOUT:
-		return false; /* invariant_departs() judges those */
+		return false; /* invariant_on_departure() handles these */
 	case FAULT_DISK_SLOW:
 	case FAULT_DISK_FAIL:
 	case FAULT_START_SLOW:
@@ -310,7 +317,7 @@ static bool is_disruptive_fault(const struct world *w, const struct fault *f)
 	case FAULT_CUT_HEARTBEATS:
 		return is_any_path_severed(w);
 	case FAULT_CUT_PROBES:
-		return false; /* vectors do */
+		return false; /* heartbeats suffice */
 	case FAULT_FRAMES:
 		return false;
 	case FAULT_ARBITER:
@@ -334,11 +341,12 @@ static void arm_step_interruption(struct node *n, const struct fault *f)
 {
 	if (!n->core || node_is_stalled(n))
 		return;
-	n->interruption = (struct step_interruption){.armed = true,
-				  .mid_action = f->kind & INTERRUPT_MID_ACTION,
-				  .key_actions_only = f->kind & INTERRUPT_KEY_ACTIONS,
-				  .from_delegate = f->kind & INTERRUPT_AT_DELEGATE,
-				  .skip_actions = f->value};
+	n->interruption =
+		(struct step_interruption){.armed = true,
+					   .mid_action = f->kind & INTERRUPT_MID_ACTION,
+					   .key_actions_only = f->kind & INTERRUPT_KEY_ACTIONS,
+					   .from_delegate = f->kind & INTERRUPT_AT_DELEGATE,
+					   .skip_actions = f->value};
 }
 
 static void apply_one_shot_effect(struct world *w, struct fault *f, struct rng *rng)
@@ -357,7 +365,8 @@ static void apply_one_shot_effect(struct world *w, struct fault *f, struct rng *
 		break;
 	case FAULT_BLACKOUT:
 		node_mask_for_each (i, f->mask)
-			crash_and_reboot_later(w, &w->node[i], false, f->duration_us + rng_below(rng, f->duration_us));
+			crash_and_reboot_later(w, &w->node[i], false,
+					       f->duration_us + rng_below(rng, f->duration_us));
 		break;
 	case FAULT_FREEZE:
 	case FAULT_PAUSE:
@@ -446,13 +455,13 @@ void fault_begin(struct world *w, uint32_t index)
 	sim_qdisk_apply_fault(w, f, 1);
 	sim_volume_apply_fault(w, f, 1);
 	world_schedule_event(w, w->now + f->duration_us,
-		   (struct sim_event){.type = SIM_EVENT_FAULT_END, .a = index});
+			     (struct sim_event){.type = SIM_EVENT_FAULT_END, .a = index});
 	if (f->type == FAULT_FLAP || f->type == FAULT_OVERLOAD)
 		world_schedule_event(w, w->now + f->value,
-			   (struct sim_event){.type = SIM_EVENT_FLAP, .a = index});
+				     (struct sim_event){.type = SIM_EVENT_FLAP, .a = index});
 }
 
-/* It runs for moments only: long enough to find out that it is late. */
+/* An overloaded daemon runs only in short slices, just long enough to notice that it is late. */
 static void toggle_overload(struct world *w, struct active_fault *a, uint32_t index)
 {
 	struct node *n = &w->node[a->fault.node];
@@ -465,7 +474,8 @@ static void toggle_overload(struct world *w, struct active_fault *a, uint32_t in
 	a->released = !a->released;
 	if (a->released)
 		pause = pause / 16 + 1;
-	world_schedule_event(w, w->now + pause, (struct sim_event){.type = SIM_EVENT_FLAP, .a = index});
+	world_schedule_event(w, w->now + pause,
+			     (struct sim_event){.type = SIM_EVENT_FLAP, .a = index});
 }
 
 void fault_toggle(struct world *w, uint32_t index)
@@ -482,9 +492,9 @@ void fault_toggle(struct world *w, uint32_t index)
 	a->released = !a->released;
 	sim_volume_on_topology_change(w);
 	sim_trace(w, -1, "FAULT %-2u flap: n%u is %s", index, a->fault.node,
-	      a->released ? "joined" : "cut");
+		  a->released ? "joined" : "cut");
 	world_schedule_event(w, w->now + a->fault.value,
-		   (struct sim_event){.type = SIM_EVENT_FLAP, .a = index});
+			     (struct sim_event){.type = SIM_EVENT_FLAP, .a = index});
 }
 
 void fault_end(struct world *w, uint32_t index)
@@ -512,7 +522,8 @@ void fault_end(struct world *w, uint32_t index)
 		sim_fence_end_race(w);
 	if (is_resource_op_fault(f->type) && n->up)
 		n->resource_fault_local = node_local_time(n, w->now);
-	n->interruption.armed = n->interruption.armed && f->type != FAULT_FREEZE_IN_STEP && f->type != FAULT_KILL;
+	n->interruption.armed =
+		n->interruption.armed && f->type != FAULT_FREEZE_IN_STEP && f->type != FAULT_KILL;
 	if (f->type == FAULT_KILL && n->saved_core)
 		node_boot(w, n);
 	if (f->type == FAULT_FREEZE || f->type == FAULT_PAUSE || f->type == FAULT_FREEZE_IN_STEP ||
@@ -549,8 +560,8 @@ static void make_permanently_absent(struct world *w, struct node *n)
 }
 
 /*
- * A node that has lost its memory needs the others (P7). One that was paused in its first moments
- * takes itself for such a one, and nobody has drawn that.
+ * A node that has lost its state needs all other nodes (P7). A node that was paused right after its
+ * start also believes that it has lost state, although the schedule has no such fault.
  */
 static bool any_node_has_state_loss(const struct world *w)
 {

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Devices that switch machines off and on, and the part of the agent that runs them. A machine is
- * off at the instant at which all devices of one of its levels are. An order is answered as the
- * driver would: confirmed only if each device is read as it was told to be (docs/fencing.md, X7a).
+ * Simulates fence devices and the part of the daemon that operates them. A machine loses power at
+ * the instant at which all devices of one of its levels are off. Like the real driver, an operation
+ * succeeds only if every device reads back the requested state (docs/fencing.md, X7a).
  */
 #include "tests/sim/world.h"
 
@@ -40,14 +40,15 @@ static bool is_level_miswired(const struct sim_level *l)
 	return false;
 }
 
-static bool is_level_trusted(const struct world *w, unsigned int by, unsigned int target, unsigned int l)
+static bool is_level_trusted(const struct world *w, unsigned int by, unsigned int target,
+			     unsigned int l)
 {
-	return !w->s->miswired ||
-	       fence_verification_is_trusted(fence_evidence_grade(&w->fencing.evidence[by][target][l]));
+	return !w->s->miswired || fence_verification_is_trusted(fence_evidence_grade(
+					  &w->fencing.evidence[by][target][l]));
 }
 
 static bool is_device_reachable(const struct world *w, unsigned int target, unsigned int from,
-		       const struct sim_device *d)
+				const struct sim_device *d)
 {
 	if (w->node[from].fencer.device_cuts[target])
 		return false;
@@ -60,15 +61,16 @@ static void free_op_if_finished(struct sim_fence_op *o)
 		o->used = false;
 }
 
-/* ---- an order, and what will come of it ---- */
+/* ---- starting an operation and planning its outcome ---- */
 
 static void schedule_boot(struct world *w, uint8_t node, uint64_t us)
 {
-	world_schedule_event(w, w->now + us, (struct sim_event){.type = SIM_EVENT_BOOT, .node = node});
+	world_schedule_event(w, w->now + us,
+			     (struct sim_event){.type = SIM_EVENT_BOOT, .node = node});
 }
 
 struct op_outcome {
-	uint64_t limit, at; /* from now */
+	uint64_t limit, at; /* microseconds from now */
 	uint8_t result;
 };
 
@@ -86,19 +88,20 @@ static void merge_device_outcome(struct op_outcome *p, uint8_t result, uint64_t 
 		p->at = at;
 }
 
-static void schedule_device_action(struct world *w, struct sim_fence_op *o, unsigned int device, uint64_t us)
+static void schedule_device_action(struct world *w, struct sim_fence_op *o, unsigned int device,
+				   uint64_t us)
 {
 	o->pending_effects++;
 	world_schedule_event(w, w->now + us,
-		   (struct sim_event){.type = SIM_EVENT_DEVICE,
-					    .node = o->executor,
-					    .a = (uint32_t)(o - w->fencing.ops),
-					    .b = o->serial,
-					    .link = (uint8_t)device});
+			     (struct sim_event){.type = SIM_EVENT_DEVICE,
+						.node = o->executor,
+						.a = (uint32_t)(o - w->fencing.ops),
+						.b = o->serial,
+						.link = (uint8_t)device});
 }
 
 static void plan_device_outcome(struct world *w, struct node *n, struct sim_fence_op *o,
-			unsigned int device, struct op_outcome *p)
+				unsigned int device, struct op_outcome *p)
 {
 	const struct sim_device *d = &op_fence_level(w, o)->device[device];
 	uint64_t action_us = d->action_us / 2 + rng_below(&n->rng, d->action_us + 1);
@@ -106,18 +109,20 @@ static void plan_device_outcome(struct world *w, struct node *n, struct sim_fenc
 
 	if (!is_device_reachable(w, o->target, o->executor, d)) {
 		merge_device_outcome(p,
-		      rng_chance(&n->rng, 500) ? RESOURCE_RESULT_TIMEOUT : RESOURCE_RESULT_FAILED,
-		      rng_below(&n->rng, p->limit));
+				     rng_chance(&n->rng, 500) ? RESOURCE_RESULT_TIMEOUT
+							      : RESOURCE_RESULT_FAILED,
+				     rng_below(&n->rng, p->limit));
 		return;
 	}
 	switch (current_device_kind(w, d)) {
 	case DEVICE_SLOW:
 		if (rng_chance(&n->rng, 700))
-			schedule_device_action(w, o, device, rng_range(&n->rng, p->limit / 2, 3 * p->limit));
+			schedule_device_action(w, o, device,
+					       rng_range(&n->rng, p->limit / 2, 3 * p->limit));
 		merge_device_outcome(p, RESOURCE_RESULT_TIMEOUT, p->limit);
 		break;
 	case DEVICE_FAILS:
-	case DEVICE_STAYS_ON: /* also to be switched on: it was never off */
+	case DEVICE_STAYS_ON: /* "on" fails too: the device was never off */
 		merge_device_outcome(p, RESOURCE_RESULT_FAILED, action_us + readback_us);
 		break;
 	case DEVICE_ACTS_FAILS:
@@ -143,7 +148,8 @@ static struct sim_fence_op *find_free_op(struct world *w)
 	return NULL;
 }
 
-static bool first_level_reads_off(const struct world *w, const struct node *n, const struct node *target)
+static bool first_level_reads_off(const struct world *w, const struct node *n,
+				  const struct node *target)
 {
 	const struct sim_level *l = &w->s->level[target->id][0];
 
@@ -156,7 +162,7 @@ static bool first_level_reads_off(const struct world *w, const struct node *n, c
 	       (target->unpowered || w->fencing.devices_off[target->id][0] == level_device_mask(l));
 }
 
-/* Rule X15: reads the first level of devices, and switches on what is off. */
+/* Reads the devices of the first level, and powers the node on if it is off (X15). */
 static void power_on_if_off(struct world *w, struct node *n, uint8_t target)
 {
 	struct core_peer_info info;
@@ -166,22 +172,27 @@ static void power_on_if_off(struct world *w, struct node *n, uint8_t target)
 	core_get_peer_info(n->core, target, (ha_time){node_local_time(n, w->now)}, &info);
 	if (w->s->level[target][0].n_devices == 1 &&
 	    w->s->level[target][0].device[0].miswiring == MISWIRED_READS_OFF) {
-		/* The daemon would not pass this on. The core must not depend on that. */
+		/*
+		 * The real daemon would not report this reading, but the core must not rely on
+		 * that.
+		 */
 		world_schedule_event(w, w->now,
-			   (struct sim_event){.type = SIM_EVENT_FENCED,
-						    .node = n->id,
-						    .a = target,
-						    .b = info.incarnation,
-						    .link = 1});
+				     (struct sim_event){.type = SIM_EVENT_FENCED,
+							.node = n->id,
+							.a = target,
+							.b = info.incarnation,
+							.link = 1});
 		return;
 	}
-	if (!is_level_trusted(w, n->id, target, 0) || !first_level_reads_off(w, n, &w->node[target]))
+	if (!is_level_trusted(w, n->id, target, 0) ||
+	    !first_level_reads_off(w, n, &w->node[target]))
 		return;
 	w->stats.powered_on++;
-	world_schedule_event(
-		w, w->now,
-		(struct sim_event){
-			.type = SIM_EVENT_FENCED, .node = n->id, .a = target, .b = info.incarnation});
+	world_schedule_event(w, w->now,
+			     (struct sim_event){.type = SIM_EVENT_FENCED,
+						.node = n->id,
+						.a = target,
+						.b = info.incarnation});
 	schedule_boot(
 		w, target,
 		rng_range_log(&n->rng, w->s->config.timeout_us / 4, 4 * w->s->config.timeout_us));
@@ -194,8 +205,8 @@ void sim_fence_start_op(struct world *w, struct node *n, const struct core_actio
 
 	if (!o || !w->s->fencing || a->fence.target >= w->n_nodes || a->fence.target == n->id ||
 	    a->fence.level >= n->config.nodes[a->fence.target].n_fence_levels) {
-		world_report_violation(w, "bound", "n%u orders level %u of n%u", n->id, a->fence.level,
-			      a->fence.target);
+		world_report_violation(w, "bound", "n%u orders level %u of n%u", n->id,
+				       a->fence.level, a->fence.target);
 		return;
 	}
 	if (a->fence.command == FENCE_COMMAND_ON_IF_OFF) {
@@ -222,10 +233,10 @@ void sim_fence_start_op(struct world *w, struct node *n, const struct core_actio
 		plan_device_outcome(w, n, o, i, &p);
 	o->result = p.result;
 	world_schedule_event(w, w->now + p.at,
-		   (struct sim_event){.type = SIM_EVENT_FENCE_DONE,
-					    .node = n->id,
-					    .a = (uint32_t)(o - w->fencing.ops),
-					    .b = o->serial});
+			     (struct sim_event){.type = SIM_EVENT_FENCE_DONE,
+						.node = n->id,
+						.a = (uint32_t)(o - w->fencing.ops),
+						.b = o->serial});
 }
 
 void sim_fence_cancel_op(struct world *w, struct node *n, uint32_t operation)
@@ -237,10 +248,11 @@ void sim_fence_cancel_op(struct world *w, struct node *n, uint32_t operation)
 			continue;
 		o->cancelled = true;
 		w->stats.fence_cancels++;
-		world_schedule_event(
-			w, w->now + rng_below(&n->rng, n->config.interval_us),
-			(struct sim_event){
-				.type = SIM_EVENT_FENCE_DONE, .node = n->id, .a = i, .b = o->serial});
+		world_schedule_event(w, w->now + rng_below(&n->rng, n->config.interval_us),
+				     (struct sim_event){.type = SIM_EVENT_FENCE_DONE,
+							.node = n->id,
+							.a = i,
+							.b = o->serial});
 	}
 }
 
@@ -256,7 +268,7 @@ void sim_fence_on_daemon_exit(struct world *w, const struct node *n)
 	}
 }
 
-/* ---- what devices do ---- */
+/* ---- device actions ---- */
 
 static void power_off_target(struct world *w, const struct sim_fence_op *o)
 {
@@ -273,7 +285,7 @@ static void power_off_target(struct world *w, const struct sim_fence_op *o)
 	for (unsigned int d = 0; d < op_fence_level(w, o)->n_devices; d++)
 		if (current_device_kind(w, &op_fence_level(w, o)->device[d]) == DEVICE_FLIPS_ON)
 			schedule_boot(w, o->target, rng_range_log(&by->rng, t / 20, 4 * t));
-	/* sooner or later somebody comes and switches it on */
+	/* An administrator eventually powers the node on again. */
 	schedule_boot(w, o->target, rng_range_log(&by->rng, 4 * t, 60 * t));
 }
 
@@ -286,20 +298,22 @@ static void power_on_target(struct world *w, const struct sim_fence_op *o)
 		schedule_boot(w, o->target, rng_range_log(&by->rng, t / 4, 4 * t));
 }
 
-void sim_fence_on_device_action(struct world *w, uint32_t slot, uint64_t serial, unsigned int device)
+void sim_fence_on_device_action(struct world *w, uint32_t slot, uint64_t serial,
+				unsigned int device)
 {
 	struct sim_fence_op *o = &w->fencing.ops[slot];
-	uint8_t *off = &w->fencing.devices_off[o->target][o->level], all = level_device_mask(op_fence_level(w, o));
+	uint8_t *off = &w->fencing.devices_off[o->target][o->level],
+		all = level_device_mask(op_fence_level(w, o));
 
 	if (!o->used || o->serial != serial)
 		return;
 	o->pending_effects--;
-	/* who was ended in the middle may have given its order or not */
+	/* An interrupted operation may or may not have sent its command to the device. */
 	if ((!o->cancelled && !o->ended) || rng_chance(&w->node[o->executor].rng, 500)) {
 		uint8_t before = *off;
 
 		*off = (uint8_t)(o->action == FENCE_COMMAND_OFF ? *off | 1U << device
-							     : *off & ~(1U << device));
+								: *off & ~(1U << device));
 		if (o->action == FENCE_COMMAND_OFF && *off == all)
 			power_off_target(w, o);
 		else if (o->action == FENCE_COMMAND_ON && before && *off == 0)
@@ -308,23 +322,25 @@ void sim_fence_on_device_action(struct world *w, uint32_t slot, uint64_t serial,
 	free_op_if_finished(o);
 }
 
-/* A machine that is switched on in any way: all its devices are. */
+/* However a machine was powered on, all of its devices are on now. */
 void sim_fence_on_power_on(struct world *w, const struct node *n)
 {
 	if (n->id < SIM_FENCED_NODES)
 		memset(w->fencing.devices_off[n->id], 0, sizeof(w->fencing.devices_off[n->id]));
 }
 
-/* ---- the answer ---- */
+/* ---- completing an operation ---- */
 
 static bool devices_match_request(const struct world *w, const struct sim_fence_op *o)
 {
 	uint8_t off = w->fencing.devices_off[o->target][o->level];
 
-	return off == (o->action == FENCE_COMMAND_OFF ? level_device_mask(op_fence_level(w, o)) : 0);
+	return off ==
+	       (o->action == FENCE_COMMAND_OFF ? level_device_mask(op_fence_level(w, o)) : 0);
 }
 
-static uint8_t evaluate_op_result(struct world *w, const struct node *n, const struct sim_fence_op *o)
+static uint8_t evaluate_op_result(struct world *w, const struct node *n,
+				  const struct sim_fence_op *o)
 {
 	struct rng rng = rng_make(w->s->seed, 5000 + o->serial);
 
@@ -335,7 +351,8 @@ static uint8_t evaluate_op_result(struct world *w, const struct node *n, const s
 	if (o->action == FENCE_COMMAND_ON || is_level_miswired(op_fence_level(w, o)))
 		return RESOURCE_RESULT_OK;
 	if (w->node[o->target].up)
-		world_report_violation(w, "world", "n%u reads n%u off, which runs", n->id, o->target);
+		world_report_violation(w, "world", "n%u reads n%u off, which runs", n->id,
+				       o->target);
 	sim_fence_record_down(w, o->target, o->incarnation);
 	w->stats.fenced++;
 	return RESOURCE_RESULT_OK;
@@ -349,48 +366,50 @@ void sim_fence_complete_op(struct world *w, uint32_t slot, uint64_t serial)
 
 	if (!o->used || o->serial != serial || o->ended)
 		return;
-	if (n->paused) { /* its processes stand still too */
-		world_schedule_event(
-			w, w->now + n->config.interval_us,
-			(struct sim_event){
-				.type = SIM_EVENT_FENCE_DONE, .node = n->id, .a = slot, .b = serial});
+	if (n->paused) { /* its fence agents are paused too */
+		world_schedule_event(w, w->now + n->config.interval_us,
+				     (struct sim_event){.type = SIM_EVENT_FENCE_DONE,
+							.node = n->id,
+							.a = slot,
+							.b = serial});
 		return;
 	}
 	event.fence_done.operation = o->operation;
 	event.fence_done.result = evaluate_op_result(w, n, o);
 	event.fence_done.text = "simulated";
 	sim_trace(w, n->id, "fence   operation %u, n%u level %u %s: %s%s", o->operation, o->target,
-	      o->level, o->action == FENCE_COMMAND_OFF ? "off" : "on",
-	      event.fence_done.result == RESOURCE_RESULT_OK ? "ok" : "failed",
-	      o->cancelled ? ", cancelled" : "");
+		  o->level, o->action == FENCE_COMMAND_OFF ? "off" : "on",
+		  event.fence_done.result == RESOURCE_RESULT_OK ? "ok" : "failed",
+		  o->cancelled ? ", cancelled" : "");
 	o->ended = true;
 	free_op_if_finished(o);
 	node_post_event(w, n, &event);
 }
 
-/* ---- checks ---- */
+/* ---- periodic device checks ---- */
 
 static bool device_responds_to_check(const struct world *w, unsigned int target, unsigned int from,
-			   const struct sim_device *d)
+				     const struct sim_device *d)
 {
 	enum device_kind kind = current_device_kind(w, d);
 
-	return kind != DEVICE_FAILS && kind != DEVICE_SLOW && is_device_reachable(w, target, from, d);
+	return kind != DEVICE_FAILS && kind != DEVICE_SLOW &&
+	       is_device_reachable(w, target, from, d);
 }
 
-static struct fence_reading read_device_status(const struct world *w, unsigned int target, unsigned int l,
-				       unsigned int d)
+static struct fence_reading read_device_status(const struct world *w, unsigned int target,
+					       unsigned int l, unsigned int d)
 {
 	uint8_t lie = w->s->level[target][l].device[d].miswiring;
 	bool off = lie == MISWIRED_READS_OFF || (w->fencing.devices_off[target][l] & 1U << d) ||
 		   (lie == MISWIRED_NONE && !w->node[target].up);
 
-	return (struct fence_reading){.power = off ? FENCE_READ_OFF : FENCE_READ_ON,
-				      .match = lie == MISWIRED_OTHER_MACHINE ? FENCE_MATCH_NO
-									: FENCE_MATCH_NOT_REPORTED};
+	return (struct fence_reading){
+		.power = off ? FENCE_READ_OFF : FENCE_READ_ON,
+		.match = lie == MISWIRED_OTHER_MACHINE ? FENCE_MATCH_NO : FENCE_MATCH_NOT_REPORTED};
 }
 
-/* Rules X16 to X18, as the daemon applies them. Returns the unverified levels. */
+/* Applies rules X16 to X18 as the daemon does. Returns the mask of unverified levels. */
 static uint8_t verify_fence_levels(struct world *w, const struct node *n, uint8_t target)
 {
 	bool alive = w->node[target].up && sim_fence_is_reachable(w, n, target);
@@ -414,7 +433,8 @@ static uint8_t verify_fence_levels(struct world *w, const struct node *n, uint8_
 	return (uint8_t)unverified;
 }
 
-static enum fence_check evaluate_device_health(const struct world *w, unsigned int target, unsigned int from)
+static enum fence_check evaluate_device_health(const struct world *w, unsigned int target,
+					       unsigned int from)
 {
 	unsigned int n_levels = w->s->config.nodes[target].n_fence_levels, good = 0;
 	bool first = false;
@@ -448,7 +468,7 @@ static bool has_running_fence_op(const struct world *w, const struct node *n)
 void sim_fence_check_devices(struct world *w, struct node *n)
 {
 	world_schedule_event(w, w->now + w->s->fence_check_us,
-		   (struct sim_event){.type = SIM_EVENT_FENCE_CHECK, .node = n->id});
+			     (struct sim_event){.type = SIM_EVENT_FENCE_CHECK, .node = n->id});
 	if (has_running_fence_op(w, n))
 		return;
 	for (uint8_t target = 0; target < w->n_nodes && !w->violated; target++) {
@@ -460,7 +480,10 @@ void sim_fence_check_devices(struct world *w, struct node *n)
 		if (w->s->miswired)
 			event.fence_check.unverified = verify_fence_levels(w, n, target);
 		event.fence_check.check = evaluate_device_health(w, target, n->id);
-		/* A resumed or reconfigured core has forgotten which levels are verified. */
+		/*
+		 * With --lying, always report: a hot restart or a reload resets the core's verified
+		 * levels.
+		 */
 		if (event.fence_check.check == n->fencer.last_check[target] && !w->s->miswired)
 			continue;
 		n->fencer.last_check[target] = event.fence_check.check;
@@ -471,10 +494,11 @@ void sim_fence_check_devices(struct world *w, struct node *n)
 void sim_fence_block_devices(struct world *w, struct node *target, struct node *from, int delta)
 {
 	if (w->s->fencing)
-		from->fencer.device_cuts[target->id] = (uint8_t)(from->fencer.device_cuts[target->id] + delta);
+		from->fencer.device_cuts[target->id] =
+			(uint8_t)(from->fencer.device_cuts[target->id] + delta);
 }
 
-/* ---- the person ---- */
+/* ---- manual confirmation ---- */
 
 void sim_fence_admin_confirm(struct world *w, struct node *at, const struct node *dead)
 {
@@ -482,7 +506,7 @@ void sim_fence_admin_confirm(struct world *w, struct node *at, const struct node
 		.node = at->id,
 		.kind = REQUEST_FENCE_CONFIRM,
 		.target = dead->id,
-		.value = w->now / 1000, /* persons' clocks agree, more or less */
+		.value = w->now / 1000, /* administrators' clocks roughly agree */
 	};
 
 	if (!w->s->fencing || at == dead || !at->core || node_is_stalled(at) || dead->up)
@@ -491,7 +515,8 @@ void sim_fence_admin_confirm(struct world *w, struct node *at, const struct node
 	command_issue(w, &token);
 }
 
-static bool device_works_after_faults(const struct world *w, unsigned int target, const struct sim_device *d)
+static bool device_works_after_faults(const struct world *w, unsigned int target,
+				      const struct sim_device *d)
 {
 	enum device_kind kind = d->recovers ? DEVICE_OK : (enum device_kind)d->kind;
 
@@ -516,7 +541,7 @@ bool sim_fence_is_possible(const struct world *w, unsigned int target)
 	return any;
 }
 
-/* Until a device that works has done so: what went before may have failed in all ways. */
+/* Bounds the time until a working device has fenced a node, after all other attempts failed. */
 uint64_t sim_fence_recovery_bound(const struct schedule *s)
 {
 	const struct core_config *c = &s->config;
@@ -529,7 +554,10 @@ uint64_t sim_fence_recovery_bound(const struct schedule *s)
 			node_us += (1U + c->fence_retries) * c->nodes[i].fence_timeout_us[l];
 		longest = node_us > longest ? node_us : longest;
 	}
-	/* one that fails, its back-off, one that ends well; then it boots and comes back */
+	/*
+	 * One failed attempt, its backoff, one successful attempt, and the node's reboot and
+	 * rejoin.
+	 */
 	return 2 * longest + 10 * c->fence_retry_wait_us + 8 * c->timeout_us +
 	       (s->miswired ? 2 * s->fence_check_us : 0);
 }

@@ -2,7 +2,7 @@
 #ifndef HF_SIM_FENCE_H
 #define HF_SIM_FENCE_H
 
-/* The devices that switch simulated machines off, and what is known of their work for certain. */
+/* Simulated fence devices, and the ground truth against which fencing decisions are checked. */
 
 #include "include/core.h"
 #include "include/fence_evidence.h"
@@ -13,64 +13,73 @@
 struct world;
 struct node;
 
-/* An order that a node carries out, or whose devices have not done with it. */
+/* A fence operation that is running, or whose devices have yet to act. */
 struct sim_fence_op {
 	bool used;
-	bool ended;	/* answered, or its agent is gone: devices may still act */
-	bool cancelled; /* ends, and answers */
-	bool target_reachable;	/* its target was, when it was given (X3a) */
+	bool ended;	       /* completed, or its daemon has exited; devices may still act */
+	bool cancelled;	       /* cancelled by the core; it still reports a result */
+	bool target_reachable; /* when the operation started (X3a) */
 	uint8_t executor, target, level, action;
-	uint8_t pending_effects; /* of devices that are still to come */
-	uint8_t result;	 /* how it will end, if the devices are then read as ordered */
+	uint8_t pending_effects; /* device actions that are still scheduled */
+	/* planned result, provided that the devices read back the requested state */
+	uint8_t result;
 	uint32_t operation;
 	uint64_t serial, run_id, epoch, started_at, incarnation;
 };
 
-/* Of a node's agent, by its life. */
+/* Fencing state of one incarnation of a node's daemon. */
 struct sim_fencer {
 	uint64_t incarnation;
-	node_mask shared_view_with;		   /* in views with it, or confirmed to it by a person (X4, X11) */
-	uint8_t device_cuts[SIM_FENCED_NODES]; /* by target: how many faults cut off its devices */
-	uint8_t last_check[SIM_FENCED_NODES];  /* last told */
-	uint64_t last_heartbeat_at[NODES_MAX]; /* local; newest verified vector taken in */
-	uint64_t excluded_at[NODES_MAX];   /* local; since when no view installed here has it; 0 */
-	uint64_t lease_epoch;	      /* epoch of the view in which its newest lease began */
+	node_mask shared_view_with; /* also includes nodes that an admin confirmed off (X4, X11) */
+	/* by target: number of faults that block its devices */
+	uint8_t device_cuts[SIM_FENCED_NODES];
+	uint8_t last_check[SIM_FENCED_NODES];  /* by target: last result reported to the core */
+	uint64_t last_heartbeat_at[NODES_MAX]; /* local time of the newest verified heartbeat */
+	/* local time since which its views omit that node; 0: member */
+	uint64_t excluded_at[NODES_MAX];
+	uint64_t lease_epoch; /* epoch of the view in which its newest lease began */
 };
 
 struct sim_fence_state {
 	struct sim_fence_op ops[FENCE_OPS_MAX];
 	uint64_t last_serial;
-	uint8_t devices_off[SIM_FENCED_NODES][SIM_LEVELS_MAX]; /* bit: that device of it is off */
-	/* by checking node, target and level; it is on disk, so it survives restarts (X20) */
+	uint8_t devices_off[SIM_FENCED_NODES][SIM_LEVELS_MAX]; /* one bit per device */
+	/*
+	 * Indexed by checking node, target and level. Stored on disk, so it survives restarts
+	 * (X20).
+	 */
 	struct fence_evidence evidence[SIM_FENCED_NODES][SIM_FENCED_NODES][SIM_LEVELS_MAX];
-	/* ground truth: newest incarnations that ... */
-	uint64_t confirmed_down[NODES_MAX]; /* were switched off or left, and somebody was told */
-	uint64_t last_in_view[NODES_MAX]; /* installed a view: may hold groups */
-	unsigned int late_fence_count;	  /* since the faults ended */
-	/* two healthy halves, cut off from each other (X10) */
+	/* Ground truth: for each node, the newest incarnation that ... */
+	uint64_t confirmed_down[NODES_MAX]; /* was fenced or has left, and was reported as down */
+	uint64_t last_in_view[NODES_MAX];   /* has installed a view and so may run groups */
+	unsigned int late_fence_count;	    /* nodes powered off since the faults ended */
+	/* A fence race between the two healthy sides of an even split (X10). */
 	bool race;
 	bool race_is_fair;
 	node_mask race_partition, race_victims;
 	uint64_t race_started_at;
 };
 
-/* fence.c: the world */
+/* ---- tests/sim/fence.c: devices and operations ---- */
 void sim_fence_start_op(struct world *w, struct node *n, const struct core_action *action);
 void sim_fence_cancel_op(struct world *w, struct node *n, uint32_t operation);
-void sim_fence_on_device_action(struct world *w, uint32_t slot, uint64_t serial, unsigned int device);
+void sim_fence_on_device_action(struct world *w, uint32_t slot, uint64_t serial,
+				unsigned int device);
 void sim_fence_complete_op(struct world *w, uint32_t slot, uint64_t serial);
 void sim_fence_check_devices(struct world *w, struct node *n);
 void sim_fence_on_daemon_exit(struct world *w, const struct node *n);
 void sim_fence_on_daemon_start(struct node *n);
 void sim_fence_on_power_on(struct world *w, const struct node *n);
+/* Adds `delta` (1 or -1) to the number of faults that keep `from` from the devices of `target`. */
 void sim_fence_block_devices(struct world *w, struct node *target, struct node *from, int delta);
-/* A person looks, and says so where it is of use. */
+/* An administrator confirms at node `at` that `dead` is off. Does nothing if it is not. */
 void sim_fence_admin_confirm(struct world *w, struct node *at, const struct node *dead);
-/* Some level of it works, from any node that could use it: nobody needs to do it by hand. */
+/* True if some fence level of `target` works from every other node, so no admin is needed. */
 bool sim_fence_is_possible(const struct world *w, unsigned int target);
+/* Returns the longest time, in microseconds, that fencing adds to a recovery. */
 uint64_t sim_fence_recovery_bound(const struct schedule *s);
 
-/* fence_rules.c: the invariants */
+/* ---- tests/sim/fence_rules.c: invariants ---- */
 void sim_fence_check_request(struct world *w, struct node *n, const struct core_action *action);
 bool sim_fence_is_reachable(const struct world *w, const struct node *n, uint8_t target);
 void sim_fence_check_cancellation(struct world *w, struct node *n);

@@ -1,19 +1,22 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The devices of a schedule, and what they are needed for, from a stream of its own. */
+/*
+ * Adds fence devices, and faults that call for fencing, to a schedule. A separate random stream
+ * leaves the rest of the schedule unchanged.
+ */
 #include "tests/sim/schedule.h"
 
 #include <string.h>
 
-#define FENCE_STREAM 7
-#define MISWIRING_STREAM   4900
-#define STEPS_MAX    8
+#define FENCE_STREAM	 7
+#define MISWIRING_STREAM 4900
+#define STEPS_MAX	 8
 
 enum actor { A, B, COORDINATOR, OWNER, ACTORS };
 
-/* Of a step's `kind`, whom it is about. */
+/* The nodes that a step affects. */
 enum scope { SCOPE_ONE, SCOPE_HALF, SCOPE_ALL };
 
-/* Times in thousandths of the timeout, both vary; `lasts` 0 ends the list. */
+/* Times are in thousandths of the timeout and are randomized. A duration of 0 ends the list. */
 struct pattern_step {
 	uint8_t type; /* enum fault_type */
 	uint8_t node, peer, scope;
@@ -21,24 +24,26 @@ struct pattern_step {
 };
 
 static const struct pattern_step patterns[][STEPS_MAX] = {
-	/* X10: two halves that are well */
+	/* An even split between healthy nodes (X10). */
 	{{FAULT_PARTITION, A, A, SCOPE_HALF, 50000, 40000}},
-	{{FAULT_PARTITION, A, A, SCOPE_HALF, 50000, 40000}, {FAULT_PARTITION, A, A, SCOPE_HALF, 60000, 40000}},
-	/* X3: the cut is over before the device is done */
+	{{FAULT_PARTITION, A, A, SCOPE_HALF, 50000, 40000},
+	 {FAULT_PARTITION, A, A, SCOPE_HALF, 60000, 40000}},
+	/* The partition heals before the device has acted (X3). */
 	{{FAULT_PARTITION, A, A, SCOPE_HALF, 15000, 1500}},
 	{{FAULT_FLAP, A, A, SCOPE_ONE, 9000, 20000}},
-	/* a frozen owner, in a machine that stands still or not; it comes back late */
+	/* The owner's daemon freezes or its machine is paused, and it resumes late. */
 	{{FAULT_FREEZE, OWNER, A, SCOPE_ONE, 9000, 20000}},
 	{{FAULT_PAUSE, OWNER, A, SCOPE_ONE, 9000, 20000}},
 	{{FAULT_FREEZE, OWNER, A, SCOPE_ONE, 9000, 1800}},
-	/* power failures: of one, of all; they boot alone, or late */
+	/* Power failures of one node or of all. Nodes boot alone, or late. */
 	{{FAULT_CRASH_NODE, OWNER, A, SCOPE_ONE, 9000, 30000}},
 	{{FAULT_BLACKOUT, A, A, SCOPE_ALL, 9000, 4000}},
-	{{FAULT_CRASH_NODE, A, A, SCOPE_ONE, 9000, 30000}, {FAULT_CRASH_NODE, B, A, SCOPE_ONE, 100, 3000}},
+	{{FAULT_CRASH_NODE, A, A, SCOPE_ONE, 9000, 30000},
+	 {FAULT_CRASH_NODE, B, A, SCOPE_ONE, 100, 3000}},
 	{{FAULT_CRASH_NODE, A, A, SCOPE_ONE, 9000, 9000},
 	 {FAULT_CRASH_NODE, B, A, SCOPE_ONE, 6000, 30000},
 	 {FAULT_CONFIRM, B, A, SCOPE_ONE, 9000, 100}},
-	/* X4, X9: one goes on alone, accepts commands, and is gone; the other boots */
+	/* One side continues alone, accepts commands and crashes. Then the other boots (X4, X9). */
 	{{FAULT_PARTITION, A, A, SCOPE_HALF, 9000, 40000},
 	 {FAULT_REQUEST, A, A, SCOPE_ONE, 12000, 100},
 	 {FAULT_REQUEST, B, A, SCOPE_ONE, 50, 100},
@@ -46,7 +51,7 @@ static const struct pattern_step patterns[][STEPS_MAX] = {
 	 {FAULT_CRASH_NODE, B, A, SCOPE_ONE, 50, 20000},
 	 {FAULT_CONFIRM, B, A, SCOPE_ONE, 12000, 100},
 	 {FAULT_CONFIRM, A, B, SCOPE_ONE, 50, 100}},
-	/* X9: one leaves in good order, the other goes on, and is gone */
+	/* One node leaves gracefully. The other continues and then crashes (X9). */
 	{{FAULT_LEAVE, A, A, SCOPE_ONE, 9000, 100},
 	 {FAULT_REQUEST, B, B, SCOPE_ONE, 4000, 100},
 	 {FAULT_CRASH_NODE, B, A, SCOPE_ONE, 3000, 12000}},
@@ -54,11 +59,13 @@ static const struct pattern_step patterns[][STEPS_MAX] = {
 	 {FAULT_REQUEST, B, B, SCOPE_ONE, 5000, 100},
 	 {FAULT_CRASH_NODE, B, A, SCOPE_ONE, 3000, 12000},
 	 {FAULT_CRASH_DAEMON, A, A, SCOPE_ONE, 2000, 1000}},
-	{{FAULT_LEAVE, A, A, SCOPE_ONE, 9000, 100}, {FAULT_PARTITION, A, A, SCOPE_HALF, 100, 20000}},
-	/* the agent only, its resources run on */
+	{{FAULT_LEAVE, A, A, SCOPE_ONE, 9000, 100},
+	 {FAULT_PARTITION, A, A, SCOPE_HALF, 100, 20000}},
+	/* Only the daemon crashes; its resources keep running. */
 	{{FAULT_CRASH_DAEMON, OWNER, A, SCOPE_ONE, 9000, 20000}},
-	{{FAULT_CRASH_DAEMON, OWNER, A, SCOPE_ONE, 9000, 1200}, {FAULT_PARTITION, A, A, SCOPE_HALF, 100, 9000}},
-	/* X5: the executor goes, or its device does */
+	{{FAULT_CRASH_DAEMON, OWNER, A, SCOPE_ONE, 9000, 1200},
+	 {FAULT_PARTITION, A, A, SCOPE_HALF, 100, 9000}},
+	/* The fence executor fails, or loses access to the device (X5). */
 	{{FAULT_FREEZE, OWNER, A, SCOPE_ONE, 9000, 30000},
 	 {FAULT_CRASH_NODE, COORDINATOR, A, SCOPE_ONE, 2500, 9000}},
 	{{FAULT_FENCE_DEVICE, OWNER, COORDINATOR, SCOPE_ONE, 9000, 60000},
@@ -66,22 +73,22 @@ static const struct pattern_step patterns[][STEPS_MAX] = {
 	{{FAULT_FREEZE, OWNER, A, SCOPE_ONE, 9000, 30000},
 	 {FAULT_FENCE_DEVICE, OWNER, COORDINATOR, SCOPE_ONE, 1500, 30000},
 	 {FAULT_FREEZE, COORDINATOR, A, SCOPE_ONE, 1000, 3000}},
-	/* one way only */
+	/* One-way network failures. */
 	{{FAULT_CUT_INBOUND, A, A, SCOPE_ONE, 9000, 20000}},
 	{{FAULT_CUT_OUTBOUND, A, A, SCOPE_ONE, 9000, 20000}},
 	{{FAULT_CUT_HEARTBEATS, A, A, SCOPE_HALF, 9000, 20000}},
-	/* Q4: what cannot be stopped, on a node that goes */
+	/* A node with a resource that fails to stop is partitioned (Q4). */
 	{{FAULT_STOP_FAIL, OWNER, A, SCOPE_ONE, 9000, 30000},
 	 {FAULT_REQUEST, B, B, SCOPE_ALL, 100, 100},
 	 {FAULT_PARTITION, OWNER, A, SCOPE_ONE, 3000, 30000}},
-	/* the newer life of one that was switched off, cut off before it is known everywhere */
+	/* A fenced node reboots and is partitioned before all nodes know its new incarnation. */
 	{{FAULT_PARTITION, A, A, SCOPE_HALF, 9000, 9000},
 	 {FAULT_PARTITION, A, A, SCOPE_HALF, 14000, 9000},
 	 {FAULT_CRASH_DAEMON, B, A, SCOPE_ONE, 100, 500}},
 };
 
-#define N_RACE_PATTERNS	   2 /* the first of them */
-#define N_PATTERNS (sizeof(patterns) / sizeof(patterns[0]))
+#define N_RACE_PATTERNS 2 /* the first entries of patterns[] */
+#define N_PATTERNS	(sizeof(patterns) / sizeof(patterns[0]))
 
 static uint64_t jitter_duration(struct rng *rng, uint64_t us)
 {
@@ -128,7 +135,7 @@ static void gen_fence_levels(struct schedule *s, unsigned int node, struct rng *
 		c->fence_timeout_us[l] =
 			slowest_device_us(level) + rng_range(rng, 1000, 3 * s->config.timeout_us);
 	}
-	/* mostly one of them works in the end; else a person has to help */
+	/* Usually one level works once the faults end. Otherwise an administrator has to help. */
 	if (rng_chance(rng, 900)) {
 		struct sim_level *level = &s->level[node][rng_below(rng, c->n_fence_levels)];
 
@@ -149,8 +156,10 @@ static void gen_fence_config(struct schedule *s, struct rng *rng)
 			all = all && rng_chance(rng, 700);
 		if (all || c->nodes[i].hosts)
 			gen_fence_levels(s, i, rng);
-		all = all && c->nodes[i].votes && c->nodes[i].n_fence_levels; /* rule X8 */
-		max_us = slowest_device_us(&s->level[i][0]) > max_us ? slowest_device_us(&s->level[i][0]) : max_us;
+		all = all && c->nodes[i].votes && c->nodes[i].n_fence_levels; /* X8 */
+		max_us = slowest_device_us(&s->level[i][0]) > max_us
+				 ? slowest_device_us(&s->level[i][0])
+				 : max_us;
 	}
 	c->fence_tie = all && c->takeover == TAKEOVER_FENCE && rng_chance(rng, 900);
 	c->fence_reboot = rng_chance(rng, 700);
@@ -168,13 +177,14 @@ static void maybe_equalize_votes(struct schedule *s, bool focused, struct rng *r
 {
 	struct core_config *c = &s->config;
 
-	if (c->takeover != TAKEOVER_FENCE || c->n_nodes % 2 || !rng_chance(rng, focused ? 900 : 500))
+	if (c->takeover != TAKEOVER_FENCE || c->n_nodes % 2 ||
+	    !rng_chance(rng, focused ? 900 : 500))
 		return;
 	for (unsigned int i = 0; i < c->n_nodes; i++)
 		c->nodes[i].votes = 1;
 }
 
-/* A half may be left. */
+/* Selects a node that never returns. Exactly half of the votes may remain. */
 static void gen_absent_node(struct schedule *s, bool focused, struct rng *rng)
 {
 	const struct core_config *c = &s->config;
@@ -196,7 +206,7 @@ static void gen_absent_node(struct schedule *s, bool focused, struct rng *rng)
 		s->absence = rng_chance(rng, 500) ? ABSENCE_OFF : ABSENCE_FROZEN;
 }
 
-/* ---- what happens ---- */
+/* ---- faults ---- */
 
 static void assign_actors(const struct schedule *s, struct rng *rng, uint8_t actors[ACTORS])
 {
@@ -208,7 +218,7 @@ static void assign_actors(const struct schedule *s, struct rng *rng, uint8_t act
 	actors[OWNER] = (uint8_t)(ROLE_OWNER | rng_below(rng, s->config.n_groups));
 }
 
-/* Nodes from `first` on, by votes a half or nearly. */
+/* Returns half of the nodes, starting at `first`. They have about half of the votes. */
 static node_mask half_of_nodes_from(const struct schedule *s, unsigned int first)
 {
 	node_mask mask = 0;
@@ -218,8 +228,8 @@ static node_mask half_of_nodes_from(const struct schedule *s, unsigned int first
 	return mask;
 }
 
-static void init_fault_from_step(const struct schedule *s, const struct pattern_step *step, const uint8_t actors[],
-		 struct rng *rng, struct fault *f)
+static void init_fault_from_step(const struct schedule *s, const struct pattern_step *step,
+				 const uint8_t actors[], struct rng *rng, struct fault *f)
 {
 	f->type = step->type;
 	f->node = actors[step->node];
@@ -228,7 +238,7 @@ static void init_fault_from_step(const struct schedule *s, const struct pattern_
 	f->duration_us = jitter_duration(rng, s->config.timeout_us * step->duration / 1000);
 	f->mask = step->scope == SCOPE_HALF  ? half_of_nodes_from(s, actors[A])
 		  : step->scope == SCOPE_ALL ? (node_mask)((1ULL << s->config.n_nodes) - 1)
-				       : node_bit(actors[A]);
+					     : node_bit(actors[A]);
 	if (f->type == FAULT_PARTITION && step->scope == SCOPE_ONE)
 		f->kind = CUT_AROUND;
 	if (f->type == FAULT_CUT_HEARTBEATS)
@@ -239,12 +249,12 @@ static void init_fault_from_step(const struct schedule *s, const struct pattern_
 	f->target = f->peer;
 	f->retries = 4;
 	if (f->type == FAULT_REQUEST)
-		f->kind = step->scope == SCOPE_ALL	 ? REQUEST_NODE_STOP
-			  : rng_chance(rng, 500) ? REQUEST_GROUP_STOP
-						 : REQUEST_GROUP_START;
+		f->kind = step->scope == SCOPE_ALL ? REQUEST_NODE_STOP
+			  : rng_chance(rng, 500)   ? REQUEST_GROUP_STOP
+						   : REQUEST_GROUP_START;
 }
 
-/* Behind all other faults: the cluster may have come to rest by then. */
+/* The pattern follows all other faults, so the cluster may have recovered by then. */
 static void append_fault_pattern(struct schedule *s, size_t n_patterns, struct rng *rng)
 {
 	const struct pattern_step *steps = patterns[rng_below(rng, n_patterns)];
@@ -254,7 +264,8 @@ static void append_fault_pattern(struct schedule *s, size_t n_patterns, struct r
 	if (s->config.n_nodes < 2)
 		return;
 	assign_actors(s, rng, actors);
-	for (unsigned int i = 0; i < STEPS_MAX && steps[i].duration && s->n_faults < FAULTS_MAX; i++) {
+	for (unsigned int i = 0; i < STEPS_MAX && steps[i].duration && s->n_faults < FAULTS_MAX;
+	     i++) {
 		struct fault *f = &s->faults[s->n_faults++];
 
 		at += jitter_duration(rng, t * steps[i].gap / 1000);
@@ -273,7 +284,7 @@ void schedule_add_fence_pattern(struct schedule *s, struct rng *rng)
 	append_fault_pattern(s, N_PATTERNS, rng);
 }
 
-/* Some of them become about devices, at the same place and time. */
+/* Replaces some faults with fencing faults on the same node and at the same time. */
 static void maybe_make_fence_fault(const struct schedule *s, struct fault *f, struct rng *rng)
 {
 	if (f->type == FAULT_REQUEST || !rng_chance(rng, 120))
@@ -282,7 +293,7 @@ static void maybe_make_fence_fault(const struct schedule *s, struct fault *f, st
 	f->peer = (uint8_t)rng_below(rng, s->config.n_nodes);
 }
 
-/* X10: nothing else is wrong, and all devices are quick enough. */
+/* Sets up a fair fence race: there is no other fault, and all devices are fast enough (X10). */
 static void gen_fence_race(struct schedule *s, struct rng *rng)
 {
 	struct core_config *c = &s->config;
@@ -292,7 +303,9 @@ static void gen_fence_race(struct schedule *s, struct rng *rng)
 		c->nodes[i].fence_delay_us = 0;
 		for (unsigned int d = 0; d < s->level[i][0].n_devices; d++)
 			s->level[i][0].device[d].kind = DEVICE_OK;
-		max_us = slowest_device_us(&s->level[i][0]) > max_us ? slowest_device_us(&s->level[i][0]) : max_us;
+		max_us = slowest_device_us(&s->level[i][0]) > max_us
+				 ? slowest_device_us(&s->level[i][0])
+				 : max_us;
 	}
 	c->fence_priority_us = max_us + 2 * t + rng_below(rng, t);
 	s->loss_permille = 0;
@@ -309,7 +322,8 @@ void schedule_add_fencing(struct schedule *s, bool focused)
 	if (focused)
 		c->takeover = rng_chance(&rng, 800) ? TAKEOVER_FENCE : TAKEOVER_LEASE;
 	if (c->n_nodes > SIM_FENCED_NODES ||
-	    (!focused && !rng_chance(&rng, c->takeover == TAKEOVER_FENCE ? 600 : 50) && !s->takeover_changes))
+	    (!focused && !rng_chance(&rng, c->takeover == TAKEOVER_FENCE ? 600 : 50) &&
+	     !s->takeover_changes))
 		return;
 	s->fencing = true;
 	maybe_equalize_votes(s, focused, &rng);
@@ -332,7 +346,7 @@ void schedule_add_fencing(struct schedule *s, bool focused)
 		append_fault_pattern(s, N_PATTERNS, &rng);
 }
 
-/* ---- devices that lie ---- */
+/* ---- miswired devices ---- */
 
 void schedule_add_miswired_devices(struct schedule *s, bool enabled)
 {
@@ -353,7 +367,8 @@ void schedule_add_miswired_devices(struct schedule *s, bool enabled)
 			if (!rng_chance(&rng, 400))
 				continue;
 			d->kind = DEVICE_OK;
-			d->miswiring = rng_chance(&rng, 650) ? MISWIRED_READS_OFF : MISWIRED_OTHER_MACHINE;
+			d->miswiring =
+				rng_chance(&rng, 650) ? MISWIRED_READS_OFF : MISWIRED_OTHER_MACHINE;
 		}
 	}
 }

@@ -1,20 +1,22 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * What holds of fencing, by what is really so:
+ * Checks the fencing rules against the simulator's ground truth:
  *
- * Q   With takeover = fence no group is placed while a node outside the view is in a life that
- *     installed a view, runs something or has a lease, and of which nobody was told that it was
- *     switched off or left. Unless it has all that by a newer view, which the coordinator has yet
- *     to hear of: then I1 holds by the proofs of that one.
- * X3  Nobody is ordered off who was heard within the timeout, but for one that has been outside
- *     the view for longer than a lease lasts (X3a); an order ends when its target is heard again. A
- *     member of the installed view is ordered off in a tie only.
- * X4  In a tie only by a node that was in an installed view with it in this life, or in whose view
- *     the coordinator was, who gave the order (X5).
- * X5  Two nodes of one view, neither of which is disturbed, do not both work on one target.
- * X9  A view of half of the votes is installed only while all others are in no life that held one.
- * X10 Two healthy halves are cut off from each other, with devices quicker than the priority
- *     delay, and not in maintenance mode: exactly one survives.
+ * Q    With takeover = fence, no group is placed while a node outside the view may run it:
+ *      that is, while the node's incarnation has installed a view, runs a resource or has a
+ *      lease, and has not been reported as fenced or departed. The exception is a node whose
+ *      lease comes from a newer view that the coordinator does not know yet; the down
+ *      confirmations of that view ensure I1.
+ * X3   No node is fenced that was reachable within the timeout, unless it has been outside
+ *      the view for longer than a lease (X3a). An operation is cancelled when its target
+ *      becomes reachable. A member of the installed view is fenced only in an even split.
+ * X4   In an even split, the executor or its coordinator (X5) must have shared an installed
+ *      view with the target during its current incarnation.
+ * X5   Two undisturbed nodes of the same view never fence the same target concurrently.
+ * X9   A view with half of the votes is installed only if no other node is still in an
+ *      incarnation that has installed a view.
+ * X10  If two healthy halves are partitioned, the devices are faster than the priority
+ *      delay, and the cluster is not in maintenance mode, exactly one half survives.
  */
 #include "tests/sim/world.h"
 
@@ -25,7 +27,7 @@ static void query_self_info(const struct world *w, const struct node *n, struct 
 	core_get_self_info(n->core, (ha_time){node_local_time(n, w->now)}, ret);
 }
 
-/* By what `n` goes by. */
+/* Uses the votes in the current configuration of `n`. */
 static bool has_half_of_votes(const struct node *n, node_mask mask)
 {
 	uint32_t total = 0, votes = 0;
@@ -37,7 +39,7 @@ static bool has_half_of_votes(const struct node *n, node_mask mask)
 	return votes * 2 == total;
 }
 
-/* An agent that was told to start again has a new life, and forgets. */
+/* A stopped daemon that is started again has a new incarnation, which has shared no view yet. */
 static struct sim_fencer *fencer_for_incarnation(struct node *n, uint64_t incarnation)
 {
 	struct sim_fencer *f = &n->fencer;
@@ -55,7 +57,7 @@ void sim_fence_record_down(struct world *w, unsigned int node, uint64_t incarnat
 		w->fencing.confirmed_down[node] = incarnation;
 }
 
-/* What counts as heard (D1, D2, D4), before the core takes it in. */
+/* Records a heartbeat that counts as a sign of life (D1, D2, D4), before the core processes it. */
 void sim_fence_on_heartbeat(struct world *w, struct node *n, const struct heartbeat_header *header)
 {
 	struct core_self_info self;
@@ -72,11 +74,14 @@ void sim_fence_on_daemon_start(struct node *n)
 	struct sim_fencer reset = {0};
 
 	memcpy(reset.device_cuts, n->fencer.device_cuts, sizeof(reset.device_cuts));
-	reset.lease_epoch = n->fencer.lease_epoch; /* what its predecessor left dates from then */
+	reset.lease_epoch = n->fencer.lease_epoch; /* orphaned resources date from that epoch */
 	n->fencer = reset;
 }
 
-/* Rule X11: what the other half had accepted without us is lost, and known to be (I5). */
+/*
+ * Commands that the other half accepted alone are knowingly lost, so I5 no longer covers them
+ * (X11).
+ */
 void sim_fence_on_admin_confirm(struct world *w, struct node *n, uint8_t target)
 {
 	struct core_self_info self;
@@ -101,7 +106,7 @@ void sim_fence_on_confirm_accepted(struct world *w, struct node *n, uint8_t targ
 	w->stats.confirms++;
 }
 
-/* ---- orders ---- */
+/* ---- fence requests ---- */
 
 static bool is_clearly_reachable(const struct world *w, const struct node *n, uint8_t peer)
 {
@@ -124,7 +129,8 @@ static bool is_node_undisturbed(const struct world *w, const struct node *n)
 	       node_local_time(n, w->now) > n->stalled_local + 4 * n->config.timeout_us;
 }
 
-static void check_single_executor(struct world *w, const struct node *n, uint8_t target, uint64_t epoch)
+static void check_single_executor(struct world *w, const struct node *n, uint8_t target,
+				  uint64_t epoch)
 {
 	uint64_t t = w->s->config.timeout_us;
 
@@ -137,9 +143,11 @@ static void check_single_executor(struct world *w, const struct node *n, uint8_t
 		    w->now < o->started_at + t)
 			continue;
 		if (other->core && other->view.epoch == epoch && is_node_undisturbed(w, n) &&
-		    is_node_undisturbed(w, other) && is_clearly_reachable(w, n, o->executor) && is_clearly_reachable(w, other, n->id))
-			world_report_violation(w, "X5", "n%u and n%u switch n%u off in view %llu", n->id,
-				      o->executor, target, (unsigned long long)epoch);
+		    is_node_undisturbed(w, other) && is_clearly_reachable(w, n, o->executor) &&
+		    is_clearly_reachable(w, other, n->id))
+			world_report_violation(w, "X5", "n%u and n%u switch n%u off in view %llu",
+					       n->id, o->executor, target,
+					       (unsigned long long)epoch);
 	}
 }
 
@@ -173,13 +181,15 @@ static bool is_cancelled_in_step(const struct world *w, uint32_t operation)
 	return false;
 }
 
-static bool shared_view_with_target(const struct world *w, struct node *n, const struct core_self_info *self,
-		     uint8_t target)
+static bool shared_view_with_target(const struct world *w, struct node *n,
+				    const struct core_self_info *self, uint8_t target)
 {
 	uint8_t by = self->view.epoch ? self->view.coordinator : n->id;
 
-	return node_mask_has(fencer_for_incarnation(n, self->incarnation)->shared_view_with, target) ||
-	       (by != n->id && by < w->n_nodes && node_mask_has(w->node[by].fencer.shared_view_with, target));
+	return node_mask_has(fencer_for_incarnation(n, self->incarnation)->shared_view_with,
+			     target) ||
+	       (by != n->id && by < w->n_nodes &&
+		node_mask_has(w->node[by].fencer.shared_view_with, target));
 }
 
 void sim_fence_check_request(struct world *w, struct node *n, const struct core_action *a)
@@ -193,24 +203,28 @@ void sim_fence_check_request(struct world *w, struct node *n, const struct core_
 	query_self_info(w, n, &self);
 	member = self.view.epoch && node_mask_has(self.view.members, target);
 	even_split = member || !self.view.epoch ||
-	      (has_half_of_votes(n, self.view.members) && !w->s->config.disk_timeout_us);
+		     (has_half_of_votes(n, self.view.members) && !w->s->config.disk_timeout_us);
 	if (!has_fence_started_event(w, target))
-		world_report_violation(w, "I6", "n%u orders n%u off without an event", n->id, target);
+		world_report_violation(w, "I6", "n%u orders n%u off without an event", n->id,
+				       target);
 	if (is_clearly_reachable(w, n, target) && !is_long_excluded(w, n, target))
-		world_report_violation(w, "X3", "n%u orders n%u off, which it hears", n->id, target);
+		world_report_violation(w, "X3", "n%u orders n%u off, which it hears", n->id,
+				       target);
 	if (is_cancelled_in_step(w, a->fence.operation))
-		return; /* the end of this step does not tell any more why it was given */
+		return; /* the state after this step no longer shows the reason for the request */
 	if (even_split && !sim_may_fence_even_split(w))
-		world_report_violation(w, "X3", "n%u orders n%u off, view %llu of %#x", n->id, target,
-			      (unsigned long long)self.view.epoch, self.view.members);
+		world_report_violation(w, "X3", "n%u orders n%u off, view %llu of %#x", n->id,
+				       target, (unsigned long long)self.view.epoch,
+				       self.view.members);
 	if (even_split && !shared_view_with_target(w, n, &self, target))
-		world_report_violation(w, "X4", "n%u orders n%u off, with which it never was in a view",
-			      n->id, target);
+		world_report_violation(w, "X4",
+				       "n%u orders n%u off, with which it never was in a view",
+				       n->id, target);
 	check_single_executor(w, n, target, self.view.epoch);
 	sim_volume_check_fencing(w, n);
 }
 
-/* Rule X3: whose target is heard is ended in the step that hears it. */
+/* An operation must be cancelled in the same step in which its target becomes reachable (X3). */
 void sim_fence_check_cancellation(struct world *w, struct node *n)
 {
 	for (unsigned int i = 0; w->fencing.last_serial && i < FENCE_OPS_MAX; i++) {
@@ -222,22 +236,22 @@ void sim_fence_check_cancellation(struct world *w, struct node *n)
 		if (is_clearly_reachable(w, n, o->target) && !o->target_reachable &&
 		    n->fencer.last_heartbeat_at[o->target] > node_local_time(n, o->started_at) &&
 		    !is_cancelled_in_step(w, o->operation))
-			world_report_violation(w, "X3", "n%u goes on with n%u, which it hears", n->id,
-				      o->target);
+			world_report_violation(w, "X3", "n%u goes on with n%u, which it hears",
+					       n->id, o->target);
 	}
 }
 
 /* ---- views and placements ---- */
 
-/* Rule X9: two halves never have authority at the same time. */
+/* The two sides of an even split never have authority at the same time (X9). */
 static void check_even_split_view(struct world *w, const struct node *n, const struct view *v)
 {
 	w->stats.even_split_views++;
-	if (w->s->config.disk_timeout_us) /* the hold keeps them apart (B5) */
+	if (w->s->config.disk_timeout_us) /* the disk lock excludes the other side (B5) */
 		return;
 	if (!sim_may_fence_even_split(w))
-		world_report_violation(w, "X9", "n%u installs view %llu of half of the votes", n->id,
-			      (unsigned long long)v->epoch);
+		world_report_violation(w, "X9", "n%u installs view %llu of half of the votes",
+				       n->id, (unsigned long long)v->epoch);
 	for (unsigned int i = 0; i < w->n_nodes; i++) {
 		const struct node *other = &w->node[i];
 		struct core_self_info info;
@@ -245,13 +259,16 @@ static void check_even_split_view(struct world *w, const struct node *n, const s
 		if (node_mask_has(v->members, i) || !other->core || !world_node_votes(w, i))
 			continue;
 		query_self_info(w, other, &info);
-		if (info.mode != NODE_MODE_STOPPED && info.incarnation == w->fencing.last_in_view[i] &&
+		if (info.mode != NODE_MODE_STOPPED &&
+		    info.incarnation == w->fencing.last_in_view[i] &&
 		    info.incarnation > w->fencing.confirmed_down[i])
-			world_report_violation(w, "X9", "n%u installs view %llu of %#x, but n%u lives on",
-				      n->id, (unsigned long long)v->epoch, v->members, i);
+			world_report_violation(w, "X9",
+					       "n%u installs view %llu of %#x, but n%u lives on",
+					       n->id, (unsigned long long)v->epoch, v->members, i);
 		else if (info.incarnation == w->fencing.last_in_view[i] && info.lease_valid)
-			world_report_violation(w, "X9", "n%u installs view %llu of %#x, n%u has a lease",
-				      n->id, (unsigned long long)v->epoch, v->members, i);
+			world_report_violation(w, "X9",
+					       "n%u installs view %llu of %#x, n%u has a lease",
+					       n->id, (unsigned long long)v->epoch, v->members, i);
 	}
 }
 
@@ -260,7 +277,8 @@ void sim_fence_on_view_installed(struct world *w, struct node *n, const struct v
 	struct core_self_info self;
 
 	query_self_info(w, n, &self);
-	fencer_for_incarnation(n, self.incarnation)->shared_view_with |= v->members & ~node_bit(n->id);
+	fencer_for_incarnation(n, self.incarnation)->shared_view_with |=
+		v->members & ~node_bit(n->id);
 	w->fencing.last_in_view[n->id] = self.incarnation;
 	for (unsigned int i = 0; i < w->n_nodes; i++)
 		if (node_mask_has(v->members, i))
@@ -271,13 +289,13 @@ void sim_fence_on_view_installed(struct world *w, struct node *n, const struct v
 		check_even_split_view(w, n, v);
 }
 
-/* Rule L8: a lease begins when everything is OFFLINE, so all that runs dates from that view. */
+/* A lease begins only when all resources are OFFLINE, so all that run date from this view (L8). */
 void sim_fence_on_lease_start(struct node *n, const struct event *e)
 {
 	n->fencer.lease_epoch = e->epoch;
 }
 
-/* Rule Q5: nothing runs there, and nothing could start. */
+/* True if no resource runs on the node and none could start (Q5). */
 static bool is_node_idle_without_lease(struct world *w, const struct node *n)
 {
 	struct core_self_info self;
@@ -298,19 +316,21 @@ void sim_fence_check_placement(struct world *w, const struct node *n, const stru
 	if (!sim_may_require_fencing(w) || e->node >= w->n_nodes)
 		return;
 	query_self_info(w, n, &self);
-	if (self.view.epoch != e->epoch) /* it was lost in the same step */
+	if (self.view.epoch != e->epoch) /* the view was lost in the same step */
 		self.view = n->view;
 	for (unsigned int i = 0; i < w->n_nodes; i++)
 		if ((n->config.takeover == TAKEOVER_FENCE ||
 		     w->node[i].config.takeover == TAKEOVER_FENCE) &&
 		    !node_mask_has(self.view.members, i) && w->s->config.nodes[i].hosts &&
-		    w->fencing.last_in_view[i] > w->fencing.confirmed_down[i] && !is_node_idle_without_lease(w, &w->node[i]) &&
+		    w->fencing.last_in_view[i] > w->fencing.confirmed_down[i] &&
+		    !is_node_idle_without_lease(w, &w->node[i]) &&
 		    w->node[i].fencer.lease_epoch <= e->epoch)
-			world_report_violation(w, "Q", "n%u gives g%u to n%u, though n%u may hold it", n->id,
-				      e->group, e->node, i);
+			world_report_violation(w, "Q",
+					       "n%u gives g%u to n%u, though n%u may hold it",
+					       n->id, e->group, e->node, i);
 }
 
-/* ---- X10 ---- */
+/* ---- fence races (X10) ---- */
 
 static uint64_t fence_latency_us(const struct schedule *s, unsigned int target)
 {
@@ -340,8 +360,8 @@ static bool any_group_online(const struct world *w)
 
 	for (uint16_t g = 0; id < w->n_nodes && w->node[id].core && g < w->s->config.n_groups;
 	     g++) {
-		core_get_group_info(w->node[id].core, g, (ha_time){node_local_time(&w->node[id], w->now)},
-				&info);
+		core_get_group_info(w->node[id].core, g,
+				    (ha_time){node_local_time(&w->node[id], w->now)}, &info);
 		if (info.desired.target_state == TARGET_ONLINE && info.state == GROUP_ONLINE)
 			return true;
 	}
@@ -352,9 +372,10 @@ static bool is_fair_race(const struct world *w, const struct fault *f)
 {
 	const struct schedule *s = w->s;
 
-	if (!s->fencing || s->miswired || !s->config.fence_tie || s->takeover_changes || !w->steady ||
-	    f->type != FAULT_PARTITION || f->link != LINKS_MAX || !has_half_of_votes(&w->node[0], f->mask) ||
-	    !any_group_online(w) || s->loss_permille || w->now < w->changing_until)
+	if (!s->fencing || s->miswired || !s->config.fence_tie || s->takeover_changes ||
+	    !w->steady || f->type != FAULT_PARTITION || f->link != LINKS_MAX ||
+	    !has_half_of_votes(&w->node[0], f->mask) || !any_group_online(w) || s->loss_permille ||
+	    w->now < w->changing_until)
 		return false;
 	for (unsigned int i = 0; i < w->n_nodes; i++) {
 		uint64_t us = fence_latency_us(s, i);
@@ -373,7 +394,7 @@ static bool is_fair_race(const struct world *w, const struct fault *f)
 	return true;
 }
 
-/* Whatever else begins meanwhile may turn it. */
+/* Called for every fault. Any further fault during a race may change its outcome. */
 void sim_fence_begin_race(struct world *w, const struct fault *f)
 {
 	w->fencing.race_is_fair = !w->fencing.race && is_fair_race(w, f);
@@ -416,11 +437,11 @@ void sim_fence_on_node_fenced(struct world *w, const struct node *victim)
 		f->race_victims |= node_bit(victim->id);
 		if ((f->race_victims & f->race_partition) && (f->race_victims & ~f->race_partition))
 			world_report_violation(w, "X10", "both halves are switched off: %#x",
-				      f->race_victims);
+					       f->race_victims);
 	}
 	if (!w->faults_over)
 		return;
-	/* an order from before; it may last as long as it lasts, but not for ever */
+	/* An operation from before the faults ended restarts the recovery, but only a few times. */
 	if (++f->late_fence_count > 4U * w->n_nodes)
 		world_report_violation(w, "I2", "n%u is switched off again and again", victim->id);
 	w->repair_at = w->now;

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Services that run on all nodes (--everywhere, rules G40 to G47): core/instance.c is driven as by
- * resource/instances.c. To answer for a group a service has to be promoted: from the order to do
- * that until a demotion or a stop has ended well.
+ * Simulates promotable clones (--everywhere, rules G40 to G47). It drives core/instance.c in the
+ * same way as resource/instances.c. An instance counts as serving its group from the request to
+ * promote it until a demotion or a stop has succeeded.
  */
 #include "tests/sim/world.h"
 
 #include <string.h>
 
-#define RECONCILE_OP CLONE_OPERATION_FLAG /* in the place of a step's number */
+#define RECONCILE_OP CLONE_OPERATION_FLAG /* used instead of a step number */
 
 void schedule_add_clones(struct schedule *s)
 {
@@ -44,7 +44,7 @@ static void schedule_clone_event(struct world *w, struct node *n, uint64_t after
 			.type = SIM_EVENT_OP_DONE, .node = n->id, .a = number, .b = n->run_id});
 }
 
-/* The agent looks at all of them when the step is over that it is in. */
+/* The daemon reconciles all instances after its current step. */
 void sim_clone_queue_reconcile(struct world *w, struct node *n)
 {
 	if (!w->s->clones || n->reconcile_queued)
@@ -58,8 +58,12 @@ static bool random_step_fails(struct node *n, bool stop)
 	return rng_chance(&n->rng, (stop ? n->stop_fail : n->start_fail) ? 700 : 0);
 }
 
-/* What is urgent, and what follows if it fails, ends within half of the margin (service.c). */
-static uint64_t random_step_duration(struct world *w, struct node *n, const struct sim_instance *i, bool stop)
+/*
+ * An urgent step and its fallback together take at most half of the lease margin (see
+ * tests/sim/service.c).
+ */
+static uint64_t random_step_duration(struct world *w, struct node *n, const struct sim_instance *i,
+				     bool stop)
 {
 	uint64_t max_us = stop ? w->s->stop_us : w->s->start_us / 2;
 
@@ -88,9 +92,9 @@ static void start_clone_step(struct world *w, struct node *n, unsigned int r, en
 		sim_resource_set_running(w, n, r, true);
 		sim_watchdog_arm(w, n);
 	}
-	if (n->hang && rng_chance(&n->rng, 700)) { /* it has a time limit of its own */
+	if (n->hang && rng_chance(&n->rng, 700)) { /* the step runs into its timeout */
 		duration_us = stop ? n->config.resources[r].stop_timeout_us
-			     : n->config.resources[r].start_timeout_us;
+				   : n->config.resources[r].start_timeout_us;
 		i->fails = true;
 	}
 	schedule_clone_event(w, n, duration_us, i->step_id);
@@ -108,21 +112,23 @@ static void complete_core_operation(struct world *w, struct node *n, unsigned in
 	r->online = r->starting && ok && i->running;
 	if (ok && r->starting != r->running)
 		world_report_violation(w, "G42", "n%u: %s is said to be %s, and is not", n->id,
-			      clone_resource_name(n, index), r->starting ? "promoted" : "demoted");
+				       clone_resource_name(n, index),
+				       r->starting ? "promoted" : "demoted");
 	event.resource_done.operation = r->operation;
-	event.resource_done.result = ok			    ? RESOURCE_RESULT_OK
+	event.resource_done.result = ok			     ? RESOURCE_RESULT_OK
 				     : i->instance.cancelled ? RESOURCE_RESULT_TIMEOUT
-							    : RESOURCE_RESULT_FAILED;
+							     : RESOURCE_RESULT_FAILED;
 	event.resource_done.text = ok ? NULL : "simulated";
-	sim_trace(w, n->id, "done    %s %s: %s", r->starting ? "promote" : "demote", clone_resource_name(n, index),
-	      ok ? "ok" : "failed");
+	sim_trace(w, n->id, "done    %s %s: %s", r->starting ? "promote" : "demote",
+		  clone_resource_name(n, index), ok ? "ok" : "failed");
 	node_post_event(w, n, &event);
 }
 
 static void report_clone_state(struct world *w, struct node *n, uint16_t r)
 {
 	struct sim_instance *i = &n->instance[r];
-	struct core_event event = {.type = CORE_EVENT_UNMANAGED, .unmanaged = {r, UNMANAGED_NONE, NULL}};
+	struct core_event event = {.type = CORE_EVENT_UNMANAGED,
+				   .unmanaged = {r, UNMANAGED_NONE, NULL}};
 	uint16_t group = n->config.resources[r].group;
 	bool down = clone_keeps_failing(&i->instance) && !n->resource[r].running;
 
@@ -184,7 +190,8 @@ static void finish_clone_step(struct world *w, struct node *n, uint16_t r)
 		sim_resource_set_running(w, n, r, false);
 	clone_on_operation_done(&i->instance, ok, local_now(w, n));
 	i->marker = clone_encode_state(&i->instance);
-	sim_trace(w, n->id, "step    %u of %s: %s", step, clone_resource_name(n, r), ok ? "ok" : "failed");
+	sim_trace(w, n->id, "step    %u of %s: %s", step, clone_resource_name(n, r),
+		  ok ? "ok" : "failed");
 	reconcile_instance(w, n, r);
 }
 
@@ -193,7 +200,7 @@ void sim_clone_handle_event(struct world *w, struct node *n, uint32_t number, ui
 	if (!n->core || n->run_id != run_id)
 		return;
 	if (number == RECONCILE_OP && node_is_stalled(n))
-		n->reconcile_queued = false; /* it looks when it goes on */
+		n->reconcile_queued = false; /* it reconciles when it wakes up */
 	else if (number == RECONCILE_OP)
 		reconcile_all_instances(w, n);
 	for (uint16_t r = 0; number != RECONCILE_OP && r < n->config.n_resources; r++) {
@@ -206,7 +213,9 @@ void sim_clone_handle_event(struct world *w, struct node *n, uint32_t number, ui
 	}
 }
 
-/* What has ended meanwhile is read before the core is asked, or after that. */
+/*
+ * Processes the steps that ended during a stall. This may precede or follow the core's next step.
+ */
 void sim_clone_on_daemon_wake(struct world *w, struct node *n)
 {
 	for (uint16_t r = 0; w->s->clones && r < n->config.n_resources; r++)
@@ -216,7 +225,7 @@ void sim_clone_on_daemon_wake(struct world *w, struct node *n)
 		sim_clone_queue_reconcile(w, n);
 }
 
-/* ---- orders ---- */
+/* ---- requests from the core ---- */
 
 void sim_clone_start_operation(struct world *w, struct node *n, const struct core_action *action)
 {
@@ -226,7 +235,7 @@ void sim_clone_start_operation(struct world *w, struct node *n, const struct cor
 
 	if (r->pending)
 		world_report_violation(w, "bound", "n%u: two operations on %s at once", n->id,
-			      clone_resource_name(n, index));
+				       clone_resource_name(n, index));
 	r->pending = true;
 	r->starting = action->type == CORE_ACTION_RESOURCE_START;
 	r->online = r->killed = false;
@@ -246,12 +255,13 @@ void sim_clone_abort_operation(struct world *w, struct node *n, unsigned int ind
 
 	if (clone_cancel_command(&i->instance) && i->step_id) {
 		i->fails = true;
-		schedule_clone_event(w, n, rng_below(&n->rng, n->config.lease_margin_us / 16 + 1), i->step_id);
+		schedule_clone_event(w, n, rng_below(&n->rng, n->config.lease_margin_us / 16 + 1),
+				     i->step_id);
 	}
 	sim_clone_queue_reconcile(w, n);
 }
 
-/* ---- what happens to it ---- */
+/* ---- faults and restarts ---- */
 
 void clones_on_instance_failed(struct world *w, struct node *n, uint16_t r)
 {
@@ -272,7 +282,7 @@ void clones_on_instance_failed(struct world *w, struct node *n, uint16_t r)
 	sim_clone_queue_reconcile(w, n);
 }
 
-/* A new agent: what it knows is what the last one has written down. */
+/* A new daemon knows only the markers that its predecessor has written. */
 void sim_clone_restore_state(struct world *w, struct node *n, bool *orphans)
 {
 	for (uint16_t r = 0; w->s->clones && r < n->config.n_resources; r++) {

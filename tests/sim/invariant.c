@@ -1,27 +1,31 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The invariants, as every test, model and simulation of Holdfast means them:
+ * These are the invariants of Holdfast, as used by all tests, models and simulations:
  *
- * I1 No double owner. At no instant of true time do two nodes answer for one group, whether they
- *    are frozen, paused, cut off, slow or have a wrong clock. An address is answered while it is
- *    set on a node that has power and whose kernel sees a valid lease. A process answers from the
- *    order to start it to the end of a stop that went well. (README.md: what is excused.)
- * I2 No lost service. When faults stop and a quorum can talk, every group that is wanted runs
- *    exactly once within a bound that follows from the timing, and stays so.
- * I3 No needless kill. A node that is healthy, connected and in the installed view keeps its
- *    lease, its groups and its place in the view, whatever happens to others.
- * I4 Epochs, incarnations and intent versions never go back, not across restarts either: not in
- *    what a node tells, not in what it installs, not on its disk. One epoch is one view (V5),
- *    one version of a row is one content (N2).
- * I5 A command that was answered "accepted" is never forgotten: a later row of its object comes
- *    from it or from a later command.
- * I6 Every automatic action leaves an event in the step that decided it.
+ * I1  No double owner. Two nodes never serve the same group at the same instant of true
+ *     time, even if they are frozen, paused, partitioned or slow, or have a wrong clock. An
+ *     address is served while it is configured on a node that has power and whose kernel
+ *     sees a valid lease. A process serves from the request to start it until a stop has
+ *     succeeded. README.md lists the exceptions.
+ * I2  No lost service. Once faults have stopped and a quorum can communicate, every group
+ *     that should be online runs exactly once, within a bound derived from the timing
+ *     parameters, and keeps running.
+ * I3  No needless kill. A healthy, connected member of the installed view keeps its lease,
+ *     its groups and its membership, whatever happens to other nodes.
+ * I4  Epochs, incarnations and record versions never decrease, even across restarts, in a
+ *     node's heartbeats, in its installed views or on its disk. An epoch identifies one view
+ *     (V5), and a record version identifies one content (N2).
+ * I5  An accepted command is never lost: every later record of its object results from that
+ *     command or from a later one.
+ * I6  Every automatic action logs an event in the step that decided it.
  *
- * Besides them: "bound" (work, actions, sendings stay within limits), "N4" (commands are answered
- * once, in time; of two whose senders knew the same, one is accepted), "P" (one state write at a
- * time), "G7" (start order), "G11" (exclusions).
+ * Further checks are "bound" (steps, actions and messages stay within limits), "N4" (a
+ * command gets exactly one timely reply, and only one of two conditional commands with the
+ * same precondition is accepted), "P" (one state write at a time), "G7" (start order) and
+ * "G11" (exclusions).
  *
- * This file checks I1, I3 and I6; told.c checks I4 and I5; recovery.c checks I2.
+ * This file checks I1, I3 and I6. tests/sim/told.c checks I4 and I5, and
+ * tests/sim/recovery.c checks I2.
  */
 #include "tests/sim/world.h"
 
@@ -50,7 +54,7 @@ static node_mask nodes_serving_group(const struct world *w, unsigned int first, 
 	return mask;
 }
 
-/* Two groups of an absolute rule on one node, at any instant (rule G11). */
+/* Two groups of an absolute exclusion rule must never run on the same node (G11). */
 static void check_exclusions(struct world *w, const node_mask runs[GROUPS_MAX])
 {
 	const struct core_config *c = &w->s->config;
@@ -64,7 +68,7 @@ static void check_exclusions(struct world *w, const node_mask runs[GROUPS_MAX])
 				continue;
 			if (all & runs[g])
 				world_report_violation(w, "G11", "g%u and another run on %#x", g,
-					      all & runs[g]);
+						       all & runs[g]);
 			all |= runs[g];
 		}
 	}
@@ -121,7 +125,7 @@ static bool is_node_leaving(const struct world *w, const struct node *n)
 	return n->leave_requested || self.mode != NODE_MODE_ONLINE || world_is_node_gone(w, n->id);
 }
 
-/* Rule L9: `n` has known all that each of them knew. */
+/* True if `n` has shared a view with each voter in `others`, and so has their records (L9). */
 static bool shared_view_with_all(const struct world *w, const struct node *n, node_mask others)
 {
 	unsigned int other;
@@ -129,14 +133,18 @@ static bool shared_view_with_all(const struct world *w, const struct node *n, no
 	node_mask_for_each (other, others) {
 		struct core_fence_info info;
 
-		core_get_fence_info(n->core, (uint8_t)other, (ha_time){node_local_time(n, w->now)}, &info);
+		core_get_fence_info(n->core, (uint8_t)other, (ha_time){node_local_time(n, w->now)},
+				    &info);
 		if (!info.was_synced_member && world_node_votes(w, other))
 			return false;
 	}
 	return true;
 }
 
-/* Rules L9, A3: a half keeps what it has if it was with the others, or has the arbiter. */
+/*
+ * Half of the nodes keep their groups if they shared a view with the others (L9), or if they reach
+ * the arbiter (A3).
+ */
 static bool can_half_continue(const struct world *w, node_mask half)
 {
 	unsigned int n;
@@ -152,7 +160,7 @@ static bool can_half_continue(const struct world *w, node_mask half)
 	return true;
 }
 
-/* One node may go without harm to the others, if they are a quorum and all is well. */
+/* A node's departure must not harm the others if they are a quorum and the view is stable. */
 void invariant_on_departure(struct world *w, const struct node *n)
 {
 	node_mask quarantined = recovery_quarantined_nodes(w), staying = 0;
@@ -163,8 +171,8 @@ void invariant_on_departure(struct world *w, const struct node *n)
 		uint32_t votes = world_node_votes(w, i);
 
 		total += votes;
-		if (other != n && other->core && !node_is_stalled(other) && !is_node_leaving(w, other) &&
-		    !node_mask_has(quarantined, i)) {
+		if (other != n && other->core && !node_is_stalled(other) &&
+		    !is_node_leaving(w, other) && !node_mask_has(quarantined, i)) {
 			remaining += votes;
 			staying |= node_bit(i);
 		}
@@ -180,12 +188,16 @@ static void check_steady_state_event(struct world *w, const struct node *n, cons
 	if (e->id != EVENT_LEASE_EXPIRED && e->id != EVENT_LEASE_REFUSED &&
 	    e->id != EVENT_NODE_SILENT)
 		return;
-	/* who is kept out of the view takes a stall for silence: only members are stalled (K11) */
+	/*
+	 * Only members can be unresponsive; a node outside the view sees a stalled peer as
+	 * unreachable (K11).
+	 */
 	if (e->id == EVENT_NODE_SILENT &&
 	    (w->now < w->changing_until || !w->node[e->node].core || !n->view.epoch))
 		return;
 	if (!is_node_leaving(w, n))
-		world_report_violation(w, "I3", "n%u: event %u though nothing is wrong", n->id, e->id);
+		world_report_violation(w, "I3", "n%u: event %u though nothing is wrong", n->id,
+				       e->id);
 }
 
 /* ---- I6 ---- */
@@ -212,23 +224,25 @@ static void update_event_stats(struct world *w, const struct event *e)
 	w->stats.stalls += e->id == EVENT_NODE_STALLED;
 }
 
-static void check_resource_operation(struct world *w, const struct node *n, const struct core_action *a)
+static void check_resource_operation(struct world *w, const struct node *n,
+				     const struct core_action *a)
 {
 	bool start = a->type == CORE_ACTION_RESOURCE_START;
 	unsigned int r = a->resource.resource;
 
 	if (!has_event(w->decided, start ? EVENT_RESOURCE_STARTING : EVENT_RESOURCE_STOPPING, r))
 		world_report_violation(w, "I6", "n%u %s %s without an event", n->id,
-			      start ? "starts" : "stops", w->s->config.resources[r].name);
+				       start ? "starts" : "stops", w->s->config.resources[r].name);
 	if (!start && !is_node_leaving(w, n)) {
 		partitions_check_stop(w, n, r);
 		sim_arbiter_check_stop(w, n, r);
 		sim_qdisk_check_stop(w, n, r);
 	}
-	/* what did not stop before is only tried again */
-	if (w->steady && a->resource.urgent && !n->resource[r].stop_failed && !is_node_leaving(w, n))
+	/* An urgent stop is legitimate if it retries a stop that failed earlier. */
+	if (w->steady && a->resource.urgent && !n->resource[r].stop_failed &&
+	    !is_node_leaving(w, n))
 		world_report_violation(w, "I3", "n%u gives up %s though nothing is wrong", n->id,
-			      w->s->config.resources[r].name);
+				       w->s->config.resources[r].name);
 }
 
 void invariant_check_actions(struct world *w, struct node *n)
@@ -277,8 +291,8 @@ static void check_installed_view(struct world *w, struct node *n, const struct v
 	if (!w->s->arbiter)
 		sim_fence_on_view_installed(w, n, v);
 	if (votes * 2 < total)
-		world_report_violation(w, "I1", "n%u installs view %llu of %#x, which is no quorum", n->id,
-			      (unsigned long long)v->epoch, v->members);
+		world_report_violation(w, "I1", "n%u installs view %llu of %#x, which is no quorum",
+				       n->id, (unsigned long long)v->epoch, v->members);
 	if (!has_event(w->decided, EVENT_VIEW_INSTALLED, UINT16_MAX))
 		world_report_violation(w, "I6", "n%u installs a view without an event", n->id);
 	invariant_check_view_history(w, n, v);
@@ -289,8 +303,9 @@ static void check_installed_view(struct world *w, struct node *n, const struct v
 
 		if (other->core && !is_node_leaving(w, other) &&
 		    w->now > other->booted_at + recovery_view_change_bound(w))
-			world_report_violation(w, "I3", "n%u is removed from the view though it is well",
-				      other->id);
+			world_report_violation(w, "I3",
+					       "n%u is removed from the view though it is well",
+					       other->id);
 	}
 }
 

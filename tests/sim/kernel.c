@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The kernel of each node, and what its agent does with it. The map is the real one and is only
- * touched by hb/bpf/lease.h and hb/bpf/writer.h, as in the programs and in hb/kernel. It lives as
- * long as the machine has power, runs while the agent is frozen or gone, and stands still with a
- * paused machine.
+ * Simulates each node's kernel and the daemon's use of it. The map is the real one and is accessed
+ * through hb/bpf/lease.h and hb/bpf/writer.h, as in the BPF programs and their loader. The kernel
+ * keeps its state as long as the machine has power. It keeps running while the daemon is frozen or
+ * dead, and stops only while the machine is paused.
  */
 #include "tests/kernel_probe.h"
 #include "tests/sim/world.h"
@@ -26,7 +26,7 @@ void sim_bpf_on_power_on(struct world *w, struct node *n)
 
 	memset(&k->map, 0, sizeof(k->map));
 	k->n_queued = 0;
-	/* as after many leases: generations come round */
+	/* Sometimes start close to the wraparound of the generation counter. */
 	if (k->enabled && rng_chance(&rng, 200))
 		k->map.lease = rng_range(&rng, 4090, 4095) << KERNEL_TIME_BITS;
 }
@@ -78,7 +78,7 @@ bool sim_bpf_has_lease(const struct world *w, const struct node *n)
 	return lease_is_valid_at(&n->bpf.map, local_now_us(w, n));
 }
 
-/* The latest instant at which rule K3 holds if nothing more comes, refusals left aside. */
+/* Returns the last instant at which rule K3 holds without further grants, ignoring refusals. */
 uint64_t sim_bpf_lease_expiry(const struct node *n)
 {
 	const struct kernel_state *s = &n->bpf.map;
@@ -86,17 +86,18 @@ uint64_t sim_bpf_lease_expiry(const struct node *n)
 
 	if (until == 0)
 		return 0;
-	/* it is the end of some grant, and more grants run until an earlier one */
+	/* The lease ends with the latest grant up to whose end a quorum of grants is valid. */
 	for (uint32_t i = 0; i < n->config.n_nodes; i++) {
 		uint64_t at = lease_get_grant_expiry(s, i);
 
-		if (at > best && lease_has_grant_quorum(s, lease_unpack_generation(s->lease), at - 1))
+		if (at > best &&
+		    lease_has_grant_quorum(s, lease_unpack_generation(s->lease), at - 1))
 			best = at;
 	}
 	return until > best ? until : best;
 }
 
-/* ---- the agent's glue ---- */
+/* ---- map updates by the daemon ---- */
 
 void datapath_on_heartbeat_sent(struct world *w, struct node *n, uint64_t sequence)
 {
@@ -107,7 +108,10 @@ void datapath_on_heartbeat_sent(struct world *w, struct node *n, uint64_t sequen
 		return;
 	s->progress = sequence;
 	s->progress_at = local_now_us(w, n);
-	/* only what is on disk is told to anybody (rule P1): not before the first vector */
+	/*
+	 * The incarnation may be announced only once it is on disk, as it is by the first heartbeat
+	 * (P1).
+	 */
 	core_get_self_info(n->core, HA_TIME_ZERO, &self);
 	s->incarnation = self.incarnation;
 }
@@ -122,10 +126,10 @@ void datapath_set_lease(struct world *w, struct node *n, const struct core_actio
 	uint64_t before = sim_bpf_lease_expiry(n), now = local_now_us(w, n);
 
 	lease_publish(&n->bpf.map, n->bpf.base_generation + a->lease.number, a->lease.until.us,
-		       a->lease.epoch, a->lease.installed);
+		      a->lease.epoch, a->lease.installed);
 	if (a->lease.until.us)
 		n->lease_end_local = sim_bpf_lease_expiry(n);
-	else if (before) /* it ends now, if it has not before */
+	else if (before) /* the lease ends now, unless it has already expired */
 		n->lease_end_local = before < now ? before : now;
 	if (!sim_bpf_has_lease(w, n))
 		n->just_woke = false;
@@ -155,7 +159,8 @@ bool sim_bpf_must_read_grants(const struct world *w, const struct node *n)
 	const struct kernel_state *s = &n->bpf.map;
 
 	return n->bpf.enabled && lease_unpack_time(s->lease) &&
-	       (core_offload_probers(n->core) || lease_unpack_time(s->lease) <= local_now_us(w, n) ||
+	       (core_offload_probers(n->core) ||
+		lease_unpack_time(s->lease) <= local_now_us(w, n) ||
 		lease_is_refused(s, lease_unpack_generation(s->lease)));
 }
 
@@ -178,7 +183,7 @@ void sim_bpf_read_grants(const struct world *w, const struct node *n, struct cor
 	}
 }
 
-/* ---- answers, as hb_lan hands them to the agent ---- */
+/* ---- probe replies, as the UDP transport delivers them to the daemon ---- */
 
 static void deliver_reply_to_core(struct world *w, struct node *n, const struct kernel_probe *p)
 {
@@ -188,9 +193,9 @@ static void deliver_reply_to_core(struct world *w, struct node *n, const struct 
 	node_post_event(w, n, &event);
 }
 
-/* What lan_take_answer() refuses. */
+/* Applies the same replay and age checks as udp_receive_probe_reply(). */
 static bool accept_probe_reply(const struct world *w, const struct node *n, struct probe_path *path,
-		   const struct kernel_probe *p, uint64_t arrived)
+			       const struct kernel_probe *p, uint64_t arrived)
 {
 	struct core_self_info self;
 	uint64_t timeout = n->config.timeout_us, now = local_now_us(w, n);
@@ -242,9 +247,12 @@ void sim_bpf_drain_replies(struct world *w, struct node *n)
 	}
 }
 
-/* ---- what reaches the machine ---- */
+/* ---- incoming probes ---- */
 
-/* L6, K5, from outside: does this tell the kernel that its node was removed? */
+/*
+ * True if the probe tells the kernel that its node was evicted. This is an independent
+ * implementation of L6 and K5.
+ */
 static bool is_eviction_probe(const struct node *n, const struct kernel_probe *p)
 {
 	return p->flags & KERNEL_FLAG_OUTSIDE && p->to_incarnation == n->bpf.map.incarnation &&
@@ -256,12 +264,13 @@ static void arm_wakeup_timer(struct world *w, struct node *n, const struct kerne
 	uint64_t now = local_now_us(w, n);
 
 	n->bpf.probed_at[p->from] = now;
-	world_schedule_event(w, node_true_time(n, now + p->progress),
-		   (struct sim_event){
-			   .type = SIM_EVENT_WAKEUP, .node = n->id, .from = p->from, .b = now});
+	world_schedule_event(
+		w, node_true_time(n, now + p->progress),
+		(struct sim_event){
+			.type = SIM_EVENT_WAKEUP, .node = n->id, .from = p->from, .b = now});
 }
 
-/* An agent that is stalled finds the bell when it goes on. */
+/* A stalled daemon finds the wakeup pending when it resumes. */
 void sim_bpf_on_wakeup_timer(struct world *w, struct node *n, uint8_t prober, uint64_t set_at)
 {
 	if (!n->core || n->bpf.probed_at[prober] != set_at || !core_is_offload_idle(n->core))
@@ -286,17 +295,18 @@ static void reply_to_probe(struct world *w, struct node *n, const struct kernel_
 		arm_wakeup_timer(w, n, p);
 	if (is_eviction_probe(n, p))
 		n->just_woke = false;
-	if (!leased && sim_bpf_has_lease(w, n)) /* only the agent begins one (K2, V6) */
-		world_report_violation(w, "K4", "n%u: a lease that has lapsed is valid again", n->id);
+	if (!leased && sim_bpf_has_lease(w, n)) /* only the daemon starts a lease (K2, V6) */
+		world_report_violation(w, "K4", "n%u: a lease that has lapsed is valid again",
+				       n->id);
 	if (leased && !sim_bpf_has_lease(w, n))
 		sim_trace(w, n->id, "kernel  is refused its lease by n%u, epoch %llu", prober,
-		      (unsigned long long)s->refused_epoch);
+			  (unsigned long long)s->refused_epoch);
 	if (w->trace.datagrams)
 		sim_trace(w, n->id, "kernel  answers n%u: age %llu%s%s%s", prober,
-		      (unsigned long long)reply.age_us,
-		      reply.flags & KERNEL_FLAG_GRANT ? ", grants" : "",
-		      reply.flags & KERNEL_FLAG_GONE ? ", gone" : "",
-		      reply.flags & KERNEL_FLAG_LEASED ? ", leased" : "");
+			  (unsigned long long)reply.age_us,
+			  reply.flags & KERNEL_FLAG_GRANT ? ", grants" : "",
+			  reply.flags & KERNEL_FLAG_GONE ? ", gone" : "",
+			  reply.flags & KERNEL_FLAG_LEASED ? ", leased" : "");
 	sim_net_transmit_probe(w, n->id, prober, &reply);
 }
 
@@ -309,7 +319,7 @@ void sim_bpf_receive_packet(struct world *w, struct node *n, const struct kernel
 	if (p->type == KERNEL_REPLY) {
 		receive_probe_reply(w, n, p);
 	} else if (!k->enabled) {
-		return; /* it reaches the agent, which counts and drops it */
+		return; /* the probe reaches the daemon, which counts and drops it */
 	} else if (!n->paused) {
 		reply_to_probe(w, n, p);
 	} else if (k->n_queued < w->s->inbox_size) {

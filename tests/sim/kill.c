@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * An agent that is killed while its machine lives on, and its successor, which wakes with its
- * memory (rule K16). It may die between two steps, or between any two actions of one: then those
- * that were left are never carried out.
+ * Simulates a daemon that is killed while its machine keeps running, and the hot restart of its
+ * successor with the saved state (K16). The daemon may die between two steps or between any two
+ * actions of a step. In the latter case the remaining actions are never executed.
  */
 #include "tests/sim/world.h"
 
@@ -31,7 +31,7 @@ void sim_kill_daemon(struct world *w, struct node *n)
 	n->saved_core = saved_core;
 }
 
-/* What ended while nobody looked after it. */
+/* Reports the resources that died while no daemon was running. */
 static void report_lost_resources(struct world *w, struct node *n)
 {
 	struct core_event event = {.type = CORE_EVENT_RESOURCE_LOST};
@@ -46,7 +46,7 @@ static void report_lost_resources(struct world *w, struct node *n)
 	}
 }
 
-/* False: it has to start cold. */
+/* Returns false if the daemon needs a cold start. */
 bool sim_try_hot_restart(struct world *w, struct node *n)
 {
 	struct core *saved_core = TAKE_PTR(n->saved_core);
@@ -55,7 +55,8 @@ bool sim_try_hot_restart(struct world *w, struct node *n)
 	if (!saved_core)
 		return false;
 	if (n->bpf.enabled && sim_bpf_has_lease(w, n))
-		r = core_resume_after_restart(saved_core, &n->config, n->has_state_file ? &n->disk : NULL);
+		r = core_resume_after_restart(saved_core, &n->config,
+					      n->has_state_file ? &n->disk : NULL);
 	if (r < 0) {
 		sim_trace(w, n->id, "cannot go on: %s", strerrorname_np(-r));
 		(void)core_free(saved_core);
@@ -71,7 +72,7 @@ bool sim_try_hot_restart(struct world *w, struct node *n)
 	n->monitor_failing = 0;
 	w->stats.hot_restarts++;
 	sim_trace(w, n->id, "goes on, last step %.6f s ago",
-	      (double)ha_time_since(local_now(w, n), (ha_time){n->killed_local}) / 1e6);
+		  (double)ha_time_since(local_now(w, n), (ha_time){n->killed_local}) / 1e6);
 	node_set_timer(w, n);
 	report_lost_resources(w, n);
 	return true;
@@ -85,11 +86,14 @@ void sim_kill_daemon_from_fault(struct world *w, struct node *n, const struct fa
 		sim_kill_daemon(w, n);
 		return;
 	}
-	n->interruption = (struct step_interruption){
-		.armed = true, .kill = true, .key_actions_only = f->kind & INTERRUPT_KEY_ACTIONS, .skip_actions = f->value};
+	n->interruption =
+		(struct step_interruption){.armed = true,
+					   .kill = true,
+					   .key_actions_only = f->kind & INTERRUPT_KEY_ACTIONS,
+					   .skip_actions = f->value};
 }
 
-/* Some of those that froze or crashed are killed, with a stream of its own. */
+/* Converts some freezes and daemon crashes into kills, using a separate random stream. */
 void schedule_add_daemon_kills(struct schedule *s)
 {
 	struct rng rng = rng_make(s->seed, KILL_STREAM);

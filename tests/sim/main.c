@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* holdfast-sim: command line, worker processes and summary output of the cluster simulator. */
 #include "tests/sim/shrink.h"
 
 #include <errno.h>
@@ -55,7 +56,7 @@ struct options {
 	const char *seeds;
 };
 
-/* What a worker shows its parent. */
+/* A worker's results, in memory shared with the parent. */
 struct worker {
 	struct sim_stats stats;
 	uint64_t seed;
@@ -65,7 +66,7 @@ struct worker {
 };
 
 struct pool {
-	uint64_t next_run; /* schedules that somebody has begun; atomic */
+	uint64_t next_run; /* index of the next unclaimed schedule; atomic */
 	struct worker workers[JOBS_MAX];
 };
 
@@ -260,9 +261,9 @@ static int parse_options(int argc, char **argv, struct options *o)
 	return optind == argc ? 0 : -EINVAL;
 }
 
-/* ---- many runs ---- */
+/* ---- parallel runs ---- */
 
-/* Some schedules take a thousand times as long as others: each takes the next one. */
+/* Workers claim schedules one at a time, because run times differ by a factor of a thousand. */
 static void run_worker(const struct options *o, struct pool *pool, struct worker *self)
 {
 	static struct schedule schedule;
@@ -294,7 +295,7 @@ static struct pool *map_shared_pool(void)
 	return p == MAP_FAILED ? NULL : p;
 }
 
-/* Waits for all; the first one that fails ends the others. The index of that one, or -1. */
+/* Waits for all workers. When one fails, terminates the others and returns its index; else -1. */
 static int wait_for_workers(struct worker *workers, unsigned int jobs)
 {
 	int failed = -1, status;
@@ -365,7 +366,8 @@ static double children_cpu_seconds(void)
 	       (double)u.ru_stime.tv_sec + (double)u.ru_stime.tv_usec / 1e6;
 }
 
-static void print_summary(const struct options *o, const struct sim_stats *c, unsigned int violations)
+static void print_summary(const struct options *o, const struct sim_stats *c,
+			  unsigned int violations)
 {
 	double hours = (double)c->simulated_us / HOUR_US, cpu = children_cpu_seconds();
 
@@ -389,12 +391,12 @@ static void print_summary(const struct options *o, const struct sim_stats *c, un
 		       (unsigned long long)c->conflicts, (unsigned long long)c->quarantines,
 		       (unsigned long long)c->overlaps, (unsigned long long)c->probes,
 		       (unsigned long long)c->probe_replies, (unsigned long long)c->stalls,
-		       (unsigned long long)c->interrupted_steps, (unsigned long long)c->fence_requests,
-		       (unsigned long long)c->fenced, (unsigned long long)c->fence_cancels,
-		       (unsigned long long)c->confirms, (unsigned long long)c->even_split_views,
-		       (unsigned long long)c->fence_races, (unsigned long long)c->hot_restarts,
-		       (unsigned long long)c->disks_replaced, (unsigned long long)c->powered_on,
-		       (unsigned long long)c->wakeups);
+		       (unsigned long long)c->interrupted_steps,
+		       (unsigned long long)c->fence_requests, (unsigned long long)c->fenced,
+		       (unsigned long long)c->fence_cancels, (unsigned long long)c->confirms,
+		       (unsigned long long)c->even_split_views, (unsigned long long)c->fence_races,
+		       (unsigned long long)c->hot_restarts, (unsigned long long)c->disks_replaced,
+		       (unsigned long long)c->powered_on, (unsigned long long)c->wakeups);
 	if (o->schedule.arbiter)
 		printf("  two nodes answered on one segment for %.3f ms at most\n",
 		       (double)c->longest_double_us / 1e3);
@@ -404,7 +406,7 @@ static void print_summary(const struct options *o, const struct sim_stats *c, un
 	       c->worst_recovery, (unsigned long long)c->worst_seed);
 }
 
-/* Shows what failed, as small as it can be made. */
+/* Prints the smallest schedule that reproduces the violation, with the end of its trace. */
 static void shrink_and_print_failure(const struct options *o, uint64_t seed, const char *program)
 {
 	struct schedule_options options = o->schedule;
@@ -437,7 +439,7 @@ static int run_seeds_in_parallel(const struct options *o, const char *program)
 	workers = pool->workers;
 	(void)fflush(NULL);
 	for (unsigned int j = 0; j < o->jobs; j++) {
-		pid_t pid = fork(); /* the memory is shared: only the parent may store it */
+		pid_t pid = fork(); /* workers[] is shared, so only the parent stores the PID */
 
 		if (pid < 0)
 			return EXIT_FAILURE;
@@ -456,7 +458,7 @@ static int run_seeds_in_parallel(const struct options *o, const char *program)
 	return failed >= 0 ? EXIT_FAILURE : EXIT_SUCCESS;
 }
 
-/* ---- one run, a list of runs, flaps ---- */
+/* ---- single runs, seed files and special tests ---- */
 
 static int run_single_seed(const struct options *o, const char *program)
 {
@@ -469,7 +471,7 @@ static int run_single_seed(const struct options *o, const char *program)
 	w = world_new();
 	w->trace.file = stdout;
 	w->trace.datagrams = o->datagrams;
-	setlinebuf(stdout); /* a failed assertion must not swallow its cause */
+	setlinebuf(stdout); /* a failed assertion must not lose buffered trace lines */
 	schedule_generate(&o->schedule, &schedule);
 	printf("seed %llu, theme %s, %u nodes, %u groups, timeout %.6f s, interval %.6f s\n",
 	       (unsigned long long)schedule.seed, theme_to_string(schedule.theme),
@@ -573,10 +575,13 @@ static int run_flap_memory_test(const struct options *o)
 	return ok ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
-#define STARTUP_POLL_US	10000
+#define STARTUP_POLL_US	 10000
 #define STARTUP_LIMIT_US (3 * USEC_PER_SEC)
 
-/* When all were in one view and ran every group, if processors cost no time. */
+/*
+ * Returns the time at which all nodes are in one view and all groups run. CPU time is not
+ * simulated.
+ */
 static uint64_t measure_startup_time(struct world *w, const struct schedule *schedule)
 {
 	uint64_t next, converged_at = NEVER, poll_at = 0;
@@ -594,7 +599,10 @@ static uint64_t measure_startup_time(struct world *w, const struct schedule *sch
 	return converged_at;
 }
 
-/* Besides beats, until all is well, from each to each: it must not grow with their number. */
+/*
+ * The number of datagrams between each pair of nodes during start-up, apart from periodic
+ * heartbeats, must not grow with the size of the cluster.
+ */
 static int run_startup_scale_test(uint64_t n)
 {
 	static struct schedule schedule;
@@ -621,7 +629,7 @@ int main(int argc, char **argv)
 	};
 	long processors = sysconf(_SC_NPROCESSORS_ONLN);
 
-	/* cores come and go all the time: their memory stays with us */
+	/* Cores are allocated and freed constantly, so keep freed memory in the process. */
 	(void)mallopt(M_MMAP_THRESHOLD, 1 << 30);
 	(void)mallopt(M_TRIM_THRESHOLD, 1 << 30);
 	o.jobs = processors > 0 && processors < JOBS_MAX ? (unsigned int)processors : 1;

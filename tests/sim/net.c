@@ -6,8 +6,9 @@
 #include <string.h>
 
 /*
- * The network: every vector passes through the wire codec once when it is sent, then all
- * receivers share what was decoded. Links are independent; each way of a pair can be cut.
+ * The simulated network. Each heartbeat is encoded and decoded once by the real wire codec, and all
+ * receivers share the result. Links are independent, and each direction between two nodes can be
+ * cut separately.
  */
 
 struct sim_datagram *datagram_unref(struct sim_datagram *datagram)
@@ -27,7 +28,7 @@ static void *copy_record_array(uint8_t **at, const void *records, size_t bytes)
 	return to;
 }
 
-/* Keeps a decoded vector beyond the life of the scratch space. */
+/* Copies a decoded heartbeat out of the decoder's scratch space, with a reference count of 1. */
 static struct sim_datagram *datagram_new(const struct heartbeat *v)
 {
 	size_t intents = v->n_groups * sizeof(*v->desired_groups);
@@ -39,8 +40,8 @@ static struct sim_datagram *datagram_new(const struct heartbeat *v)
 	size_t fences = v->n_fences * sizeof(*v->fences);
 	size_t volumes = v->n_volumes * sizeof(*v->desired_volumes);
 	size_t volume_actuals = v->n_volumes * sizeof(*v->observed_volumes);
-	size_t records = intents + actuals + resources + nodes + monitors + monitor_actuals + fences +
-		      volumes + volume_actuals;
+	size_t records = intents + actuals + resources + nodes + monitors + monitor_actuals +
+			 fences + volumes + volume_actuals;
 	size_t header_size = (sizeof(struct sim_datagram) + 15) & ~(size_t)15;
 	struct sim_datagram *datagram = malloc(header_size + records + (size_t)9 * 16);
 	uint8_t *at;
@@ -53,17 +54,21 @@ static struct sim_datagram *datagram_new(const struct heartbeat *v)
 	datagram->heartbeat = *v;
 	datagram->heartbeat.desired_groups = copy_record_array(&at, v->desired_groups, intents);
 	datagram->heartbeat.observed_groups = copy_record_array(&at, v->observed_groups, actuals);
-	datagram->heartbeat.observed_resources = copy_record_array(&at, v->observed_resources, resources);
+	datagram->heartbeat.observed_resources =
+		copy_record_array(&at, v->observed_resources, resources);
 	datagram->heartbeat.desired_nodes = copy_record_array(&at, v->desired_nodes, nodes);
-	datagram->heartbeat.desired_monitors = copy_record_array(&at, v->desired_monitors, monitors);
-	datagram->heartbeat.observed_monitors = copy_record_array(&at, v->observed_monitors, monitor_actuals);
+	datagram->heartbeat.desired_monitors =
+		copy_record_array(&at, v->desired_monitors, monitors);
+	datagram->heartbeat.observed_monitors =
+		copy_record_array(&at, v->observed_monitors, monitor_actuals);
 	datagram->heartbeat.fences = copy_record_array(&at, v->fences, fences);
 	datagram->heartbeat.desired_volumes = copy_record_array(&at, v->desired_volumes, volumes);
-	datagram->heartbeat.observed_volumes = copy_record_array(&at, v->observed_volumes, volume_actuals);
+	datagram->heartbeat.observed_volumes =
+		copy_record_array(&at, v->observed_volumes, volume_actuals);
 	return datagram;
 }
 
-/* ---- recordings ---- */
+/* ---- recording for replay attacks ---- */
 
 static void record_for_replay(struct world *w, struct sim_datagram *datagram)
 {
@@ -73,7 +78,10 @@ static void record_for_replay(struct world *w, struct sim_datagram *datagram)
 
 	if (w->s->theme != THEME_REPLAY && w->s->theme != THEME_LEAVE && w->s->theme != THEME_STORM)
 		return;
-	/* farewells are short, and worth recording */
+	/*
+	 * Always record the heartbeats of a stopped node: there are few, and replaying them is
+	 * dangerous.
+	 */
 	if (w->now < net->record_at[from] && datagram->heartbeat.header.mode != NODE_MODE_STOPPED)
 		return;
 	net->record_at[from] = w->now + w->s->config.timeout_us / 2;
@@ -95,19 +103,20 @@ void sim_net_replay_heartbeats(struct world *w, uint8_t from, uint8_t to, struct
 			continue;
 		at += rng_below(rng, w->s->config.interval_us / 2);
 		datagram->references++;
-		world_schedule_event(w, at,
-			   (struct sim_event){
-				   .type = SIM_EVENT_DELIVER,
-				   .node = to,
-				   .from = from,
-				   .link = (uint8_t)rng_below(rng, w->s->config.n_links),
-				   .datagram = datagram});
+		world_schedule_event(
+			w, at,
+			(struct sim_event){.type = SIM_EVENT_DELIVER,
+					   .node = to,
+					   .from = from,
+					   .link = (uint8_t)rng_below(rng, w->s->config.n_links),
+					   .datagram = datagram});
 	}
 }
 
 /* ---- sending ---- */
 
-static void transmit_datagram(struct world *w, struct node *n, struct sim_datagram *datagram, uint8_t to, uint8_t link)
+static void transmit_datagram(struct world *w, struct node *n, struct sim_datagram *datagram,
+			      uint8_t to, uint8_t link)
 {
 	const struct schedule *s = w->s;
 	uint32_t loss = w->faults_over ? 0 : s->loss_permille + w->net.loss_permille;
@@ -128,11 +137,11 @@ static void transmit_datagram(struct world *w, struct node *n, struct sim_datagr
 			delay += rng_below(&n->rng, w->net.delay_us);
 		datagram->references++;
 		world_schedule_event(w, w->now + delay,
-			   (struct sim_event){.type = SIM_EVENT_DELIVER,
-						    .node = to,
-						    .from = n->id,
-						    .link = link,
-						    .datagram = datagram});
+				     (struct sim_event){.type = SIM_EVENT_DELIVER,
+							.node = to,
+							.from = n->id,
+							.link = link,
+							.datagram = datagram});
 	}
 }
 
@@ -153,8 +162,9 @@ static node_mask all_nodes_mask(uint8_t n)
 	return (node_mask)((1ULL << n) - 1);
 }
 
-/* The size of a datagram that has room for part_bytes of rows beside the head. */
-static size_t fragment_size(const struct world *w, const struct heartbeat *v, struct hb_cursor cursor)
+/* Returns the size of a datagram with space for the header and fragment_bytes of records. */
+static size_t fragment_size(const struct world *w, const struct heartbeat *v,
+			    struct hb_cursor cursor)
 {
 	uint8_t wire[HB_BODY_MAX];
 	struct hb_limits limits = {0};
@@ -168,7 +178,8 @@ static size_t fragment_size(const struct world *w, const struct heartbeat *v, st
 	return n + w->s->fragment_bytes < HB_BODY_MAX ? n + w->s->fragment_bytes : HB_BODY_MAX;
 }
 
-static struct sim_datagram *round_trip_fragment(struct world *w, const struct heartbeat *v, struct hb_cursor *cursor)
+static struct sim_datagram *round_trip_fragment(struct world *w, const struct heartbeat *v,
+						struct hb_cursor *cursor)
 {
 	static struct heartbeat_records records;
 	static struct heartbeat decoded;
@@ -178,14 +189,15 @@ static struct sim_datagram *round_trip_fragment(struct world *w, const struct he
 	size_t n = hb_wire_body_encode(v, &limits, cursor, wire, size);
 
 	if (n == 0 || !hb_wire_body_decode(wire, n, &limits, &records, &decoded)) {
-		world_report_violation(w, "wire", "n%u: its own vector cannot be %s", v->header.node,
-			      n ? "decoded" : "encoded");
+		world_report_violation(w, "wire", "n%u: its own vector cannot be %s",
+				       v->header.node, n ? "decoded" : "encoded");
 		return NULL;
 	}
 	return datagram_new(&decoded);
 }
 
-const struct heartbeat *sim_net_decode_for_node(const struct node *n, const struct sim_datagram *datagram)
+const struct heartbeat *sim_net_decode_for_node(const struct node *n,
+						const struct sim_datagram *datagram)
 {
 	static struct heartbeat_records records;
 	static struct heartbeat decoded, header_only;
@@ -198,7 +210,7 @@ const struct heartbeat *sim_net_decode_for_node(const struct node *n, const stru
 	if (sender_limits.n_nodes == receiver_limits.n_nodes)
 		return &datagram->heartbeat;
 	header_only.header = datagram->heartbeat.header;
-	header_only.header.request.kind = REQUEST_NONE; /* it would not count anyway */
+	header_only.header.request.kind = REQUEST_NONE; /* the receiver would ignore it anyway */
 	header_only.header.n_replies = 0;
 	length = hb_wire_body_encode(&header_only, &sender_limits, &cursor, wire, sizeof(wire));
 	if (!hb_wire_body_decode(wire, length, &receiver_limits, &records, &decoded))
@@ -208,7 +220,8 @@ const struct heartbeat *sim_net_decode_for_node(const struct node *n, const stru
 
 void sim_net_send_heartbeat(struct world *w, struct node *n, const struct core_action *action)
 {
-	const struct heartbeat *v = core_build_heartbeat(n->core, (ha_time){node_local_time(n, w->now)});
+	const struct heartbeat *v =
+		core_build_heartbeat(n->core, (ha_time){node_local_time(n, w->now)});
 	const struct hb_limits limits = heartbeat_limits(w, v);
 	struct hb_cursor *cursor;
 	unsigned int fragments = 0;
@@ -216,9 +229,10 @@ void sim_net_send_heartbeat(struct world *w, struct node *n, const struct core_a
 
 	datapath_on_heartbeat_sent(w, n, v->header.sequence);
 	invariant_check_heartbeat(w, n, v);
-	hb_tx_plan_heartbeat(&n->tx_state, v, &limits,
-		      &(struct hb_tx_targets){all_nodes_mask(n->config.n_nodes) & ~node_bit(n->id),
-					   action->send.full_sync, action->send.beat, false});
+	hb_tx_plan_heartbeat(
+		&n->tx_state, v, &limits,
+		&(struct hb_tx_targets){all_nodes_mask(n->config.n_nodes) & ~node_bit(n->id),
+					action->send.full_sync, action->send.beat, false});
 	while ((cursor = hb_tx_next_part(&n->tx_state, &to)) && ++fragments < HB_PARTS_MAX) {
 		struct sim_datagram *datagram = round_trip_fragment(w, v, cursor);
 

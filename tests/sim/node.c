@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * A simulated node: its clock, its sockets, and the start, stall and crash of its machine and
+ * daemon.
+ */
 #include "tests/sim/world.h"
 
 #include <errno.h>
@@ -6,7 +10,7 @@
 
 #define MILLION 1000000ULL
 
-/* ---- its clock ---- */
+/* ---- the node's clock ---- */
 
 static uint64_t node_clock_rate(const struct world *w, const struct node *n)
 {
@@ -20,7 +24,7 @@ uint64_t node_local_time(const struct node *n, uint64_t true_us)
 	return n->base_local + (true_us - n->base_true) * n->rate / MILLION;
 }
 
-/* The first true instant at which the clock shows `local_us` or later. */
+/* Returns the first true time at which the node's clock shows `local_us` or later. */
 uint64_t node_true_time(const struct node *n, uint64_t local_us)
 {
 	if (local_us <= n->base_local)
@@ -37,14 +41,19 @@ bool node_is_stalled(const struct node *n)
 
 /* ---- datagrams ---- */
 
-/* L6, from outside: does this tell the node that it was removed, in a way it must believe? */
-static bool is_eviction_heartbeat(const struct world *w, const struct node *n, const struct heartbeat *v)
+/*
+ * True if the heartbeat obliges the node to conclude that it was evicted. This is an independent
+ * implementation of L6.
+ */
+static bool is_eviction_heartbeat(const struct world *w, const struct node *n,
+				  const struct heartbeat *v)
 {
 	const struct heartbeat_header *header = &v->header;
 	struct core_self_info self;
 
 	core_get_self_info(n->core, HA_TIME_ZERO, &self);
-	for (unsigned int g = 0; g < v->n_groups && header->safety_hash == n->config.safety_hash; g++)
+	for (unsigned int g = 0; g < v->n_groups && header->safety_hash == n->config.safety_hash;
+	     g++)
 		if (v->desired_groups[g].version.epoch > w->inv.history[n->id].promised)
 			return header->peer[n->id].incarnation == self.incarnation;
 	return header->peer[n->id].incarnation == self.incarnation && self.view.epoch &&
@@ -52,8 +61,10 @@ static bool is_eviction_heartbeat(const struct world *w, const struct node *n, c
 	       !node_mask_has(header->installed.members, n->id);
 }
 
-/* R4: only what it sent to this run of this agent, and newest, is a promise. Who goes by other
- * nodes or votes makes none, and ends one: it is judged by our own timeout. */
+/*
+ * Only a peer's newest heartbeat to this incarnation promises a timeout (R4). A peer with different
+ * nodes or votes promises none and ends its earlier promise, so our own timeout applies.
+ */
 static void record_promised_timeout(struct node *n, const struct heartbeat_header *header)
 {
 	uint64_t *promised = &n->promised_us[header->node];
@@ -70,7 +81,8 @@ static void record_promised_timeout(struct node *n, const struct heartbeat_heade
 		*promised = n->config.timeout_us;
 }
 
-static void receive_heartbeat(struct world *w, struct node *n, struct sim_datagram *datagram, uint8_t link)
+static void receive_heartbeat(struct world *w, struct node *n, struct sim_datagram *datagram,
+			      uint8_t link)
 {
 	const struct heartbeat_header *header = &datagram->heartbeat.header;
 	uint64_t *incarnation = &n->seen_incarnation[datagram->from];
@@ -78,9 +90,14 @@ static void receive_heartbeat(struct world *w, struct node *n, struct sim_datagr
 	struct core_event event = {.type = CORE_EVENT_HEARTBEAT};
 
 	if (datagram->from >= n->config.n_nodes)
-		return; /* hb_lan knows no such node */
-	/* one that is about to freeze in a step goes dark when it has done it, or by its kernel */
-	if (n->just_woke && !n->interruption.armed && is_eviction_heartbeat(w, n, &datagram->heartbeat) &&
+		return; /* the UDP transport would drop an unknown sender */
+	/*
+	 * An eviction ends the exemption after a pause. If the daemon is about to freeze in
+	 * mid-step, the node stops serving only when that step completes or its kernel learns of
+	 * the eviction.
+	 */
+	if (n->just_woke && !n->interruption.armed &&
+	    is_eviction_heartbeat(w, n, &datagram->heartbeat) &&
 	    (header->incarnation > *incarnation ||
 	     (header->incarnation == *incarnation && header->sequence > *sequence)))
 		n->just_woke = false;
@@ -94,21 +111,24 @@ static void receive_heartbeat(struct world *w, struct node *n, struct sim_datagr
 	if (w->s->fencing)
 		sim_fence_on_heartbeat(w, n, header);
 	if (w->trace.datagrams)
-		sim_trace(w, n->id, "hear    n%u seq %llu link %u, which wants %#x%s and keeps out %#x",
-		      datagram->from, (unsigned long long)header->sequence, link, header->proposed,
-		      header->agreed ? " as all do" : "", header->quarantined);
+		sim_trace(w, n->id,
+			  "hear    n%u seq %llu link %u, which wants %#x%s and keeps out %#x",
+			  datagram->from, (unsigned long long)header->sequence, link,
+			  header->proposed, header->agreed ? " as all do" : "",
+			  header->quarantined);
 	event.heartbeat.heartbeat = sim_net_decode_for_node(n, datagram);
 	event.heartbeat.link = link;
 	node_step(w, n, &event);
 }
 
-static void queue_heartbeat(struct world *w, struct node *n, struct sim_datagram *datagram, uint8_t link)
+static void queue_heartbeat(struct world *w, struct node *n, struct sim_datagram *datagram,
+			    uint8_t link)
 {
 	struct inbox *inbox = &n->inbox[datagram->from];
 	const struct heartbeat_header *header = &datagram->heartbeat.header;
 
 	if (inbox->count[link] >= w->s->inbox_size)
-		return; /* the socket's buffer is full: what comes now is lost */
+		return; /* the socket buffer is full, so the datagram is dropped */
 	inbox->count[link]++;
 	if (inbox->newest && (inbox->newest->heartbeat.header.incarnation > header->incarnation ||
 			      (inbox->newest->heartbeat.header.incarnation == header->incarnation &&
@@ -120,7 +140,8 @@ static void queue_heartbeat(struct world *w, struct node *n, struct sim_datagram
 	inbox->link = link;
 }
 
-void node_deliver_datagram(struct world *w, struct node *n, struct sim_datagram *datagram, uint8_t link)
+void node_deliver_datagram(struct world *w, struct node *n, struct sim_datagram *datagram,
+			   uint8_t link)
 {
 	w->stats.datagrams++;
 	if (!n->core)
@@ -173,19 +194,19 @@ static void drain_inboxes(struct world *w, struct node *n)
 			receive_heartbeat(w, n, datagram, link);
 		datagram_unref(datagram);
 	}
-	sim_bpf_drain_replies(w, n); /* behind the vectors, as hb_lan does */
+	sim_bpf_drain_replies(w, n); /* after the heartbeats, as in the UDP transport */
 }
 
 static void drain_deferred_events(struct world *w, struct node *n)
 {
 	size_t n_events = n->n_deferred;
 
-	n->n_deferred = 0; /* if it stalls again, what is left waits again, in its order */
+	n->n_deferred = 0; /* if it stalls again, the remaining events are queued again in order */
 	for (size_t i = 0; i < n_events && n->core && !w->violated; i++)
 		node_post_event(w, n, &n->deferred[i].event);
 }
 
-/* The agent looks at its timer, its sockets and the answers that wait, in any order. */
+/* The daemon handles its timer, its sockets and the deferred events in random order. */
 void node_resume(struct world *w, struct node *n)
 {
 	bool tick_first = rng_chance(&n->rng, 600), sockets_first = rng_chance(&n->rng, 500);
@@ -219,13 +240,13 @@ void node_resume(struct world *w, struct node *n)
 	sim_clone_on_daemon_wake(w, n);
 }
 
-/* ---- coming and going ---- */
+/* ---- boot and crash ---- */
 
 static void power_on_machine(struct world *w, struct node *n)
 {
 	n->up = true;
 	n->base_true = w->now;
-	n->base_local = rng_range(&n->rng, 1000, 20 * USEC_PER_SEC); /* since its boot */
+	n->base_local = rng_range(&n->rng, 1000, 20 * USEC_PER_SEC); /* time since boot */
 	n->rate = node_clock_rate(w, n);
 	n->lease_until = HA_TIME_ZERO;
 	n->lease_end_local = n->woke_local = n->stalled_local = n->resource_fault_local = 0;
@@ -252,12 +273,12 @@ void node_boot(struct world *w, struct node *n)
 	}
 	for (unsigned int i = 0; powered && i < n->config.n_resources; i++)
 		orphans[i] = n->resource[i].running || rng_chance(&n->rng, 100) ||
-			       sim_volume_is_promoted(w, n, i);
+			     sim_volume_is_promoted(w, n, i);
 	sim_clone_restore_state(w, n, orphans);
 	sim_bpf_adopt_map(w, n);
 	n->config.kernel = n->bpf.enabled;
 	n->config.lease_us = rng_range(&n->rng, w->s->config.lease_us, w->s->max_lease_us);
-	n->tx_state = (struct hb_tx_state){0}; /* a new process */
+	n->tx_state = (struct hb_tx_state){0}; /* the transmit state is per process */
 	r = core_new(&n->config, n->has_state_file ? &n->disk : NULL, orphans,
 		     (ha_time){node_local_time(n, w->now)}, &n->core);
 	if (r < 0) {
@@ -267,7 +288,7 @@ void node_boot(struct world *w, struct node *n)
 	n->run_id++;
 	sim_back_up_node_disk(n);
 	n->booted_at = w->now;
-	n->stalled_local = node_local_time(n, w->now); /* what its predecessor left is late */
+	n->stalled_local = node_local_time(n, w->now); /* excuses late stops of orphans */
 	n->view = (struct view){0};
 	n->frozen = n->paused = n->leave_requested = false;
 	memset(n->seen_incarnation, 0, sizeof(n->seen_incarnation));
@@ -290,7 +311,9 @@ void node_boot(struct world *w, struct node *n)
 	sim_volume_on_topology_change(w);
 }
 
-/* A write that was under way is on disk or not: nobody was told. */
+/*
+ * A write that was in progress may or may not have reached the disk. The core never learns which.
+ */
 static void resolve_interrupted_write(struct world *w, struct node *n)
 {
 	if (!n->disk_pending)
@@ -324,7 +347,8 @@ void node_crash(struct world *w, struct node *n, bool daemon_only)
 	n->core = core_free(n->core);
 	n->saved_core = core_free(n->saved_core);
 	for (size_t i = 0; i < w->n_commands; i++)
-		w->command[i].awaiting_reply = w->command[i].awaiting_reply && w->command[i].node != n->id;
+		w->command[i].awaiting_reply =
+			w->command[i].awaiting_reply && w->command[i].node != n->id;
 	for (unsigned int r = 0; r < n->config.n_resources; r++) {
 		struct sim_resource *res = &n->resource[r];
 
@@ -334,7 +358,7 @@ void node_crash(struct world *w, struct node *n, bool daemon_only)
 		res->running = res->online = false;
 		w->inv.running[r] &= ~node_bit(n->id);
 	}
-	if (n->paused) { /* only a power cut can do this to a paused machine */
+	if (n->paused) { /* only a power cut can crash a paused machine */
 		n->base_local = n->paused_at_local;
 		n->base_true = w->now;
 	}

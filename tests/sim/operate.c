@@ -1,20 +1,21 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Monitors, commands about the whole cluster, timeout ratio and changes of the configuration
- * (rules M, O, R, C) in two fifths of the schedules, from a stream of their own.
+ * Simulates monitors, cluster-wide commands, the timeout multiplier and configuration changes
+ * (rules M, O, R and C). They appear in two fifths of the schedules and use a separate random
+ * stream.
  */
 #include "tests/sim/world.h"
 
 #include <errno.h>
 #include <string.h>
 
-#define OPERATE_STREAM 5
+#define OPERATE_STREAM	     5
 #define CONSTRAINT_STREAM    8
-#define PREFER_STREAM  18
-#define CONFIG_HASH    1000 /* of the first configuration; + 1 for each change */
-#define SCRIPT_HANG_PERMILLE   100  /* permille of programs that do not end */
+#define PREFER_STREAM	     18
+#define CONFIG_HASH	     1000 /* hash of the first configuration; later ones add an offset */
+#define SCRIPT_HANG_PERMILLE 100
 
-/* ---- drawing ---- */
+/* ---- schedule generation ---- */
 
 static void gen_monitor_config(struct schedule *s, unsigned int i, struct rng *rng)
 {
@@ -44,7 +45,10 @@ static void gen_monitor_config(struct schedule *s, unsigned int i, struct rng *r
 	m->script_timeout_us = c->timeout_us / 2;
 }
 
-/* Rule M8, in some schedules: from a stream of their own, so that others stay as they are. */
+/*
+ * Turns some monitors into location constraints (M8). A separate random stream leaves the rest of
+ * the schedule unchanged.
+ */
 static void gen_location_constraints(struct schedule *s)
 {
 	struct rng rng = rng_make(s->seed, CONSTRAINT_STREAM);
@@ -53,15 +57,16 @@ static void gen_location_constraints(struct schedule *s)
 		struct core_monitor_config *m = &s->config.monitors[i];
 
 		m->gate = true;
-		m->gated_group = (uint16_t)(rng_chance(&rng, 300) ? UINT16_MAX
-							    : rng_below(&rng, s->config.n_groups));
+		m->gated_group =
+			(uint16_t)(rng_chance(&rng, 300) ? UINT16_MAX
+							 : rng_below(&rng, s->config.n_groups));
 		m->active_group = m->active_resource = UINT16_MAX;
 		m->recovery = RECOVER_NOTHING;
 		m->final = FINAL_NONE;
 	}
 }
 
-/* Rule M9: some of these gates are preferences, and some of their checks never work. */
+/* Turns some constraints into preferences, whose checks always fail on some nodes (M9). */
 static void gen_location_preferences(struct schedule *s)
 {
 	struct rng rng = rng_make(s->seed, PREFER_STREAM);
@@ -169,10 +174,10 @@ static void schedule_monitor_check(struct world *w, struct node *n, unsigned int
 	uint64_t t = w->s->config.timeout_us;
 
 	world_schedule_event(w, w->now + rng_range(&n->rng, t / 8, t),
-		   (struct sim_event){.type = SIM_EVENT_MONITOR,
-					    .node = n->id,
-					    .a = monitor,
-					    .b = monitor_cycle_id(n, monitor)});
+			     (struct sim_event){.type = SIM_EVENT_MONITOR,
+						.node = n->id,
+						.a = monitor,
+						.b = monitor_cycle_id(n, monitor)});
 }
 
 void ops_control_monitor(struct world *w, struct node *n, const struct core_action *action)
@@ -190,7 +195,10 @@ void ops_control_monitor(struct world *w, struct node *n, const struct core_acti
 		schedule_monitor_check(w, n, i);
 }
 
-/* The verdict of one check; the next one is planned before, for the verdict may end it. */
+/*
+ * Reports the result of one check. The next check is scheduled first, because the result may stop
+ * the monitor.
+ */
 void ops_run_monitor_check(struct world *w, struct node *n, unsigned int monitor, uint64_t cycle)
 {
 	struct core_event event = {.type = CORE_EVENT_MONITOR};
@@ -210,11 +218,12 @@ void ops_run_monitor_check(struct world *w, struct node *n, unsigned int monitor
 }
 
 /*
- * How many of the monitors that this group prefers nodes by are against that one. One that is
- * suspended says nothing, and a new one not before it was once well where the group runs (M3): that
- * is no reason to come, and none to go.
+ * Counts the group's preference monitors that count against `node`. A suspended monitor reports
+ * nothing, and neither does a new one until it has passed once on the group's owner (M3). Such a
+ * monitor is a reason neither to move to the node nor to leave it.
  */
-static unsigned int count_failing_preferences(const struct world *w, unsigned int group, unsigned int node, bool is_owner)
+static unsigned int count_failing_preferences(const struct world *w, unsigned int group,
+					      unsigned int node, bool is_owner)
 {
 	const struct node *n = &w->node[node];
 	unsigned int sum = 0;
@@ -224,26 +233,30 @@ static unsigned int count_failing_preferences(const struct world *w, unsigned in
 		struct core_monitor_info info;
 
 		core_get_monitor_info(n->core, i, &info);
-		if (m->gate == LOCATION_PREFERRED && (m->gated_group == UINT16_MAX || m->gated_group == group))
+		if (m->gate == LOCATION_PREFERRED &&
+		    (m->gated_group == UINT16_MAX || m->gated_group == group))
 			sum += is_owner ? info.on[node].status == MONITOR_ERROR
-				    : node_mask_has(info.desired.suspended | w->s->always_failing[i], node);
+					: node_mask_has(info.desired.suspended |
+								w->s->always_failing[i],
+							node);
 	}
 	return sum;
 }
 
-/* Where other rules have a say (rules.c) it may be elsewhere. */
-bool ops_is_owner_preferred(const struct world *w, unsigned int group, const struct core_group_info *info,
-		     node_mask members)
+/* If the schedule has other placement rules (tests/sim/rules.c), any owner is acceptable. */
+bool ops_is_owner_preferred(const struct world *w, unsigned int group,
+			    const struct core_group_info *info, node_mask members)
 {
 	const struct core_group_config *g = &w->s->config.groups[group];
 
-	for (unsigned int i = 0; !w->s->group_rules && info->desired.owner < w->n_nodes && i < g->n_nodes;
-	     i++) {
+	for (unsigned int i = 0;
+	     !w->s->group_rules && info->desired.owner < w->n_nodes && i < g->n_nodes; i++) {
 		unsigned int n = g->nodes[i];
 
 		if (node_mask_has(members & ~info->failed_on & ~info->banned_on, n) &&
 		    w->s->config.nodes[n].hosts &&
-		    count_failing_preferences(w, group, n, false) < count_failing_preferences(w, group, info->desired.owner, true))
+		    count_failing_preferences(w, group, n, false) <
+			    count_failing_preferences(w, group, info->desired.owner, true))
 			return false;
 	}
 	return true;
@@ -254,10 +267,10 @@ void ops_start_recovery_hook(struct world *w, struct node *n, const struct core_
 	if (rng_chance(&n->rng, SCRIPT_HANG_PERMILLE))
 		return;
 	world_schedule_event(w, w->now + rng_below(&n->rng, w->s->config.timeout_us / 2),
-		   (struct sim_event){.type = SIM_EVENT_SCRIPT,
-					    .node = n->id,
-					    .a = action->script.operation,
-					    .b = n->run_id});
+			     (struct sim_event){.type = SIM_EVENT_SCRIPT,
+						.node = n->id,
+						.a = action->script.operation,
+						.b = n->run_id});
 }
 
 void ops_finish_recovery_hook(struct world *w, struct node *n, uint32_t operation, uint64_t run_id)
@@ -286,28 +299,34 @@ void ops_power_cycle_node(struct world *w, struct node *n)
 
 /* ---- configurations ---- */
 
-#define NODE_REMOVED_BIT  40
+#define NODE_REMOVED_BIT     40
 #define TAKEOVER_SWAPPED_BIT 41
 
 /*
- * All differ: every other one has a monitor less, and some other nodes or votes (regroup.c). Bit 0:
- * the monitor; above it the node with a vote more; bit 7: the spare node is in; above that a count;
- * bit 40: the leaver is out; bit 41: takeover is the other one.
+ * Every configuration gets a distinct hash, which encodes how it differs from the first one:
+ *   bit 0       the last monitor is removed (in every second configuration)
+ *   bits 1-6    1 + the node with an extra vote, or 0
+ *   bit 7       the spare node is added
+ *   bits 8-39   serial number
+ *   bit 40      the leaving node is removed
+ *   bit 41      the other takeover mode is used
  */
-static uint64_t encode_variant_hash(uint64_t count, const struct config_variant *v, bool drop_monitor)
+static uint64_t encode_variant_hash(uint64_t count, const struct config_variant *v,
+				    bool drop_monitor)
 {
 	return CONFIG_HASH + ((uint64_t)v->takeover_swapped << TAKEOVER_SWAPPED_BIT |
 			      (uint64_t)v->node_removed << NODE_REMOVED_BIT | count << 8 |
-			      (unsigned int)v->with_spare << 7 | v->extra_voter << 1 | drop_monitor);
+			      (unsigned int)v->with_spare << 7 | v->extra_voter << 1 |
+			      drop_monitor);
 }
 
 static struct config_variant decode_variant_hash(uint64_t hash)
 {
 	hash -= CONFIG_HASH;
 	return (struct config_variant){.extra_voter = (unsigned int)(hash >> 1 & 63),
-				.with_spare = hash >> 7 & 1,
-				.node_removed = hash >> NODE_REMOVED_BIT & 1,
-				.takeover_swapped = hash >> TAKEOVER_SWAPPED_BIT & 1};
+				       .with_spare = hash >> 7 & 1,
+				       .node_removed = hash >> NODE_REMOVED_BIT & 1,
+				       .takeover_swapped = hash >> TAKEOVER_SWAPPED_BIT & 1};
 }
 
 static void apply_config_variant(const struct world *w, uint64_t hash, struct core_config *config)
@@ -321,7 +340,7 @@ static void apply_config_variant(const struct world *w, uint64_t hash, struct co
 	sim_member_apply_variant(w, config, &v);
 }
 
-/* Whoever applies one first sees to it that no other one is on its way (rule C1). */
+/* An administrator applies a configuration only while no other change is in progress (C1). */
 static bool is_config_converged(const struct world *w)
 {
 	struct core_cluster_info info;
@@ -342,8 +361,9 @@ static bool is_config_converged(const struct world *w)
 	return true;
 }
 
-/* One of two with a vote more would be a majority alone, for good (J2). */
-static bool may_get_extra_vote(const struct world *w, const struct core_config *c, unsigned int voter)
+/* In a two-node cluster, a node with an extra vote would permanently be a majority alone (J2). */
+static bool may_get_extra_vote(const struct world *w, const struct core_config *c,
+			       unsigned int voter)
 {
 	unsigned int n_present = 0;
 
@@ -353,7 +373,7 @@ static bool may_get_extra_vote(const struct world *w, const struct core_config *
 	       !node_mask_has(w->s->absent, voter);
 }
 
-/* Rule J2: one vote at a time. With an arbiter the cluster is stopped for it. */
+/* Changes one vote at a time (J2). A cluster with an arbiter would have to be stopped for that. */
 static struct config_variant gen_next_variant(const struct world *w, struct node *n)
 {
 	const struct core_config *c = &w->s->config;
@@ -375,7 +395,7 @@ static struct config_variant gen_next_variant(const struct world *w, struct node
 	return to;
 }
 
-/* Each node looks first: what is agreed on must be fit to be applied, or none could go back. */
+/* Each node validates the change first, because an agreed configuration cannot be rolled back. */
 static int validate_member_change(const struct world *w, const struct node *n, uint64_t hash)
 {
 	static struct core_config config;
@@ -397,13 +417,15 @@ static void report_config_ready(struct world *w, struct node *n, uint64_t hash)
 	event.config_ready.hash = hash;
 	event.config_ready.changes_members = r > 0;
 	event.config_ready.changes_takeover =
-		decode_variant_hash(hash).takeover_swapped != decode_variant_hash(n->config.config_hash).takeover_swapped;
-	if (decode_variant_hash(hash).node_removed && !decode_variant_hash(n->config.config_hash).node_removed)
+		decode_variant_hash(hash).takeover_swapped !=
+		decode_variant_hash(n->config.config_hash).takeover_swapped;
+	if (decode_variant_hash(hash).node_removed &&
+	    !decode_variant_hash(n->config.config_hash).node_removed)
 		event.config_ready.removes = node_bit(w->s->leaving_node);
 	node_post_event(w, n, &event);
 }
 
-/* Its machine was set up, and waits for the others. */
+/* The new machine has been set up, and boots to wait for the others. */
 static void boot_spare_node(struct world *w, uint64_t hash)
 {
 	struct node *spare = &w->node[w->n_nodes - 1];
@@ -411,31 +433,31 @@ static void boot_spare_node(struct world *w, uint64_t hash)
 	w->spare_added = true;
 	apply_config_variant(w, hash, &spare->config);
 	world_schedule_event(w, w->now + rng_below(&spare->rng, 2 * w->s->config.timeout_us),
-		   (struct sim_event){.type = SIM_EVENT_BOOT, .node = spare->id});
+			     (struct sim_event){.type = SIM_EVENT_BOOT, .node = spare->id});
 }
 
-/* It stops in good order before it is removed, unless it is away already. */
+/* The node is stopped gracefully before it is removed, unless it is already down. */
 static bool maybe_stop_leaving_node(struct world *w, struct node *n)
 {
 	const struct sim_command cmd = {
 		.node = n->id, .kind = REQUEST_NODE_STOP, .target = w->s->leaving_node};
 
-	if (!w->s->removes_node || w->node_removed || w->faults_over || sim_member_can_remove_node(w) ||
-	    !rng_chance(&n->rng, 500))
+	if (!w->s->removes_node || w->node_removed || w->faults_over ||
+	    sim_member_can_remove_node(w) || !rng_chance(&n->rng, 500))
 		return false;
 	command_issue(w, &cmd);
 	return true;
 }
 
-/* Rule C7: a group stops for it. True: that was the last that was heard of whoever applies it. */
+/* Sometimes pauses a group for the change (C7). Returns true if the client then disappears. */
 static bool maybe_pause_group(struct world *w, const struct node *n)
 {
 	uint64_t which = w->s->seed + w->n_configs;
 	const struct sim_command cmd = {.node = n->id,
-				    .retries = 3,
-				    .kind = REQUEST_GROUP_PAUSE,
-				    .target = NODE_NONE,
-				    .group = (uint16_t)(which % w->s->config.n_groups)};
+					.retries = 3,
+					.kind = REQUEST_GROUP_PAUSE,
+					.target = NODE_NONE,
+					.group = (uint16_t)(which % w->s->config.n_groups)};
 
 	if (w->s->member_changes || which % 3)
 		return false;
@@ -445,13 +467,14 @@ static bool maybe_pause_group(struct world *w, const struct node *n)
 
 void ops_propose_new_config(struct world *w, struct node *n)
 {
-	struct config_variant to = w->s->member_changes ? gen_next_variant(w, n) : (struct config_variant){0};
+	struct config_variant to =
+		w->s->member_changes ? gen_next_variant(w, n) : (struct config_variant){0};
 	uint64_t count = ++w->n_configs;
 	bool grows = to.with_spare && !decode_variant_hash(n->config.config_hash).with_spare;
 	const struct sim_command cmd = {.node = n->id,
-				    .retries = w->s->member_changes ? 3 : 0,
-				    .kind = REQUEST_CONFIG,
-				    .value = encode_variant_hash(count, &to, count & 1)};
+					.retries = w->s->member_changes ? 3 : 0,
+					.kind = REQUEST_CONFIG,
+					.value = encode_variant_hash(count, &to, count & 1)};
 
 	if (w->s->member_changes && maybe_stop_leaving_node(w, n))
 		return;
@@ -472,8 +495,10 @@ static bool is_in_view_of(const struct world *w, const struct node *n, unsigned 
 	return node_mask_has(self.view.members, node);
 }
 
-/* CORE_ACTION_CONFIG, when all other actions of the step are done. A node that is to be removed may
- * be there again, but in no view any more (J8). */
+/*
+ * Executes CORE_ACTION_CONFIG after all other actions of the step. A node that is to be removed may
+ * be running again, but must not be in any view (J8).
+ */
 void ops_apply_config(struct world *w, struct node *n, uint64_t hash)
 {
 	struct core_config config = n->config;
@@ -481,20 +506,26 @@ void ops_apply_config(struct world *w, struct node *n, uint64_t hash)
 	int r;
 
 	if (hash != n->pending_config)
-		world_report_violation(w, "C2", "n%u applies a configuration that it does not have", n->id);
+		world_report_violation(w, "C2", "n%u applies a configuration that it does not have",
+				       n->id);
 	apply_config_variant(w, hash, &config);
-	/* so that much can happen while some go by the one and some by the other; not where a disk
-	 * is lost before the leaver has followed, which only he could make up for (P7) */
-	if (w->s->takeover_changes && !w->s->removes_node && !w->faults_over && rng_chance(&n->rng, 850)) {
+	/*
+	 * Delay the reload, so that much happens while nodes use different configurations. This is
+	 * skipped if a node is being removed: a disk lost before that node has followed could be
+	 * recovered only from that node (P7).
+	 */
+	if (w->s->takeover_changes && !w->s->removes_node && !w->faults_over &&
+	    rng_chance(&n->rng, 850)) {
 		sim_trace(w, n->id, "takes its time to change over");
-		n->reload_delayed = true; /* told again soon */
+		n->reload_delayed = true; /* retried by ops_fetch_missing_configs() */
 		return;
 	}
 	r = core_reconfigure(n->core, &config, &core);
-	if ((r == -EBUSY || (r == -EADDRINUSE && (w->s->takeover_changes || !is_in_view_of(w, n, w->s->leaving_node)))) &&
+	if ((r == -EBUSY || (r == -EADDRINUSE && (w->s->takeover_changes ||
+						  !is_in_view_of(w, n, w->s->leaving_node)))) &&
 	    config.safety_hash != n->config.safety_hash) {
 		sim_trace(w, n->id, "cannot change over yet");
-		n->pending_config = 0; /* told again soon */
+		n->pending_config = 0; /* retried by ops_fetch_missing_configs() */
 		return;
 	}
 	if (r < 0) {
@@ -503,24 +534,23 @@ void ops_apply_config(struct world *w, struct node *n, uint64_t hash)
 	}
 	n->core = (core_free(n->core), core);
 	n->config = config;
-	sim_watchdog_arm(w, n); /* what nobody had to end before, it has to now */
+	sim_watchdog_arm(w, n); /* the new takeover mode may need the watchdog */
 	w->node_removed |= decode_variant_hash(hash).node_removed;
 	sim_bpf_update_votes(n);
 	n->pending_config = 0;
-	n->tx_state = (struct hb_tx_state){0}; /* it counts objects */
+	n->tx_state = (struct hb_tx_state){0}; /* the number of objects may have changed */
 	for (unsigned int i = 0; i < SIM_MONITORS_MAX; i++)
-		n->monitor_cycle[i]++; /* a new process, without orders */
+		n->monitor_cycle[i]++; /* a new monitor process starts idle */
 	sim_trace(w, n->id, "applies configuration %llu", (unsigned long long)hash);
 	core_assert_invariants(n->core);
 }
 
-/* Which one of all it is. */
 static uint32_t config_serial_from_hash(uint64_t hash)
 {
 	return (uint32_t)((hash - CONFIG_HASH) >> 8);
 }
 
-/* The newest that anybody has. */
+/* Gives `n` the newest configuration that any running node has. */
 void ops_copy_newest_config(const struct world *w, struct node *n)
 {
 	const struct node *from = NULL;
@@ -531,15 +561,15 @@ void ops_copy_newest_config(const struct world *w, struct node *n)
 		if (other == n || !other->core || other->config.n_nodes <= n->id ||
 		    other->config.nodes[n->id].removed)
 			continue;
-		if (!from ||
-		    config_serial_from_hash(other->config.config_hash) > config_serial_from_hash(from->config.config_hash))
+		if (!from || config_serial_from_hash(other->config.config_hash) >
+				     config_serial_from_hash(from->config.config_hash))
 			from = other;
 	}
 	if (from)
 		apply_config_variant(w, from->config.config_hash, &n->config);
 }
 
-/* Rule C7: the connection by which it came has ended. */
+/* The connection of the client that sent the configuration has closed (C7). */
 static void abandon_pending_config(struct world *w, struct node *n)
 {
 	struct core_event event = {.type = CORE_EVENT_CONFIG_READY,
@@ -548,7 +578,7 @@ static void abandon_pending_config(struct world *w, struct node *n)
 	node_post_event(w, n, &event);
 }
 
-/* Rule C2: what a node lacks it fetches, sooner or later. */
+/* A node eventually fetches the agreed configuration if it does not have it (C2). */
 void ops_fetch_missing_configs(struct world *w)
 {
 	for (unsigned int i = 0; i < w->n_nodes && !w->violated; i++) {
@@ -566,9 +596,12 @@ void ops_fetch_missing_configs(struct world *w)
 	}
 }
 
-/* ---- the person ---- */
+/* ---- the administrator ---- */
 
-/* What a command began, a command ends: which, at the coordinator. */
+/*
+ * Finds a command that is still in force at the coordinator, and stores the command that undoes it
+ * in *ret.
+ */
 bool ops_find_undo_command(const struct world *w, struct sim_command *ret)
 {
 	uint8_t id = world_find_coordinator(w);
@@ -577,7 +610,8 @@ bool ops_find_undo_command(const struct world *w, struct sim_command *ret)
 	*ret = (struct sim_command){.node = id, .target = NODE_NONE};
 	if (id >= w->n_nodes || !w->node[id].core || node_is_stalled(&w->node[id]))
 		return false;
-	core_get_cluster_info(w->node[id].core, (ha_time){node_local_time(&w->node[id], w->now)}, &info);
+	core_get_cluster_info(w->node[id].core, (ha_time){node_local_time(&w->node[id], w->now)},
+			      &info);
 	if (info.desired.mode == CLUSTER_SUSPENDED)
 		ret->kind = REQUEST_CLUSTER_RESUME;
 	else if (info.desired.ratio > 1)
@@ -594,12 +628,14 @@ bool ops_find_undo_command(const struct world *w, struct sim_command *ret)
 	return ret->kind != REQUEST_NONE;
 }
 
-/* Who has it ready is asked again until all others are known to have it, too. */
+/* Repeats the request at the node that has the configuration ready until all others have it too. */
 static void propose_adding_spare(struct world *w, struct node *n)
 {
-	const struct sim_command cmd = {.node = n->id, .kind = REQUEST_CONFIG, .value = n->pending_config};
+	const struct sim_command cmd = {
+		.node = n->id, .kind = REQUEST_CONFIG, .value = n->pending_config};
 
-	if (!n->pending_config || !decode_variant_hash(n->pending_config).with_spare || !is_config_converged(w)) {
+	if (!n->pending_config || !decode_variant_hash(n->pending_config).with_spare ||
+	    !is_config_converged(w)) {
 		ops_propose_new_config(w, n);
 		return;
 	}
@@ -618,7 +654,10 @@ static bool is_spare_still_outside(const struct world *w)
 	       !decode_variant_hash(w->node[id].config.config_hash).with_spare;
 }
 
-/* True if there was something. A test failure that reboots nodes would keep the spare one out. */
+/*
+ * Returns true if the administrator acted. Commands are undone first, because a simulated monitor
+ * failure that reboots nodes would keep the spare node out.
+ */
 bool ops_admin_repair(struct world *w)
 {
 	struct sim_command cmd;
@@ -641,8 +680,8 @@ static bool is_planned_move(uint8_t cause)
 }
 
 /*
- * R4: no peer is given up on before the time that it was promised itself. O1: nothing is placed
- * while suspended, but for what was well and on its way to another node.
+ * A peer is not declared unreachable before the timeout that it promised (R4). In maintenance mode
+ * no group is placed, except a healthy one that was already moving (O1).
  */
 void ops_check_logged_event(struct world *w, const struct node *n, const struct event *e)
 {
@@ -650,10 +689,11 @@ void ops_check_logged_event(struct world *w, const struct node *n, const struct 
 
 	if (e->id == EVENT_NODE_SILENT && e->node < w->n_nodes &&
 	    e->arg[0] < n->promised_us[e->node])
-		world_report_violation(w, "R4", "n%u gives up on n%u after %llu us, promised were %llu",
-			      n->id, e->node, (unsigned long long)e->arg[0],
-			      (unsigned long long)n->promised_us[e->node]);
-	/* a step may also begin or end a suspension */
+		world_report_violation(w, "R4",
+				       "n%u gives up on n%u after %llu us, promised were %llu",
+				       n->id, e->node, (unsigned long long)e->arg[0],
+				       (unsigned long long)n->promised_us[e->node]);
+	/* The same step may have begun or ended maintenance mode. */
 	if (e->id != EVENT_GROUP_PLACED || !n->suspended || is_planned_move((uint8_t)e->arg[0]))
 		return;
 	core_get_cluster_info(n->core, HA_TIME_ZERO, &info);
@@ -661,7 +701,7 @@ void ops_check_logged_event(struct world *w, const struct node *n, const struct 
 		world_report_violation(w, "O1", "n%u places g%u while suspended", n->id, e->group);
 }
 
-/* As it is after a step: what the next one begins with. */
+/* Records the mode after a step, which is the mode in which the next step begins. */
 void ops_record_maintenance_mode(struct node *n)
 {
 	struct core_cluster_info info;
@@ -670,14 +710,19 @@ void ops_record_maintenance_mode(struct node *n)
 	n->suspended = info.desired.mode == CLUSTER_SUSPENDED;
 }
 
-/* P4, R5: nothing is granted for longer than the disk says. */
-void ops_check_heartbeat_lease(struct world *w, const struct node *n, const struct heartbeat_header *h)
+/*
+ * A node never grants a longer lease than the maximum recorded on its disk (P4), nor one shorter
+ * than its timeout (R5).
+ */
+void ops_check_heartbeat_lease(struct world *w, const struct node *n,
+			       const struct heartbeat_header *h)
 {
 	if (n->has_state_file && h->lease_us > n->disk.lease_max_us)
 		world_report_violation(w, "P4", "n%u grants %llu us, on disk are %llu", n->id,
-			      (unsigned long long)h->lease_us,
-			      (unsigned long long)n->disk.lease_max_us);
+				       (unsigned long long)h->lease_us,
+				       (unsigned long long)n->disk.lease_max_us);
 	if (h->timeout_us > h->lease_us)
 		world_report_violation(w, "R5", "n%u waits for %llu us and grants %llu", n->id,
-			      (unsigned long long)h->timeout_us, (unsigned long long)h->lease_us);
+				       (unsigned long long)h->timeout_us,
+				       (unsigned long long)h->lease_us);
 }

@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Hand-written fault sequences that each target one protocol rule. */
 #include "tests/sim/pattern.h"
 
-/* The nodes of a pattern, drawn for each use; all different as far as there are enough. */
+/* The roles in a pattern. They are assigned to random nodes, distinct ones where possible. */
 enum actor { A, B, C, LOWEST };
 
 #define STEPS_MAX 8
 
-/* Times in thousandths of the timeout; both vary by a third. */
+/* Times are in thousandths of the timeout and are randomized by up to a third. */
 struct pattern_step {
 	uint8_t type; /* enum fault_type */
 	uint8_t node, peer;
@@ -15,23 +16,28 @@ struct pattern_step {
 
 struct pattern {
 	uint8_t theme;
-	struct pattern_step step[STEPS_MAX]; /* `lasts` 0 ends the list */
+	struct pattern_step step[STEPS_MAX]; /* a duration of 0 ends the list */
 };
 
 static const struct pattern patterns[] = {
-	/* L5, P4: a holder is cut off, then all others restart at once */
+	/* A lease holder is partitioned, and then all other nodes restart at once (L5, P4). */
 	{THEME_CRASH, {{FAULT_PARTITION, A, A, 1000, 8000, 0}, {FAULT_BLACKOUT, A, A, 60, 60, 0}}},
 	{THEME_CRASH,
 	 {{FAULT_PARTITION, A, A, 1000, 8000, 0},
 	  {FAULT_CRASH_DAEMON, B, B, 60, 60, 0},
 	  {FAULT_CRASH_DAEMON, C, C, 30, 60, 0}}},
-	/* L8: a holder is excluded, its excluder restarts and takes it back without the third */
+	/*
+	 * A lease holder is evicted. The evicting node restarts and readmits it without the third
+	 * node (L8).
+	 */
 	{THEME_CRASH,
 	 {{FAULT_PARTITION, A, A, 1000, 1400, 0},
 	  {FAULT_CRASH_DAEMON, B, B, 1350, 60, 0},
 	  {FAULT_PARTITION, C, C, 60, 8000, 0}}},
-	/* D1, Q3: a node leaves, returns, holds a group, and is cut off from one that restarts and
-	 * then hears recordings of the farewell */
+	/*
+	 * A node leaves, returns and runs a group. It is then partitioned from a node that restarts
+	 * and receives a replay of its leave announcement (D1, Q3).
+	 */
 	{THEME_REPLAY,
 	 {{FAULT_LEAVE, A, A, 1000, 500, 0},
 	  {FAULT_REQUEST, B, A, 5000, 500, 0},
@@ -39,16 +45,17 @@ static const struct pattern patterns[] = {
 	  {FAULT_CRASH_DAEMON, B, B, 100, 200, 0},
 	  {FAULT_REPLAY, B, A, 600, 100, 0},
 	  {FAULT_REPLAY, B, A, 800, 100, 0}}},
-	/* T3: an order reaches a node that is no longer scheduled */
+	/* An assignment reaches a node whose daemon has frozen (T3). */
 	{THEME_STALL, {{FAULT_REQUEST, B, A, 1000, 500, 0}, {FAULT_FREEZE, A, A, 60, 8000, 0}}},
-	/* L6: a machine stops just before it would propose a view, and goes on in another time */
-	{THEME_STALL, {{FAULT_CUT_OUTBOUND, LOWEST, A, 1000, 1300, 0}, {FAULT_PAUSE, A, A, 1150, 8000, 0}}},
-	/* G1: an order of the former view comes late */
+	/* A machine is paused just before it would propose a view, and resumes much later (L6). */
+	{THEME_STALL,
+	 {{FAULT_CUT_OUTBOUND, LOWEST, A, 1000, 1300, 0}, {FAULT_PAUSE, A, A, 1150, 8000, 0}}},
+	/* An assignment from the previous view arrives late (G1). */
 	{THEME_NETWORK,
 	 {{FAULT_DELAY, A, A, 1000, 3000, 4000},
 	  {FAULT_REQUEST, LOWEST, A, 300, 500, 0},
 	  {FAULT_CRASH_NODE, LOWEST, A, 300, 8000, 0}}},
-	/* G3, N3: rows change while parts of vectors are lost */
+	/* Records change while heartbeat fragments are lost (G3, N3). */
 	{THEME_COMMAND,
 	 {{FAULT_LOSS, A, A, 1000, 6000, 0},
 	  {FAULT_REQUEST, B, A, 300, 500, 0},
@@ -76,8 +83,8 @@ static void assign_actors(const struct schedule *s, struct rng *rng, uint8_t act
 	actors[LOWEST] = 0;
 }
 
-static void init_fault_from_step(const struct schedule *s, const struct pattern_step *step, const uint8_t actors[],
-		 struct rng *rng, struct fault *f)
+static void init_fault_from_step(const struct schedule *s, const struct pattern_step *step,
+				 const uint8_t actors[], struct rng *rng, struct fault *f)
 {
 	node_mask all = (node_mask)((1ULL << s->config.n_nodes) - 1);
 

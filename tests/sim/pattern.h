@@ -5,9 +5,9 @@
 #include "tests/sim/schedule.h"
 
 /*
- * Sequences of faults that come together too rarely by chance, each aimed at one rule. Appends
- * one that suits the schedule's theme from `at` on, with times of its own; returns when its last
- * fault begins, or `at` if there is none.
+ * Some fault sequences are too unlikely to occur at random, so patterns provide them. This function
+ * appends a pattern that matches the schedule's theme, with randomized times from `at`
+ * (microseconds) on. Returns the start time of its last fault, or `at` if no pattern matches.
  */
 uint64_t pattern_append_faults(struct schedule *s, uint64_t at, struct rng *rng);
 

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Probes and their answers on the network: the same links, delays, losses and cuts as for vectors.
- * What comes is for the kernel of the receiver, or, answers, for the socket of its agent.
+ * Carries BPF probes and their replies over the same links as heartbeats, with the same delay, loss
+ * and cuts. A probe goes to the receiver's kernel, and a reply to its daemon's socket.
  */
 #include "tests/kernel_probe.h"
 #include "tests/sim/world.h"
 
 #include <string.h>
 
-/* ---- recordings ---- */
+/* ---- recording for replay attacks ---- */
 
 static void record_probe_for_replay(struct world *w, uint8_t from, const struct kernel_probe *p)
 {
@@ -30,11 +30,11 @@ static void schedule_probe_arrival(struct world *w, uint64_t at, const struct ke
 		abort();
 	*copy = *p;
 	world_schedule_event(w, at,
-		   (struct sim_event){.type = SIM_EVENT_PROBE,
-					    .node = p->to,
-					    .from = p->from,
-					    .link = p->link,
-					    .probe = copy});
+			     (struct sim_event){.type = SIM_EVENT_PROBE,
+						.node = p->to,
+						.from = p->from,
+						.link = p->link,
+						.probe = copy});
 }
 
 void sim_net_replay_probes(struct world *w, uint8_t from, uint8_t to, struct rng *rng)
@@ -59,7 +59,8 @@ void sim_net_transmit_probe(struct world *w, uint8_t from, uint8_t to, const str
 	struct sim_net *net = &w->net;
 	uint32_t loss = w->faults_over ? 0 : s->loss_permille + net->loss_permille;
 	uint32_t duplicate_permille = s->duplicate_permille + net->duplicate_permille;
-	unsigned int copies = duplicate_permille && rng_chance(&net->rng, duplicate_permille) ? 2 : 1;
+	unsigned int copies =
+		duplicate_permille && rng_chance(&net->rng, duplicate_permille) ? 2 : 1;
 
 	record_probe_for_replay(w, from, p);
 	if (net->cut[from][to][p->link] || net->cut_probes[from][to][p->link] ||

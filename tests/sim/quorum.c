@@ -1,14 +1,21 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The quorum disk and the program of each node that writes to it (docs/disk.md, B1). What a round
- * does takes effect in its order, but each step as late as it likes; a round may fail before, in
- * the middle of or after its writes, and the program of a killed agent ends what it began.
+ * Simulates the quorum disk and each node's helper that accesses it (docs/disk.md, B1). The steps
+ * of an I/O cycle take effect in order, but each may be delayed arbitrarily. A cycle may fail
+ * before, during or after its writes. The helper of a killed daemon may still finish its cycle.
  */
 #include "tests/sim/world.h"
 
 #include <errno.h>
 
-enum cycle_step { CYCLE_WRITE_STATE, CYCLE_WRITE_REQUEST, CYCLE_WRITE_SLOT, CYCLE_READ_SLOTS, CYCLE_READ_RECORDS, CYCLE_END };
+enum cycle_step {
+	CYCLE_WRITE_STATE,
+	CYCLE_WRITE_REQUEST,
+	CYCLE_WRITE_SLOT,
+	CYCLE_READ_SLOTS,
+	CYCLE_READ_RECORDS,
+	CYCLE_END
+};
 
 static uint64_t random_io_latency_us(const struct world *w, struct node *n)
 {
@@ -28,16 +35,16 @@ uint64_t sim_qdisk_max_cycle_us(const struct schedule *s)
 static void schedule_cycle_step(struct world *w, const struct node *n, uint64_t us)
 {
 	world_schedule_event(w, w->now + us,
-		   (struct sim_event){.type = SIM_EVENT_QDISK,
-					    .node = n->id,
-					    .b = w->qdisk.helper[n->id].cycle.serial});
+			     (struct sim_event){.type = SIM_EVENT_QDISK,
+						.node = n->id,
+						.b = w->qdisk.helper[n->id].cycle.serial});
 }
 
 /* ---- one step ---- */
 
 static bool is_step_needed(const struct node *n, const struct sim_qdisk_cycle *r)
 {
-	uint8_t nodes = n->config.n_nodes; /* whom it knows */
+	uint8_t nodes = n->config.n_nodes; /* the nodes that it knows */
 
 	switch ((enum cycle_step)r->step) {
 	case CYCLE_WRITE_STATE:
@@ -111,7 +118,7 @@ static void apply_step_io(struct world *w, struct node *n)
 	}
 }
 
-/* ---- rounds ---- */
+/* ---- cycles ---- */
 
 static void finish_cycle(struct world *w, struct node *n, int result)
 {
@@ -127,7 +134,7 @@ static void finish_cycle(struct world *w, struct node *n, int result)
 	p->cycle.busy = false;
 	if (result < 0)
 		sim_trace(w, n->id, "disk    round %u failed%s", p->cycle.task.cycle,
-		      orphaned ? ", and nobody hears it" : "");
+			  orphaned ? ", and nobody hears it" : "");
 	if (p->next.busy) {
 		p->cycle = p->next;
 		p->next.busy = false;
@@ -138,7 +145,9 @@ static void finish_cycle(struct world *w, struct node *n, int result)
 	sim_qdisk_check_single_holder(w);
 }
 
-/* What was under way when the disk went away may have reached it. The error may take long. */
+/*
+ * I/O that was in flight when the path failed may have reached the disk. The error may come late.
+ */
 static bool handle_disk_unreachable(struct world *w, struct node *n)
 {
 	const struct sim_qdisk_helper *p = &w->qdisk.helper[n->id];
@@ -149,8 +158,9 @@ static bool handle_disk_unreachable(struct world *w, struct node *n)
 	if (r->submitted_at < p->cut_at && rng_chance(&n->rng, 500))
 		apply_step_io(w, n);
 	r->will_fail = true;
-	schedule_cycle_step(w, n,
-		  rng_range_log(&n->rng, w->s->qdisk_io_us + 1, 2 * w->s->config.disk_timeout_us));
+	schedule_cycle_step(
+		w, n,
+		rng_range_log(&n->rng, w->s->qdisk_io_us + 1, 2 * w->s->config.disk_timeout_us));
 	return true;
 }
 
@@ -185,7 +195,7 @@ void sim_qdisk_advance_cycle(struct world *w, struct node *n, uint64_t serial)
 		return;
 	}
 	apply_step_io(w, n);
-	if (!r->busy || r->serial != serial) /* what it read has ended this node */
+	if (!r->busy || r->serial != serial) /* the records that it read have stopped this node */
 		return;
 	if (r->step == CYCLE_END || (r->orphaned && rng_chance(&n->rng, 500))) {
 		finish_cycle(w, n, 0);
@@ -228,7 +238,7 @@ void sim_qdisk_start_cycle(struct world *w, struct node *n, const struct core_ac
 	submit_next_step(w, n);
 }
 
-/* ---- what ends or breaks ---- */
+/* ---- crashes and faults ---- */
 
 void sim_qdisk_on_daemon_exit(struct world *w, const struct node *n)
 {

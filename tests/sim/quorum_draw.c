@@ -1,23 +1,27 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Schedules with a quorum disk (--disk). The first seeds are all sets of cuts between two nodes and
- * from each of them to the disk, with the service on each, and both kinds of takeover: while it
- * runs, at the start of both or of one, and with the loss of a node. Of the others a quarter is
- * several of these one after the other, of two or four nodes; a quarter are cut in two most of the
- * time, and have much else; the rest have all faults.
+ * Generates schedules with a quorum disk (--disk). The first seeds enumerate all sets of cuts
+ * between two nodes and from each node to the disk, with each node as the owner and both takeover
+ * modes. The cuts occur while the service runs, when one or both nodes start, or together with the
+ * loss of a node.
+ *
+ * Of the remaining seeds, a quarter apply several such faults in sequence to two or four nodes. A
+ * quarter keep the cluster split most of the time and add other faults. The rest use all kinds of
+ * faults.
  */
 #include "tests/sim/world.h"
 
 #include <string.h>
 
-#define TWO_NODES	   2
-#define CUT_SETS	   16 /* of heartbeats, one way each, and of the ways to the disk */
-#define SEEDS_PER_CASE	   (CUT_SETS * 2 * 2)
-#define PHASES_MAX 6
+#define TWO_NODES 2
+/* four bits: heartbeats in each direction, each node's path to the disk */
+#define CUT_SETS       16
+#define SEEDS_PER_CASE (CUT_SETS * 2 * 2)
+#define PHASES_MAX     6
 
 #define QDISK_STREAM 12
 
-/* What the listed ones are about. */
+/* The situations in which the enumerated cuts occur. */
 enum enumerated_case {
 	CASE_RUNNING,
 	CASE_BOTH_START,
@@ -37,7 +41,7 @@ static void append_fault(struct schedule *s, struct fault fault)
 
 /* ---- small clusters, in which only links, the disk and whole nodes fail ---- */
 
-/* The proportions that `holdfast` has by default, with fewer beats. */
+/* Uses the proportions of the default configuration, but with fewer heartbeats. */
 static void gen_qdisk_timing(struct schedule *s, struct rng *rng)
 {
 	struct core_config *c = &s->config;
@@ -72,15 +76,15 @@ static void add_cut_set_faults(struct schedule *s, uint64_t at, unsigned int set
 	for (uint8_t n = 0; n < TWO_NODES; n++)
 		if (set >> n & 1)
 			append_fault(s, (struct fault){.at_us = at,
-					      .duration_us = for_us,
-					      .type = FAULT_CUT,
-					      .node = n,
-					      .peer = (uint8_t)(1 - n)});
+						       .duration_us = for_us,
+						       .type = FAULT_CUT,
+						       .node = n,
+						       .peer = (uint8_t)(1 - n)});
 	if (set >> 2)
 		append_fault(s, (struct fault){.at_us = at,
-				      .duration_us = for_us,
-				      .type = FAULT_QDISK_CUT,
-				      .mask = (node_mask)(set >> 2 & 3)});
+					       .duration_us = for_us,
+					       .type = FAULT_QDISK_CUT,
+					       .mask = (node_mask)(set >> 2 & 3)});
 }
 
 static void make_enumerated_schedule(struct schedule *s, uint64_t i, struct rng *rng)
@@ -93,22 +97,22 @@ static void make_enumerated_schedule(struct schedule *s, uint64_t i, struct rng 
 	s->config.n_groups = 1;
 	gen_qdisk_cluster(s, node, rng);
 	cut_at = kind == CASE_BOTH_START || kind == CASE_ONE_STARTS
-			  ? 0
-			  : s->config.startup_wait_us + phase_duration_us(s);
+			 ? 0
+			 : s->config.startup_wait_us + phase_duration_us(s);
 	s->faults_end_us = cut_at + s->config.startup_wait_us + phase_duration_us(s);
 	add_cut_set_faults(s, cut_at, set, s->faults_end_us - cut_at);
-	if (kind == CASE_ONE_STARTS) /* the other one comes when the faults have ended */
+	if (kind == CASE_ONE_STARTS) /* one node boots only after the faults have ended */
 		s->boot_us[node] = s->faults_end_us + s->config.timeout_us;
 	if (kind == CASE_CRASH || kind == CASE_LEAVE)
-		append_fault(s,
-		    (struct fault){.at_us = cut_at,
-				   .duration_us = s->faults_end_us - cut_at,
-				   .type = kind == CASE_CRASH ? FAULT_CRASH_NODE : FAULT_LEAVE,
-				   .node = (uint8_t)(set & 1)});
+		append_fault(s, (struct fault){.at_us = cut_at,
+					       .duration_us = s->faults_end_us - cut_at,
+					       .type = kind == CASE_CRASH ? FAULT_CRASH_NODE
+									  : FAULT_LEAVE,
+					       .node = (uint8_t)(set & 1)});
 }
 
 static void gen_qdisk_fault(const struct schedule *s, uint64_t at, uint64_t for_us, struct rng *rng,
-		      struct fault *f)
+			    struct fault *f)
 {
 	static const uint8_t types[] = {FAULT_QDISK_CUT, FAULT_QDISK_CUT, FAULT_QDISK_HANG,
 					FAULT_QDISK_SLOW, FAULT_QDISK_FAIL};
@@ -124,7 +128,10 @@ static void gen_qdisk_fault(const struct schedule *s, uint64_t at, uint64_t for_
 		f->mask = all;
 }
 
-/* Halves, or one node; of two sometimes one way only. */
+/*
+ * Splits the cluster in half or isolates one node. Two nodes are sometimes cut in one direction
+ * only.
+ */
 static void add_random_partition(struct schedule *s, uint64_t at, uint64_t for_us, struct rng *rng)
 {
 	unsigned int n = s->config.n_nodes, first = (unsigned int)rng_below(rng, n);
@@ -133,12 +140,13 @@ static void add_random_partition(struct schedule *s, uint64_t at, uint64_t for_u
 		add_cut_set_faults(s, at, 1U << first, for_us);
 		return;
 	}
-	append_fault(s, (struct fault){
-		       .at_us = at,
-		       .duration_us = for_us,
-		       .type = FAULT_PARTITION,
-		       .mask = node_bit(first) |
-			       (n > TWO_NODES && rng_chance(rng, 700) ? node_bit((first + 1) % n) : 0)});
+	append_fault(s,
+		     (struct fault){.at_us = at,
+				    .duration_us = for_us,
+				    .type = FAULT_PARTITION,
+				    .mask = node_bit(first) | (n > TWO_NODES && rng_chance(rng, 700)
+								       ? node_bit((first + 1) % n)
+								       : 0)});
 }
 
 static void gen_fault_phases(struct schedule *s, uint64_t at, struct rng *rng)
@@ -159,11 +167,14 @@ static void gen_fault_phases(struct schedule *s, uint64_t at, struct rng *rng)
 			append_fault(s, f);
 		}
 		if (rng_chance(rng, 400))
-			append_fault(s, (struct fault){.at_us = at + rng_below(rng, for_us),
-					      .duration_us = rng_range_log(rng, t / 4, 2 * phase_duration_us(s)),
-					      .type = rng_chance(rng, 700) ? FAULT_CRASH_NODE
-									   : FAULT_LEAVE,
-					      .node = (uint8_t)rng_below(rng, s->config.n_nodes)});
+			append_fault(
+				s,
+				(struct fault){.at_us = at + rng_below(rng, for_us),
+					       .duration_us = rng_range_log(
+						       rng, t / 4, 2 * phase_duration_us(s)),
+					       .type = rng_chance(rng, 700) ? FAULT_CRASH_NODE
+									    : FAULT_LEAVE,
+					       .node = (uint8_t)rng_below(rng, s->config.n_nodes)});
 		at += rng_chance(rng, 300) ? for_us / 2 : for_us;
 		at += rng_chance(rng, 500) ? rng_below(rng, phase_duration_us(s)) : 0;
 	}
@@ -178,13 +189,13 @@ static void make_phased_schedule(struct schedule *s, struct rng *rng)
 	gen_fault_phases(s, s->config.startup_wait_us + phase_duration_us(s), rng);
 }
 
-/* ---- a small cluster that is cut in two most of the time, and everything else besides ---- */
+/* ---- a small cluster that is split most of the time, with other faults on top ---- */
 
 static void add_random_fault(struct schedule *s, uint64_t at, struct rng *rng)
 {
-	static const uint8_t types[] = {FAULT_FREEZE,	   FAULT_FREEZE,     FAULT_CRASH_DAEMON,
+	static const uint8_t types[] = {FAULT_FREEZE,	    FAULT_FREEZE,     FAULT_CRASH_DAEMON,
 					FAULT_CRASH_DAEMON, FAULT_CRASH_NODE, FAULT_REQUEST,
-					FAULT_REQUEST,	   FAULT_REQUEST,    FAULT_STOP_SLOW};
+					FAULT_REQUEST,	    FAULT_REQUEST,    FAULT_STOP_SLOW};
 	uint64_t t = s->config.timeout_us, lock_us = s->config.disk_timeout_us;
 	struct fault f;
 
@@ -238,8 +249,9 @@ bool sim_qdisk_gen_schedule(const struct schedule_options *options, struct sched
 	memset(s, 0, sizeof(*s));
 	s->seed = options->seed;
 	s->theme = THEME_NETWORK;
-	s->config.takeover =
-		(enumerated ? i / CUT_SETS / 2 % 2 : rng_below(&rng, 2)) ? TAKEOVER_FENCE : TAKEOVER_LEASE;
+	s->config.takeover = (enumerated ? i / CUT_SETS / 2 % 2 : rng_below(&rng, 2))
+				     ? TAKEOVER_FENCE
+				     : TAKEOVER_LEASE;
 	if (enumerated)
 		make_enumerated_schedule(s, i, &rng);
 	else if (i % 4)
@@ -253,14 +265,15 @@ bool sim_qdisk_gen_schedule(const struct schedule_options *options, struct sched
 	return true;
 }
 
-/* ---- any cluster of two or four nodes, with all that the other schedules have ---- */
+/* ---- a general schedule for two or four nodes, with a quorum disk added ---- */
 
 static void gen_absent_nodes(struct schedule *s, struct rng *rng)
 {
 	unsigned int n = s->config.n_nodes, first = (unsigned int)rng_below(rng, n);
 
 	s->absent = 0;
-	if (s->member_changes || !rng_chance(rng, 250)) /* all have to agree (J3) */
+	/* a membership change needs all nodes (J3) */
+	if (s->member_changes || !rng_chance(rng, 250))
 		return;
 	s->absent = node_bit(first);
 	if (n > TWO_NODES && rng_chance(rng, 500))
@@ -286,8 +299,8 @@ void schedule_add_qdisk(struct schedule *s)
 	for (uint64_t n = rng_below(&rng, 5); n > 0; n--) {
 		struct fault f;
 
-		gen_qdisk_fault(s, rng_below(&rng, s->faults_end_us), rng_range_log(&rng, t / 10, 12 * t),
-			  &rng, &f);
+		gen_qdisk_fault(s, rng_below(&rng, s->faults_end_us),
+				rng_range_log(&rng, t / 10, 12 * t), &rng, &f);
 		append_fault(s, f);
 	}
 }

@@ -1,26 +1,32 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * What must hold with a quorum disk (docs/disk.md), besides all that holds without one:
+ * Checks the additional invariants of a cluster with a quorum disk (docs/disk.md):
  *
- * B5   Never do two nodes have the hold against each other.
- * B3   No node takes its own slot for somebody else's.
- * B11  No view of half the votes outlives the hold of its coordinator, who gives groups by it.
- * And in schedules in which nothing but links, the disk and whole nodes fails:
- * I2   Within a bound after any change (B10c) each group is served by exactly one node, if some
- *      majority hears each other, or if some half does of which anybody reaches the disk.
- * I3   Who serves alone goes on, without a break, if it could serve before the change and can after
- *      it, in the same way: by a majority, or by its half and the disk (B10a).
+ * B5   Two nodes never hold the disk lock against each other.
+ * B3   No node mistakes its own slot for that of another node.
+ * B11  A view with half of the votes never outlives the disk lock of its coordinator, which
+ *      assigns groups on the strength of that lock.
+ *
+ * In schedules in which only links, the disk and whole nodes fail, it also checks:
+ *
+ * I2   Within a bound after any change (B10c), exactly one node serves each group, provided
+ *      that a majority is fully connected, or a half is and one of its nodes reaches the disk.
+ * I3   A node that serves all groups continues without interruption if it has the same kind
+ *      of quorum before and after the change: a majority, or a half plus the disk (B10a).
  */
 #include "tests/sim/world.h"
 
 #include <string.h>
 
-/* How a node may serve. */
+/* The ways in which a node can have quorum, as bits. */
 enum quorum_kind { BY_MAJORITY = 1, BY_DISK = 2 };
 
-/* ---- the hold ---- */
+/* ---- the disk lock ---- */
 
-/* One that was paused takes it for its own for a while: its clock stood still (L6). */
+/*
+ * A node that was paused is exempt for a while: its clock stopped, so it still believes in its lock
+ * (L6).
+ */
 static node_mask lock_excluded_nodes(const struct world *w, const struct node *n)
 {
 	const struct core *core = n->core ? n->core : n->saved_core;
@@ -28,7 +34,8 @@ static node_mask lock_excluded_nodes(const struct world *w, const struct node *n
 	struct core_disk_info info;
 
 	if (!core || !n->up || n->paused ||
-	    (n->woke_local && now < n->woke_local + 2 * w->s->config.disk_timeout_us * SIM_RATIO_MAX))
+	    (n->woke_local &&
+	     now < n->woke_local + 2 * w->s->config.disk_timeout_us * SIM_RATIO_MAX))
 		return 0;
 	core_get_disk_info(core, (ha_time){now}, &info);
 	return info.locked ? info.against : 0;
@@ -60,16 +67,20 @@ void sim_qdisk_check_view_has_lock(struct world *w, const struct node *n)
 		total += n->config.nodes[i].votes;
 		votes += node_mask_has(self.view.members, i) ? n->config.nodes[i].votes : 0;
 	}
-	/* rule J6: by the former votes it was a majority, and it ends with its lease */
+	/*
+	 * The view may have been a majority under the previous votes; it then ends with its lease
+	 * (J6).
+	 */
 	if (!self.view.epoch || self.view.coordinator != n->id || 2 * votes > total ||
 	    cluster.desired.changes_members)
 		return;
 	core_get_disk_info(n->core, now, &disk);
 	if (!disk.locked)
-		world_report_violation(w, "B11", "n%u has a view of half the votes, and no hold", n->id);
+		world_report_violation(w, "B11", "n%u has a view of half the votes, and no hold",
+				       n->id);
 }
 
-/* ---- who can serve ---- */
+/* ---- which nodes can serve ---- */
 
 static bool is_node_active(const struct world *w, unsigned int n)
 {
@@ -101,7 +112,7 @@ static bool any_node_reaches_disk(const struct world *w, node_mask set)
 	return false;
 }
 
-/* It works now and then: who has the hold may lose it at any time. */
+/* If the disk works only intermittently, the holder may lose the lock at any time. */
 static bool is_disk_unreliable(const struct world *w)
 {
 	for (unsigned int n = 0; n < w->n_nodes; n++)
@@ -110,7 +121,9 @@ static bool is_disk_unreliable(const struct world *w)
 	return false;
 }
 
-/* Of any set of nodes that has these: one, or none. */
+/*
+ * Returns the kinds of quorum that any connected set containing `required` (one node or none) has.
+ */
 static uint8_t possible_quorum_kinds(const struct world *w, node_mask required)
 {
 	node_mask all = (node_mask)((1ULL << w->n_nodes) - 1);
@@ -122,7 +135,9 @@ static uint8_t possible_quorum_kinds(const struct world *w, node_mask required)
 		if ((required & ~set) || !is_fully_connected(w, set))
 			continue;
 		found |= 2 * n > w->n_nodes ? BY_MAJORITY : 0;
-		found |= 2 * n >= w->n_nodes && any_node_reaches_disk(w, required ? required : set) ? BY_DISK : 0;
+		found |= 2 * n >= w->n_nodes && any_node_reaches_disk(w, required ? required : set)
+				 ? BY_DISK
+				 : 0;
 	}
 	return found;
 }
@@ -132,7 +147,7 @@ static node_mask serving_nodes(const struct world *w)
 	node_mask mask = 0;
 
 	for (unsigned int g = 0; g < w->s->config.n_groups; g++)
-		mask |= w->inv.running[g]; /* a resource each */
+		mask |= w->inv.running[g]; /* each group has one resource */
 	return mask;
 }
 
@@ -150,7 +165,7 @@ void sim_qdisk_on_topology_change(struct world *w)
 
 	if (!w->s->qdisk_checks)
 		return;
-	if (w->now != k->changed_at) { /* several changes of one instant are one */
+	if (w->now != k->changed_at) { /* simultaneous changes count as one */
 		memcpy(k->previous_kinds, k->quorum_kinds, sizeof(k->previous_kinds));
 		k->previously_serving = k->serving;
 		k->serving = 0;
@@ -160,20 +175,22 @@ void sim_qdisk_on_topology_change(struct world *w)
 		k->quorum_kinds[n] = possible_quorum_kinds(w, node_bit(n));
 }
 
-/* The one node that served, and is to go on. */
+/* True if a single node served before the change and must keep serving. */
 static bool must_owner_continue(const struct world *w)
 {
 	const struct sim_qdisk_checker *k = &w->qdisk.checker;
 	unsigned int n = k->previously_serving ? node_mask_first(k->previously_serving) : 0;
 
-	return node_mask_count(k->previously_serving) == 1 && (k->previous_kinds[n] & k->quorum_kinds[n]);
+	return node_mask_count(k->previously_serving) == 1 &&
+	       (k->previous_kinds[n] & k->quorum_kinds[n]);
 }
 
 void sim_qdisk_check_stop(struct world *w, const struct node *n, unsigned int resource)
 {
-	if (w->s->qdisk_checks && must_owner_continue(w) && node_mask_has(w->qdisk.checker.previously_serving, n->id))
+	if (w->s->qdisk_checks && must_owner_continue(w) &&
+	    node_mask_has(w->qdisk.checker.previously_serving, n->id))
 		world_report_violation(w, "I3", "n%u gives up %s, and can serve as before", n->id,
-			      w->s->config.resources[resource].name);
+				       w->s->config.resources[resource].name);
 }
 
 static bool any_node_past_startup(const struct world *w)
@@ -197,18 +214,22 @@ void sim_qdisk_check_service(struct world *w)
 	struct sim_qdisk_checker *k = &w->qdisk.checker;
 	uint64_t since = w->now - k->changed_at;
 
-	if (!w->s->qdisk_checks || since < sim_qdisk_recovery_bound(w->s) || !possible_quorum_kinds(w, 0) ||
+	if (!w->s->qdisk_checks || since < sim_qdisk_recovery_bound(w->s) ||
+	    !possible_quorum_kinds(w, 0) ||
 	    (is_disk_unreliable(w) && !(possible_quorum_kinds(w, 0) & BY_MAJORITY)) ||
-	    (!any_node_past_startup(w) && since < sim_qdisk_recovery_bound(w->s) + w->s->config.startup_wait_us))
+	    (!any_node_past_startup(w) &&
+	     since < sim_qdisk_recovery_bound(w->s) + w->s->config.startup_wait_us))
 		return;
 	for (unsigned int g = 0; g < w->s->config.n_groups; g++) {
 		node_mask on = w->inv.running[g];
 
 		if (node_mask_count(on) != 1 || !w->node[node_mask_first(on)].resource[g].online)
-			world_report_violation(w, "I2", "g%u runs on %#x, %.6f s after the last change", g,
-				      on, (double)since / 1e6);
+			world_report_violation(w, "I2",
+					       "g%u runs on %#x, %.6f s after the last change", g,
+					       on, (double)since / 1e6);
 		else if (must_owner_continue(w) && on != k->previously_serving)
-			world_report_violation(w, "I3", "g%u has moved from %#x to %#x", g, k->previously_serving, on);
+			world_report_violation(w, "I3", "g%u has moved from %#x to %#x", g,
+					       k->previously_serving, on);
 	}
 	k->serving = serving_nodes(w);
 }
@@ -224,7 +245,9 @@ uint64_t sim_qdisk_extra_recovery_us(const struct schedule *s)
 {
 	const struct core_config *c = &s->config;
 
-	/* a holder that is gone; claims that meet; a round that hangs or fails, and the next one */
+	/*
+	 * A holder that has died, colliding claims, and a hung or failed cycle plus the next one.
+	 */
 	return grant_expiry_us(c, c->disk_timeout_us) + 3 * c->disk_timeout_us + 4 * c->timeout_us +
 	       16 * sim_qdisk_max_cycle_us(s);
 }
@@ -233,14 +256,15 @@ uint64_t sim_qdisk_recovery_bound(const struct schedule *s)
 {
 	const struct core_config *c = &s->config;
 	uint64_t latency_us = s->delay_us + s->delay_jitter_us + s->step_jitter_us;
-	/* silence, the claim of the half that is not first, its rounds */
+	/* Failure detection, then the claim and the cycles of the half with the lower priority. */
 	uint64_t bound = c->timeout_us + 3 * c->interval_us + 4 * sim_qdisk_max_cycle_us(s);
 
-	bound += grant_expiry_us(c, c->disk_timeout_us) + c->disk_timeout_us / 5; /* of who had the hold */
-	bound += 2 * c->timeout_us + 3 * c->interval_us;		   /* who comes back (V3) */
+	/* the previous holder's lock */
+	bound += grant_expiry_us(c, c->disk_timeout_us) + c->disk_timeout_us / 5;
+	bound += 2 * c->timeout_us + 3 * c->interval_us; /* a returning node (V3) */
 	bound += grant_expiry_us(c, c->lease_us) + 8 * latency_us + 4 * s->disk_us;
 	bound += 2 * (s->start_us + s->stop_us);
-	if (s->fencing) /* also one that says that it stops first; then it boots */
+	if (s->fencing) /* includes waiting for a node that is stopping, and its reboot */
 		bound += 2 * c->nodes[0].fence_timeout_us[0] + 6 * c->timeout_us +
 			 c->resources[0].stop_timeout_us;
 	return bound;

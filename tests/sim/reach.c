@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Whether clients reach the floating IPs of a node (rules G16, G26): a switch is away for some or
- * all nodes, links flap, and for some they stay away. The core is told each change at once, which
- * is worse than what an agent with its patience tells it.
+ * Simulates the links over which clients reach a node's floating IPs (G16, G26). A switch fails for
+ * some or all nodes, links flap, and some stay down. The core learns of every change at once, which
+ * is harsher than the real daemon with its grace period.
  */
 #include "tests/sim/world.h"
 
@@ -16,7 +16,7 @@ static bool group_has_address(const struct core_config *c, unsigned int group)
 	return false;
 }
 
-/* After a change, and when an agent has started. */
+/* Called after each change, and when a daemon has started. */
 void client_link_report_state(struct world *w, struct node *n)
 {
 	struct core_event event = {.type = CORE_EVENT_PREREQ};
@@ -45,8 +45,8 @@ void client_link_apply_fault(struct world *w, node_mask nodes, int delta)
 	}
 }
 
-bool client_link_is_owner_best(const struct world *w, unsigned int group, const struct core_group_info *info,
-		   node_mask members)
+bool client_link_is_owner_best(const struct world *w, unsigned int group,
+			       const struct core_group_info *info, node_mask members)
 {
 	const struct core_group_config *g = &w->s->config.groups[group];
 
@@ -56,14 +56,14 @@ bool client_link_is_owner_best(const struct world *w, unsigned int group, const 
 	for (unsigned int i = 0; i < g->n_nodes; i++) {
 		unsigned int n = g->nodes[i];
 
-		if (node_mask_has(members & ~info->failed_on, n) && !w->node[n].client_link_faults &&
-		    w->s->config.nodes[n].hosts)
+		if (node_mask_has(members & ~info->failed_on, n) &&
+		    !w->node[n].client_link_faults && w->s->config.nodes[n].hosts)
 			return false;
 	}
 	return true;
 }
 
-/* Half of the time all nodes are concerned, as behind one switch. */
+/* Half of the faults affect all nodes, as if they shared one switch. */
 static node_mask gen_affected_nodes(const struct schedule *s, struct rng *rng)
 {
 	node_mask all = (node_mask)((1ULL << s->config.n_nodes) - 1);

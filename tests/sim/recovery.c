@@ -2,10 +2,10 @@
 #include "tests/sim/world.h"
 
 /*
- * I2: once faults have stopped, the cluster is whole again within a bound that follows from its
- * timing. Where only a person can help (a resource that cannot be stopped, a group that failed
- * everywhere, a node stopped by command) that person acts here, a bounded number of times, and
- * the bound counts from his last action.
+ * Checks I2: once faults have stopped, the cluster recovers within a bound derived from its timing
+ * parameters. Some situations need an administrator, such as a resource that cannot be stopped, a
+ * group that has failed on every node, or a node stopped by a command. This file simulates that
+ * administrator, who may act a limited number of times. The bound counts from the last such action.
  */
 
 static ha_time local_now(const struct world *w, const struct node *n)
@@ -32,13 +32,14 @@ node_mask recovery_quarantined_nodes(const struct world *w)
 }
 
 struct cluster_survey {
-	node_mask running; /* agents that run */
-	node_mask expected_members;	/* those that should be in the view */
+	node_mask running;	    /* nodes whose daemon runs */
+	node_mask expected_members; /* those of them that should be in the view */
 	struct view view;
 	const struct node *coordinator;
 };
 
-static bool all_nodes_share_view(struct world *w, struct cluster_survey *s, char *reason, size_t size)
+static bool all_nodes_share_view(struct world *w, struct cluster_survey *s, char *reason,
+				 size_t size)
 {
 	for (uint8_t i = 0; i < w->n_nodes; i++) {
 		const struct node *n = &w->node[i];
@@ -57,7 +58,8 @@ static bool all_nodes_share_view(struct world *w, struct cluster_survey *s, char
 		if (!s->view.epoch)
 			s->view = self.view;
 		if (self.view.epoch != s->view.epoch || !self.view.epoch || !self.lease_valid ||
-		    (n->bpf.enabled && !sim_bpf_has_lease(w, n)) || (s->expected_members & ~self.view.members) ||
+		    (n->bpf.enabled && !sim_bpf_has_lease(w, n)) ||
+		    (s->expected_members & ~self.view.members) ||
 		    (self.view.members & ~s->running)) {
 			(void)snprintf(reason, size,
 				       "n%u: view %llu of %#x, lease %d, in its kernel %d", i,
@@ -74,18 +76,24 @@ static bool all_nodes_share_view(struct world *w, struct cluster_survey *s, char
 	return true;
 }
 
-static bool is_group_placeable(const struct world *w, const struct cluster_survey *s, unsigned int group)
+static bool is_group_placeable(const struct world *w, const struct cluster_survey *s,
+			       unsigned int group)
 {
 	const struct core_group_config *g = &w->s->config.groups[group];
 
 	for (unsigned int i = 0; i < g->n_nodes; i++)
-		if (node_mask_has(s->expected_members, g->nodes[i]) && w->s->config.nodes[g->nodes[i]].hosts)
+		if (node_mask_has(s->expected_members, g->nodes[i]) &&
+		    w->s->config.nodes[g->nodes[i]].hosts)
 			return true;
 	return false;
 }
 
-/* It is to run on its owner: not stopped singly (G12), not given up for a final action (G14). */
-static bool should_resource_run(const struct world *w, const struct core_group_info *info, unsigned int r)
+/*
+ * A resource should run on the owner unless it was stopped individually (G12) or its final action
+ * allows the group to continue without it (G14).
+ */
+static bool should_resource_run(const struct world *w, const struct core_group_info *info,
+				unsigned int r)
 {
 	const struct core_config *c = &w->s->config;
 	unsigned int bit = 0;
@@ -96,39 +104,40 @@ static bool should_resource_run(const struct world *w, const struct core_group_i
 	       c->resources[r].start_final != FINAL_CONTINUE;
 }
 
-/* Wanted, and rightly not placed: a rule keeps it, or what it waits for does not run. */
+/* True if the group is legitimately unplaced, because of a rule or a dependency that is down. */
 static bool is_blocked_by_rule(const struct core_group_info *info)
 {
 	return info->blocked == GROUP_BLOCK_EXCLUDED || info->blocked == GROUP_BLOCK_WAIT ||
 	       info->blocked == GROUP_BLOCK_WAIT_FAILED || info->blocked == GROUP_BLOCK_SITE;
 }
 
-/* It runs nowhere because of its failures, or only a command places it. */
+/* True if the group is down because of its failures, or is placed only by command. */
 static bool needs_manual_start(const struct core_group_info *info)
 {
 	return info->failed || info->blocked == GROUP_BLOCK_MANUAL ||
 	       info->blocked == GROUP_BLOCK_LIMIT || info->blocked == GROUP_BLOCK_HALTED;
 }
 
-/* Rule G21: where all are that it must be with. */
-static bool is_colocation_satisfied(const struct world *w, const struct cluster_survey *s, unsigned int group,
-			   uint8_t owner)
+/* The group must run on the same node as all groups with which it is colocated (G21). */
+static bool is_colocation_satisfied(const struct world *w, const struct cluster_survey *s,
+				    unsigned int group, uint8_t owner)
 {
 	const struct core_group_config *g = &w->s->config.groups[group];
 	struct core_group_info info;
 
 	for (unsigned int i = 0;
 	     g->start_same_node && !g->start_wait_continue && i < g->n_start_after; i++) {
-		core_get_group_info(s->coordinator->core, g->start_after[i], local_now(w, s->coordinator),
-				&info);
+		core_get_group_info(s->coordinator->core, g->start_after[i],
+				    local_now(w, s->coordinator), &info);
 		if (info.desired.owner != owner || info.state != GROUP_ONLINE)
 			return false;
 	}
 	return true;
 }
 
-/* Rule G22: that is stopped, or taken over. */
-static bool has_unmanaged_resource(const struct world *w, const struct cluster_survey *s, unsigned int group)
+/* An unmanaged resource must eventually be stopped or adopted (G22). */
+static bool has_unmanaged_resource(const struct world *w, const struct cluster_survey *s,
+				   unsigned int group)
 {
 	unsigned int n;
 
@@ -141,15 +150,16 @@ static bool has_unmanaged_resource(const struct world *w, const struct cluster_s
 	return false;
 }
 
-static bool is_group_recovered(struct world *w, const struct cluster_survey *s, unsigned int group, char *reason,
-		       size_t size)
+static bool is_group_recovered(struct world *w, const struct cluster_survey *s, unsigned int group,
+			       char *reason, size_t size)
 {
 	const struct core_config *c = &w->s->config;
 	struct core_group_info info;
 	node_mask any = 0, due = 0;
 	bool all = true;
 
-	core_get_group_info(s->coordinator->core, (uint16_t)group, local_now(w, s->coordinator), &info);
+	core_get_group_info(s->coordinator->core, (uint16_t)group, local_now(w, s->coordinator),
+			    &info);
 	for (unsigned int r = 0; r < c->n_resources; r++) {
 		if (c->resources[r].group != group)
 			continue;
@@ -160,16 +170,19 @@ static bool is_group_recovered(struct world *w, const struct cluster_survey *s, 
 				all = all && w->node[i].resource[r].online;
 			}
 	}
-	any &= ~w->lost; /* what runs there answers no more: I1 looks at that */
+	any &= ~w->lost; /* resources on lost nodes no longer serve; I1 checks that */
 	if (info.desired.owner != NODE_NONE && has_unmanaged_resource(w, s, group)) {
 		(void)snprintf(reason, size, "g%u also runs where nobody has started it", group);
 		return false;
 	}
-	if (info.desired.target_state == TARGET_OFFLINE || !is_group_placeable(w, s, group) || is_blocked_by_rule(&info) ||
+	if (info.desired.target_state == TARGET_OFFLINE || !is_group_placeable(w, s, group) ||
+	    is_blocked_by_rule(&info) ||
 	    (sim_volume_blocks_group(w, group, &info, s->expected_members) && !w->faults_over) ||
 	    (needs_manual_start(&info) && !w->faults_over)) {
 		(void)snprintf(reason, size, "g%u should be offline, runs on %#x", group, any);
-		/* rule G14: what failed for good may stay as it is where it failed */
+		/*
+		 * A group that has failed permanently may remain on the node where it failed (G14).
+		 */
 		return info.failed && info.desired.owner < w->n_nodes
 			       ? (any & ~node_bit(info.desired.owner)) == 0
 			       : any == 0;
@@ -195,7 +208,7 @@ static bool is_group_recovered(struct world *w, const struct cluster_survey *s, 
 	       is_colocation_satisfied(w, s, group, info.desired.owner);
 }
 
-/* Rule X2: a half that has nothing to do lets the other half alone, and installs nothing. */
+/* In an even split, a side with no group to run neither fences nor installs a view (X2). */
 static bool has_half_of_votes(const struct world *w, node_mask mask)
 {
 	uint32_t total = 0, votes = 0;
@@ -219,7 +232,8 @@ static bool is_idle_even_split(const struct world *w)
 		if (!n->core || world_is_node_gone(w, i))
 			continue;
 		core_get_self_info(n->core, local_now(w, n), &self);
-		if (!(self.even_split || (!self.view.epoch && has_half_of_votes(w, self.proposed))) ||
+		if (!(self.even_split ||
+		      (!self.view.epoch && has_half_of_votes(w, self.proposed))) ||
 		    self.mode != NODE_MODE_ONLINE)
 			return false;
 		for (uint16_t g = 0; g < w->s->config.n_groups; g++) {
@@ -278,7 +292,7 @@ static bool schedule_has_fault(const struct schedule *s, enum fault_type type)
 	return false;
 }
 
-/* Waits run out one after the other; groups make room, move back to where they belong. */
+/* Ordering waits time out in sequence, and groups make way for others and fail back. */
 static uint64_t group_rules_bound(const struct schedule *s)
 {
 	const struct core_config *c = &s->config;
@@ -290,10 +304,10 @@ static uint64_t group_rules_bound(const struct schedule *s)
 }
 
 /*
- * From the end of faults: silence is noticed and the lease of whoever was lost runs out; boots
- * wait for peers; a quarantine that holds ends; three views at most (departures, returns, a
- * node that came late), each with a stable timeout and three exchanges; operations under way
- * end, resources stop and start once.
+ * The bound, counted from the end of the faults, is the sum of: failure detection and the expiry of
+ * a lost node's lease; the start-up wait; any running quarantine; at most three views (departures,
+ * returns and a late node), each with a stabilization timeout and three round trips; and the
+ * operations in progress plus one stop and start of the resources.
  */
 static uint64_t compute_recovery_bound(const struct world *w, bool fencing)
 {
@@ -304,7 +318,10 @@ static uint64_t compute_recovery_bound(const struct world *w, bool fencing)
 	uint64_t bound = 4 * c->timeout_us + 9 * exchange + c->startup_wait_us;
 
 	bound += s->max_lease_us + s->max_lease_us * c->drift_ppm / 1000000 + c->lease_margin_us;
-	/* a row, a view or a command waits for an agent that was stalled when the faults ended */
+	/*
+	 * A record, a view or a command may wait for a daemon that was stalled when the faults
+	 * ended.
+	 */
 	bound += s->bpf_nodes ? c->stall_timeout_us : 0;
 	bound += 2 * group_restart_bound(s);
 	for (size_t i = 0; i < s->n_faults; i++) {
@@ -317,7 +334,8 @@ static uint64_t compute_recovery_bound(const struct world *w, bool fencing)
 	}
 	if (schedule_has_fault(s, FAULT_DISK_FAIL))
 		bound += USEC_PER_SEC;
-	if (schedule_has_fault(s, FAULT_HANG) || schedule_has_fault(s, FAULT_START_SLOW) || schedule_has_fault(s, FAULT_STOP_SLOW))
+	if (schedule_has_fault(s, FAULT_HANG) || schedule_has_fault(s, FAULT_START_SLOW) ||
+	    schedule_has_fault(s, FAULT_STOP_SLOW))
 		bound += c->resources[0].start_timeout_us + c->resources[0].stop_timeout_us;
 	if (fencing)
 		bound += sim_fence_recovery_bound(s);
@@ -326,13 +344,13 @@ static uint64_t compute_recovery_bound(const struct world *w, bool fencing)
 	if (s->group_rules)
 		bound += group_rules_bound(s);
 	bound += sim_volume_recovery_bound(s) + sim_arbiter_max_probing_us(s);
-	if (s->clones) /* a node is none where it failed to run, for a second (rule G44) */
+	if (s->clones) /* a node is ineligible for a second after its instance failed (G44) */
 		bound += USEC_PER_SEC + 2 * group_restart_bound(s);
-	if (s->client_links) /* then it goes where it is reached */
+	if (s->client_links) /* the group then moves to a node that clients reach */
 		bound += 2 * group_restart_bound(s) + 6 * exchange;
 	bound += w->quarantine_seen ? c->quarantine_max_us : 0;
 	bound += w->retry_us ? w->retry_us + 2 * group_restart_bound(s) : 0;
-	if (s->operations) /* a ratio may have been in force; nodes come back one after the other */
+	if (s->operations) /* a timeout multiplier may be in force; nodes return one by one */
 		bound = SIM_RATIO_MAX * bound + c->request_timeout_us + 12 * c->timeout_us;
 	return bound;
 }
@@ -342,13 +360,13 @@ uint64_t recovery_bound(const struct world *w)
 	return compute_recovery_bound(w, w->s->fencing);
 }
 
-/* When a node came or went: until then views may change. */
+/* Returns how long views may keep changing after a node has joined or left. */
 uint64_t recovery_view_change_bound(const struct world *w)
 {
 	return compute_recovery_bound(w, false);
 }
 
-/* ---- what a person does ---- */
+/* ---- the administrator's actions ---- */
 
 static bool has_failed_stop(const struct node *n)
 {
@@ -368,7 +386,7 @@ static void record_admin_action(struct world *w, unsigned int node)
 		world_report_violation(w, "I2", "repairs do not end (n%u)", node);
 }
 
-/* Something waits for the word that this node is off. */
+/* True if the cluster is waiting for a confirmation that this node is off. */
 static bool is_down_confirmation_awaited(const struct world *w, const struct node *n)
 {
 	uint8_t id = world_find_coordinator(w);
@@ -390,8 +408,11 @@ static void send_manual_confirmation(struct world *w, struct node *n, const stru
 	struct core_fence_info info;
 
 	core_get_fence_info(n->core, dead->id, local_now(w, n), &info);
-	/* once more, if somebody has started since, and cannot know (Q4) */
-	if (info.confirmed_by_admin && (n->id != world_find_coordinator(w) || !is_down_confirmation_awaited(w, dead)))
+	/*
+	 * Confirm again only if a node has started since and cannot know of the confirmation (Q4).
+	 */
+	if (info.confirmed_by_admin &&
+	    (n->id != world_find_coordinator(w) || !is_down_confirmation_awaited(w, dead)))
 		return;
 	sim_fence_admin_confirm(w, n, dead);
 	record_admin_action(w, dead->id);
@@ -411,17 +432,19 @@ static void confirm_off_on_all_nodes(struct world *w, const struct node *dead)
 		if (w->s->fencing)
 			send_manual_confirmation(w, &w->node[i], dead);
 		else if (info.down_confirmation != DOWN_FENCED)
-			world_schedule_event(w, w->now,
-				   (struct sim_event){.type = SIM_EVENT_FENCED,
-							    .node = i,
-							    .a = dead->id,
-							    .b = incarnation ? incarnation : 1});
+			world_schedule_event(
+				w, w->now,
+				(struct sim_event){.type = SIM_EVENT_FENCED,
+						   .node = i,
+						   .a = dead->id,
+						   .b = incarnation ? incarnation : 1});
 	}
 }
 
 /*
- * The cluster cannot switch it off: no device works, all is suspended, or only a person can break
- * the tie (X11), since who speaks for the half that runs was not with it in its present life.
+ * True if the cluster cannot fence the node itself: no device works, the cluster is in maintenance
+ * mode, or only an administrator can break the tie (X11) because the leader of the surviving half
+ * has not shared a view with the node in its current incarnation.
  */
 static bool needs_manual_fencing(const struct world *w, const struct node *dead)
 {
@@ -451,10 +474,11 @@ static bool is_blocked_on_manual_fencing(const struct world *w, const struct nod
 {
 	if (!w->s->fencing)
 		return is_down_confirmation_awaited(w, n);
-	return needs_manual_fencing(w, n) && (is_down_confirmation_awaited(w, n) || sim_may_fence_even_split(w));
+	return needs_manual_fencing(w, n) &&
+	       (is_down_confirmation_awaited(w, n) || sim_may_fence_even_split(w));
 }
 
-/* What did not stop there may go on, whatever a lease and an arbiter say (rule G17). */
+/* A resource that failed to stop may keep running, regardless of leases and the arbiter (G17). */
 static bool has_reported_failed_stop(const struct world *w, const struct node *dead)
 {
 	uint8_t id = world_find_coordinator(w);
@@ -473,7 +497,7 @@ static void repair_node(struct world *w, struct node *n)
 	if (sim_member_is_removed(w, n->id) || sim_member_is_unused_spare(w, n))
 		return;
 	if (world_is_node_gone(w, n->id)) {
-		if (is_blocked_on_manual_fencing(w, n)) { /* he pulls the plug */
+		if (is_blocked_on_manual_fencing(w, n)) { /* the administrator pulls the plug */
 			w->lost &= ~node_bit(n->id);
 			invariant_on_departure(w, n);
 			node_crash(w, n, false);
@@ -482,8 +506,11 @@ static void repair_node(struct world *w, struct node *n)
 		return;
 	}
 	if (!n->core) {
-		if (!n->up && (!w->s->arbiter || has_reported_failed_stop(w, n) || sim_arbiter_is_awaited(w, n)) &&
-		    (sim_may_require_fencing(w) || is_down_confirmation_awaited(w, n)) && needs_manual_fencing(w, n))
+		if (!n->up &&
+		    (!w->s->arbiter || has_reported_failed_stop(w, n) ||
+		     sim_arbiter_is_awaited(w, n)) &&
+		    (sim_may_require_fencing(w) || is_down_confirmation_awaited(w, n)) &&
+		    needs_manual_fencing(w, n))
 			confirm_off_on_all_nodes(w, n);
 		return;
 	}
@@ -517,20 +544,20 @@ static void repair_group(struct world *w, uint16_t group)
 		record_admin_action(w, id);
 		return;
 	}
-	if (info.retry_us > w->retry_us) /* rule G20: nobody is needed */
+	if (info.retry_us > w->retry_us) /* the group is retried automatically (G20) */
 		w->retry_us = info.retry_us;
 	if (needs_manual_start(&info) && !info.retry_us) {
 		const struct sim_command start = {.node = id,
-					    .kind = REQUEST_GROUP_START,
-					    .target = NODE_NONE,
-					    .group = group};
+						  .kind = REQUEST_GROUP_START,
+						  .target = NODE_NONE,
+						  .group = group};
 
 		command_issue(w, &start);
 		record_admin_action(w, id);
 	}
 }
 
-/* A node that restarts itself too soon for any command comes to rest when there is another one. */
+/* A node that restarts too quickly to accept any command stabilizes once another node is up. */
 static void boot_absent_nodes(struct world *w)
 {
 	unsigned int i;
@@ -539,7 +566,7 @@ static void boot_absent_nodes(struct world *w)
 		node_boot(w, &w->node[i]);
 }
 
-/* True if one is in force that has to end. */
+/* Returns true if a command was still in force. */
 static bool undo_active_commands(struct world *w)
 {
 	if (!w->s->operations || !ops_admin_repair(w))
@@ -554,7 +581,7 @@ static void run_admin_repairs(struct world *w)
 		return;
 	if (w->n_repairs == 8)
 		boot_absent_nodes(w);
-	/* now and then the nodes come first: without a quorum no command is accepted */
+	/* Sometimes repair the nodes first, because no command is accepted without a quorum. */
 	unsigned int before = w->n_repairs;
 	bool first = before % 4 == 3;
 	if (!first && undo_active_commands(w))
@@ -567,7 +594,7 @@ static void run_admin_repairs(struct world *w)
 		(void)undo_active_commands(w);
 }
 
-/* ---- the look at the whole ---- */
+/* ---- periodic checks of the whole cluster ---- */
 
 static void check_command_timeouts(struct world *w)
 {
@@ -578,16 +605,18 @@ static void check_command_timeouts(struct world *w)
 		const struct node *n = &w->node[t->node];
 		uint64_t waited;
 
-		if (!t->awaiting_reply || !n->core || node_is_stalled(n) || n->stalled_local >= t->issued_local)
+		if (!t->awaiting_reply || !n->core || node_is_stalled(n) ||
+		    n->stalled_local >= t->issued_local)
 			continue;
 		waited = node_local_time(n, w->now) - t->issued_local;
 		if (waited > 17 * c->request_timeout_us + c->stall_timeout_us)
-			world_report_violation(w, "N4", "n%u has not answered command %zu for %llu us",
-				      n->id, i, (unsigned long long)waited);
+			world_report_violation(w, "N4",
+					       "n%u has not answered command %zu for %llu us",
+					       n->id, i, (unsigned long long)waited);
 	}
 }
 
-/* It has to last: what a fault broke may not have been noticed yet. */
+/* The recovered state must last for a while, because some damage may not have been detected yet. */
 static void track_recovery_progress(struct world *w, bool done, const char *reason)
 {
 	uint64_t bound = recovery_bound(w);
@@ -597,7 +626,7 @@ static void track_recovery_progress(struct world *w, bool done, const char *reas
 		w->done_since = NEVER;
 		if (w->now - w->repair_at > bound)
 			world_report_violation(w, "I2", "not recovered within %.6f s: %s",
-				      (double)bound / 1e6, reason);
+					       (double)bound / 1e6, reason);
 		run_admin_repairs(w);
 		return;
 	}
@@ -613,26 +642,29 @@ static void track_recovery_progress(struct world *w, bool done, const char *reas
 		w->stats.worst_seed = w->s->seed;
 	}
 	sim_trace(w, -1, "recovered after %.6f s, %.2f of the bound",
-	      (double)(w->done_since - w->repair_at) / 1e6, fraction);
+		  (double)(w->done_since - w->repair_at) / 1e6, fraction);
 }
 
 /*
- * A node whose quarantine ends joins late; that may take a view, not more. In a half, one that has
- * just restarted does not grant to older leases (L8), which then end. Who could not write what was
- * agreed on tries that again after a second, and goes by the former configuration until then.
+ * Returns how long a recovered cluster may be unhealthy again. A node whose quarantine ends joins
+ * late, which may take one view change. In an even split, a restarted node does not grant to older
+ * leases, which then expire (L8). A node that failed to write the agreed configuration retries
+ * after a second and uses the previous one until then.
  */
 static uint64_t tolerated_relapse_us(const struct world *w)
 {
 	uint64_t store = schedule_has_fault(w->s, FAULT_DISK_FAIL) ? USEC_PER_SEC : 0;
-	uint64_t ratio = w->s->operations ? SIM_RATIO_MAX : 1; /* one may still be in force */
+	/* a multiplier may still be in force */
+	uint64_t ratio = w->s->operations ? SIM_RATIO_MAX : 1;
 
 	return w->s->config.disk_timeout_us ? recovery_view_change_bound(w)
 					    : 4 * ratio * w->s->config.timeout_us + store;
 }
 
 /*
- * A node came back late, and a group that no node of its list could have may now run there, if a
- * person says so: the newest data are on one that stays away, or only a command places it.
+ * A node has returned late, and a group that had no eligible node could now run there, but only
+ * with an administrator's help: its newest data is on a node that stays away, or it is placed only
+ * by command.
  */
 static bool needs_admin_again(const struct world *w)
 {
@@ -646,7 +678,8 @@ static bool needs_admin_again(const struct world *w)
 		present |= w->node[i].core && !world_is_node_gone(w, i) ? node_bit(i) : 0;
 	for (uint16_t g = 0; g < w->s->config.n_groups; g++) {
 		core_get_group_info(w->node[id].core, g, local_now(w, &w->node[id]), &info);
-		if (sim_volume_is_data_absent(w, g, &info, present) || info.blocked == GROUP_BLOCK_MANUAL)
+		if (sim_volume_is_data_absent(w, g, &info, present) ||
+		    info.blocked == GROUP_BLOCK_MANUAL)
 			return true;
 	}
 	return false;
@@ -679,7 +712,7 @@ static void check_recovery(struct world *w)
 		}
 		world_report_violation(w, "I2", "recovered, and again not: %s", reason);
 	}
-	if (!done) /* whether it ends well is seen to the end */
+	if (!done) /* extend the run until the outcome is clear */
 		w->ends_at = w->now + w->s->quiet_us;
 }
 
@@ -697,7 +730,7 @@ void recovery_periodic_check(struct world *w)
 
 	if (!w->faults_over && w->now >= w->s->faults_end_us) {
 		sim_trace(w, -1, "FAULTS END");
-		w->faults_over = true; /* no more loss either */
+		w->faults_over = true; /* this also ends the background packet loss */
 		w->inv.disruption_changed_at = w->now;
 		w->repair_at = w->now;
 		w->broken_at = w->done_since = NEVER;
@@ -712,10 +745,11 @@ void recovery_periodic_check(struct world *w)
 		w->on_check(w);
 	if (w->faults_over)
 		check_recovery(w);
-	if (!w->steady && is_cluster_undisturbed(w) && recovery_is_complete(w, reason, sizeof(reason))) {
+	if (!w->steady && is_cluster_undisturbed(w) &&
+	    recovery_is_complete(w, reason, sizeof(reason))) {
 		w->steady = true;
 		sim_trace(w, -1, "calm");
 	}
 	world_schedule_event(w, w->now + (w->faults_over ? c->interval_us : c->timeout_us / 2),
-		   (struct sim_event){.type = SIM_EVENT_CHECK});
+			     (struct sim_event){.type = SIM_EVENT_CHECK});
 }

@@ -1,18 +1,18 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Other nodes, votes and takeover while the cluster runs (J1 to J9): each configuration gives one
- * node a vote more or takes it back, brings in a node that was not there before, removes one, which
- * comes back with the configuration that it had, or has the other takeover.
+ * Simulates online changes of nodes, votes and the takeover mode (J1 to J9). Each new configuration
+ * gives a node an extra vote or takes it back, adds a node, removes a node, or switches the
+ * takeover mode. A removed node may come back with its old configuration.
  */
 #include "tests/sim/world.h"
 
 #include <string.h>
 
 #define MEMBER_CHANGE_STREAM 16
-#define REMOVE_STREAM  17
-#define TAKEOVER_STREAM    35 /* so that seeds that caught mutants before still do */
+#define REMOVE_STREAM	     17
+#define TAKEOVER_STREAM	     35 /* chosen so that the recorded seeds still catch their mutants */
 
-/* From a stream of its own, so that others stay as they are. */
+/* A separate random stream leaves the rest of the schedule unchanged. */
 static void gen_leaving_node(struct schedule *s)
 {
 	struct rng rng = rng_make(s->seed, REMOVE_STREAM);
@@ -21,10 +21,13 @@ static void gen_leaving_node(struct schedule *s)
 	s->removes_node = n_present > 2 && !s->absent && rng_chance(&rng, 400);
 	s->leaving_node = (uint8_t)rng_below(&rng, n_present);
 	for (unsigned int i = 0; s->removes_node && i < s->config.n_nodes; i++)
-		s->config.nodes[i].votes = 1; /* rule J2 */
+		s->config.nodes[i].votes = 1; /* J2 */
 }
 
-/* Rule J9. Each configuration then has the devices that only one of the takeovers needs. */
+/*
+ * If the takeover mode changes (J9), every configuration has fence devices, although only one mode
+ * needs them.
+ */
 static void gen_takeover_changes(struct schedule *s)
 {
 	struct rng rng = rng_make(s->seed, TAKEOVER_STREAM);
@@ -42,10 +45,14 @@ void schedule_limit_takeover_changes(struct schedule *s)
 		total += s->config.nodes[i].votes;
 		remaining += node_mask_has(s->absent, i) ? 0 : s->config.nodes[i].votes;
 	}
-	s->takeover_changes = s->takeover_changes && s->fencing && remaining * 2 > total; /* by leases no half can go on */
+	/* with leases, a half cannot continue */
+	s->takeover_changes = s->takeover_changes && s->fencing && remaining * 2 > total;
 	if (s->takeover_changes && s->absence == ABSENCE_PROBES_ONLY)
 		s->absence = ABSENCE_FROZEN;
-	/* those who could tell it what it has forgotten (P6) may not go by the same yet */
+	/*
+	 * Do not replace disks: the nodes that could reveal the state loss (P6) may still use
+	 * another configuration.
+	 */
 	for (size_t i = 0; s->takeover_changes && i < s->n_faults; i++)
 		s->faults[i].dropped |= s->faults[i].type == FAULT_REPLACE_DISK;
 }
@@ -58,10 +65,10 @@ void schedule_add_member_changes(struct schedule *s)
 	s->operations = s->member_changes = true;
 	if (!s->config.n_monitors)
 		s->config.n_monitors = 1;
-	/* alone, the one that is left could not go on by the votes of two */
+	/* With only two nodes, the one that starts alone would have no quorum. */
 	s->has_spare = s->config.n_nodes > 2 && !s->absent && rng_chance(&rng, 600);
 	for (unsigned int i = 0; s->has_spare && i < s->config.n_nodes; i++)
-		s->config.nodes[i].votes = 1; /* rule J2 */
+		s->config.nodes[i].votes = 1; /* J2 */
 	gen_leaving_node(s);
 	gen_takeover_changes(s);
 	for (unsigned int i = 0; i < n && s->n_faults < FAULTS_MAX; i++)
@@ -73,7 +80,7 @@ void schedule_add_member_changes(struct schedule *s)
 				       .link = LINKS_MAX};
 }
 
-/* Nobody's group can run on it. */
+/* Removes the node from the node lists of all groups and monitors. */
 static void remove_node_from_objects(struct core_config *config, unsigned int node)
 {
 	for (uint16_t g = 0; g < config->n_groups; g++) {
@@ -97,7 +104,7 @@ static bool all_nodes_fenceable(const struct core_config *c)
 	return true;
 }
 
-/* Only where leases are a proof they have to leave time for a watchdog (rule W3). */
+/* The lease margin must leave time for the watchdog only if takeover relies on leases (W3). */
 static void set_takeover_mode(const struct schedule *s, struct core_config *config, bool swapped)
 {
 	bool fence = (s->config.takeover == TAKEOVER_FENCE) != swapped;
@@ -120,7 +127,8 @@ bool sim_may_require_fencing(const struct world *w)
 	return w->s->takeover_changes || w->s->config.takeover == TAKEOVER_FENCE;
 }
 
-void sim_member_apply_variant(const struct world *w, struct core_config *config, const struct config_variant *v)
+void sim_member_apply_variant(const struct world *w, struct core_config *config,
+			      const struct config_variant *v)
 {
 	uint8_t self = config->self;
 
@@ -142,7 +150,7 @@ void sim_member_apply_variant(const struct world *w, struct core_config *config,
 		set_takeover_mode(w->s, config, v->takeover_swapped);
 	if (!w->s->has_spare || v->with_spare || self + 1U == config->n_nodes)
 		return;
-	config->n_nodes--; /* it is not there yet */
+	config->n_nodes--; /* the spare node has not been added yet */
 	remove_node_from_objects(config, config->n_nodes);
 	config->safety_hash += NODES_MAX + 1;
 }

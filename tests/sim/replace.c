@@ -1,24 +1,26 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * A node whose disk is replaced, or restored from an old copy (rules P6, P7). What nobody can mend
- * is left out: that others have no memory either, or that they are no quorum without it.
+ * Simulates a node whose disk is replaced or restored from an old backup (P6, P7). Unrecoverable
+ * cases are not generated: the other nodes must have their state and be a quorum without this node.
  */
 #include "tests/sim/world.h"
 
 #define STATE_LOSS_STREAM 7
 
-/* It has told the disk, which may be late, whom it has heard, and that he was in a view. */
-static bool peer_remembers_node(const struct world *w, const struct node *other, const struct node *n)
+/* True if `other` has durably recorded the incarnation of `n`, and that `n` has been in a view. */
+static bool peer_remembers_node(const struct world *w, const struct node *other,
+				const struct node *n)
 {
 	if (w->inv.history[n->id].installed && other->disk.last_seen_never_joined[n->id])
 		return false;
-	return other->has_state_file && !other->disk.lost_state && !w->inv.history[other->id].state_lost &&
+	return other->has_state_file && !other->disk.lost_state &&
+	       !w->inv.history[other->id].state_lost &&
 	       other->disk.last_seen[n->id] >= w->inv.history[n->id].incarnation;
 }
 
 /*
- * Twice within a round: the quorum disk, which it reads first, does not tell of the last view. Or a
- * half that remembers waits for who is just being removed (P7, J8).
+ * Excludes two cases. The node's slot on the quorum disk, which it reads first, may not show its
+ * last view yet. Or the half that has its state may wait for a node that is being removed (P7, J8).
  */
 static bool qdisk_allows_replacement(const struct world *w, const struct node *n)
 {
@@ -34,8 +36,8 @@ static bool can_replace_disk(const struct world *w, const struct node *n)
 {
 	uint32_t total = 0;
 
-	if (!n->has_state_file || n->disk.lost_state || w->s->absent || w->inv.history[n->id].state_lost ||
-	    !qdisk_allows_replacement(w, n))
+	if (!n->has_state_file || n->disk.lost_state || w->s->absent ||
+	    w->inv.history[n->id].state_lost || !qdisk_allows_replacement(w, n))
 		return false;
 	for (unsigned int i = 0; i < w->n_nodes; i++) {
 		total += world_node_votes(w, i);
@@ -54,26 +56,30 @@ static bool any_node_has_records(const struct world *w)
 	return false;
 }
 
-/* The node is off. */
+/* The node must be powered off. */
 void sim_replace_node_disk(struct world *w, struct node *n, const struct fault *f)
 {
 	if (!can_replace_disk(w, n))
 		return;
 	w->inv.history[n->id].state_lost = true;
 	w->stats.disks_replaced++;
-	/* one of its last life cannot be told from what it had: nobody may restore that */
-	n->has_state_file =
-		f->value && n->has_backup && n->backup.incarnation < w->inv.history[n->id].incarnation;
+	/*
+	 * A backup from the last incarnation would be undetectable, so restoring one is not
+	 * supported.
+	 */
+	n->has_state_file = f->value && n->has_backup &&
+			    n->backup.incarnation < w->inv.history[n->id].incarnation;
 	if (n->has_state_file)
 		n->disk = n->backup;
 	w->inv.history[n->id].restored_backup = n->has_state_file;
-	/* who was in no view yet had promised nothing, and was blank too */
-	w->inv.history[n->id].had_records = w->inv.history[n->id].installed && any_node_has_records(w);
+	/* A node that was never in a view has promised nothing, and so has nothing to lose. */
+	w->inv.history[n->id].had_records =
+		w->inv.history[n->id].installed && any_node_has_records(w);
 	ops_copy_newest_config(w, n);
 	sim_trace(w, n->id, "has %s", n->has_state_file ? "an old copy of its disk" : "a new disk");
 }
 
-/* A copy is made now and then, while the node boots. */
+/* Takes a backup at every third start of the daemon. */
 void sim_back_up_node_disk(struct node *n)
 {
 	if (!n->has_state_file || n->run_id % 3)

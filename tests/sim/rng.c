@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Seeded pseudo-random numbers for the simulator. */
 #include "rng.h"
 
 static uint64_t splitmix64_mix(uint64_t z)
@@ -22,7 +23,7 @@ uint64_t rng_next(struct rng *rng)
 
 uint64_t rng_below(struct rng *rng, uint64_t n)
 {
-	return n ? rng_next(rng) % n : 0; /* the bias does not matter here */
+	return n ? rng_next(rng) % n : 0; /* modulo bias does not matter here */
 }
 
 uint64_t rng_range(struct rng *rng, uint64_t lo, uint64_t hi)

@@ -2,7 +2,10 @@
 #ifndef HF_SIM_RNG_H
 #define HF_SIM_RNG_H
 
-/* The simulator's only source of chance: splitmix64, so that a seed means the same everywhere. */
+/*
+ * The simulator's only source of randomness. It uses splitmix64, so a seed gives the same run on
+ * every platform.
+ */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -11,15 +14,16 @@ struct rng {
 	uint64_t state;
 };
 
-/* A stream of its own for `purpose`: what one part draws does not shift another part's. */
+/* Returns an independent stream for `purpose`, so that one user's draws do not affect another's. */
 struct rng rng_make(uint64_t seed, uint64_t purpose);
 uint64_t rng_next(struct rng *rng);
-/* 0 .. n - 1; 0 for n = 0. */
+/* Returns a number from 0 to n - 1, or 0 if n is 0. */
 uint64_t rng_below(struct rng *rng, uint64_t n);
-/* lo .. hi, both included. */
+/* Returns a number from lo to hi, inclusive. */
 uint64_t rng_range(struct rng *rng, uint64_t lo, uint64_t hi);
-/* The same, but each factor of two is as likely as any other. */
+/* Like rng_range(), but log-uniform: each power-of-two interval is equally likely. */
 uint64_t rng_range_log(struct rng *rng, uint64_t lo, uint64_t hi);
+/* Returns true with a probability of permille / 1000. */
 bool rng_chance(struct rng *rng, uint32_t permille);
 
 #endif

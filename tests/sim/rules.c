@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Rules of groups (G8 to G15) in a third of the schedules, from a stream of their own: attributes
- * of failover, exclusions, waits, final actions, and commands for single resources.
+ * Adds group rules (G8 to G15) to a third of the schedules, using a separate random stream:
+ * failover policies, exclusions, ordering, final actions, and commands for single resources.
  */
 #include "tests/sim/schedule.h"
 
-#define RULES_STREAM 4
-#define COLOCATION_STREAM  9
+#define RULES_STREAM	  4
+#define COLOCATION_STREAM 9
 
 static void gen_ordering_rules(struct schedule *s, unsigned int group, struct rng *rng)
 {
@@ -14,7 +14,10 @@ static void gen_ordering_rules(struct schedule *s, unsigned int group, struct rn
 	struct core_group_config *g = &c->groups[group];
 	uint64_t t = c->timeout_us;
 
-	/* on lower ones to start, on higher ones to stop: no circles */
+	/*
+	 * To avoid cycles, a group starts after lower-numbered groups and stops after
+	 * higher-numbered ones.
+	 */
 	if (group > 0 && rng_chance(rng, 250)) {
 		g->n_start_after = 1;
 		g->start_after[0] = (uint16_t)rng_below(rng, group);
@@ -68,7 +71,9 @@ static void gen_exclusion_rules(struct schedule *s, struct rng *rng)
 	}
 }
 
-/* Groups that share their node (G21), from a stream of their own: others stay as they are. */
+/*
+ * Colocates some groups (G21). A separate random stream leaves the rest of the schedule unchanged.
+ */
 static void gen_colocation_rules(struct schedule *s)
 {
 	struct rng rng = rng_make(s->seed, COLOCATION_STREAM);

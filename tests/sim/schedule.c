@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Generates a schedule from a seed: the cluster, the background conditions and the faults. */
 #include "tests/sim/pattern.h"
 #include "tests/sim/quorum.h"
 #include "tests/sim/sites.h"
@@ -8,7 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* How often a theme draws a fault. The rows are enum theme, the columns enum fault_type. */
+/* Relative frequency of each fault type (columns, enum fault_type) in each theme (rows). */
 static const uint8_t theme_weights[THEME_COUNT_][FAULT_TYPE_COUNT_] = {
 	[THEME_STORM] = {6, 4, 5, 4, 6, 6, 3, 3, 3, 2, 4, 4, 2,
 			 3, 2, 2, 2, 2, 1, 1, 2, 3, 8, 2, 2, 2},
@@ -93,8 +94,8 @@ char *fault_format(const struct fault *fault, char *buf, size_t size)
 		(void)snprintf(buf, size, "%-11s at %s: %s g%u peer=%s target=%s retries=%u",
 			       "request", format_node_or_role(fault->node, node),
 			       event_request_command_name(fault->kind), fault->group,
-			       format_node_or_role(fault->peer, peer), format_node_or_role(fault->target, target),
-			       fault->retries);
+			       format_node_or_role(fault->peer, peer),
+			       format_node_or_role(fault->target, target), fault->retries);
 	return buf;
 }
 
@@ -134,7 +135,7 @@ static void gen_nodes(struct schedule *s, struct rng *rng, const struct schedule
 	}
 	if (weighted || c->n_nodes == 2)
 		c->nodes[rng_below(rng, c->n_nodes)].votes += 1;
-	/* Witnesses stand anywhere in the order: also as the coordinator. */
+	/* A witness may have any node ID, so it may also be the coordinator. */
 	if (witnesses && rng_chance(rng, 400)) {
 		c->nodes[0].hosts = false;
 		c->nodes[c->n_nodes - 1].hosts = true;
@@ -148,10 +149,10 @@ static void gen_timing(struct schedule *s, struct rng *rng)
 	static const uint32_t drifts[] = {0, 100, 1000, 1000, 1000, 2000};
 	uint64_t t = rng_range_log(rng, 30 * USEC_PER_MSEC, 10 * USEC_PER_SEC);
 
-	/* Long ones cost no more and simulate longer. */
+	/* Long timeouts cover more simulated time at the same cost. */
 	if (s->theme == THEME_CALM || rng_chance(rng, 600))
 		t = rng_range(rng, 3 * USEC_PER_SEC, 10 * USEC_PER_SEC);
-	if (s->sites) /* they look at each other once a second */
+	if (s->sites) /* sites exchange their status once a second */
 		t = rng_range_log(rng, 50 * USEC_PER_MSEC, USEC_PER_SEC);
 	for (unsigned int i = 0; i < c->n_resources; i++)
 		address_only = address_only && c->resources[i].address;
@@ -179,7 +180,7 @@ static void gen_timing(struct schedule *s, struct rng *rng)
 }
 
 static void gen_group_resources(struct schedule *s, unsigned int group, unsigned int kind,
-			   struct rng *rng)
+				struct rng *rng)
 {
 	struct core_config *c = &s->config;
 	unsigned int n = (unsigned int)rng_range(rng, 1, 3), first = c->n_resources;
@@ -203,7 +204,7 @@ static void gen_group_resources(struct schedule *s, unsigned int group, unsigned
 static void gen_groups(struct schedule *s, struct rng *rng)
 {
 	struct core_config *c = &s->config;
-	uint64_t kinds = rng_below(rng, 4); /* addresses, processes, both, each its own */
+	uint64_t kinds = rng_below(rng, 4); /* addresses, processes, both, or chosen per group */
 
 	c->n_groups =
 		(uint16_t)(rng_chance(rng, 50) ? rng_range(rng, 5, 12) : rng_range(rng, 1, 3));
@@ -221,7 +222,8 @@ static void gen_groups(struct schedule *s, struct rng *rng)
 			    (all || group->n_nodes == 0 || rng_chance(rng, 600)))
 				group->nodes[group->n_nodes++] = (uint8_t)node;
 		}
-		gen_group_resources(s, g, (unsigned int)(kinds == 3 ? rng_below(rng, 3) : kinds), rng);
+		gen_group_resources(s, g, (unsigned int)(kinds == 3 ? rng_below(rng, 3) : kinds),
+				    rng);
 	}
 }
 
@@ -238,7 +240,7 @@ static void gen_resource_times(struct schedule *s, struct rng *rng)
 	}
 }
 
-/* Rates that differ by at most drift_ppm, the extremes often. */
+/* Clock rates differ by at most drift_ppm, and often by exactly that much. */
 static void gen_clocks_and_boot_times(struct schedule *s, struct rng *rng)
 {
 	uint64_t ppm = s->config.drift_ppm;
@@ -261,7 +263,7 @@ static void gen_background_noise(struct schedule *s, struct rng *rng, bool calm)
 	const struct core_config *c = &s->config;
 	uint64_t interval = c->interval_us;
 
-	/* a quick local network, or one whose delays matter beside the interval */
+	/* Either a fast LAN, or a network whose delay is significant compared with the interval. */
 	s->delay_us = rng_chance(rng, 500) ? rng_range_log(rng, 20, 500)
 					   : interval * rng_range_log(rng, 1, 100) / 1000 + 20;
 	s->delay_jitter_us = rng_chance(rng, 500) ? 10 : interval * rng_range(rng, 10, 300) / 1000;
@@ -345,7 +347,8 @@ static uint32_t gen_fault_value(const struct schedule *s, uint8_t type, struct r
 	}
 }
 
-static void gen_random_fault(const struct schedule *s, uint64_t at_us, struct rng *rng, struct fault *f)
+static void gen_random_fault(const struct schedule *s, uint64_t at_us, struct rng *rng,
+			     struct fault *f)
 {
 	const struct core_config *c = &s->config;
 	uint64_t t = c->timeout_us;
@@ -364,9 +367,9 @@ static void gen_random_fault(const struct schedule *s, uint64_t at_us, struct rn
 }
 
 /*
- * Faults come in bursts: what is dangerous is one before the other is over. Between bursts the
- * cluster may come to rest, so that I3 has something to say; the last one is still going on, or
- * has just ended, when all faults end.
+ * Faults come in bursts, because overlapping faults are the dangerous ones. The cluster may recover
+ * between bursts, which lets I3 be checked. When all faults end, the last burst is still in
+ * progress or has just ended.
  */
 static void gen_fault_bursts(struct schedule *s, struct rng *rng)
 {
@@ -472,7 +475,8 @@ static void gen_base_schedule(const struct schedule_options *options, struct sch
 	if (options->sites)
 		schedule_make_site(ret);
 	schedule_limit_takeover_changes(ret);
-	ret->has_spare = ret->has_spare && !ret->absent; /* where halves count, all have to agree (J3) */
+	/* a membership change needs all nodes (J3) */
+	ret->has_spare = ret->has_spare && !ret->absent;
 	ret->removes_node = ret->removes_node && !ret->absent;
 	if (options->until_us && options->until_us < ret->faults_end_us)
 		ret->faults_end_us = options->until_us;

@@ -4,9 +4,9 @@
 #include <string.h>
 
 /*
- * Resources of a node, the lease filter of its kernel, and its watchdog. A resource counts as
- * running from the order to start it to the end of a stop that went well: what is half started
- * or half stopped may answer.
+ * Simulates a node's resources, its BPF lease filter and its watchdog. A resource counts as running
+ * from the request to start it until a stop has succeeded, because a partly started or partly
+ * stopped resource may serve clients.
  */
 
 static uint64_t group_resource_count(const struct world *w, unsigned int resource)
@@ -25,8 +25,9 @@ static uint64_t random_start_duration(struct world *w, struct node *n)
 	return rng_range(&n->rng, 10, w->s->start_us);
 }
 
-/* A healthy node stops what it may no longer hold in half of the margin (README). */
-static uint64_t random_stop_duration(struct world *w, struct node *n, const struct core_action *action)
+/* After losing its lease, a healthy node stops a group within half of the margin (README.md). */
+static uint64_t random_stop_duration(struct world *w, struct node *n,
+				     const struct core_action *action)
 {
 	unsigned int r = action->resource.resource;
 	uint64_t max_us = w->s->stop_us;
@@ -47,7 +48,7 @@ static uint8_t random_operation_result(struct node *n, bool start)
 	return rng_chance(&n->rng, 800) ? RESOURCE_RESULT_FAILED : RESOURCE_RESULT_UNCONFIRMED;
 }
 
-/* G7: what it depends on is up. */
+/* The dependencies of a resource must be online before it starts (G7). */
 static void check_start_order(struct world *w, const struct node *n, unsigned int resource)
 {
 	const struct core_resource_config *config = &n->config.resources[resource];
@@ -56,7 +57,8 @@ static void check_start_order(struct world *w, const struct node *n, unsigned in
 		if (!n->resource[config->deps[i]].online &&
 		    n->config.resources[config->deps[i]].start_final != FINAL_CONTINUE)
 			world_report_violation(w, "G7", "n%u starts %s before %s is online", n->id,
-				      config->name, n->config.resources[config->deps[i]].name);
+					       config->name,
+					       n->config.resources[config->deps[i]].name);
 }
 
 void sim_resource_set_running(struct world *w, struct node *n, unsigned int resource, bool running)
@@ -76,10 +78,11 @@ void sim_resource_set_running(struct world *w, struct node *n, unsigned int reso
 
 bool node_has_valid_lease(const struct world *w, const struct node *n)
 {
-	return n->bpf.enabled ? sim_bpf_has_lease(w, n) : node_local_time(n, w->now) < n->lease_until.us;
+	return n->bpf.enabled ? sim_bpf_has_lease(w, n)
+			      : node_local_time(n, w->now) < n->lease_until.us;
 }
 
-/* ---- what systemd starts at boot on every node (rule G22) ---- */
+/* ---- unmanaged services that systemd starts at boot on every node (G22) ---- */
 
 static bool is_in_group_node_list(const struct node *n, uint16_t group)
 {
@@ -99,14 +102,18 @@ void sim_resource_probe_unmanaged(struct world *w, struct node *n, const bool *o
 			continue;
 		n->resource[r].unmanaged = n->resource[r].unmanaged || booted;
 		node_post_event(w, n, &event);
-		event.unmanaged.unmanaged = n->resource[r].unmanaged ? UNMANAGED_RUNNING : UNMANAGED_NONE;
+		event.unmanaged.unmanaged =
+			n->resource[r].unmanaged ? UNMANAGED_RUNNING : UNMANAGED_NONE;
 		node_post_event(w, n, &event);
 	}
 }
 
-/* The first of its group: nothing of that may run on another member, but for one who has just come
- * and stops it. */
-static void check_no_unmanaged_duplicate(struct world *w, const struct node *n, unsigned int resource)
+/*
+ * When the first resource of a group starts, no resource of that group may run unmanaged on another
+ * member, unless that member has just joined and is stopping it.
+ */
+static void check_no_unmanaged_duplicate(struct world *w, const struct node *n,
+					 unsigned int resource)
 {
 	uint16_t group = n->config.resources[resource].group;
 
@@ -122,8 +129,9 @@ static void check_no_unmanaged_duplicate(struct world *w, const struct node *n, 
 		for (unsigned int r = 0; r < n->config.n_resources; r++)
 			if (n->config.resources[r].group == group && other->resource[r].unmanaged &&
 			    !other->resource[r].pending)
-				world_report_violation(w, "G22", "n%u starts g%u, of which n%u runs %s",
-					      n->id, group, i, n->config.resources[r].name);
+				world_report_violation(
+					w, "G22", "n%u starts g%u, of which n%u runs %s", n->id,
+					group, i, n->config.resources[r].name);
 	}
 }
 
@@ -142,10 +150,10 @@ void sim_resource_start_op(struct world *w, struct node *n, const struct core_ac
 		return;
 	}
 
-	/* A stop may overtake the start of an address; nothing else overlaps. */
+	/* A stop may overtake the start of an address. No other operations may overlap. */
 	if (r->pending && (start || !r->starting || !n->config.resources[index].address)) {
 		world_report_violation(w, "bound", "n%u: two operations on %s at once", n->id,
-			      n->config.resources[index].name);
+				       n->config.resources[index].name);
 		return;
 	}
 	r->pending = true;
@@ -162,12 +170,15 @@ void sim_resource_start_op(struct world *w, struct node *n, const struct core_ac
 		check_start_order(w, n, index);
 		if (action->resource.cause != CAUSE_RESTART)
 			check_no_unmanaged_duplicate(w, n, index);
-		r->unmanaged = false; /* it is ours now */
-		/* an agent may go on in the middle of a step when it is too late (README) */
+		r->unmanaged = false; /* the daemon has adopted it */
+		/*
+		 * A daemon that resumes in mid-step may start a resource after its lease has ended
+		 * (README.md).
+		 */
 		late = !node_has_valid_lease(w, n);
 		if (late && !n->resuming_step)
 			world_report_violation(w, "G1", "n%u starts %s without a lease", n->id,
-				      n->config.resources[index].name);
+					       n->config.resources[index].name);
 		w->stats.starts++;
 		r->excused = late;
 		sim_resource_set_running(w, n, index, true);
@@ -180,10 +191,10 @@ void sim_resource_start_op(struct world *w, struct node *n, const struct core_ac
 	}
 	if (!r->hangs)
 		world_schedule_event(w, w->now + duration_us,
-			   (struct sim_event){.type = SIM_EVENT_OP_DONE,
-						    .node = n->id,
-						    .a = r->operation,
-						    .b = n->run_id});
+				     (struct sim_event){.type = SIM_EVENT_OP_DONE,
+							.node = n->id,
+							.a = r->operation,
+							.b = n->run_id});
 }
 
 static int find_resource_by_operation(const struct node *n, uint32_t operation)
@@ -199,17 +210,16 @@ void sim_resource_kill_op(struct world *w, struct node *n, uint32_t operation)
 	int index = find_resource_by_operation(n, operation);
 
 	if (index < 0)
-		return; /* it has just ended by itself */
+		return; /* the operation has just completed */
 	if (n->config.resources[index].everywhere) {
 		sim_clone_abort_operation(w, n, (unsigned int)index);
 		return;
 	}
 	n->resource[index].killed = true;
-	world_schedule_event(w, w->now + rng_below(&n->rng, n->config.lease_margin_us / 16 + 1),
-		   (struct sim_event){.type = SIM_EVENT_OP_DONE,
-					    .node = n->id,
-					    .a = operation,
-					    .b = n->run_id});
+	world_schedule_event(
+		w, w->now + rng_below(&n->rng, n->config.lease_margin_us / 16 + 1),
+		(struct sim_event){
+			.type = SIM_EVENT_OP_DONE, .node = n->id, .a = operation, .b = n->run_id});
 }
 
 void sim_resource_complete_op(struct world *w, struct node *n, uint32_t operation, uint64_t run_id)
@@ -224,12 +234,12 @@ void sim_resource_complete_op(struct world *w, struct node *n, uint32_t operatio
 	}
 	if (!n->core || n->run_id != run_id || index < 0)
 		return;
-	if (n->paused) { /* its processes stand still too */
+	if (n->paused) { /* its child processes are paused too */
 		world_schedule_event(w, w->now + n->config.interval_us,
-			   (struct sim_event){.type = SIM_EVENT_OP_DONE,
-						    .node = n->id,
-						    .a = operation,
-						    .b = run_id});
+				     (struct sim_event){.type = SIM_EVENT_OP_DONE,
+							.node = n->id,
+							.a = operation,
+							.b = run_id});
 		return;
 	}
 	r = &n->resource[index];
@@ -253,7 +263,8 @@ void sim_resource_complete_op(struct world *w, struct node *n, uint32_t operatio
 	event.resource_done.result = r->result;
 	event.resource_done.text = r->result == RESOURCE_RESULT_OK ? NULL : "simulated";
 	sim_trace(w, n->id, "done    %s %s: %s", r->starting ? "start" : "stop",
-	      n->config.resources[index].name, r->result == RESOURCE_RESULT_OK ? "ok" : "failed");
+		  n->config.resources[index].name,
+		  r->result == RESOURCE_RESULT_OK ? "ok" : "failed");
 	node_post_event(w, n, &event);
 }
 
@@ -275,9 +286,12 @@ void sim_resource_inject_crash(struct world *w, struct node *n, uint32_t resourc
 	node_post_event(w, n, &event);
 }
 
-/* ---- the lease, as the kernel and the watchdog enforce it ---- */
+/* ---- lease enforcement by the kernel and the watchdog ---- */
 
-/* A ratio may have been in force when it was granted; by the quorum disk it is by its own word. */
+/*
+ * A timeout multiplier may have been in force at the time of the grant. With a quorum disk, a node
+ * sets its own lease, for up to stall_timeout.
+ */
 static uint64_t longest_lease_us(const struct world *w)
 {
 	uint64_t us = w->s->max_lease_us, self_lease_us = w->s->config.stall_timeout_us;
@@ -287,13 +301,17 @@ static uint64_t longest_lease_us(const struct world *w)
 	return (w->s->operations ? SIM_RATIO_MAX : 1) * us;
 }
 
-/* A process of a machine that was paused may outlive its lease by as long (protocol.md, L6). */
+/*
+ * On a machine that was paused, a process may outlive its lease by this long (docs/protocol.md,
+ * L6).
+ */
 static bool was_paused_recently(const struct world *w, const struct node *n)
 {
 	const struct core_config *c = &n->config;
 
 	return n->woke_local && c->takeover == TAKEOVER_LEASE &&
-	       node_local_time(n, w->now) < n->woke_local + longest_lease_us(w) + c->lease_margin_us;
+	       node_local_time(n, w->now) <
+		       n->woke_local + longest_lease_us(w) + c->lease_margin_us;
 }
 
 static bool is_in_post_pause_exemption(const struct world *w, const struct node *n)
@@ -307,7 +325,7 @@ bool sim_resource_is_serving(const struct world *w, const struct node *n, unsign
 		return false;
 	if (n->config.resources[resource].address)
 		return !is_in_post_pause_exemption(w, n) && node_has_valid_lease(w, n);
-	/* rule K18: it may run on for ever, but reaches nobody */
+	/* An isolated process may keep running, but cannot communicate without a lease (K18). */
 	if (w->s->isolated)
 		return !is_in_post_pause_exemption(w, n) && node_has_valid_lease(w, n);
 	return !n->resource[resource].excused && !was_paused_recently(w, n);
@@ -318,7 +336,7 @@ static uint64_t watchdog_deadline_local(const struct node *n)
 	return ha_time_add((ha_time){n->lease_end_local}, n->config.lease_margin_us * 3 / 4).us;
 }
 
-/* The lease may have gone on in the kernel. */
+/* The kernel may have extended the lease. */
 static void update_lease_end(struct node *n)
 {
 	uint64_t until = n->bpf.enabled ? sim_bpf_lease_expiry(n) : 0;
@@ -337,14 +355,14 @@ void sim_watchdog_arm(struct world *w, struct node *n)
 	at = node_true_time(n, watchdog_deadline_local(n));
 	n->watchdog_armed = true;
 	if (at == NEVER) {
-		n->watchdog_armed = false; /* it is a quorum by itself */
+		n->watchdog_armed = false; /* the node alone is a quorum, so its lease never ends */
 		return;
 	}
 	world_schedule_event(w, at < w->now ? w->now : at,
-		   (struct sim_event){.type = SIM_EVENT_WATCHDOG, .node = n->id});
+			     (struct sim_event){.type = SIM_EVENT_WATCHDOG, .node = n->id});
 }
 
-/* Something that the simulator did keeps the whole node from stopping in time. */
+/* True if an injected fault keeps the whole node from stopping its resources in time. */
 static bool is_node_delayed_by_fault(const struct node *n)
 {
 	return !n->core || node_is_stalled(n) || n->stalled_local >= n->lease_end_local ||
@@ -353,8 +371,8 @@ static bool is_node_delayed_by_fault(const struct node *n)
 }
 
 /*
- * Or it, or one of its group that goes first: a stop that failed, or began when there was time and
- * ended when there was none.
+ * A late stop is also excused if a stop in the same group failed, or began before the lease ended
+ * and completed after it.
  */
 static bool is_late_stop_excused(const struct node *n, unsigned int resource)
 {
@@ -372,7 +390,7 @@ static bool is_late_stop_excused(const struct node *n, unsigned int resource)
 	return is_node_delayed_by_fault(n);
 }
 
-/* Processes whose lease ended must be gone by now. */
+/* Processes must have stopped by now if their lease has ended. */
 void sim_watchdog_on_timer(struct world *w, struct node *n)
 {
 	bool late = false;
@@ -392,7 +410,7 @@ void sim_watchdog_on_timer(struct world *w, struct node *n)
 			continue;
 		if (!is_late_stop_excused(n, i) && n->config.takeover == TAKEOVER_LEASE)
 			world_report_violation(w, "I1", "n%u: process %s outlives the lease", n->id,
-				      n->config.resources[i].name);
+					       n->config.resources[i].name);
 		late = true;
 		r->excused = !w->s->watchdog && n->config.takeover == TAKEOVER_LEASE;
 	}

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Reduces a failing schedule by dropping faults and ending them earlier. */
 #include "tests/sim/shrink.h"
 
 #include <string.h>
@@ -69,7 +70,7 @@ void shrink_run_in_child(const struct schedule_options *options, struct run_outc
 		describe_abnormal_exit(status, ret);
 }
 
-/* The invariant's name leads the text. */
+/* The text of a violation starts with the name of the invariant. */
 static bool is_same_violation(const struct run_outcome *a, const struct run_outcome *b)
 {
 	size_t n = strcspn(a->text, " :");
@@ -77,8 +78,9 @@ static bool is_same_violation(const struct run_outcome *a, const struct run_outc
 	return n == strcspn(b->text, " :") && strncmp(a->text, b->text, n) == 0;
 }
 
-static bool try_smaller_schedule(struct schedule_options *options, const struct schedule_options *smaller,
-		struct run_outcome *outcome)
+static bool try_smaller_schedule(struct schedule_options *options,
+				 const struct schedule_options *smaller,
+				 struct run_outcome *outcome)
 {
 	struct run_outcome next;
 
@@ -152,22 +154,14 @@ char *shrink_format_options(const struct schedule_options *options, char *buf, s
 		const char *name;
 		bool set;
 	} flags[] = {
-		{"kernel", options->kernel},
-		{"no-kernel", options->no_kernel},
-		{"fence", options->fence},
-		{"lying", options->miswired},
-		{"enabled", options->enabled},
-		{"isolated", options->isolated},
-		{"reach", options->client_links},
-		{"lull", options->offload},
-		{"everywhere", options->clones},
-		{"cuts", options->cuts},
-		{"two", options->arbiter},
-		{"disk", options->disk},
-		{"volumes", options->volumes},
-		{"regroup", options->member_changes},
-		{"sites", options->sites},
-		{"calm", options->calm},
+		{"kernel", options->kernel},	  {"no-kernel", options->no_kernel},
+		{"fence", options->fence},	  {"lying", options->miswired},
+		{"enabled", options->enabled},	  {"isolated", options->isolated},
+		{"reach", options->client_links}, {"lull", options->offload},
+		{"everywhere", options->clones},  {"cuts", options->cuts},
+		{"two", options->arbiter},	  {"disk", options->disk},
+		{"volumes", options->volumes},	  {"regroup", options->member_changes},
+		{"sites", options->sites},	  {"calm", options->calm},
 	};
 	size_t n = (size_t)snprintf(buf, size, "--seed %llu", (unsigned long long)options->seed);
 	bool any = false;
@@ -195,7 +189,7 @@ char *shrink_format_options(const struct schedule_options *options, char *buf, s
 	return buf;
 }
 
-/* An assertion ends the process: the tail is printed by the handler of its signal. */
+/* A failed assertion aborts the process, so a signal handler prints the end of the trace. */
 static struct world *tail_world;
 static size_t tail_lines;
 

@@ -1,25 +1,28 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Runs schedules in child processes and reduces failing ones to a minimal test case. */
 #ifndef HF_SIM_SHRINK_H
 #define HF_SIM_SHRINK_H
 
 #include "tests/sim/world.h"
 
-#define RUN_LIMIT_S 100 /* of processor time, for one schedule: more is a loop without end */
+#define RUN_LIMIT_S 100 /* CPU time per schedule; more means an endless loop */
 
 struct run_outcome {
 	bool violated;
 	char text[512];
 };
 
-/* Ends this process with SIGPROF if the next schedule takes longer than that. */
+/* Arms a timer that kills this process with SIGPROF after RUN_LIMIT_S of CPU time. */
 void shrink_arm_cpu_limit(void);
-/* Runs one schedule in a process of its own, so that a failed assertion is an outcome too. */
+/*
+ * Runs one schedule in a child process, so that a failed assertion is reported as an outcome too.
+ */
 void shrink_run_in_child(const struct schedule_options *options, struct run_outcome *ret);
-/* Makes a schedule that violates smaller while it violates the same invariant. */
+/* Reduces a failing schedule as long as it violates the same invariant. Updates both arguments. */
 void shrink_failing_schedule(struct schedule_options *options, struct run_outcome *outcome);
-/* The command that shows it again. Returns buf. */
+/* Formats the command-line options that reproduce the run. Returns buf. */
 char *shrink_format_options(const struct schedule_options *options, char *buf, size_t size);
-/* The last lines of its trace. */
+/* Runs the schedule again and prints the last `lines` lines of its trace. */
 void shrink_print_trace_tail(const struct schedule_options *options, size_t lines, bool datagrams);
 
 #endif

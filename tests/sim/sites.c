@@ -1,25 +1,26 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Simulates two sites, the etcd record that they share, and the link between them (--sites). */
 #include "tests/sim/world.h"
 
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define SITES_STREAM 15
-#define REQUESTS_MAX	     256
-#define STATUS_INTERVAL_US	     USEC_PER_SEC
-#define ADMIN_ACTIONS_MAX	     4 /* who may be needed until a site serves */
-#define GRACE_PERIOD_US  (90 * USEC_PER_SEC)
+#define SITES_STREAM	   15
+#define REQUESTS_MAX	   256
+#define STATUS_INTERVAL_US USEC_PER_SEC
+#define ADMIN_ACTIONS_MAX  4 /* allowed before a site must serve */
+#define GRACE_PERIOD_US	   (90 * USEC_PER_SEC)
 
 enum site_event_kind {
-	SITES_ETCD_REQUEST, /* an order, at etcd */
-	SITES_ETCD_REPLY, /* etcd */
-	SITES_ETCD_TIMEOUT,   /* the agent waits no longer for that */
-	SITES_SEND_STATUS,    /* a site says what it is */
-	SITES_RECEIVE_STATUS,   /* the other one hears it */
-	SITES_LEASE_POLL,    /* a node that needs the other site's word asks for it */
-	SITES_LEASE_REQUEST,   /* a node there answers */
-	SITES_LEASE_REPLY, /* that is heard */
+	SITES_ETCD_REQUEST,   /* a request reaches etcd */
+	SITES_ETCD_REPLY,     /* etcd's reply reaches the daemon */
+	SITES_ETCD_TIMEOUT,   /* the daemon stops waiting for the reply */
+	SITES_SEND_STATUS,    /* a site sends its role and term */
+	SITES_RECEIVE_STATUS, /* the other site receives them */
+	SITES_LEASE_POLL,     /* a node requests a peer-site lease if it needs one */
+	SITES_LEASE_REQUEST,  /* a node of the other site handles that request */
+	SITES_LEASE_REPLY,    /* its reply arrives */
 	SITES_FAULT,
 	SITES_COMMAND,
 	SITES_CHECK,
@@ -28,15 +29,15 @@ enum site_event_kind {
 struct sim_etcd_request {
 	struct core_action action;
 	uint8_t site, node;
-	uint64_t run_id; /* of the agent that waits; 0: nobody does */
+	uint64_t run_id; /* of the waiting daemon; 0: none waits */
 	bool written;
 	struct site_record seen;
 };
 
-/* Asked and answered on one connection (rule Z12). */
+/* A request for a peer-site lease and its reply, which share one connection (Z12). */
 struct peer_lease_request {
 	struct peer_site_report message;
-	ha_time sent_at; /* on the clock of who asked */
+	ha_time sent_at; /* on the requester's clock */
 	uint8_t node;
 	uint64_t run_id;
 };
@@ -45,7 +46,7 @@ struct sim_sites {
 	struct world *w[2];
 	struct schedule second;
 	struct rng rng;
-	/* etcd */
+	/* State of etcd. */
 	struct site_record record;
 	int active; /* site that the record names; -1: none */
 	uint64_t writer;
@@ -53,12 +54,12 @@ struct sim_sites {
 	uint32_t n_etcd_requests;
 	struct peer_lease_request lease_requests[REQUESTS_MAX];
 	uint32_t n_lease_requests;
-	/* faults that hold now */
+	/* Active faults. */
 	bool etcd_down, partitioned, auto_failover;
 	node_mask etcd_cut[2];
 	uint32_t loss_permille;
 	uint64_t delay_us;
-	/* the end */
+	/* The sites' last status, and the progress of the recovery. */
 	struct peer_site_report status[2];
 	uint64_t waiting_since, healed_at;
 	unsigned int admin_actions;
@@ -95,10 +96,10 @@ void sim_sites_send_etcd_request(struct world *w, struct node *n, const struct c
 		.action = *action, .site = w->site, .node = n->id, .run_id = n->run_id};
 	schedule_site_event(w, 100 + rng_below(&x->rng, x->delay_us), (struct sim_event){.a = i});
 	schedule_site_event(w, w->s->config.site_lease_us / 5,
-	      (struct sim_event){.a = i, .b = n->run_id, .link = SITES_ETCD_TIMEOUT});
+			    (struct sim_event){.a = i, .b = n->run_id, .link = SITES_ETCD_TIMEOUT});
 }
 
-/* It is done, whoever still waits for it. */
+/* etcd executes the request even if the sender has stopped waiting for it. */
 static void execute_etcd_request(struct world *w, uint32_t i)
 {
 	struct sim_sites *x = w->sites;
@@ -106,9 +107,9 @@ static void execute_etcd_request(struct world *w, uint32_t i)
 	const struct site_record *proposed = &o->action.site.record;
 
 	if (x->etcd_down || node_mask_has(x->etcd_cut[o->site], o->node)) {
-		if (rng_chance(&x->rng, 300)) /* it waits somewhere on its way */
+		if (rng_chance(&x->rng, 300)) /* the request is delayed in transit */
 			schedule_site_event(w, rng_below(&x->rng, 20 * x->delay_us),
-			      (struct sim_event){.a = i});
+					    (struct sim_event){.a = i});
 		return;
 	}
 	if (o->action.site.write && proposed->revision == x->record.revision) {
@@ -117,15 +118,16 @@ static void execute_etcd_request(struct world *w, uint32_t i)
 		x->active = proposed->ours ? o->site : 1 - o->site;
 		x->writer = request_writer_id(o);
 		o->written = true;
-		sim_trace(w, o->node, "etcd    term %u, site %d, held %d", proposed->term, x->active,
-		      proposed->held);
+		sim_trace(w, o->node, "etcd    term %u, site %d, held %d", proposed->term,
+			  x->active, proposed->held);
 	}
 	o->seen = x->record;
 	o->seen.ours = x->active == o->site;
 	o->seen.written_locally = x->writer == request_writer_id(o);
 	if (!rng_chance(&x->rng, x->loss_permille))
-		schedule_site_event(w, 100 + rng_below(&x->rng, x->delay_us),
-		      (struct sim_event){.a = i, .b = o->run_id, .link = SITES_ETCD_REPLY});
+		schedule_site_event(
+			w, 100 + rng_below(&x->rng, x->delay_us),
+			(struct sim_event){.a = i, .b = o->run_id, .link = SITES_ETCD_REPLY});
 }
 
 static void deliver_etcd_reply(struct world *w, const struct sim_event *e, int result)
@@ -138,16 +140,16 @@ static void deliver_etcd_reply(struct world *w, const struct sim_event *e, int r
 	if (!o->run_id || o->run_id != e->b || n->run_id != o->run_id)
 		return;
 	event.site_record = (struct site_record_reply){.round = o->action.site.round,
-						 .result = result,
-						 .written = result >= 0 && o->written,
-						 .auto_failover = x->auto_failover};
+						       .result = result,
+						       .written = result >= 0 && o->written,
+						       .auto_failover = x->auto_failover};
 	if (result >= 0)
 		event.site_record.record = o->seen;
 	o->run_id = 0;
 	node_post_event(w, n, &event);
 }
 
-/* ---- what sites say to each other ---- */
+/* ---- messages between the sites ---- */
 
 static void send_site_status(struct world *w)
 {
@@ -163,12 +165,13 @@ static void send_site_status(struct world *w)
 		info = query_site_info(w, n);
 		if (!info.durable)
 			continue;
-		x->status[w->site] = (struct peer_site_report){.term = info.term,
-						      .role = info.role,
-						      .has_all_data = true,
-						      .has_etcd_lease = info.serves && !info.needs_peer_lease};
+		x->status[w->site] = (struct peer_site_report){
+			.term = info.term,
+			.role = info.role,
+			.has_all_data = true,
+			.has_etcd_lease = info.serves && !info.needs_peer_lease};
 		schedule_site_event(x->w[1 - w->site], 100 + rng_below(&x->rng, x->delay_us),
-		      (struct sim_event){.link = SITES_RECEIVE_STATUS});
+				    (struct sim_event){.link = SITES_RECEIVE_STATUS});
 		return;
 	}
 }
@@ -179,11 +182,12 @@ static void receive_site_status(struct world *w)
 				   .site_report = w->sites->status[1 - w->site]};
 
 	for (unsigned int i = 0; i < w->n_nodes && !w->violated; i++)
-		if (!node_is_stalled(&w->node[i])) /* then the next word is as good */
+		/* a stalled node can use the next status instead */
+		if (!node_is_stalled(&w->node[i]))
 			node_post_event(w, &w->node[i], &event);
 }
 
-/* Any node asks any node. */
+/* A random node sends the request to a random node of the other site. */
 static void request_peer_lease(struct world *w)
 {
 	struct sim_sites *x = w->sites;
@@ -191,20 +195,23 @@ static void request_peer_lease(struct world *w)
 	uint32_t i = x->n_lease_requests % REQUESTS_MAX;
 	struct core_site_info info;
 
-	schedule_site_event(w, w->s->config.site_lease_us / 20, (struct sim_event){.link = SITES_LEASE_POLL});
+	schedule_site_event(w, w->s->config.site_lease_us / 20,
+			    (struct sim_event){.link = SITES_LEASE_POLL});
 	if (x->partitioned || !n->core || node_is_stalled(n))
 		return;
 	info = query_site_info(w, n);
 	if (!info.needs_peer_lease || !info.durable)
 		return;
 	x->n_lease_requests++;
-	x->lease_requests[i] = (struct peer_lease_request){
-		.message = {.term = info.term, .role = info.role, .has_all_data = true, .needs_peer_lease = true},
-		.sent_at = {node_local_time(n, w->now)},
-		.node = n->id,
-		.run_id = n->run_id};
+	x->lease_requests[i] = (struct peer_lease_request){.message = {.term = info.term,
+								       .role = info.role,
+								       .has_all_data = true,
+								       .needs_peer_lease = true},
+							   .sent_at = {node_local_time(n, w->now)},
+							   .node = n->id,
+							   .run_id = n->run_id};
 	schedule_site_event(x->w[1 - w->site], 100 + rng_below(&x->rng, x->delay_us),
-	      (struct sim_event){.a = i, .link = SITES_LEASE_REQUEST});
+			    (struct sim_event){.a = i, .link = SITES_LEASE_REQUEST});
 }
 
 static void reply_to_lease_request(struct world *w, uint32_t i)
@@ -224,12 +231,12 @@ static void reply_to_lease_request(struct world *w, uint32_t i)
 	if (!info.durable)
 		return;
 	q->message = (struct peer_site_report){.term = info.term,
-				     .role = info.role,
-				     .has_all_data = true,
-				     .peer_lease_us = info.peer_lease_us,
-				     .requested_at = q->sent_at};
+					       .role = info.role,
+					       .has_all_data = true,
+					       .peer_lease_us = info.peer_lease_us,
+					       .requested_at = q->sent_at};
 	schedule_site_event(x->w[1 - w->site], 100 + rng_below(&x->rng, x->delay_us),
-	      (struct sim_event){.a = i, .link = SITES_LEASE_REPLY});
+			    (struct sim_event){.a = i, .link = SITES_LEASE_REPLY});
 }
 
 static void receive_peer_lease(struct world *w, uint32_t i)
@@ -238,11 +245,11 @@ static void receive_peer_lease(struct world *w, uint32_t i)
 	struct node *n = &w->node[q->node];
 	const struct core_event event = {.type = CORE_EVENT_SITE_REPORT, .site_report = q->message};
 
-	if (n->core && n->run_id == q->run_id) /* also if it stood still since */
+	if (n->core && n->run_id == q->run_id) /* even if the daemon has stalled since */
 		node_post_event(w, n, &event);
 }
 
-/* ---- faults, and people ---- */
+/* ---- faults and administrators ---- */
 
 static void clear_site_faults(struct sim_sites *x)
 {
@@ -263,15 +270,16 @@ static void gen_next_site_faults(struct world *w)
 	if (w->now >= w->s->faults_end_us)
 		return;
 	schedule_site_event(w, rng_range_log(&x->rng, lease / 10, 8 * lease),
-	      (struct sim_event){.link = SITES_FAULT});
+			    (struct sim_event){.link = SITES_FAULT});
 	if (rng_chance(&x->rng, 400))
 		return;
 	x->etcd_down = rng_chance(&x->rng, 150);
 	x->partitioned = rng_chance(&x->rng, 300);
 	for (unsigned int i = 0; i < 2; i++)
 		if (rng_chance(&x->rng, 300)) /* a whole site, or some of its nodes */
-			x->etcd_cut[i] = rng_chance(&x->rng, 500) ? 7 : (node_mask)rng_below(&x->rng, 8);
-	if (x->active >= 0 && rng_chance(&x->rng, 300)) { /* it goes on by the other one's word */
+			x->etcd_cut[i] =
+				rng_chance(&x->rng, 500) ? 7 : (node_mask)rng_below(&x->rng, 8);
+	if (x->active >= 0 && rng_chance(&x->rng, 300)) { /* it must rely on peer-site leases */
 		x->etcd_cut[x->active] = 7;
 		x->partitioned = false;
 	}
@@ -283,18 +291,18 @@ static void gen_next_site_faults(struct world *w)
 static void issue_site_command(struct sim_sites *x, struct world *w, uint8_t kind, bool force)
 {
 	struct sim_command cmd = {.node = (uint8_t)rng_below(&x->rng, w->n_nodes),
-			      .kind = kind,
-			      .target = NODE_NONE,
-			      .group = UINT16_MAX,
-			      .ratio = force};
+				  .kind = kind,
+				  .target = NODE_NONE,
+				  .group = UINT16_MAX,
+				  .ratio = force};
 
-	while (node_mask_has(w->lost, cmd.node)) /* nobody asks that one again and again */
+	while (node_mask_has(w->lost, cmd.node)) /* administrators avoid a lost node */
 		cmd.node = (uint8_t)((cmd.node + 1) % w->n_nodes);
 	if (w->node[cmd.node].core)
 		command_issue(w, &cmd);
 }
 
-/* Mostly such that the sites change their roles. */
+/* Most of the commands make the sites swap their roles. */
 static void issue_random_role_change(struct world *w)
 {
 	struct sim_sites *x = w->sites;
@@ -306,12 +314,14 @@ static void issue_random_role_change(struct world *w)
 	if (x->active >= 0 && pick < 7)
 		issue_site_command(x, x->w[active], REQUEST_SITE_DEMOTE, false);
 	else
-		issue_site_command(x, x->w[pick < 9 ? active : 1 - active], REQUEST_SITE_PROMOTE, pick == 9);
-	schedule_site_event(w, rng_range_log(&x->rng, w->s->config.timeout_us, 3 * w->s->config.site_lease_us),
-	      (struct sim_event){.link = SITES_COMMAND});
+		issue_site_command(x, x->w[pick < 9 ? active : 1 - active], REQUEST_SITE_PROMOTE,
+				   pick == 9);
+	schedule_site_event(
+		w, rng_range_log(&x->rng, w->s->config.timeout_us, 3 * w->s->config.site_lease_us),
+		(struct sim_event){.link = SITES_COMMAND});
 }
 
-/* ---- never two, and never none for good ---- */
+/* ---- invariants: never two active sites, and eventually one ---- */
 
 static bool is_group_served(const struct world *w, uint16_t group)
 {
@@ -330,7 +340,7 @@ void sim_sites_check_single_owner(struct world *w)
 			world_report_violation(w, "Z", "both sites answer for g%u", g);
 }
 
-/* One is active for all of its nodes, and the other one passive. */
+/* True if all nodes of one site are active and all nodes of the other are passive. */
 static bool are_site_roles_stable(const struct sim_sites *x)
 {
 	unsigned int roles[2] = {0}, n = 0;
@@ -361,7 +371,8 @@ static void check_site_recovery(struct world *w)
 
 	schedule_site_event(w, w->s->config.timeout_us, (struct sim_event){.link = SITES_CHECK});
 	if (!stable || !w->faults_over || !x->w[1]->faults_over) {
-		for (unsigned int i = 0; i < 2; i++) { /* groups come and go with the role */
+		/* groups start and stop with the site's role */
+		for (unsigned int i = 0; i < 2; i++) {
 			x->w[i]->recovered = false;
 			x->w[i]->repair_at = w->now;
 			x->w[i]->done_since = x->w[i]->broken_at = NEVER;
@@ -424,9 +435,12 @@ void sim_sites_handle_event(struct world *w, const struct sim_event *e)
 	}
 }
 
-/* ---- both ---- */
+/* ---- running both sites ---- */
 
-/* Addresses only, which a node gives up at once, and nothing but crashes, stalls and networks. */
+/*
+ * Site schedules have only addresses, which a node releases at once, and only crashes, stalls and
+ * network faults.
+ */
 static bool is_supported_fault(const struct fault *f)
 {
 	return f->type != FAULT_PAUSE && f->type != FAULT_REQUEST && f->type != FAULT_FENCE &&
@@ -450,10 +464,10 @@ void schedule_make_site(struct schedule *s)
 	c->site_lease_us = c->timeout_us * rng_range(&rng, 3, 12);
 	c->site_margin_us = c->lease_margin_us + 2 * c->interval_us;
 	c->site_wait_us = 4 * USEC_PER_SEC;
-	c->site_failover_us = 0; /* as soon as it is certain */
+	c->site_failover_us = 0; /* fail over as soon as that is safe */
 }
 
-/* Its own cluster, of the same timing and groups, since both were told so. */
+/* The second site is a separately generated cluster with the same limit on clock drift. */
 static void gen_second_site_schedule(const struct schedule *s, struct schedule *ret)
 {
 	const struct schedule_options options = {
@@ -480,12 +494,14 @@ static void init_site_pair(struct sim_sites *x, const struct schedule *s)
 		x->w[i]->sites = x;
 		x->w[i]->site = (uint8_t)i;
 		schedule_site_event(x->w[i], rng_below(&x->rng, STATUS_INTERVAL_US),
-		      (struct sim_event){.link = SITES_SEND_STATUS});
+				    (struct sim_event){.link = SITES_SEND_STATUS});
 		schedule_site_event(x->w[i], rng_below(&x->rng, STATUS_INTERVAL_US),
-		      (struct sim_event){.link = SITES_LEASE_POLL});
+				    (struct sim_event){.link = SITES_LEASE_POLL});
 	}
-	schedule_site_event(x->w[0], 4 * s->config.timeout_us, (struct sim_event){.link = SITES_FAULT});
-	schedule_site_event(x->w[0], 2 * s->config.timeout_us, (struct sim_event){.link = SITES_COMMAND});
+	schedule_site_event(x->w[0], 4 * s->config.timeout_us,
+			    (struct sim_event){.link = SITES_FAULT});
+	schedule_site_event(x->w[0], 2 * s->config.timeout_us,
+			    (struct sim_event){.link = SITES_COMMAND});
 	schedule_site_event(x->w[0], s->config.timeout_us, (struct sim_event){.link = SITES_CHECK});
 }
 
@@ -504,10 +520,11 @@ bool sim_sites_run(struct world *w, const struct schedule *s)
 	world_start_schedule(other, &x->second);
 	init_site_pair(x, s);
 	while (!w->violated && !other->violated && !x->done) {
-		struct world *next = world_next_event_time(w) <= world_next_event_time(other) ? w : other;
+		struct world *next =
+			world_next_event_time(w) <= world_next_event_time(other) ? w : other;
 
 		w->now = other->now = world_next_event_time(next);
-		other->trace.ring_n = w->trace.ring_n; /* one story */
+		other->trace.ring_n = w->trace.ring_n; /* both write to the same trace */
 		world_process_next_event(next);
 		if (next == other)
 			w->trace.ring_n = other->trace.ring_n;

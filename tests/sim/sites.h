@@ -3,8 +3,8 @@
 #define HF_SIM_SITES_H
 
 /*
- * Two clusters of three nodes, of which one is active, with a record in etcd between them
- * (docs/sites.md). Each is a world of its own; both see the same true time.
+ * Two clusters of three nodes, one of them active, that share a record in etcd (docs/sites.md).
+ * Each cluster is a separate world, and both have the same true time.
  */
 
 #include <stdbool.h>
@@ -16,13 +16,14 @@ struct node;
 struct schedule;
 struct world;
 
-/* What makes a cluster one of the two. */
+/* Adapts a schedule so that its cluster is one of two sites. */
 void schedule_make_site(struct schedule *s);
-/* As world_run(), of the first one; the other one follows from the same seed. */
+/* Like world_run() for the first site. The second site is generated from the same seed. */
 bool sim_sites_run(struct world *w, const struct schedule *s);
+/* Sends the etcd request of CORE_ACTION_SITE. Its reply or timeout follows as an event. */
 void sim_sites_send_etcd_request(struct world *w, struct node *n, const struct core_action *action);
 void sim_sites_handle_event(struct world *w, const struct sim_event *e);
-/* Never do both answer for a group. */
+/* Checks that the two sites never serve the same group. */
 void sim_sites_check_single_owner(struct world *w);
 
 #endif

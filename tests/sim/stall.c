@@ -1,20 +1,20 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The kernel path of a schedule, and what is done to it, from a stream of its own: stalls of about
- * the lengths that decide something, agents that freeze in the middle of a step, paths that let
- * only one kind of datagram pass, agents that are back at once.
+ * Adds the BPF datapath and its faults to a schedule, using a separate random stream: stalls close
+ * to the critical durations, daemons that freeze in mid-step, paths that pass only one kind of
+ * datagram, and daemons that restart immediately.
  */
 #include "tests/sim/schedule.h"
 
 #include <string.h>
 
-#define STALL_STREAM 5
-#define OFFLOAD_STREAM  31
-#define STEPS_MAX    8
+#define STALL_STREAM   5
+#define OFFLOAD_STREAM 31
+#define STEPS_MAX      8
 
 enum actor { A, B, C, COORDINATOR, OWNER, ACTORS };
 
-/* Times in thousandths of the timeout, both vary; `lasts` 0 ends the list. */
+/* Times are in thousandths of the timeout and are randomized. A duration of 0 ends the list. */
 struct pattern_step {
 	uint8_t type; /* enum fault_type */
 	uint8_t node, peer, kind;
@@ -22,20 +22,28 @@ struct pattern_step {
 };
 
 static const struct pattern_step patterns[][STEPS_MAX] = {
-	/* K9: the holder is left out, and who tells so freezes just then; its kernel is reached */
+	/*
+	 * The lease holder is evicted, and the announcing node freezes just then. Probes still pass
+	 * (K9).
+	 */
 	{{FAULT_CUT_HEARTBEATS, OWNER, A, CUT_AROUND, 1000, 9000},
-	 {FAULT_FREEZE_IN_STEP, COORDINATOR, A, INTERRUPT_AT_DELEGATE | INTERRUPT_KEY_ACTIONS, 100, 9000}},
+	 {FAULT_FREEZE_IN_STEP, COORDINATOR, A, INTERRUPT_AT_DELEGATE | INTERRUPT_KEY_ACTIONS, 100,
+	  9000}},
 	{{FAULT_CUT_HEARTBEATS, OWNER, A, CUT_AROUND, 1000, 9000},
 	 {FAULT_CUT_PROBES, C, OWNER, CUT_ONE_WAY, 100, 9000},
 	 {FAULT_FREEZE_IN_STEP, A, A, INTERRUPT_AT_DELEGATE | INTERRUPT_KEY_ACTIONS, 100, 9000}},
 	{{FAULT_CUT_HEARTBEATS, OWNER, A, CUT_AROUND, 1000, 9000},
 	 {FAULT_FREEZE_IN_STEP, A, A, INTERRUPT_AT_DELEGATE | INTERRUPT_MID_ACTION, 100, 5000}},
-	/* K6, K9: grants by the kernel path only, then none, and nobody can tell the holder */
+	/*
+	 * Grants arrive only through probes, then not at all, and no node can notify the holder
+	 * (K6, K9).
+	 */
 	{{FAULT_CUT_HEARTBEATS, OWNER, A, CUT_AROUND, 1000, 9000},
 	 {FAULT_PARTITION, OWNER, A, CUT_AROUND, 800, 9000}},
-	/* L2: the token grows old while it is granted again and again */
-	{{FAULT_CUT_OUTBOUND, OWNER, A, 0, 1000, 9000}, {FAULT_PARTITION, OWNER, A, CUT_AROUND, 800, 9000}},
-	/* K7, K8, K11: a stall that harms nobody */
+	/* The same token is granted repeatedly while it ages (L2). */
+	{{FAULT_CUT_OUTBOUND, OWNER, A, 0, 1000, 9000},
+	 {FAULT_PARTITION, OWNER, A, CUT_AROUND, 800, 9000}},
+	/* Harmless stalls (K7, K8, K11). */
 	{{FAULT_FREEZE, OWNER, A, 0, 9000, 3000}},
 	{{FAULT_FREEZE, A, A, 0, 9000, 3000},
 	 {FAULT_FREEZE, B, A, 0, 7000, 2000},
@@ -44,24 +52,24 @@ static const struct pattern_step patterns[][STEPS_MAX] = {
 	 {FAULT_FREEZE, B, A, 0, 5000, 2000},
 	 {FAULT_FREEZE, A, A, 0, 5000, 2000},
 	 {FAULT_FREEZE, C, A, 0, 5000, 2000}},
-	/* K4, K5: only the kernel path tells the holder that it was left out */
+	/* The holder learns of its eviction only through probes (K4, K5). */
 	{{FAULT_CUT_HEARTBEATS, OWNER, A, CUT_AROUND, 1000, 6000},
 	 {FAULT_FREEZE, OWNER, A, 0, 300, 3000}},
 	{{FAULT_FREEZE, OWNER, A, 0, 1000, 5000},
 	 {FAULT_CUT_PROBES, OWNER, A, CUT_AROUND, 100, 2500}},
 	{{FAULT_PAUSE, OWNER, A, 0, 1000, 5000},
 	 {FAULT_CUT_HEARTBEATS, OWNER, A, CUT_AROUND, 300, 9000}},
-	/* K4: all grants cease for a while, but no view can do without the holder */
+	/* All grants stop for a while, but no view can form without the holder (K4). */
 	{{FAULT_FREEZE, OWNER, A, 0, 1000, 5000},
 	 {FAULT_FREEZE, COORDINATOR, A, 0, 10, 5000},
 	 {FAULT_CUT_PROBES, A, A, CUT_PARTITION, 100, 2500},
 	 {FAULT_FREEZE, C, A, 0, 10, 2500}},
-	/* K8: one that is stalled keeps a holder alive that the others cannot hear */
+	/* A stalled node's kernel keeps granting to a holder that the others cannot reach (K8). */
 	{{FAULT_FREEZE, A, A, 0, 1000, 6000}, {FAULT_PARTITION, C, C, CUT_AROUND, 500, 6000}},
 	{{FAULT_FREEZE_IN_STEP, A, A, INTERRUPT_KEY_ACTIONS | INTERRUPT_MID_ACTION, 1000, 6000},
 	 {FAULT_PARTITION, C, C, CUT_AROUND, 500, 6000},
 	 {FAULT_CRASH_DAEMON, A, A, 0, 3000, 100}},
-	/* K10: back at once, with the maps of before */
+	/* A daemon restarts immediately and finds the old maps (K10). */
 	{{FAULT_CRASH_DAEMON, A, A, 0, 1000, 30},
 	 {FAULT_CUT, OWNER, C, 0, 500, 9000},
 	 {FAULT_CUT, C, OWNER, 0, 10, 9000},
@@ -70,12 +78,12 @@ static const struct pattern_step patterns[][STEPS_MAX] = {
 	{{FAULT_PARTITION, B, B, CUT_AROUND, 1000, 6000},
 	 {FAULT_CRASH_DAEMON, A, A, 0, 300, 50},
 	 {FAULT_CRASH_DAEMON, OWNER, A, 0, 700, 50}},
-	/* K6, L8: a holder is left out and taken in again while it stands still */
+	/* A holder is evicted and readmitted while it is frozen (K6, L8). */
 	{{FAULT_FREEZE, OWNER, B, 0, 1000, 4000},
 	 {FAULT_CUT_PROBES, OWNER, B, CUT_OUT_OF, 300, 1300},
 	 {FAULT_CRASH_DAEMON, A, A, 0, 1000, 60},
 	 {FAULT_PARTITION, C, C, CUT_AROUND, 100, 6000}},
-	/* K1, K5: refused, back in the view, and old grants come again */
+	/* A node is refused its lease and rejoins, and then old grants are replayed (K1, K5). */
 	{{FAULT_PARTITION, OWNER, A, CUT_AROUND, 1000, 1500},
 	 {FAULT_REPLAY, A, B, 0, 3000, 500},
 	 {FAULT_FREEZE, A, A, 0, 100, 3000},
@@ -89,14 +97,15 @@ static uint64_t jitter_duration(struct rng *rng, uint64_t us)
 	return us * rng_range(rng, 667, 1333) / 1000;
 }
 
-/* A length at which something may be decided. */
+/* Returns a duration close to one of the protocol's timeouts. */
 static uint64_t pick_critical_duration(const struct schedule *s, struct rng *rng)
 {
 	const struct core_config *c = &s->config;
-	const uint64_t thresholds[] = {c->timeout_us, c->timeout_us, c->lease_us, c->stall_timeout_us,
-				  c->stall_timeout_us + c->lease_us};
+	const uint64_t thresholds[] = {c->timeout_us, c->timeout_us, c->lease_us,
+				       c->stall_timeout_us, c->stall_timeout_us + c->lease_us};
 
-	return jitter_duration(rng, thresholds[rng_below(rng, sizeof(thresholds) / sizeof(thresholds[0]))]);
+	return jitter_duration(
+		rng, thresholds[rng_below(rng, sizeof(thresholds) / sizeof(thresholds[0]))]);
 }
 
 static void gen_bpf_nodes(struct schedule *s, bool focused, struct rng *rng)
@@ -116,11 +125,11 @@ static void gen_step_interruption(struct fault *f, struct rng *rng)
 	f->kind = (uint8_t)rng_below(rng, 4);
 	if (rng_chance(rng, 500))
 		f->kind |= INTERRUPT_KEY_ACTIONS;
-	f->value =
-		(uint32_t)(f->kind & INTERRUPT_KEY_ACTIONS ? rng_below(rng, 4) : rng_range_log(rng, 1, 40));
+	f->value = (uint32_t)(f->kind & INTERRUPT_KEY_ACTIONS ? rng_below(rng, 4)
+							      : rng_range_log(rng, 1, 40));
 }
 
-/* What it was becomes a fault of the kernel path, at the same place and time. */
+/* Replaces the fault with one of the BPF datapath, on the same node and at the same time. */
 static void convert_to_bpf_fault(const struct schedule *s, struct fault *f, struct rng *rng)
 {
 	uint64_t pick = rng_below(rng, 100);
@@ -166,7 +175,7 @@ static void assign_actors(const struct schedule *s, struct rng *rng, uint8_t act
 	actors[OWNER] = (uint8_t)(ROLE_OWNER | rng_below(rng, s->config.n_groups));
 }
 
-/* Behind all other faults: the cluster may have come to rest by then. */
+/* The pattern follows all other faults, so the cluster may have recovered by then. */
 static void append_fault_pattern(struct schedule *s, struct rng *rng)
 {
 	const struct pattern_step *steps = patterns[rng_below(rng, N_PATTERNS)];
@@ -177,12 +186,14 @@ static void append_fault_pattern(struct schedule *s, struct rng *rng)
 		return;
 	assign_actors(s, rng, actors);
 	at += rng_range_log(rng, t / 10, 8 * t);
-	for (unsigned int i = 0; i < STEPS_MAX && steps[i].duration && s->n_faults < FAULTS_MAX; i++) {
+	for (unsigned int i = 0; i < STEPS_MAX && steps[i].duration && s->n_faults < FAULTS_MAX;
+	     i++) {
 		struct fault *f = &s->faults[s->n_faults++];
 
 		at += jitter_duration(rng, t * steps[i].gap / 1000);
 		*f = (struct fault){.at_us = at,
-				    .duration_us = jitter_duration(rng, t * steps[i].duration / 1000),
+				    .duration_us =
+					    jitter_duration(rng, t * steps[i].duration / 1000),
 				    .type = steps[i].type,
 				    .node = actors[steps[i].node],
 				    .peer = actors[steps[i].peer],
@@ -215,7 +226,7 @@ void schedule_add_bpf_faults(struct schedule *s, bool focused)
 		append_fault_pattern(s, &rng);
 }
 
-/* Mostly on a network on which they do have lulls. */
+/* Enables heartbeat offload, usually with so little network jitter that it takes effect. */
 void schedule_add_offload(struct schedule *s)
 {
 	struct rng rng = rng_make(s->seed, OFFLOAD_STREAM);

@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The agent around the core: what a step decides is carried out in order. It may be interrupted
- * between any two actions, and inside of those that have two halves, and go on much later.
+ * Simulates the daemon around the core, which executes the actions of each step in order. It may be
+ * interrupted between any two actions, or in the middle of an action that has two parts, and resume
+ * much later.
  */
 #include "tests/sim/world.h"
 
 #include <string.h>
 
-/* What is left to do when all actions are carried out. */
+/* Work that is deferred until all other actions of the step have been executed. */
 struct post_step_actions {
 	bool exit_daemon, power;
 	uint64_t config_hash;
@@ -18,7 +19,7 @@ static ha_time local_now(const struct world *w, const struct node *n)
 	return (ha_time){node_local_time(n, w->now)};
 }
 
-/* ---- carrying out what the core decided ---- */
+/* ---- executing the core's actions ---- */
 
 static void start_state_write(struct world *w, struct node *n)
 {
@@ -32,8 +33,9 @@ static void start_state_write(struct world *w, struct node *n)
 		delay += rng_below(&n->rng, n->disk_slow_us);
 	core_get_durable_state(n->core, &n->disk_next);
 	n->disk_pending = true;
-	world_schedule_event(w, w->now + delay,
-		   (struct sim_event){.type = SIM_EVENT_DISK_DONE, .node = n->id, .b = n->run_id});
+	world_schedule_event(
+		w, w->now + delay,
+		(struct sim_event){.type = SIM_EVENT_DISK_DONE, .node = n->id, .b = n->run_id});
 }
 
 static void apply_lease_action(struct world *w, struct node *n, const struct core_action *action)
@@ -44,7 +46,7 @@ static void apply_lease_action(struct world *w, struct node *n, const struct cor
 	if (n->bpf.enabled) {
 		datapath_set_lease(w, n, action);
 	} else {
-		/* one that ended while there was no agent has ended then */
+		/* A lease that expired while no daemon was running keeps its original end time. */
 		if (until > now || n->lease_end_local > now)
 			n->lease_end_local = until > now ? until : now;
 		if (until <= now)
@@ -53,7 +55,8 @@ static void apply_lease_action(struct world *w, struct node *n, const struct cor
 	sim_watchdog_arm(w, n);
 }
 
-static void send_heartbeat_and_probes(struct world *w, struct node *n, const struct core_action *action)
+static void send_heartbeat_and_probes(struct world *w, struct node *n,
+				      const struct core_action *action)
 {
 	uint64_t interval = n->config.interval_us;
 
@@ -63,16 +66,16 @@ static void send_heartbeat_and_probes(struct world *w, struct node *n, const str
 	}
 	if (++n->sends_in_interval > 64U + 8U * n->config.n_nodes + 4U * n->config.n_resources)
 		world_report_violation(w, "bound", "n%u: %u sendings within one interval", n->id,
-			      n->sends_in_interval);
+				       n->sends_in_interval);
 	sim_net_send_heartbeat(w, n, action);
 	dad_send_probe(w, n);
 }
 
 /* ---- steps ---- */
 
-/* One step of the core, with all that is to be said of it. What it decided is in *ret. */
+/* Runs one step of the core, traces it and checks the invariants. Stores the actions in *ret. */
 static void step_core_and_check(struct world *w, struct node *n, const struct core_event *event,
-		   struct core_actions *ret)
+				struct core_actions *ret)
 {
 	w->stats.steps++;
 	core_step(n->core, event, local_now(w, n), ret);
@@ -90,8 +93,8 @@ static void step_core_and_check(struct world *w, struct node *n, const struct co
 }
 
 /*
- * What was taken back is told to the core at once, so that what it sends next counts it; what it
- * decides then comes behind what it decided before.
+ * The core learns of revoked delegations at once, so that its next heartbeat accounts for them. The
+ * actions of that nested step are appended to those of the current step.
  */
 static void apply_delegation(struct world *w, struct node *n)
 {
@@ -104,7 +107,8 @@ static void apply_delegation(struct world *w, struct node *n)
 	datapath_update_delegations(w, n, &event);
 	step_core_and_check(w, n, &event, &w->nested_actions);
 	if (w->actions.n + w->nested_actions.n > CORE_ACTIONS_MAX)
-		world_report_violation(w, "bound", "n%u: %zu actions", n->id, w->actions.n + w->nested_actions.n);
+		world_report_violation(w, "bound", "n%u: %zu actions", n->id,
+				       w->actions.n + w->nested_actions.n);
 	for (size_t i = 0; i < w->nested_actions.n && !w->violated; i++)
 		w->actions.action[w->actions.n++] = w->nested_actions.action[i];
 }
@@ -174,7 +178,7 @@ static void execute_action(struct world *w, struct node *n, const struct core_ac
 	case CORE_ACTION_LEFT:
 	case CORE_ACTION_POWER:
 	case CORE_ACTION_CONFIG:
-		break; /* when the step is over */
+		break; /* handled after the step */
 	case CORE_ACTION_TYPE_COUNT_:
 	default:
 		world_report_violation(w, "bound", "n%u: unknown action %d", n->id, (int)a->type);
@@ -182,17 +186,17 @@ static void execute_action(struct world *w, struct node *n, const struct core_ac
 	}
 }
 
-/* A leave is complete: nothing may run any more, and the agent goes. */
+/* A graceful leave is complete: no resource may be running, and the daemon exits. */
 static void exit_after_leave(struct world *w, struct node *n)
 {
 	for (unsigned int r = 0; r < n->config.n_resources; r++)
 		if (n->resource[r].running || n->resource[r].pending)
 			world_report_violation(w, "I1", "n%u left, but %s may run", n->id,
-				      n->config.resources[r].name);
+					       n->config.resources[r].name);
 	node_crash(w, n, true);
-	world_schedule_event(w,
-		   w->now + rng_range_log(&n->rng, n->config.interval_us, n->config.timeout_us * 6),
-		   (struct sim_event){.type = SIM_EVENT_BOOT, .node = n->id});
+	world_schedule_event(
+		w, w->now + rng_range_log(&n->rng, n->config.interval_us, n->config.timeout_us * 6),
+		(struct sim_event){.type = SIM_EVENT_BOOT, .node = n->id});
 }
 
 void node_set_timer(struct world *w, struct node *n)
@@ -206,7 +210,7 @@ void node_set_timer(struct world *w, struct node *n)
 	n->next_tick_at = at < w->now ? w->now : at;
 }
 
-/* ---- a step that is interrupted ---- */
+/* ---- interrupted steps ---- */
 
 struct interrupted_step {
 	struct post_step_actions post;
@@ -221,8 +225,9 @@ void step_discard_interrupted(struct node *n)
 	n->interruption = (struct step_interruption){0};
 }
 
-/* The agent is not scheduled from here on: actions from `first` on wait. */
-static void freeze_in_mid_step(struct world *w, struct node *n, size_t first, const struct post_step_actions *post)
+/* Freezes the daemon. The actions from index `first` on are executed when it resumes. */
+static void freeze_in_mid_step(struct world *w, struct node *n, size_t first,
+			       const struct post_step_actions *post)
 {
 	size_t remaining = w->actions.n - first;
 	struct interrupted_step *rest = malloc(sizeof(*rest) + remaining * sizeof(rest->action[0]));
@@ -245,7 +250,7 @@ static bool is_key_action(const struct core_action *a)
 	       a->type == CORE_ACTION_SEND;
 }
 
-/* Whether the fault of the schedule strikes just before this action. */
+/* True if the armed fault interrupts the step just before this action. */
 static bool should_interrupt_before(struct node *n, const struct core_action *a)
 {
 	struct step_interruption *plan = &n->interruption;
@@ -260,7 +265,9 @@ static bool should_interrupt_before(struct node *n, const struct core_action *a)
 	return plan->skip_actions == 0 || plan->skip_actions-- == 0;
 }
 
-/* The half of it that comes first, if it has two. The whole of it follows later, and repeats it. */
+/*
+ * Executes the first part of a two-part action. The whole action is executed again on resumption.
+ */
 static void execute_first_half(struct world *w, struct node *n, const struct core_action *a)
 {
 	struct core_event unread;
@@ -307,7 +314,7 @@ static void execute_step_actions(struct world *w, struct node *n, struct post_st
 		exit_after_leave(w, n);
 }
 
-/* The agent goes on in the middle of a step, in another time. */
+/* Executes the remaining actions of an interrupted step, possibly much later. */
 void step_resume_interrupted(struct world *w, struct node *n)
 {
 	struct interrupted_step *rest = n->interrupted;
@@ -334,7 +341,7 @@ static void run_core_step(struct world *w, struct node *n, const struct core_eve
 	execute_step_actions(w, n, (struct post_step_actions){0});
 }
 
-/* Rule K7: what the kernel was granted comes first. */
+/* The core learns of the kernel's grants before any other event (K7). */
 void node_step(struct world *w, struct node *n, const struct core_event *event)
 {
 	struct core_event kernel;
@@ -349,7 +356,7 @@ void node_step(struct world *w, struct node *n, const struct core_event *event)
 	if (!node_is_stalled(n))
 		run_core_step(w, n, event);
 	else if (event->type != CORE_EVENT_HEARTBEAT && event->type != CORE_EVENT_TICK)
-		node_post_event(w, n, event); /* it comes when the agent goes on */
+		node_post_event(w, n, event); /* deferred until the daemon resumes */
 }
 
 void node_tick(struct world *w, struct node *n)
@@ -368,7 +375,8 @@ void node_post_event(struct world *w, struct node *n, const struct core_event *e
 		return;
 	}
 	if (n->n_deferred == DEFERRED_MAX)
-		world_report_violation(w, "bound", "n%u: too much waits for a stalled agent", n->id);
+		world_report_violation(w, "bound", "n%u: too much waits for a stalled agent",
+				       n->id);
 	else
 		n->deferred[n->n_deferred++].event = *event;
 }

@@ -5,7 +5,10 @@
 
 #include <string.h>
 
-/* I4 and I5: what nodes tell, install and write, against all that was told before. */
+/*
+ * Checks I4 and I5: every heartbeat, installed view and state write is compared with the history of
+ * the run.
+ */
 
 static int compare_versions(const struct record_version *a, const struct record_version *b)
 {
@@ -21,7 +24,7 @@ static bool is_same_request_id(const struct request_id *a, const struct request_
 
 #define AS_ULL(e) ((unsigned long long)(e))
 
-/* ---- one epoch is one view: two may propose the same, but one only can be installed ---- */
+/* ---- one view per epoch: two nodes may propose the same epoch, but only one is installed ---- */
 
 static void check_view_unique(struct world *w, const struct node *n, const struct view *v)
 {
@@ -29,9 +32,9 @@ static void check_view_unique(struct world *w, const struct node *n, const struc
 
 	if (seen->epoch == v->epoch &&
 	    (seen->members != v->members || seen->coordinator != v->coordinator))
-		world_report_violation(w, "I4", "n%u: view %llu is %#x of n%u, but was %#x of n%u", n->id,
-			      AS_ULL(v->epoch), v->members, v->coordinator, seen->members,
-			      seen->coordinator);
+		world_report_violation(w, "I4", "n%u: view %llu is %#x of n%u, but was %#x of n%u",
+				       n->id, AS_ULL(v->epoch), v->members, v->coordinator,
+				       seen->members, seen->coordinator);
 	*seen = (struct view_seen){v->epoch, v->members, v->coordinator};
 }
 
@@ -41,21 +44,28 @@ void invariant_check_view_history(struct world *w, const struct node *n, const s
 
 	check_view_unique(w, n, v);
 	if (history->state_lost && !history->had_records)
-		history->state_lost = false; /* there was nothing to forget */
+		history->state_lost = false; /* it had no state to lose */
 	if (history->state_lost && history->restored_backup) {
-		/* alone it has started as often as its predecessor, and as long after a boot */
+		/*
+		 * Undetectable, so end the run: the node has restarted alone as often as before the
+		 * restore, and equally long after its boot.
+		 */
 		w->ends_at = w->now;
 		return;
 	}
 	if (history->state_lost)
-		world_report_violation(w, "P6", "n%u joins and does not know what it has forgotten", n->id);
+		world_report_violation(w, "P6", "n%u joins and does not know what it has forgotten",
+				       n->id);
 	if (v->epoch <= history->installed)
-		world_report_violation(w, "I4", "n%u installs view %llu after %llu", n->id, AS_ULL(v->epoch),
-			      AS_ULL(history->installed));
+		world_report_violation(w, "I4", "n%u installs view %llu after %llu", n->id,
+				       AS_ULL(v->epoch), AS_ULL(history->installed));
 	history->installed = v->epoch;
 }
 
-/* Its lowest member; of half of the votes any that has the quorum disk (V2, B11). */
+/*
+ * The coordinator is the lowest member. With half of the votes, it may be any member that holds the
+ * disk lock (V2, B11).
+ */
 static bool has_valid_coordinator(const struct world *w, const struct view *v)
 {
 	unsigned int members = node_mask_count(v->members);
@@ -66,7 +76,8 @@ static bool has_valid_coordinator(const struct world *w, const struct view *v)
 		    : v->coordinator == node_mask_first(v->members);
 }
 
-static void check_accepted_view(struct world *w, const struct node *n, const struct heartbeat_header *h)
+static void check_accepted_view(struct world *w, const struct node *n,
+				const struct heartbeat_header *h)
 {
 	struct node_history *history = &w->inv.history[n->id];
 	const struct view *v = &h->accepted;
@@ -75,13 +86,14 @@ static void check_accepted_view(struct world *w, const struct node *n, const str
 	    (v->epoch == history->accepted.epoch && v->members == history->accepted.members))
 		return;
 	if (v->epoch <= history->accepted.epoch || v->epoch <= history->accepted_before)
-		world_report_violation(w, "I4", "n%u accepts view %llu after %llu", n->id, AS_ULL(v->epoch),
-			      AS_ULL(history->accepted.epoch > history->accepted_before
-					    ? history->accepted.epoch
-					    : history->accepted_before));
+		world_report_violation(w, "I4", "n%u accepts view %llu after %llu", n->id,
+				       AS_ULL(v->epoch),
+				       AS_ULL(history->accepted.epoch > history->accepted_before
+						      ? history->accepted.epoch
+						      : history->accepted_before));
 	if (!has_valid_coordinator(w, v) || !node_mask_has(v->members, n->id))
 		world_report_violation(w, "V4", "n%u accepts view %llu of %#x from n%u", n->id,
-			      AS_ULL(v->epoch), v->members, v->coordinator);
+				       AS_ULL(v->epoch), v->members, v->coordinator);
 	history->accepted = *v;
 }
 
@@ -98,48 +110,52 @@ static void reset_incarnation_history(struct world *w, struct node *n)
 	for (unsigned int m = 0; m < w->n_nodes; m++)
 		history->member[m] = (struct record_version){0};
 	history->cluster = (struct record_version){0};
-	n->booted_at = w->now; /* also when a stopped agent was told to start */
+	n->booted_at = w->now; /* also if a stopped daemon was started by command */
 	memset(n->promised_us, 0, sizeof(n->promised_us));
 }
 
-static void check_heartbeat_header(struct world *w, struct node *n, const struct heartbeat_header *h)
+static void check_heartbeat_header(struct world *w, struct node *n,
+				   const struct heartbeat_header *h)
 {
 	struct node_history *history = &w->inv.history[n->id];
 
 	if (h->incarnation < history->incarnation)
 		world_report_violation(w, "I4", "n%u is incarnation %llu after %llu", n->id,
-			      AS_ULL(h->incarnation), AS_ULL(history->incarnation));
+				       AS_ULL(h->incarnation), AS_ULL(history->incarnation));
 	if (h->incarnation > history->incarnation)
 		reset_incarnation_history(w, n);
 	history->incarnation = h->incarnation;
 	if (h->mode == NODE_MODE_STOPPED)
 		sim_fence_record_down(w, n->id, h->incarnation);
-	/* what told it of its former life may have been a recording (P6) */
+	/*
+	 * A node with state loss may have learned of its previous incarnation from a replayed
+	 * heartbeat (P6).
+	 */
 	if (h->promised < history->promised && (!h->lost_state || h->accepted.members))
-		world_report_violation(w, "I4", "n%u promises %llu after %llu", n->id, AS_ULL(h->promised),
-			      AS_ULL(history->promised));
+		world_report_violation(w, "I4", "n%u promises %llu after %llu", n->id,
+				       AS_ULL(h->promised), AS_ULL(history->promised));
 	if (h->promised > history->promised)
 		history->promised = h->promised;
 	if (h->promised < h->accepted.epoch)
 		world_report_violation(w, "I4", "n%u accepts %llu, beyond its promise", n->id,
-			      AS_ULL(h->accepted.epoch));
+				       AS_ULL(h->accepted.epoch));
 	check_accepted_view(w, n, h);
 }
 
-/* ---- one version is one content ---- */
+/* ---- one content per record version ---- */
 
 static void check_record_unique(struct world *w, const struct node *n, uint32_t object,
-		       const struct record_version *version, uint64_t content)
+				const struct record_version *version, uint64_t content)
 {
 	uint64_t slot =
 		hash64_u64(hash64_u64(HASH64_INIT, version->epoch * 64 + object), version->counter);
 	struct record_seen *seen = &w->inv.record[slot % RECORD_SLOTS];
 
-	if (seen->object == object && compare_versions(&seen->version, version) == 0 && version->epoch &&
-	    seen->content != content)
-		world_report_violation(w, "I4",
-			      "n%u: row %u version %llu.%u has another content than before", n->id,
-			      object, AS_ULL(version->epoch), version->counter);
+	if (seen->object == object && compare_versions(&seen->version, version) == 0 &&
+	    version->epoch && seen->content != content)
+		world_report_violation(
+			w, "I4", "n%u: row %u version %llu.%u has another content than before",
+			n->id, object, AS_ULL(version->epoch), version->counter);
 	*seen = (struct record_seen){*version, content, object};
 }
 
@@ -179,19 +195,21 @@ static struct command_seen *find_or_add_command(struct world *w, const struct re
 	return c;
 }
 
-/* A coordinator that does not know the row carries out a command again: it is newer then. */
+/* A coordinator that does not know the record executes the command again, with a newer version. */
 static bool may_be_reexecuted(const struct world *w, const struct command_seen *c)
 {
 	return c->forwarded_at && w->now < c->forwarded_at + 8 * w->s->config.timeout_us;
 }
 
-static void set_first_version(struct world *w, struct command_seen *c, const struct record_version *version)
+static void set_first_version(struct world *w, struct command_seen *c,
+			      const struct record_version *version)
 {
 	c->first = *version;
 	c->first_at = w->now;
 }
 
-static void link_record_to_command(struct world *w, const struct node *n, const struct desired_record *record)
+static void link_record_to_command(struct world *w, const struct node *n,
+				   const struct desired_record *record)
 {
 	struct command_seen *c;
 
@@ -201,17 +219,19 @@ static void link_record_to_command(struct world *w, const struct node *n, const 
 	if (!c)
 		return;
 	if (c->first.epoch && c->target_state != record->target_state)
-		world_report_violation(w, "I5", "n%u: object %u has a command's id, not its effect", n->id,
-			      record->object);
-	if (!c->first.epoch || (record->id_changed && compare_versions(&record->version, &c->first) > 0 &&
-				may_be_reexecuted(w, c)))
+		world_report_violation(w, "I5", "n%u: object %u has a command's id, not its effect",
+				       n->id, record->object);
+	if (!c->first.epoch ||
+	    (record->id_changed && compare_versions(&record->version, &c->first) > 0 &&
+	     may_be_reexecuted(w, c)))
 		set_first_version(w, c, &record->version);
 	c->target_state = record->target_state;
 	c->incarnation = record->incarnation;
 }
 
-static void check_command_not_lost(struct world *w, const struct node *n, const struct desired_record *record,
-			const struct command_floor *floor)
+static void check_command_not_lost(struct world *w, const struct node *n,
+				   const struct desired_record *record,
+				   const struct command_floor *floor)
 {
 	const struct command_seen *c;
 
@@ -220,10 +240,10 @@ static void check_command_not_lost(struct world *w, const struct node *n, const 
 		return;
 	c = record->request.number ? find_seen_command(w, &record->request) : NULL;
 	if (!c || compare_versions(&c->first, &floor->first) < 0)
-		world_report_violation(w, "I5",
-			      "n%u: object %u version %llu.%u has forgotten command %u of n%u",
-			      n->id, record->object, AS_ULL(record->version.epoch), record->version.counter,
-			      floor->id.number, floor->id.node);
+		world_report_violation(
+			w, "I5", "n%u: object %u version %llu.%u has forgotten command %u of n%u",
+			n->id, record->object, AS_ULL(record->version.epoch),
+			record->version.counter, floor->id.number, floor->id.node);
 }
 
 /* ---- I6: placements ---- */
@@ -231,12 +251,16 @@ static void check_command_not_lost(struct world *w, const struct node *n, const 
 void invariant_record_placement(struct world *w, const struct node *n, const struct event *e)
 {
 	if (e->id == EVENT_GROUP_PLACED && e->group < w->s->config.n_groups)
-		w->inv.history[n->id].last_placement[e->group] = (struct placement_event){e->epoch, e->node};
+		w->inv.history[n->id].last_placement[e->group] =
+			(struct placement_event){e->epoch, e->node};
 }
 
-/* By the coordinator of that epoch, or by this node before it wrote the row anew. */
+/*
+ * The event must come from the coordinator of that epoch, or from this node before it recommitted
+ * the record.
+ */
 static bool was_placement_logged(const struct world *w, const struct node *n, unsigned int group,
-		    const struct group_desired *record)
+				 const struct group_desired *record)
 {
 	for (unsigned int i = 0; i < w->n_nodes; i++) {
 		const struct placement_event *p = &w->inv.history[i].last_placement[group];
@@ -248,28 +272,33 @@ static bool was_placement_logged(const struct world *w, const struct node *n, un
 	return false;
 }
 
-/* A coordinator that re-affirms may know less than the newest row: that is no placement either. */
+/* A coordinator may recommit an older owner than the newest record has. That is not a placement. */
 static void check_placement_logged(struct world *w, const struct node *n, unsigned int group,
-			 const struct group_desired *record)
+				   const struct group_desired *record)
 {
 	struct group_desired *newest = &w->inv.newest[group];
 	uint8_t *owner = &w->inv.history[n->id].owner[group];
-	bool assigned = record->owner != NODE_NONE && record->owner != newest->owner && record->owner != *owner;
+	bool assigned = record->owner != NODE_NONE && record->owner != newest->owner &&
+			record->owner != *owner;
 
 	*owner = record->owner;
 	if (compare_versions(&record->version, &newest->version) <= 0)
 		return;
-	/* of two with an arbiter each may give it to itself at once, with an event each */
-	if (assigned && record->cause != CAUSE_CONFLICT && !w->s->arbiter && !was_placement_logged(w, n, group, record))
-		world_report_violation(w, "I6", "n%u gives g%u to n%u without an event", n->id, group,
-			      record->owner);
+	/*
+	 * Two nodes with an arbiter may each assign the group to themselves at once, each with an
+	 * event.
+	 */
+	if (assigned && record->cause != CAUSE_CONFLICT && !w->s->arbiter &&
+	    !was_placement_logged(w, n, group, record))
+		world_report_violation(w, "I6", "n%u gives g%u to n%u without an event", n->id,
+				       group, record->owner);
 	*newest = *record;
 }
 
-/* ---- all rows of a vector ---- */
+/* ---- the records of a heartbeat ---- */
 
 static void check_group_record(struct world *w, const struct node *n, unsigned int group,
-			const struct group_desired *record)
+			       const struct group_desired *record)
 {
 	struct node_history *history = &w->inv.history[n->id];
 	struct desired_record r = {
@@ -282,8 +311,9 @@ static void check_group_record(struct world *w, const struct node *n, unsigned i
 	int cmp = compare_versions(&record->version, &history->group[group]);
 
 	if (cmp < 0)
-		world_report_violation(w, "I4", "n%u: row of g%u goes back to %llu.%u", n->id, group,
-			      AS_ULL(record->version.epoch), record->version.counter);
+		world_report_violation(w, "I4", "n%u: row of g%u goes back to %llu.%u", n->id,
+				       group, AS_ULL(record->version.epoch),
+				       record->version.counter);
 	if (cmp == 0 && record->version.epoch == 0)
 		return;
 	check_record_unique(w, n, group, &record->version, hash_group_record(record));
@@ -297,7 +327,7 @@ static void check_group_record(struct world *w, const struct node *n, unsigned i
 }
 
 static void check_node_record(struct world *w, const struct node *n, unsigned int member,
-			 const struct node_desired *record)
+			      const struct node_desired *record)
 {
 	struct node_history *history = &w->inv.history[n->id];
 	struct desired_record r = {
@@ -311,13 +341,15 @@ static void check_node_record(struct world *w, const struct node *n, unsigned in
 	int cmp = compare_versions(&record->version, &history->member[member]);
 
 	if (cmp < 0)
-		world_report_violation(w, "I4", "n%u: row of n%u goes back to %llu.%u", n->id, member,
-			      AS_ULL(record->version.epoch), record->version.counter);
+		world_report_violation(w, "I4", "n%u: row of n%u goes back to %llu.%u", n->id,
+				       member, AS_ULL(record->version.epoch),
+				       record->version.counter);
 	if (cmp == 0 && record->version.epoch == 0)
 		return;
 	check_record_unique(w, n, r.object, &record->version,
-		   hash64_u64(hash64_u64(hash_request_id(HASH64_INIT, &record->request), record->incarnation),
-			      (uint64_t)record->power << 8 | record->target_state));
+			    hash64_u64(hash64_u64(hash_request_id(HASH64_INIT, &record->request),
+						  record->incarnation),
+				       (uint64_t)record->power << 8 | record->target_state));
 	if (cmp <= 0)
 		return;
 	history->member[member] = record->version;
@@ -327,10 +359,11 @@ static void check_node_record(struct world *w, const struct node *n, unsigned in
 }
 
 /*
- * Commands of several kinds write this row, and its ratio may end by itself (R3): what one of them
- * left is not the effect of the last one alone.
+ * Several kinds of commands write this record, and its timeout multiplier may expire by itself
+ * (R3). Its content is therefore not the effect of the last command alone.
  */
-static void check_cluster_record(struct world *w, const struct node *n, const struct cluster_desired *record)
+static void check_cluster_record(struct world *w, const struct node *n,
+				 const struct cluster_desired *record)
 {
 	struct node_history *history = &w->inv.history[n->id];
 	struct desired_record r = {
@@ -343,8 +376,9 @@ static void check_cluster_record(struct world *w, const struct node *n, const st
 	uint64_t content = hash_request_id(HASH64_INIT, &record->request);
 
 	if (cmp < 0)
-		world_report_violation(w, "I4", "n%u: the row of the cluster goes back to %llu.%u", n->id,
-			      AS_ULL(record->version.epoch), record->version.counter);
+		world_report_violation(w, "I4", "n%u: the row of the cluster goes back to %llu.%u",
+				       n->id, AS_ULL(record->version.epoch),
+				       record->version.counter);
 	if (cmp == 0 && record->version.epoch == 0)
 		return;
 	content = hash64_u64(content, (uint64_t)record->mode << 16 | record->ratio);
@@ -359,7 +393,7 @@ static void check_cluster_record(struct world *w, const struct node *n, const st
 	check_command_not_lost(w, n, &r, &w->inv.floor_cluster);
 }
 
-/* Commands that write the row of the cluster. */
+/* True for commands that write the cluster's record. */
 static bool is_cluster_command(const struct sim_command *cmd)
 {
 	return cmd->kind == REQUEST_CLUSTER_SUSPEND || cmd->kind == REQUEST_CLUSTER_RESUME ||
@@ -379,35 +413,37 @@ static bool is_group_command(const struct sim_command *cmd)
 	       cmd->kind == REQUEST_RESOURCE_START || cmd->kind == REQUEST_RESOURCE_STOP;
 }
 
-/* Another command, of the same time, changed the object in the step that carried this one out. */
+/* True if a concurrent command changed the object in the same step that executed this one. */
 static bool is_command_superseded(struct world *w, const struct durable_state *records,
-			  const struct sim_command *cmd)
+				  const struct sim_command *cmd)
 {
 	bool group = is_group_command(cmd);
 	const struct command_seen *c = find_seen_command(
-		w, group			 ? &records->desired_groups[cmd->group].request
+		w, group		     ? &records->desired_groups[cmd->group].request
 		   : is_cluster_command(cmd) ? &records->cluster.request
-						 : &records->desired_nodes[cmd->target].request);
+					     : &records->desired_nodes[cmd->target].request);
 
 	return c && c->first.epoch &&
 	       (c->first_at >= cmd->issued_at || c->forwarded_at >= cmd->issued_at);
 }
 
-/* Two clients looked, and both gave an order: one of them did not know what it does. */
-static void check_precondition_unique(struct world *w, const struct node *n, const struct sim_command *cmd)
+/* If two conditional commands have the same precondition, only one may be accepted. */
+static void check_precondition_unique(struct world *w, const struct node *n,
+				      const struct sim_command *cmd)
 {
 	uint64_t *last = &w->inv.last_precondition[cmd->group];
 
 	if (cmd->kind > REQUEST_GROUP_MOVE || !cmd->precondition)
 		return;
 	if (cmd->precondition == *last)
-		world_report_violation(w, "N4", "n%u: a second command after order %llu of group %u", n->id,
-			      (unsigned long long)*last, cmd->group);
+		world_report_violation(w, "N4",
+				       "n%u: a second command after order %llu of group %u", n->id,
+				       (unsigned long long)*last, cmd->group);
 	*last = cmd->precondition;
 }
 
 void invariant_check_accepted(struct world *w, const struct node *n, const struct request_id *id,
-			const struct sim_command *cmd)
+			      const struct sim_command *cmd)
 {
 	bool group = is_group_command(cmd);
 	bool cluster = is_cluster_command(cmd);
@@ -418,10 +454,14 @@ void invariant_check_accepted(struct world *w, const struct node *n, const struc
 	const struct command_seen *c;
 
 	check_precondition_unique(w, n, cmd);
-	/* a start that a stopped agent carries out itself needs no row; others have many rows */
+	/*
+	 * A start that a stopped daemon executes locally writes no record; other commands write
+	 * several.
+	 */
 	if (!group && !cluster && !is_node_command(cmd))
 		return;
-	core_get_durable_state(n->core, &records); /* a view of one need not have told it to anybody */
+	/* in a single-node view, the record may not have been sent */
+	core_get_durable_state(n->core, &records);
 	if (group)
 		check_group_record(w, n, cmd->group, &records.desired_groups[cmd->group]);
 	else if (cluster)
@@ -432,8 +472,8 @@ void invariant_check_accepted(struct world *w, const struct node *n, const struc
 	if ((!c || !c->first.epoch) && is_command_superseded(w, &records, cmd))
 		return;
 	if (!c || !c->first.epoch) {
-		world_report_violation(w, "I5", "n%u: accepted command %u of n%u is in no row", n->id,
-			      id->number, id->node);
+		world_report_violation(w, "I5", "n%u: accepted command %u of n%u is in no row",
+				       n->id, id->number, id->node);
 		return;
 	}
 	if (floor->valid && compare_versions(&c->first, &floor->first) <= 0)
@@ -446,7 +486,8 @@ void invariant_check_heartbeat(struct world *w, struct node *n, const struct hea
 	struct node_history *history = &w->inv.history[n->id];
 	struct command_seen *c;
 
-	if (history->state_lost && (!v->header.lost_state || v->header.incarnation <= history->incarnation))
+	if (history->state_lost &&
+	    (!v->header.lost_state || v->header.incarnation <= history->incarnation))
 		return;
 	history->state_lost = false;
 	check_heartbeat_header(w, n, &v->header);
@@ -466,9 +507,10 @@ void invariant_check_heartbeat(struct world *w, struct node *n, const struct hea
 		check_node_record(w, n, v->first_node + m, &v->desired_nodes[m]);
 }
 
-/* ---- the disk ---- */
+/* ---- state writes ---- */
 
-void invariant_check_state_write(struct world *w, const struct node *n, const struct durable_state *next)
+void invariant_check_state_write(struct world *w, const struct node *n,
+				 const struct durable_state *next)
 {
 	const struct durable_state *disk = &n->disk;
 
@@ -478,9 +520,11 @@ void invariant_check_state_write(struct world *w, const struct node *n, const st
 	    next->generation <= disk->generation)
 		world_report_violation(w, "I4", "n%u writes an older state", n->id);
 	for (unsigned int g = 0; g < w->s->config.n_groups; g++)
-		if (compare_versions(&next->desired_groups[g].version, &disk->desired_groups[g].version) < 0)
+		if (compare_versions(&next->desired_groups[g].version,
+				     &disk->desired_groups[g].version) < 0)
 			world_report_violation(w, "I4", "n%u writes an older row of g%u", n->id, g);
 	for (unsigned int m = 0; m < w->n_nodes; m++)
-		if (compare_versions(&next->desired_nodes[m].version, &disk->desired_nodes[m].version) < 0)
+		if (compare_versions(&next->desired_nodes[m].version,
+				     &disk->desired_nodes[m].version) < 0)
 			world_report_violation(w, "I4", "n%u writes an older row of n%u", n->id, m);
 }

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Writes a readable trace of the simulation to a file or to a ring buffer. */
 #include "tests/sim/world.h"
 
 #include <string.h>
@@ -38,7 +39,7 @@ static void trace_logged_event(struct world *w, const struct node *n, const stru
 	char text[180];
 
 	sim_trace_printf(w, n->id, "event   %-22s %s", info ? info->name : "?",
-		   event_format_message(event, &no_names, text, sizeof(text)));
+			 event_format_message(event, &no_names, text, sizeof(text)));
 }
 
 static void trace_qdisk_cycle(struct world *w, const struct node *n, const struct core_action *a)
@@ -48,8 +49,9 @@ static void trace_qdisk_cycle(struct world *w, const struct node *n, const struc
 	if (!w->trace.datagrams && !a->disk.read_records && !a->disk.state && !b->lock_us)
 		return;
 	sim_trace_printf(w, n->id, "disk    round %u: claim %llu, hold %llu%s%s", a->disk.round,
-		   (unsigned long long)b->claim, (unsigned long long)(b->lock_us ? b->renewal : 0),
-		   a->disk.state ? ", state" : "", a->disk.read_records ? ", rows" : "");
+			 (unsigned long long)b->claim,
+			 (unsigned long long)(b->lock_us ? b->renewal : 0),
+			 a->disk.state ? ", state" : "", a->disk.read_records ? ", rows" : "");
 }
 
 static void trace_device_action(struct world *w, const struct node *n, const struct core_action *a)
@@ -60,11 +62,13 @@ static void trace_device_action(struct world *w, const struct node *n, const str
 		trace_qdisk_cycle(w, n, a);
 	else if (a->type == CORE_ACTION_VOLUME)
 		sim_trace_printf(w, n->id, "leave   v%u number %u after change %u: link %#x%s%s",
-			   a->volume.volume, a->volume.number, a->volume.report_seq, a->volume.may_connect,
-			   a->volume.resume_io ? ", goes on" : "", a->volume.leaving ? ", leaves" : "");
+				 a->volume.volume, a->volume.number, a->volume.report_seq,
+				 a->volume.may_connect, a->volume.resume_io ? ", goes on" : "",
+				 a->volume.leaving ? ", leaves" : "");
 	else if (a->type == CORE_ACTION_FENCE)
-		sim_trace_printf(w, n->id, "order   n%u %s, level %u (operation %u)", a->fence.target,
-			   action_names[a->fence.command], a->fence.level, a->fence.operation);
+		sim_trace_printf(w, n->id, "order   n%u %s, level %u (operation %u)",
+				 a->fence.target, action_names[a->fence.command], a->fence.level,
+				 a->fence.operation);
 	else
 		sim_trace_printf(w, n->id, "end     order %u", a->fence.operation);
 }
@@ -79,11 +83,12 @@ static void trace_core_action(struct world *w, const struct node *n, const struc
 	case CORE_ACTION_RESOURCE_START:
 	case CORE_ACTION_RESOURCE_STOP:
 		sim_trace_printf(w, n->id, "%-7s %s (operation %u, %s%s%s)",
-			   a->type == CORE_ACTION_RESOURCE_START ? "start" : "stop",
-			   n->config.resources[a->resource.resource].name, a->resource.operation,
-			   placement_cause_to_string(a->resource.cause),
-			   a->resource.exclusive ? ", proven" : "",
-			   a->resource.urgent ? ", urgent" : "");
+				 a->type == CORE_ACTION_RESOURCE_START ? "start" : "stop",
+				 n->config.resources[a->resource.resource].name,
+				 a->resource.operation,
+				 placement_cause_to_string(a->resource.cause),
+				 a->resource.exclusive ? ", proven" : "",
+				 a->resource.urgent ? ", urgent" : "");
 		break;
 	case CORE_ACTION_RESOURCE_KILL:
 		sim_trace_printf(w, n->id, "kill    operation %u", a->resource.operation);
@@ -91,17 +96,17 @@ static void trace_core_action(struct world *w, const struct node *n, const struc
 	case CORE_ACTION_LEASE:
 		if (w->trace.datagrams || !a->lease.until.us)
 			sim_trace_printf(w, n->id, "lease   %llu until %.6f, epoch %llu",
-				   (unsigned long long)a->lease.number,
-				   (double)a->lease.until.us / 1e6,
-				   (unsigned long long)a->lease.epoch);
+					 (unsigned long long)a->lease.number,
+					 (double)a->lease.until.us / 1e6,
+					 (unsigned long long)a->lease.epoch);
 		break;
 	case CORE_ACTION_EVENT:
 		trace_logged_event(w, n, &a->event);
 		break;
 	case CORE_ACTION_REPLY:
 		sim_trace_printf(w, n->id, "answer  command %llu: %s",
-			   (unsigned long long)a->reply.token,
-			   reply_code_to_string(a->reply.code));
+				 (unsigned long long)a->reply.token,
+				 reply_code_to_string(a->reply.code));
 		break;
 	case CORE_ACTION_PERSIST:
 	case CORE_ACTION_LEFT:
@@ -109,24 +114,24 @@ static void trace_core_action(struct world *w, const struct node *n, const struc
 		break;
 	case CORE_ACTION_MONITOR:
 		sim_trace_printf(w, n->id, "monitor %u %s%s", a->monitor.monitor,
-			   a->monitor.run ? "checks" : "rests",
-			   a->monitor.failing ? ", dummy failure" : "");
+				 a->monitor.run ? "checks" : "rests",
+				 a->monitor.failing ? ", dummy failure" : "");
 		break;
 	case CORE_ACTION_SCRIPT:
 		sim_trace_printf(w, n->id, "script  before step %u of monitor %u (operation %u)",
-			   a->script.step, a->script.monitor, a->script.operation);
+				 a->script.step, a->script.monitor, a->script.operation);
 		break;
 	case CORE_ACTION_POWER:
 		sim_trace_printf(w, n->id, "power   %s",
-			   final_action_to_string((enum final_action)a->power.action));
+				 final_action_to_string((enum final_action)a->power.action));
 		break;
 	case CORE_ACTION_RATIO:
 		sim_trace_printf(w, n->id, "ratio   %u", a->ratio.ratio);
 		break;
 	case CORE_ACTION_CONFIG:
 		sim_trace_printf(w, n->id, "config  %llu, generation %llu",
-			   (unsigned long long)a->config.hash,
-			   (unsigned long long)a->config.generation);
+				 (unsigned long long)a->config.hash,
+				 (unsigned long long)a->config.generation);
 		break;
 	case CORE_ACTION_DISK:
 	case CORE_ACTION_VOLUME:
@@ -136,7 +141,7 @@ static void trace_core_action(struct world *w, const struct node *n, const struc
 		break;
 	case CORE_ACTION_PROBE_ADDRESS:
 	case CORE_ACTION_SITE:
-	case CORE_ACTION_DELEGATE: /* the kernel says it */
+	case CORE_ACTION_DELEGATE: /* traced by datapath_update_delegations() */
 	default:
 		break;
 	}

@@ -1,18 +1,17 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Two nodes with an arbiter: who answers for an address on the segment, who reaches the arbiter,
- * and what must hold in place of I1 and I2 (docs/protocol.md, rules A1 to A9):
+ * Simulates two nodes with an arbiter: pings to the arbiter and address probes on the segment. The
+ * following checks replace I1 and I2 and extend I3 (docs/protocol.md, rules A1 to A9):
  *
- * I1 Never do two nodes that reach each other on the segment answer for an address for longer than
- *    a lease.
- *    Nobody begins to while the other did a moment ago.
- * I3 Who serves alone goes on when heartbeats pass again, unless the other one takes over before
- *    the first of them has come.
- * I2 Never does nobody answer, for longer than `config check` prints, while a node could that
- *    reaches the arbiter.
+ * I1  Two nodes that reach each other on the segment never both serve an address for longer
+ *     than a lease. No node takes an address that the other served a moment ago.
+ * I3  A sole owner keeps its groups when heartbeats resume, unless the other node takes over
+ *     before the first heartbeat arrives.
+ * I2  If a node that reaches the arbiter could serve, a group is never unserved for longer
+ *     than `config check` prints.
  *
- * On impaired ports (two_net.c) these bounds in time do not hold. There, a healthy node must keep
- * what it serves, and the other node must never answer for it.
+ * These time bounds do not hold with impaired ports (tests/sim/two_net.c). There, a healthy
+ * node must keep its groups, and the other node must never serve them.
  */
 #include "include/pair.h"
 #include "tests/sim/world.h"
@@ -21,7 +20,7 @@
 
 #define CLAIM_PROBES 3
 
-/* In happening_entry.link */
+/* Stored in sim_event.link. */
 enum ping_stage { PING_DUE, PING_REPLY };
 enum probe_stage { PROBE_DUE, PROBE_ARRIVES, CLAIM_ARRIVES, REPLY_ARRIVES };
 
@@ -33,7 +32,7 @@ void sim_arbiter_init(struct world *w)
 		w->arbiter.both_since[g] = w->arbiter.none_since[g] = NEVER;
 	for (uint8_t n = 0; w->s->arbiter && n < PAIR_SIZE; n++)
 		world_schedule_event(w, w->s->boot_us[n],
-			   (struct sim_event){.type = SIM_EVENT_ARBITER, .node = n});
+				     (struct sim_event){.type = SIM_EVENT_ARBITER, .node = n});
 }
 
 void sim_arbiter_on_topology_change(struct world *w)
@@ -63,10 +62,11 @@ static uint64_t random_path_delay_us(struct world *w)
 
 static bool random_packet_loss(struct world *w)
 {
-	return !w->faults_over && w->s->loss_permille && rng_chance(&w->net.rng, w->s->loss_permille);
+	return !w->faults_over && w->s->loss_permille &&
+	       rng_chance(&w->net.rng, w->s->loss_permille);
 }
 
-/* NEVER: the packet is lost. */
+/* Returns NEVER if the packet is lost. */
 static uint64_t packet_latency_us(struct world *w, uint8_t from, uint8_t to)
 {
 	uint64_t us = random_packet_loss(w) ? NEVER : sim_port_transit_us(w, from, to);
@@ -76,19 +76,23 @@ static uint64_t packet_latency_us(struct world *w, uint8_t from, uint8_t to)
 
 void sim_arbiter_send_ping(struct world *w, struct node *n, uint32_t operation)
 {
-	uint64_t out_us = w->arbiter.cut_arbiter[n->id] ? NEVER : packet_latency_us(w, n->id, ARBITER_ENDPOINT);
+	uint64_t out_us = w->arbiter.cut_arbiter[n->id]
+				  ? NEVER
+				  : packet_latency_us(w, n->id, ARBITER_ENDPOINT);
 	uint64_t back_us = out_us == NEVER ? NEVER : packet_latency_us(w, ARBITER_ENDPOINT, n->id);
 
-	/* as in the agent, an outage does not count as loss */
+	/* As in the daemon, an outage does not count as packet loss. */
 	w->arbiter.pings_lost[n->id] =
-		w->arbiter.cut_arbiter[n->id] ? 0 : w->arbiter.pings_lost[n->id] << 1 | (back_us == NEVER);
+		w->arbiter.cut_arbiter[n->id]
+			? 0
+			: w->arbiter.pings_lost[n->id] << 1 | (back_us == NEVER);
 	if (back_us != NEVER)
 		world_schedule_event(w, w->now + out_us + back_us,
-			   (struct sim_event){.type = SIM_EVENT_ARBITER,
-						    .node = n->id,
-						    .link = PING_REPLY,
-						    .a = operation,
-						    .b = node_local_time(n, w->now)});
+				     (struct sim_event){.type = SIM_EVENT_ARBITER,
+							.node = n->id,
+							.link = PING_REPLY,
+							.a = operation,
+							.b = node_local_time(n, w->now)});
 }
 
 static uint8_t recent_ping_loss_percent(const struct world *w, uint8_t node)
@@ -110,10 +114,11 @@ static void report_mac_to_core(struct world *w, struct node *n)
 
 void sim_arbiter_on_ping_event(struct world *w, struct node *n, const struct sim_event *e)
 {
-	const struct core_event reply = {.type = CORE_EVENT_ARBITER,
-					 .arbiter = {.asked = {e->b},
-						     .operation = e->a,
-						     .loss_percent = recent_ping_loss_percent(w, n->id)}};
+	const struct core_event reply = {
+		.type = CORE_EVENT_ARBITER,
+		.arbiter = {.asked = {e->b},
+			    .operation = e->a,
+			    .loss_percent = recent_ping_loss_percent(w, n->id)}};
 
 	if (e->link == PING_REPLY) {
 		if (!w->arbiter.cut_arbiter[n->id] && e->b <= node_local_time(n, w->now))
@@ -125,21 +130,22 @@ void sim_arbiter_on_ping_event(struct world *w, struct node *n, const struct sim
 		sim_arbiter_send_ping(w, n, 0);
 	}
 	world_schedule_event(w, w->now + w->s->config.interval_us,
-		   (struct sim_event){.type = SIM_EVENT_ARBITER, .node = n->id});
+			     (struct sim_event){.type = SIM_EVENT_ARBITER, .node = n->id});
 }
 
-/* ---- who answers ---- */
+/* ---- which node serves ---- */
 
-/* As it is on the wire, without any excuse. */
+/* The state on the wire, without the exemptions of sim_resource_is_serving(). */
 static bool is_serving_group(const struct world *w, const struct node *n, unsigned int group)
 {
-	return n->resource[group].running && n->up && !n->paused && /* a resource each */
+	/* each group has one resource */
+	return n->resource[group].running && n->up && !n->paused &&
 	       (!w->s->config.resources[group].address || node_has_valid_lease(w, n));
 }
 
 static bool group_has_address(const struct world *w, unsigned int group)
 {
-	return w->s->config.resources[group].address; /* a resource each */
+	return w->s->config.resources[group].address; /* each group has one resource */
 }
 
 static bool is_segment_connected(const struct world *w)
@@ -147,44 +153,48 @@ static bool is_segment_connected(const struct world *w)
 	return !w->arbiter.cut_frames[0][1] && !w->arbiter.cut_frames[1][0];
 }
 
-/* ---- questions about addresses ---- */
+/* ---- address probes ---- */
 
-static void finish_address_probe(struct world *w, struct node *n, unsigned int group, enum address_probe_result result)
+static void finish_address_probe(struct world *w, struct node *n, unsigned int group,
+				 enum address_probe_result result)
 {
 	struct sim_address_probe *q = &w->arbiter.address_probe[n->id][group];
-	struct core_event event = {.type = CORE_EVENT_ADDRESS_PROBED,
-				   .asked = {q->operation, (uint8_t)result,
-					     result == ADDRESS_PROBE_NO_REPLY ? NULL : "02:00:00:00:00:01"}};
+	struct core_event event = {
+		.type = CORE_EVENT_ADDRESS_PROBED,
+		.asked = {q->operation, (uint8_t)result,
+			  result == ADDRESS_PROBE_NO_REPLY ? NULL : "02:00:00:00:00:01"}};
 
 	sim_trace(w, n->id, "asked   for g%u%s: %s", group, q->claim ? ", claims it" : "",
-	      result == ADDRESS_PROBE_NO_REPLY	 ? "nobody answers"
-	      : result == ADDRESS_PROBE_REPLIED ? "answered"
-					 : "claimed by others");
+		  result == ADDRESS_PROBE_NO_REPLY  ? "nobody answers"
+		  : result == ADDRESS_PROBE_REPLIED ? "answered"
+						    : "claimed by others");
 	q->operation = 0;
 	node_post_event(w, n, &event);
 }
 
-static void send_arp_frame(struct world *w, uint8_t from, unsigned int group, enum probe_stage stage)
+static void send_arp_frame(struct world *w, uint8_t from, unsigned int group,
+			   enum probe_stage stage)
 {
 	uint8_t to = (uint8_t)(1 - from);
 	uint64_t us = w->arbiter.cut_frames[from][to] ? NEVER : packet_latency_us(w, from, to);
 
 	if (us != NEVER)
 		world_schedule_event(w, w->now + us,
-			   (struct sim_event){.type = SIM_EVENT_ARP_PROBE,
-						    .node = to,
-						    .link = (uint8_t)stage,
-						    .a = group});
+				     (struct sim_event){.type = SIM_EVENT_ARP_PROBE,
+							.node = to,
+							.link = (uint8_t)stage,
+							.a = group});
 }
 
-/* Sends the next probe; after the last one, reports what came of them. */
+/* Sends the next probe, or reports the result after the last one. */
 static void advance_address_probe(struct world *w, struct node *n, unsigned int group)
 {
 	struct sim_address_probe *q = &w->arbiter.address_probe[n->id][group];
 	enum probe_stage stage = q->claim ? CLAIM_ARRIVES : PROBE_ARRIVES;
 
 	if (w->now >= q->ends_at) {
-		finish_address_probe(w, n, group, q->claimed ? ADDRESS_PROBE_CLAIMED : ADDRESS_PROBE_NO_REPLY);
+		finish_address_probe(w, n, group,
+				     q->claimed ? ADDRESS_PROBE_CLAIMED : ADDRESS_PROBE_NO_REPLY);
 		return;
 	}
 	if (q->remaining > 0 && !node_is_stalled(n)) {
@@ -194,23 +204,24 @@ static void advance_address_probe(struct world *w, struct node *n, unsigned int 
 			send_arp_frame(w, n->id, group, stage);
 	}
 	q->remaining = (uint8_t)(q->remaining ? q->remaining - 1 : 0);
-	world_schedule_event(w, q->ends_at - (q->ends_at - q->started_at) * q->remaining / CLAIM_PROBES,
-		   (struct sim_event){
-			   .type = SIM_EVENT_ARP_PROBE, .node = n->id, .a = group, .b = q->operation});
+	world_schedule_event(
+		w, q->ends_at - (q->ends_at - q->started_at) * q->remaining / CLAIM_PROBES,
+		(struct sim_event){
+			.type = SIM_EVENT_ARP_PROBE, .node = n->id, .a = group, .b = q->operation});
 }
 
 void sim_arbiter_start_probe(struct world *w, struct node *n, const struct core_action *action)
 {
 	uint8_t probes = action->address_probe.claim ? CLAIM_PROBES : 1;
 
-	/* a newer one about the same group takes the place of one that the core has given up */
+	/* A new probe for a group replaces one that the core has abandoned. */
 	w->arbiter.address_probe[n->id][action->address_probe.group] =
 		(struct sim_address_probe){.operation = action->address_probe.operation,
-				      .claim = action->address_probe.claim,
-				      .unicast = action->address_probe.peer.n > 0,
-				      .remaining = action->address_probe.listen ? 0 : probes,
-				      .started_at = w->now,
-				      .ends_at = w->now + action->address_probe.wait_us};
+					   .claim = action->address_probe.claim,
+					   .unicast = action->address_probe.peer.n > 0,
+					   .remaining = action->address_probe.listen ? 0 : probes,
+					   .started_at = w->now,
+					   .ends_at = w->now + action->address_probe.wait_us};
 	advance_address_probe(w, n, action->address_probe.group);
 }
 
@@ -231,30 +242,31 @@ void sim_arbiter_on_probe_event(struct world *w, struct node *n, const struct si
 	}
 }
 
-/* ---- what must hold ---- */
+/* ---- invariants ---- */
 
-/* With the time that its agent has to act on the end of its lease. */
+/* Includes the time that the daemon has to react to the end of its lease. */
 static uint64_t max_double_owner_us(const struct schedule *s)
 {
 	return s->config.lease_us + s->config.lease_us / 500 + s->config.lease_margin_us;
 }
 
-/* Rule A8: the cases in which the only node that knows of a conflict does not act at once. */
+/* Covers the cases in which the only node that knows of a conflict does not act at once (A8). */
 static uint64_t conflict_grace_us(const struct world *w)
 {
 	const struct schedule *s = w->s;
 
 	if (!w->net.cut[0][1][0] == !w->net.cut[1][0][0])
 		return 0;
-	if (recent_ping_loss_percent(w, 0) >= PAIR_LOSSY_PERCENT || recent_ping_loss_percent(w, 1) >= PAIR_LOSSY_PERCENT)
+	if (recent_ping_loss_percent(w, 0) >= PAIR_LOSSY_PERCENT ||
+	    recent_ping_loss_percent(w, 1) >= PAIR_LOSSY_PERCENT)
 		return PAIR_ROUNDS_MAX * pair_probe_interval_us(s->config.timeout_us);
-	for (size_t i = 0; i < s->n_faults; i++) /* its heartbeats look like delayed ones */
+	for (size_t i = 0; i < s->n_faults; i++) /* after a pause, heartbeats look delayed */
 		if (s->faults[i].type == FAULT_PAUSE && s->faults[i].at_us < w->now)
 			return s->config.lease_us + 2 * s->config.interval_us;
 	return 0;
 }
 
-/* At worst the peer has just replied, and both sets of groups need all rounds. */
+/* In the worst case the peer has just replied, and both sets of groups need all rounds. */
 uint64_t sim_arbiter_max_probing_us(const struct schedule *s)
 {
 	uint64_t rounds = 2 * (PAIR_ROUNDS_MAX + PAIR_CLAIM_ROUNDS) +
@@ -275,7 +287,8 @@ uint64_t sim_arbiter_max_outage_us(const struct schedule *s)
 static bool was_stalled_recently(const struct world *w, const struct node *n)
 {
 	return node_is_stalled(n) ||
-	       (n->stalled_local && node_local_time(n, w->now) < n->stalled_local + sim_arbiter_max_outage_us(w->s));
+	       (n->stalled_local &&
+		node_local_time(n, w->now) < n->stalled_local + sim_arbiter_max_outage_us(w->s));
 }
 
 static bool is_peer_reachable(const struct world *w, const struct node *n)
@@ -284,17 +297,19 @@ static bool is_peer_reachable(const struct world *w, const struct node *n)
 
 	if (!n->core || node_is_stalled(n))
 		return false;
-	core_get_peer_info(n->core, (uint8_t)(1 - n->id), (ha_time){node_local_time(n, w->now)}, &info);
+	core_get_peer_info(n->core, (uint8_t)(1 - n->id), (ha_time){node_local_time(n, w->now)},
+			   &info);
 	return info.paths != 0;
 }
 
-/* One of the two that answer can know of it (A8). */
+/* True if at least one of the two owners can learn of the conflict (A8). */
 static bool is_conflict_detectable(const struct world *w)
 {
-	return is_segment_connected(w) || is_peer_reachable(w, &w->node[0]) || is_peer_reachable(w, &w->node[1]);
+	return is_segment_connected(w) || is_peer_reachable(w, &w->node[0]) ||
+	       is_peer_reachable(w, &w->node[1]);
 }
 
-/* The other one could not know yet that the silence was over: one of them lets go (A8). */
+/* The peer cannot know yet that the partition has healed, so either node may yield (A8). */
 static bool has_just_healed(const struct world *w)
 {
 	const struct schedule *s = w->s;
@@ -303,7 +318,7 @@ static bool has_just_healed(const struct world *w)
 				s->delay_jitter_us + s->step_jitter_us;
 }
 
-/* Rule A5: whoever takes an address has heard nothing of it for as long as a lease. */
+/* A node takes an address only after seeing no owner for the duration of a lease (A5). */
 static void check_takeover_delay(struct world *w, unsigned int group, node_mask serving)
 {
 	node_mask before = w->arbiter.serving[group];
@@ -322,11 +337,11 @@ static void check_takeover_delay(struct world *w, unsigned int group, node_mask 
 	    was_stalled_recently(w, &w->node[1]) || !seen_at)
 		return;
 	if (w->now < seen_at + w->s->config.lease_us)
-		world_report_violation(w, "I1", "n%u takes g%u, for which n%u answered at %.6f", new_owner,
-			      group, 1 - new_owner, (double)seen_at / 1e6);
+		world_report_violation(w, "I1", "n%u takes g%u, for which n%u answered at %.6f",
+				       new_owner, group, 1 - new_owner, (double)seen_at / 1e6);
 }
 
-/* Who has left in good order leaves the other one without need of an arbiter (A3). */
+/* After a node's graceful leave, the other node does not need the arbiter (A3). */
 static bool schedule_has_leave(const struct schedule *s)
 {
 	for (size_t i = 0; i < s->n_faults; i++)
@@ -346,12 +361,14 @@ bool sim_arbiter_is_awaited(const struct world *w, const struct node *n)
 	return self.awaits_peer;
 }
 
-/* Rule A3: whoever is cut off gives up, and its kernel sees to it. After a clean stop of the other
- * node it may go on, but then that node takes nothing (A12). */
+/*
+ * An isolated node must stop serving, which its kernel enforces (A3). It may continue after a
+ * graceful stop of the other node, but that node must then take over nothing (A12).
+ */
 static void check_isolated_node_stops(struct world *w, const struct node *n)
 {
 	const struct node *other = &w->node[1 - n->id];
-	/* the kernel of an agent that does not run goes on granting (K8) */
+	/* The peer's kernel keeps granting while its daemon is not running (K8). */
 	bool peer_grants = (other->core && !node_is_stalled(other)) || (w->s->probes && other->up);
 	bool together = peer_grants && !w->net.cut[0][1][0] && !w->net.cut[1][0][0];
 	uint64_t *since = &w->arbiter.isolated_since[n->id];
@@ -367,11 +384,11 @@ static void check_isolated_node_stops(struct world *w, const struct node *n)
 	for (unsigned int g = 0; g < w->s->config.n_groups; g++)
 		if (group_has_address(w, g) && is_serving_group(w, n, g) &&
 		    (!schedule_has_leave(w->s) || is_serving_group(w, other, g)))
-			world_report_violation(w, "I1", "n%u answers for g%u, cut off since %.6f", n->id, g,
-				      (double)*since / 1e6);
+			world_report_violation(w, "I1", "n%u answers for g%u, cut off since %.6f",
+					       n->id, g, (double)*since / 1e6);
 }
 
-/* Rules A5, A8. */
+/* Checks rules A5 and A8 in scenarios with a healthy node. */
 static void check_healthy_node_keeps_groups(struct world *w)
 {
 	const struct schedule *s = w->s;
@@ -385,9 +402,11 @@ static void check_healthy_node_keeps_groups(struct world *w)
 		if (!(w->arbiter.protected_groups >> g & 1))
 			continue;
 		if (is_serving_group(w, other, g))
-			world_report_violation(w, "I1", "n%u takes g%u from a healthy owner", other->id, g);
+			world_report_violation(w, "I1", "n%u takes g%u from a healthy owner",
+					       other->id, g);
 		else if (!is_serving_group(w, n, g))
-			world_report_violation(w, "I3", "n%u is healthy, and gives up g%u", n->id, g);
+			world_report_violation(w, "I3", "n%u is healthy, and gives up g%u", n->id,
+					       g);
 	}
 	w->arbiter.protected_groups_set = true;
 }
@@ -398,11 +417,13 @@ void sim_arbiter_check_owners(struct world *w)
 	check_isolated_node_stops(w, &w->node[0]);
 	check_isolated_node_stops(w, &w->node[1]);
 	for (unsigned int g = 0; g < w->s->config.n_groups; g++) {
-		bool first = is_serving_group(w, &w->node[0], g), second = is_serving_group(w, &w->node[1], g);
+		bool first = is_serving_group(w, &w->node[0], g),
+		     second = is_serving_group(w, &w->node[1], g);
 		uint64_t *both = &w->arbiter.both_since[g], *none = &w->arbiter.none_since[g];
 
 		check_takeover_delay(w, g, (node_mask)(first | second << 1));
-		if (!first || !second || !is_conflict_detectable(w) || !group_has_address(w, g) || w->s->impaired_ports)
+		if (!first || !second || !is_conflict_detectable(w) || !group_has_address(w, g) ||
+		    w->s->impaired_ports)
 			*both = NEVER;
 		else if (*both == NEVER)
 			*both = w->now;
@@ -418,31 +439,32 @@ void sim_arbiter_check_owners(struct world *w)
 		if (w->now == *both || conflict_grace_us(w) > w->arbiter.excused_us[g])
 			w->arbiter.excused_us[g] = conflict_grace_us(w);
 		if (w->now - *both > max_double_owner_us(w->s) + w->arbiter.excused_us[g])
-			world_report_violation(w, "I1", "g%u is answered by both nodes since %.6f", g,
-				      (double)*both / 1e6);
+			world_report_violation(w, "I1", "g%u is answered by both nodes since %.6f",
+					       g, (double)*both / 1e6);
 	}
 }
 
-/* Or did, before it stood still: how long is by its own clock. */
+/* True also shortly after a stall, because the start-up wait runs on the node's own clock. */
 static bool is_node_starting(const struct world *w, const struct node *n)
 {
 	const struct core_config *c = &w->s->config;
 	uint64_t bound = c->startup_wait_us + 2 * c->timeout_us + sim_arbiter_max_outage_us(w->s);
 
-	return w->now < n->booted_at + bound || node_local_time(n, w->now) < n->stalled_local + bound;
+	return w->now < n->booted_at + bound ||
+	       node_local_time(n, w->now) < n->stalled_local + bound;
 }
 
 /*
- * Its agent runs since long ago, and it reaches the arbiter. It leaves to the other one what that
- * is about to take, if it hears it and is not heard.
+ * True if the daemon has been running for long enough and reaches the arbiter. A node defers to a
+ * starting peer whose heartbeats it receives but which does not receive its own.
  */
 static bool could_node_serve(const struct world *w, const struct node *n)
 {
 	const struct node *other = &w->node[1 - n->id];
 	struct core_self_info self;
 
-	if (!n->core || was_stalled_recently(w, n) || w->arbiter.cut_arbiter[n->id] || n->leave_requested ||
-	    is_node_starting(w, n) ||
+	if (!n->core || was_stalled_recently(w, n) || w->arbiter.cut_arbiter[n->id] ||
+	    n->leave_requested || is_node_starting(w, n) ||
 	    (other->core && is_node_starting(w, other) && w->net.cut[n->id][other->id][0]))
 		return false;
 	core_get_self_info(n->core, (ha_time){node_local_time(n, w->now)}, &self);
@@ -459,34 +481,36 @@ void sim_arbiter_check_service(struct world *w)
 	for (unsigned int g = 0; g < w->s->config.n_groups; g++) {
 		uint64_t since = w->arbiter.none_since[g];
 
-		/* one that did not stop holds up its group wherever it is heard (G3) */
+		/* A failed stop blocks the group on every node that learns of it (G3). */
 		if (since == NEVER || w->now < since + bound ||
 		    w->node[0].resource[g].stop_failed || w->node[1].resource[g].stop_failed)
 			continue;
 		if (could_node_serve(w, &w->node[0]) || could_node_serve(w, &w->node[1]))
 			world_report_violation(w, "I2", "nobody answers for g%u since %.6f", g,
-				      (double)since / 1e6);
+					       (double)since / 1e6);
 	}
 }
 
 void sim_arbiter_on_fault_end(struct world *w)
 {
 	bool healthy = w->s->arbiter && !w->arbiter.cut_arbiter[0] && !w->arbiter.cut_arbiter[1] &&
-		    !w->net.cut[0][1][0] && !w->net.cut[1][0][0] && !w->s->loss_permille &&
-		    !w->s->impaired_ports &&
-		    w->now >= w->arbiter.arbiter_changed_at + 2 * w->s->config.timeout_us;
+		       !w->net.cut[0][1][0] && !w->net.cut[1][0][0] && !w->s->loss_permille &&
+		       !w->s->impaired_ports &&
+		       w->now >= w->arbiter.arbiter_changed_at + 2 * w->s->config.timeout_us;
 
 	for (unsigned int n = 0; n < PAIR_SIZE; n++)
 		healthy = healthy && w->node[n].core && !is_node_starting(w, &w->node[n]) &&
-		       !was_stalled_recently(w, &w->node[n]) && !w->node[n].leave_requested;
+			  !was_stalled_recently(w, &w->node[n]) && !w->node[n].leave_requested;
 	w->arbiter.healed_at = w->now;
 	for (unsigned int g = 0; healthy && g < w->s->config.n_groups; g++)
-		w->arbiter.must_continue[g] = node_mask_count(w->arbiter.serving[g]) == 1 ? w->arbiter.serving[g] : 0;
+		w->arbiter.must_continue[g] =
+			node_mask_count(w->arbiter.serving[g]) == 1 ? w->arbiter.serving[g] : 0;
 }
 
 void sim_arbiter_check_stop(struct world *w, const struct node *n, unsigned int resource)
 {
-	if (w->s->arbiter && node_mask_has(w->arbiter.must_continue[resource], n->id)) /* a group each */
-		world_report_violation(w, "I3", "n%u gives up g%u though heartbeats pass again", n->id,
-			      resource);
+	/* each group has one resource */
+	if (w->s->arbiter && node_mask_has(w->arbiter.must_continue[resource], n->id))
+		world_report_violation(w, "I3", "n%u gives up g%u though heartbeats pass again",
+				       n->id, resource);
 }

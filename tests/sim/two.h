@@ -2,16 +2,19 @@
 #ifndef HF_SIM_TWO_H
 #define HF_SIM_TWO_H
 
-/* Two nodes with an arbiter (--two): who answers for an address on the segment, and who reaches the
- * arbiter. two.c has what must hold, two_draw.c what happens. */
+/*
+ * Two nodes with an arbiter (--two): which node serves an address on the segment, and which reaches
+ * the arbiter. tests/sim/two.c has the model and the invariants, and tests/sim/two_draw.c generates
+ * the schedules.
+ */
 
 #include "include/core.h"
 #include "tests/sim/schedule.h"
 
-#define PAIR_SIZE		 2
-#define ARBITER_GROUPS_MAX 40
+#define PAIR_SIZE	     2
+#define ARBITER_GROUPS_MAX   40
 #define ARBITER_GROUPS_USUAL 3
-#define ARBITER_ENDPOINT	 PAIR_SIZE /* as the end of a path */
+#define ARBITER_ENDPOINT     PAIR_SIZE /* the arbiter's ID as the end of a path */
 
 enum port_direction { PORT_INBOUND = 1, PORT_OUTBOUND = 2 };
 
@@ -19,17 +22,17 @@ struct world;
 struct node;
 struct sim_event;
 
-/* CORE_ACTION_ASK, as agents carry it out. */
+/* The state of a daemon that executes CORE_ACTION_PROBE_ADDRESS. */
 struct sim_address_probe {
-	uint32_t operation; /* 0: none is open */
+	uint32_t operation; /* 0: none is in progress */
 	bool claim;
-	bool unicast; /* each probe also goes to the peer's hardware address */
-	bool claimed; /* by the other one, since it began */
-	uint8_t remaining; /* probes to be sent */
+	bool unicast;	   /* each probe also goes to the peer's hardware address */
+	bool claimed;	   /* the peer has sent a claim since this probe began */
+	uint8_t remaining; /* probes still to be sent */
 	uint64_t started_at, ends_at;
 };
 
-/* One direction of a port, under one fault. */
+/* State of one direction of a port, for one fault. */
 struct sim_port_state {
 	uint64_t burst_until, busy_until;
 	unsigned int queued;
@@ -37,57 +40,63 @@ struct sim_port_state {
 };
 
 struct sim_arbiter {
-	uint8_t cut_frames[PAIR_SIZE][PAIR_SIZE]; /* from, to: how many faults cut it, but for heartbeats */
+	/* from, to: faults that block frames other than heartbeats */
+	uint8_t cut_frames[PAIR_SIZE][PAIR_SIZE];
 	uint8_t cut_arbiter[PAIR_SIZE];
 	struct sim_address_probe address_probe[PAIR_SIZE][ARBITER_GROUPS_MAX];
-	uint64_t both_since[ARBITER_GROUPS_MAX];	 /* two answer on one segment; NEVER */
-	uint64_t excused_us[ARBITER_GROUPS_MAX];	 /* of that time, by rule A8 */
-	uint64_t none_since[ARBITER_GROUPS_MAX];	 /* nobody answers; NEVER */
-	uint64_t seen_at[ARBITER_GROUPS_MAX][PAIR_SIZE]; /* it answered, and the other could hear it */
-	node_mask serving[ARBITER_GROUPS_MAX];	 /* who answers now */
+	uint64_t both_since[ARBITER_GROUPS_MAX]; /* both serve on one segment; else NEVER */
+	uint64_t excused_us[ARBITER_GROUPS_MAX]; /* the part of that time that rule A8 allows */
+	uint64_t none_since[ARBITER_GROUPS_MAX]; /* no node serves; else NEVER */
+	/* last served while the peer could see that */
+	uint64_t seen_at[ARBITER_GROUPS_MAX][PAIR_SIZE];
+	node_mask serving[ARBITER_GROUPS_MAX]; /* nodes that serve now */
 	uint64_t healed_at;
-	node_mask must_continue[ARBITER_GROUPS_MAX]; /* who is to go on with it: heartbeats pass again */
-	uint64_t isolated_since[PAIR_SIZE];	    /* it has neither the other one nor an arbiter */
-	uint64_t arbiter_changed_at, frames_changed_at;	    /* their ways changed last */
-	uint64_t changed_at;		    /* anything about nodes or network */
+	/* the node that must keep the group after a heal */
+	node_mask must_continue[ARBITER_GROUPS_MAX];
+	uint64_t isolated_since[PAIR_SIZE]; /* it reaches neither the peer nor the arbiter */
+	uint64_t arbiter_changed_at, frames_changed_at;
+	uint64_t changed_at; /* last change of any node or of the network */
 	struct sim_port_state port[FAULTS_MAX][2];
-	uint64_t pings_lost[PAIR_SIZE]; /* a bit for each, the newest lowest */
-	uint64_t macs_run_id[PAIR_SIZE];	  /* the run of the agent that was told its MAC */
-	uint64_t protected_groups;		  /* bit g: schedule.healthy must keep that group */
-	bool protected_groups_set;		  /* `kept` has been set */
+	uint64_t pings_lost[PAIR_SIZE];	 /* one bit per ping, the newest in bit 0 */
+	uint64_t macs_run_id[PAIR_SIZE]; /* the daemon run that was last given its MAC address */
+	uint64_t protected_groups;	 /* bit g: schedule.healthy_node must keep group g */
+	bool protected_groups_set;
 };
 
-/* ---- two.c ---- */
+/* ---- tests/sim/two.c ---- */
 void sim_arbiter_init(struct world *w);
-/* What somebody can do may be another thing from now on. */
+/* Call after any change that may affect which node can serve. */
 void sim_arbiter_on_topology_change(struct world *w);
-/* Heartbeats may pass again, and nothing else is wrong. */
+/* Call when a fault ends. If nothing else is wrong, the current owners must keep their groups. */
 void sim_arbiter_on_fault_end(struct world *w);
 void sim_arbiter_check_stop(struct world *w, const struct node *n, unsigned int resource);
 void sim_arbiter_on_daemon_exit(struct world *w, const struct node *n);
-/* Both run: whether the arbiter answers is nothing to them. */
+/* True if both daemons run and the view is stable, so that the arbiter does not matter. */
 bool sim_arbiter_both_nodes_up(const struct world *w);
-/* Each agent pings the arbiter all the time, and when its core asks for a control ping. */
+/* Pings the arbiter, periodically (`operation` is 0) or as a control ping for the core. */
 void sim_arbiter_send_ping(struct world *w, struct node *n, uint32_t operation);
 void sim_arbiter_on_ping_event(struct world *w, struct node *n, const struct sim_event *e);
 void sim_arbiter_start_probe(struct world *w, struct node *n, const struct core_action *action);
 void sim_arbiter_on_probe_event(struct world *w, struct node *n, const struct sim_event *e);
-/* Instead of I1; whenever something may have begun or ceased to answer. */
+/* Replaces the check of I1. Call whenever a resource may have begun or ceased to serve. */
 void sim_arbiter_check_owners(struct world *w);
 void sim_arbiter_check_service(struct world *w);
-/* The other node has stopped cleanly and waits for this one, or for an administrator (A12). */
+/* True if the other node has stopped gracefully and waits for `n` or for an administrator (A12). */
 bool sim_arbiter_is_awaited(const struct world *w, const struct node *n);
-/* The longest time for probe rounds (A5); 0 without an arbiter. */
+/* Returns the longest time for probe rounds in microseconds (A5), or 0 without an arbiter. */
 uint64_t sim_arbiter_max_probing_us(const struct schedule *s);
-/* How long nobody may serve a group while a node could (docs/protocol.md, A9). */
+/*
+ * Returns how long, in microseconds, a group may be unserved while a node could serve it
+ * (docs/protocol.md, A9).
+ */
 uint64_t sim_arbiter_max_outage_us(const struct schedule *s);
 
-/* ---- two_net.c ---- */
-/* What impaired ports add to the way of one packet; NEVER: it is lost. */
+/* ---- tests/sim/two_net.c ---- */
+/* Returns the delay in microseconds that impaired ports add to a packet, or NEVER if it is lost. */
 uint64_t sim_port_transit_us(struct world *w, uint8_t from, uint8_t to);
 bool sim_switch_passes_broadcast(struct world *w);
 
-/* ---- two_draw.c ---- */
+/* ---- tests/sim/two_draw.c ---- */
 void sim_arbiter_gen_schedule(const struct schedule_options *options, struct schedule *s);
 
 #endif

@@ -1,20 +1,22 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Schedules of two nodes with an arbiter (--two). The first seeds are all sets of six cuts: of
- * heartbeats and of other frames, each way, and of the way of each node to the arbiter; with the
- * owner on each node, with and without the kernel path, and at the start of both or of one. The
- * others are several sets one after the other, and what happens to nodes meanwhile. Every fourth of
- * them is one of the scenarios at the end of this file instead.
+ * Generates schedules for two nodes with an arbiter (--two). The first seeds enumerate all
+ * combinations of six cuts: heartbeats and other frames in each direction, and each node's path to
+ * the arbiter. They cover each node as the owner, with and without the BPF datapath, and the start
+ * of one or both nodes.
+ *
+ * Later seeds apply several sets of cuts in sequence, together with node faults. Every fourth of
+ * them is instead one of the scenarios at the end of this file.
  */
 #include "include/pair.h"
 #include "tests/sim/world.h"
 
 #include <string.h>
 
-#define CUT_SETS	   64
-#define SEEDS_WHILE_SERVING	   (CUT_SETS * 2 * 2) /* while a group is served: owner, kernel path */
-#define SEEDS_AT_STARTUP	   (CUT_SETS * 3)	  /* from the beginning: who starts */
-#define PHASES_MAX 6
+#define CUT_SETS	    64
+#define SEEDS_WHILE_SERVING (CUT_SETS * 2 * 2) /* times owner, times BPF datapath */
+#define SEEDS_AT_STARTUP    (CUT_SETS * 3)     /* node 0, node 1 or both start */
+#define PHASES_MAX	    6
 
 enum cut_bit {
 	HEARTBEATS_01 = 1,
@@ -48,13 +50,13 @@ static void add_cut_set_faults(struct schedule *s, uint64_t at, unsigned int set
 	for (unsigned int i = 0; i < sizeof(cut_faults) / sizeof(cut_faults[0]); i++)
 		if (set >> i & 1)
 			append_fault(s, (struct fault){.at_us = at,
-					      .duration_us = for_us,
-					      .type = cut_faults[i].type,
-					      .node = cut_faults[i].node,
-					      .peer = cut_faults[i].peer});
+						       .duration_us = for_us,
+						       .type = cut_faults[i].type,
+						       .node = cut_faults[i].node,
+						       .peer = cut_faults[i].peer});
 }
 
-/* What breaks in the world, mostly: a cable, a switch, the gateway, a filter. */
+/* Mostly picks realistic failures: a cable, a switch, the gateway or a packet filter. */
 static unsigned int gen_cut_set(struct rng *rng)
 {
 	static const uint8_t usual[] = {
@@ -78,12 +80,12 @@ static unsigned int gen_cut_set(struct rng *rng)
 				    : (unsigned int)rng_below(rng, CUT_SETS);
 }
 
-/* Of a node, or of both at once. */
+/* The fault affects one node, or both at once. */
 static void add_random_node_fault(struct schedule *s, uint64_t at, struct rng *rng)
 {
-	static const uint8_t types[] = {FAULT_CRASH_NODE, FAULT_CRASH_NODE, FAULT_CRASH_DAEMON,
-					FAULT_FREEZE,	  FAULT_FREEZE,	    FAULT_OVERLOAD,
-					FAULT_PAUSE,	  FAULT_KILL,	    FAULT_LEAVE,
+	static const uint8_t types[] = {FAULT_CRASH_NODE, FAULT_CRASH_NODE,    FAULT_CRASH_DAEMON,
+					FAULT_FREEZE,	  FAULT_FREEZE,	       FAULT_OVERLOAD,
+					FAULT_PAUSE,	  FAULT_KILL,	       FAULT_LEAVE,
 					FAULT_BLACKOUT,	  FAULT_FREEZE_IN_STEP};
 	uint64_t t = s->config.timeout_us;
 	struct fault f = {.at_us = at,
@@ -101,7 +103,7 @@ static void add_random_node_fault(struct schedule *s, uint64_t at, struct rng *r
 	append_fault(s, f);
 }
 
-/* Until all that is to come of a set has surely come. */
+/* A set of cuts lasts long enough for all of its consequences to occur. */
 static uint64_t phase_duration_us(const struct schedule *s)
 {
 	return 3 * sim_arbiter_max_outage_us(s) / 2 + 4 * s->config.timeout_us;
@@ -144,7 +146,8 @@ static void gen_arbiter_cluster(struct schedule *s, struct rng *rng)
 	gen_node_pair(s, rng);
 	c->lease_us = s->max_lease_us = c->timeout_us * rng_range(rng, 1000, 1700) / 1000;
 	schedule_init_small_groups(s, (unsigned int)rng_below(rng, PAIR_SIZE), rng);
-	for (unsigned int g = 1; g < c->n_groups; g++) /* only with consent: no address to ask */
+	/* a group without an address cannot be probed; this needs the user's consent */
+	for (unsigned int g = 1; g < c->n_groups; g++)
 		c->resources[g].address = rng_chance(rng, 800);
 	s->probes = rng_chance(rng, 600);
 	if (rng_chance(rng, 300))
@@ -167,11 +170,12 @@ static void make_enumerated_schedule(struct schedule *s, uint64_t i, struct rng 
 	stable_at = c->startup_wait_us + phase_duration_us(s);
 	s->faults_end_us = while_serving ? stable_at + phase_duration_us(s) : stable_at;
 	add_cut_set_faults(s, while_serving ? stable_at : 0, i % CUT_SETS, s->faults_end_us);
-	if (!while_serving && first_node < PAIR_SIZE) /* the other one comes when the faults have ended */
+	/* the other node boots after the faults have ended */
+	if (!while_serving && first_node < PAIR_SIZE)
 		s->boot_us[1 - first_node] = s->faults_end_us + c->timeout_us;
 }
 
-/* ---- scenarios with a healthy node (schedule.healthy) ---- */
+/* ---- scenarios with a healthy node (schedule.healthy_node) ---- */
 
 static void add_port_impairment(struct schedule *s, struct fault f, struct rng *rng)
 {
@@ -202,13 +206,15 @@ static void gen_impaired_port_scenario(struct schedule *s, uint64_t at, struct r
 	for (uint64_t i = rng_range(rng, 1, 4); i > 0; i--) {
 		uint64_t for_us = rng_range_log(rng, 2 * t, 60 * t);
 
-		add_port_impairment(s, (struct fault){.at_us = at, .duration_us = for_us, .node = other}, rng);
+		add_port_impairment(
+			s, (struct fault){.at_us = at, .duration_us = for_us, .node = other}, rng);
 		if (rng_chance(rng, 200))
-			append_fault(s, (struct fault){.at_us = at + rng_below(rng, for_us),
-					      .duration_us = rng_range(rng, t, 4 * t),
-					      .type = rng_chance(rng, 500) ? FAULT_LEAVE
-									   : FAULT_CRASH_NODE,
-					      .node = other});
+			append_fault(s,
+				     (struct fault){.at_us = at + rng_below(rng, for_us),
+						    .duration_us = rng_range(rng, t, 4 * t),
+						    .type = rng_chance(rng, 500) ? FAULT_LEAVE
+										 : FAULT_CRASH_NODE,
+						    .node = other});
 		at += for_us + rng_below(rng, 6 * t);
 	}
 	if (rng_chance(rng, 300))
@@ -224,33 +230,38 @@ static void gen_broadcast_limit_scenario(struct schedule *s, uint64_t at, struct
 
 	add_cut_set_faults(s, at, HEARTBEATS, for_us);
 	append_fault(s, (struct fault){.at_us = at,
-			      .duration_us = for_us,
-			      .type = FAULT_STORM,
-			      .value = (uint32_t)rng_range_log(rng, s->exchange_macs ? 1 : 80, 100)});
+				       .duration_us = for_us,
+				       .type = FAULT_STORM,
+				       .value = (uint32_t)rng_range_log(
+					       rng, s->exchange_macs ? 1 : 80, 100)});
 	s->faults_end_us = at + for_us;
 }
 
-/* The other node stops cleanly, this one loses its uplink, and the other node boots. */
+/* The other node stops gracefully, the healthy node loses its uplink, and the other node boots. */
 static void gen_maintenance_scenario(struct schedule *s, uint64_t at, struct rng *rng)
 {
 	uint8_t other = (uint8_t)(1 - s->healthy_node);
 	uint64_t t = s->config.timeout_us, away_us = rng_range(rng, 8 * t, 12 * t);
 	uint64_t for_us = away_us + s->config.startup_wait_us + phase_duration_us(s);
 
-	append_fault(s, (struct fault){.at_us = at, .duration_us = away_us, .type = FAULT_LEAVE, .node = other});
+	append_fault(s, (struct fault){.at_us = at,
+				       .duration_us = away_us,
+				       .type = FAULT_LEAVE,
+				       .node = other});
 	if (rng_chance(rng, 300))
-		append_fault(s,
-		    (struct fault){.at_us = at,
-				   .duration_us = away_us,
-				   .type = rng_chance(rng, 500) ? FAULT_DISK_FAIL : FAULT_DISK_SLOW,
-				   .value = (uint32_t)rng_range(rng, t, 20 * t),
-				   .node = other});
-	add_cut_set_faults(s, at + rng_below(rng, away_us), HEARTBEATS | FRAMES | ARBITER_0 << s->healthy_node, for_us);
+		append_fault(s, (struct fault){.at_us = at,
+					       .duration_us = away_us,
+					       .type = rng_chance(rng, 500) ? FAULT_DISK_FAIL
+									    : FAULT_DISK_SLOW,
+					       .value = (uint32_t)rng_range(rng, t, 20 * t),
+					       .node = other});
+	add_cut_set_faults(s, at + rng_below(rng, away_us),
+			   HEARTBEATS | FRAMES | ARBITER_0 << s->healthy_node, for_us);
 	s->faults_end_us = at + away_us + for_us;
 	s->healthy_from_us = NEVER; /* check_lost() applies instead */
 }
 
-/* The other node's port holds back its first packets until this node has taken over. */
+/* The other node's port holds back its first packets until the healthy node has taken over. */
 static void gen_delayed_packet_scenario(struct schedule *s, uint64_t at, struct rng *rng)
 {
 	uint8_t other = (uint8_t)(1 - s->healthy_node);
@@ -259,12 +270,13 @@ static void gen_delayed_packet_scenario(struct schedule *s, uint64_t at, struct 
 
 	add_cut_set_faults(s, at, HEARTBEATS, apart_us);
 	append_fault(s, (struct fault){.at_us = at + apart_us,
-			      .duration_us = sim_arbiter_max_outage_us(s),
-			      .type = FAULT_QUEUE,
-			      .kind = PORT_OUTBOUND,
-			      .node = other,
-			      .object = (uint16_t)rng_range(rng, 1, 10)});
-	add_cut_set_faults(s, at + apart_us, (HEARTBEATS_01 | FRAMES_01) << s->healthy_node, sim_arbiter_max_outage_us(s));
+				       .duration_us = sim_arbiter_max_outage_us(s),
+				       .type = FAULT_QUEUE,
+				       .kind = PORT_OUTBOUND,
+				       .node = other,
+				       .object = (uint16_t)rng_range(rng, 1, 10)});
+	add_cut_set_faults(s, at + apart_us, (HEARTBEATS_01 | FRAMES_01) << s->healthy_node,
+			   sim_arbiter_max_outage_us(s));
 	add_cut_set_faults(s, release, HEARTBEATS, rng_below(rng, 3 * t));
 	s->healthy_from_us = release - t;
 	s->faults_end_us = release + 6 * t;
@@ -273,16 +285,18 @@ static void gen_delayed_packet_scenario(struct schedule *s, uint64_t at, struct 
 static void gen_healthy_node_scenario(struct schedule *s, uint64_t number, struct rng *rng)
 {
 	static void (*const scenarios[])(struct schedule *, uint64_t, struct rng *) = {
-		gen_impaired_port_scenario, gen_broadcast_limit_scenario,    gen_maintenance_scenario, gen_delayed_packet_scenario,
-		gen_impaired_port_scenario, gen_impaired_port_scenario, gen_impaired_port_scenario,	gen_impaired_port_scenario};
+		gen_impaired_port_scenario, gen_broadcast_limit_scenario,
+		gen_maintenance_scenario,   gen_delayed_packet_scenario,
+		gen_impaired_port_scenario, gen_impaired_port_scenario,
+		gen_impaired_port_scenario, gen_impaired_port_scenario};
 	struct core_config *c = &s->config;
 	uint64_t which = number % (sizeof scenarios / sizeof *scenarios), at;
 
-	c->n_groups =
-		(uint16_t)(scenarios[which] == gen_broadcast_limit_scenario ? rng_range_log(rng, 2, ARBITER_GROUPS_MAX)
-							  : rng_range(rng, 1, ARBITER_GROUPS_USUAL));
+	c->n_groups = (uint16_t)(scenarios[which] == gen_broadcast_limit_scenario
+					 ? rng_range_log(rng, 2, ARBITER_GROUPS_MAX)
+					 : rng_range(rng, 1, ARBITER_GROUPS_USUAL));
 	gen_node_pair(s, rng);
-	if (rng_chance(rng, 500)) { /* as `holdfast setup` writes it */
+	if (rng_chance(rng, 500)) { /* the timing that `holdfast setup` writes */
 		c->timeout_us = 240 * USEC_PER_MSEC;
 		c->interval_us = c->timeout_us / 5;
 		c->lease_us = s->max_lease_us = c->timeout_us + c->interval_us;
@@ -290,8 +304,11 @@ static void gen_healthy_node_scenario(struct schedule *s, uint64_t number, struc
 		s->delay_jitter_us = USEC_PER_MSEC;
 	}
 	s->healthy_node = (uint8_t)rng_below(rng, PAIR_SIZE);
-	schedule_init_small_groups(s, scenarios[which] == gen_delayed_packet_scenario ? 1U - s->healthy_node : s->healthy_node,
-			      rng);
+	schedule_init_small_groups(s,
+				   scenarios[which] == gen_delayed_packet_scenario
+					   ? 1U - s->healthy_node
+					   : s->healthy_node,
+				   rng);
 	s->probes = rng_chance(rng, 600);
 	s->impaired_ports = scenarios[which] != gen_maintenance_scenario;
 	at = s->healthy_from_us = c->startup_wait_us + 4 * c->timeout_us;

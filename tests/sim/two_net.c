@@ -7,7 +7,10 @@
 
 #define STORM_BURST 5 /* broadcasts that pass back to back */
 
-/* With bursts, the port alternates between passing all and nothing, in the same overall ratio. */
+/*
+ * With bursts, the port alternates between passing and dropping all packets, at the same overall
+ * loss rate.
+ */
 static bool port_drops_packet(struct world *w, const struct fault *f, struct sim_port_state *port)
 {
 	uint64_t cycle_us = (uint64_t)f->object * USEC_PER_MSEC;
@@ -25,8 +28,9 @@ static bool port_drops_packet(struct world *w, const struct fault *f, struct sim
 	return port->dropping;
 }
 
-/* Tail drop. Without a service time the queue stands still until the fault ends. */
-static uint64_t port_queue_delay_us(struct world *w, const struct fault *f, struct sim_port_state *port)
+/* Models a tail-drop queue. Without a service time, the queue is blocked until the fault ends. */
+static uint64_t port_queue_delay_us(struct world *w, const struct fault *f,
+				    struct sim_port_state *port)
 {
 	uint64_t wait_us = port->busy_until > w->now ? port->busy_until - w->now : 0;
 

@@ -1,22 +1,28 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * DRBD as it is (docs/volumes.md, rules U2 and U8), for two copies of each volume: who
- * acknowledges writes, who is overwritten when two copies meet, and what the agent hears of it, and
- * when. Whoever can acknowledge a write does so all the time. What must hold, at any instant:
+ * Models the actual behaviour of DRBD for the two replicas of each volume (docs/volumes.md, U2 and
+ * U8): which replica acknowledges writes, which is overwritten when they connect, and when the
+ * daemon learns of it. A replica that can acknowledge writes is assumed to do so continuously.
+ * These invariants hold at every instant:
  *
- * U2 Never do two copies acknowledge writes.
- * U5 No copy is used that lacks an acknowledged write.
- * U8 The newest data are never overwritten.
- * X1 Nobody is switched off for the sake of groups whose data are not there.
+ * U2  Two replicas never both acknowledge writes.
+ * U5  A replica that lacks an acknowledged write is never used.
+ * U8  The newest data is never overwritten.
+ * X1  No node is fenced for the sake of groups whose data the surviving nodes lack.
  *
- * I2 includes that a group runs wherever its data are complete (recovery.c). A person's word that
- * old data are to be used makes them the newest.
+ * I2 also requires that a group runs wherever its data is complete (tests/sim/recovery.c).
+ * If an administrator forces the use of stale data, that data counts as the newest.
  */
 #include "tests/sim/world.h"
 
 #include <string.h>
 
-enum replica_event { REPLICA_SEND_REPORT, REPLICA_APPLY_DIRECTIVE, REPLICA_CONNECT, REPLICA_RESYNC_DONE };
+enum replica_event {
+	REPLICA_SEND_REPORT,
+	REPLICA_APPLY_DIRECTIVE,
+	REPLICA_CONNECT,
+	REPLICA_RESYNC_DONE
+};
 
 static struct sim_replica *peer_replica(struct sim_volume *v, const struct sim_replica *x)
 {
@@ -25,10 +31,12 @@ static struct sim_replica *peer_replica(struct sim_volume *v, const struct sim_r
 
 static struct sim_replica *replica_on_node(struct sim_volume *v, unsigned int node)
 {
-	return v->replica[0].node == node ? &v->replica[0] : v->replica[1].node == node ? &v->replica[1] : NULL;
+	return v->replica[0].node == node   ? &v->replica[0]
+	       : v->replica[1].node == node ? &v->replica[1]
+					    : NULL;
 }
 
-/* NULL: it promotes none. */
+/* Returns NULL if the resource promotes no volume. */
 static struct sim_volume *volume_for_resource(struct world *w, unsigned int resource)
 {
 	const struct core_config *c = &w->s->config;
@@ -39,17 +47,19 @@ static struct sim_volume *volume_for_resource(struct world *w, unsigned int reso
 	return NULL;
 }
 
-/* A clearance and a connection are known by their numbers: a newer one may have come by then. */
-static void schedule_replica_event(struct world *w, const struct sim_volume *v, const struct sim_replica *x,
-		  enum replica_event kind, uint64_t us)
+/* The event carries the number of its directive or connection, which may be obsolete by then. */
+static void schedule_replica_event(struct world *w, const struct sim_volume *v,
+				   const struct sim_replica *x, enum replica_event kind,
+				   uint64_t us)
 {
-	world_schedule_event(
-		w, w->now + us,
-		(struct sim_event){.type = SIM_EVENT_REPLICA,
-					 .node = x->node,
-					 .a = (uint32_t)(v - w->volumes.volume),
-					 .link = (uint8_t)kind,
-					 .b = kind == REPLICA_APPLY_DIRECTIVE ? x->directive.number : v->n_connects});
+	world_schedule_event(w, w->now + us,
+			     (struct sim_event){.type = SIM_EVENT_REPLICA,
+						.node = x->node,
+						.a = (uint32_t)(v - w->volumes.volume),
+						.link = (uint8_t)kind,
+						.b = kind == REPLICA_APPLY_DIRECTIVE
+							     ? x->directive.number
+							     : v->n_connects});
 }
 
 static uint64_t random_helper_delay_us(struct world *w)
@@ -61,10 +71,10 @@ static uint64_t random_helper_delay_us(struct world *w)
 		       : us;
 }
 
-/* ---- what must hold ---- */
+/* ---- invariants ---- */
 
 static bool acknowledges_writes(const struct world *w, const struct sim_volume *v,
-			 const struct sim_replica *x)
+				const struct sim_replica *x)
 {
 	const struct node *n = &w->node[x->node];
 
@@ -76,8 +86,8 @@ static void apply_writes_and_check(struct world *w, struct sim_volume *v)
 	unsigned int id = (unsigned int)(v - w->volumes.volume);
 
 	if (acknowledges_writes(w, v, &v->replica[0]) && acknowledges_writes(w, v, &v->replica[1]))
-		world_report_violation(w, "U2", "n%u and n%u acknowledge writes to v%u", v->replica[0].node,
-			      v->replica[1].node, id);
+		world_report_violation(w, "U2", "n%u and n%u acknowledge writes to v%u",
+				       v->replica[0].node, v->replica[1].node, id);
 	for (struct sim_replica *x = v->replica; x < v->replica + 2; x++) {
 		if (!acknowledges_writes(w, v, x))
 			continue;
@@ -88,7 +98,7 @@ static void apply_writes_and_check(struct world *w, struct sim_volume *v)
 	}
 }
 
-/* Its kernel has news. */
+/* The replica's kernel state has changed, and the helper reports it after a delay. */
 static void notify_replica_change(struct world *w, struct sim_volume *v, struct sim_replica *x)
 {
 	x->change++;
@@ -102,13 +112,13 @@ static void notify_both_replicas(struct world *w, struct sim_volume *v)
 	apply_writes_and_check(w, v);
 }
 
-/* ---- the link ---- */
+/* ---- the replication link ---- */
 
 static bool can_replicas_communicate(const struct world *w, const struct sim_volume *v)
 {
 	const struct node *a = &w->node[v->replica[0].node], *b = &w->node[v->replica[1].node];
-	bool shared =
-		w->s->replicas_share_link && (w->net.cut[a->id][b->id][0] || w->net.cut[b->id][a->id][0]);
+	bool shared = w->s->replicas_share_link &&
+		      (w->net.cut[a->id][b->id][0] || w->net.cut[b->id][a->id][0]);
 
 	return a->up && b->up && !a->paused && !b->paused && !w->volumes.cut && !shared;
 }
@@ -122,7 +132,8 @@ static void disconnect_replicas(struct world *w, struct sim_volume *v)
 
 static void schedule_connect_attempt(struct world *w, struct sim_volume *v, uint64_t us)
 {
-	if (v->link == SIM_DISCONNECTED && v->replica[0].may_connect && v->replica[1].may_connect && can_replicas_communicate(w, v))
+	if (v->link == SIM_DISCONNECTED && v->replica[0].may_connect && v->replica[1].may_connect &&
+	    can_replicas_communicate(w, v))
 		schedule_replica_event(w, v, v->replica, REPLICA_CONNECT, us);
 }
 
@@ -138,7 +149,7 @@ void sim_volume_on_topology_change(struct world *w)
 	}
 }
 
-/* The one that the other is overwritten from; NULL: both are the same. */
+/* Returns the replica that overwrites the other, or NULL if both are identical. */
 static struct sim_replica *find_resync_source(struct sim_volume *v)
 {
 	struct sim_replica *a = &v->replica[0], *b = &v->replica[1];
@@ -157,29 +168,32 @@ static void start_resync(struct world *w, struct sim_volume *v, struct sim_repli
 	struct sim_replica *x = peer_replica(v, source);
 
 	if (x->has_all_writes && !source->has_all_writes)
-		world_report_violation(w, "U8", "n%u overwrites the newest data of v%td with old ones",
-			      source->node, v - w->volumes.volume);
+		world_report_violation(w, "U8",
+				       "n%u overwrites the newest data of v%td with old ones",
+				       source->node, v - w->volumes.volume);
 	x->consistent = x->has_all_writes = false;
 	source->ahead = true;
 	source->standalone = source->primary;
 	v->link = SIM_RESYNC;
 	v->source = (uint8_t)(source - v->replica);
-	schedule_replica_event(w, v, x, REPLICA_RESYNC_DONE, rng_range_log(&w->net.rng, 10, 4 * w->s->config.timeout_us));
+	schedule_replica_event(w, v, x, REPLICA_RESYNC_DONE,
+			       rng_range_log(&w->net.rng, 10, 4 * w->s->config.timeout_us));
 }
 
 /*
- * It thaws a frozen one, if the other was attached anew, before it asks anybody. Only if their
- * numbers are the same: else they would not simply connect.
+ * DRBD resumes the I/O of a suspended primary on its own when a reattached peer appears. It does so
+ * only if their generation IDs match, because otherwise they would not simply connect.
  */
 static bool maybe_resume_suspended_io(struct world *w, struct sim_volume *v)
 {
 	for (struct sim_replica *x = v->replica; x < v->replica + 2; x++) {
 		const struct sim_replica *o = peer_replica(v, x);
 
-		if (!x->primary || x->standalone || x->ahead || !o->reattached || !o->consistent || o->ahead)
+		if (!x->primary || x->standalone || x->ahead || !o->reattached || !o->consistent ||
+		    o->ahead)
 			continue;
 		sim_trace(w, x->node, "volume  v%td: goes on since the other one is back",
-		      v - w->volumes.volume);
+			  v - w->volumes.volume);
 		x->standalone = x->ahead = true;
 		return true;
 	}
@@ -188,11 +202,13 @@ static bool maybe_resume_suspended_io(struct world *w, struct sim_volume *v)
 
 static void connect_replicas(struct world *w, struct sim_volume *v)
 {
-	struct sim_replica *a = &v->replica[0], *b = &v->replica[1], *source = find_resync_source(v);
+	struct sim_replica *a = &v->replica[0], *b = &v->replica[1],
+			   *source = find_resync_source(v);
 
-	if (v->link != SIM_DISCONNECTED || !a->may_connect || !b->may_connect || !can_replicas_communicate(w, v))
+	if (v->link != SIM_DISCONNECTED || !a->may_connect || !b->may_connect ||
+	    !can_replicas_communicate(w, v))
 		return;
-	/* who is promoted is not overwritten: it refuses, and they try again */
+	/* A primary refuses to be overwritten, and the replicas try again later. */
 	if ((a->primary && b->primary) || (source && peer_replica(v, source)->primary)) {
 		schedule_replica_event(w, v, a, REPLICA_CONNECT, w->s->config.timeout_us);
 		return;
@@ -211,9 +227,9 @@ static void connect_replicas(struct world *w, struct sim_volume *v)
 		return;
 	}
 	v->n_connects++;
-	sim_trace(w, -1, "volume  v%td: n%u and n%u meet%s%s", v - w->volumes.volume, a->node, b->node,
-	      source == a ? ", the first is newer" : "",
-	      source == b ? ", the second is newer" : "");
+	sim_trace(w, -1, "volume  v%td: n%u and n%u meet%s%s", v - w->volumes.volume, a->node,
+		  b->node, source == a ? ", the first is newer" : "",
+		  source == b ? ", the second is newer" : "");
 	if (source)
 		start_resync(w, v, source);
 	else
@@ -237,7 +253,7 @@ static void finish_resync(struct world *w, struct sim_volume *v, uint64_t n_conn
 	notify_both_replicas(w, v);
 }
 
-/* ---- the program beside the agent ---- */
+/* ---- the volume helper ---- */
 
 static node_mask visible_primaries(struct sim_volume *v, const struct sim_replica *x)
 {
@@ -255,15 +271,15 @@ static void report_replica_state(struct world *w, struct sim_volume *v, struct s
 
 	if (!n->core || (x->change == x->reported && x->applied_directive == x->reported_directive))
 		return;
-	if (n->paused) { /* so is the program: it tells later */
+	if (n->paused) { /* the helper is paused too, and reports later */
 		schedule_replica_event(w, v, x, REPLICA_SEND_REPORT, w->s->config.interval_us);
 		return;
 	}
 	event.volume = (struct replica_report){
 		.volume = (uint8_t)(v - w->volumes.volume),
-		.state = x->split_brain   ? REPLICA_SPLIT_BRAIN
-			: x->consistent ? REPLICA_CONSISTENT
-				   : REPLICA_PARTIAL,
+		.state = x->split_brain	 ? REPLICA_SPLIT_BRAIN
+			 : x->consistent ? REPLICA_CONSISTENT
+					 : REPLICA_PARTIAL,
 		.frozen = x->primary && !x->standalone && v->link == SIM_DISCONNECTED,
 		.ahead = x->ahead,
 		.seq = x->change,
@@ -278,20 +294,22 @@ static void report_replica_state(struct world *w, struct sim_volume *v, struct s
 	node_post_event(w, n, &event);
 }
 
-void sim_volume_queue_directive(struct world *w, const struct node *n, const struct replica_directive *directive)
+void sim_volume_queue_directive(struct world *w, const struct node *n,
+				const struct replica_directive *directive)
 {
 	struct sim_volume *v = &w->volumes.volume[directive->volume];
 	struct sim_replica *x = replica_on_node(v, n->id);
 
 	if (!x) {
-		world_report_violation(w, "bound", "n%u has no copy of v%u", n->id, directive->volume);
+		world_report_violation(w, "bound", "n%u has no copy of v%u", n->id,
+				       directive->volume);
 		return;
 	}
 	x->directive = *directive;
 	schedule_replica_event(w, v, x, REPLICA_APPLY_DIRECTIVE, random_helper_delay_us(w));
 }
 
-/* In good order the other one is asked, and goes on; a copy says of itself that it is old. */
+/* In a graceful disconnect, the primary continues and the leaving replica marks itself outdated. */
 static void disconnect_on_directive(struct world *w, struct sim_volume *v, struct sim_replica *x)
 {
 	struct sim_replica *o = peer_replica(v, x);
@@ -303,7 +321,8 @@ static void disconnect_on_directive(struct world *w, struct sim_volume *v, struc
 	disconnect_replicas(w, v);
 }
 
-static void apply_replica_directive(struct world *w, struct sim_volume *v, struct sim_replica *x, uint64_t number)
+static void apply_replica_directive(struct world *w, struct sim_volume *v, struct sim_replica *x,
+				    uint64_t number)
 {
 	const struct replica_directive *directive = &x->directive;
 
@@ -375,7 +394,8 @@ bool sim_volume_promote(struct world *w, const struct node *options, unsigned in
 		return false;
 	o = peer_replica(v, x);
 	if (r->standalone && (x->may_connect || v->link != SIM_DISCONNECTED))
-		world_report_violation(w, "U6", "n%u is promoted alone, and not cut off", options->id);
+		world_report_violation(w, "U6", "n%u is promoted alone, and not cut off",
+				       options->id);
 	if ((v->link != SIM_DISCONNECTED && o->primary) || (!x->consistent && !r->force) ||
 	    (v->link == SIM_DISCONNECTED && !r->standalone)) {
 		sim_trace(w, options->id, "volume  v%td cannot be promoted", v - w->volumes.volume);
@@ -397,7 +417,7 @@ bool sim_volume_promote(struct world *w, const struct node *options, unsigned in
 	return true;
 }
 
-/* What still waits is told to nobody: whoever did has been ended before (rule U7). */
+/* Suspended writes are never acknowledged, because their writers have been killed before (U7). */
 void sim_volume_demote(struct world *w, const struct node *options, unsigned int resource)
 {
 	struct sim_volume *v = volume_for_resource(w, resource);
@@ -453,7 +473,7 @@ static int find_group_volume(const struct world *w, unsigned int group)
 	return -1;
 }
 
-/* One of them has all data of the group, or it needs none. */
+/* True if one of the nodes has all data of the group, or if the group has no volume. */
 static bool nodes_have_group_data(const struct world *w, unsigned int group, node_mask nodes)
 {
 	int i = find_group_volume(w, group);
@@ -482,10 +502,12 @@ void sim_volume_check_fencing(struct world *w, const struct node *n)
 		    nodes_have_group_data(w, g, self.proposed | self.view.members))
 			return;
 	}
-	world_report_violation(w, "X1", "n%u has somebody switched off for data that are not there", n->id);
+	world_report_violation(w, "X1", "n%u has somebody switched off for data that are not there",
+			       n->id);
 }
 
-bool sim_volume_prevents_fencing(const struct world *w, const struct node *n, const struct node *dead)
+bool sim_volume_prevents_fencing(const struct world *w, const struct node *n,
+				 const struct node *dead)
 {
 	struct core_volume_info volume;
 	struct core_group_info info;
@@ -506,7 +528,7 @@ bool sim_volume_prevents_fencing(const struct world *w, const struct node *n, co
 }
 
 bool sim_volume_blocks_group(const struct world *w, unsigned int group,
-		       const struct core_group_info *info, node_mask present)
+			     const struct core_group_info *info, node_mask present)
 {
 	int v = find_group_volume(w, group);
 
@@ -514,8 +536,8 @@ bool sim_volume_blocks_group(const struct world *w, unsigned int group,
 	       (w->s->config.volumes[v].replica_nodes & ~present);
 }
 
-bool sim_volume_is_data_absent(const struct world *w, unsigned int group, const struct core_group_info *info,
-		    node_mask present)
+bool sim_volume_is_data_absent(const struct world *w, unsigned int group,
+			       const struct core_group_info *info, node_mask present)
 {
 	return info->blocked == GROUP_BLOCK_DATA && !nodes_have_group_data(w, group, present);
 }
@@ -525,7 +547,7 @@ void sim_volume_on_forced_promote(struct world *w, const struct event *e)
 	w->volumes.volume[e->arg[0]].forced_node = e->node;
 }
 
-/* The copy that the row does not name is to be overwritten (rule U13). */
+/* The replica that the record does not name is discarded and overwritten (U13). */
 static void resolve_split_brain(struct world *w, struct sim_volume *v, node_mask current)
 {
 	for (struct sim_replica *x = v->replica; x < v->replica + 2; x++) {
@@ -537,7 +559,8 @@ static void resolve_split_brain(struct world *w, struct sim_volume *v, node_mask
 	schedule_connect_attempt(w, v, random_helper_delay_us(w));
 }
 
-bool sim_volume_admin_repair(struct world *w, unsigned int group, const struct core_group_info *info)
+bool sim_volume_admin_repair(struct world *w, unsigned int group,
+			     const struct core_group_info *info)
 {
 	uint8_t id = world_find_coordinator(w);
 	int i = find_group_volume(w, group);
@@ -551,20 +574,20 @@ bool sim_volume_admin_repair(struct world *w, unsigned int group, const struct c
 		resolve_split_brain(w, v, volume.desired.up_to_date);
 		return true;
 	}
-	for (struct sim_replica *x = v->replica; info->blocked == GROUP_BLOCK_DATA && x < v->replica + 2;
-	     x++) {
+	for (struct sim_replica *x = v->replica;
+	     info->blocked == GROUP_BLOCK_DATA && x < v->replica + 2; x++) {
 		const struct sim_command promote = {.node = id,
-					      .kind = REQUEST_VOLUME_PROMOTE,
-					      .target = x->node,
-					      .object = (uint16_t)i,
-					      .value = 1 + w->now / USEC_PER_SEC};
+						    .kind = REQUEST_VOLUME_PROMOTE,
+						    .target = x->node,
+						    .object = (uint16_t)i,
+						    .value = 1 + w->now / USEC_PER_SEC};
 
 		struct node *absent = &w->node[peer_replica(v, x)->node];
 
 		if (!w->node[x->node].core || node_mask_has(w->lost, x->node) ||
 		    (absent->up && !node_mask_has(w->lost, absent->id)))
 			continue;
-		if (absent->up) { /* he pulls its plug first */
+		if (absent->up) { /* the administrator pulls its plug first */
 			w->lost &= ~node_bit(absent->id);
 			invariant_on_departure(w, absent);
 			node_crash(w, absent, false);
@@ -575,7 +598,7 @@ bool sim_volume_admin_repair(struct world *w, unsigned int group, const struct c
 	return false;
 }
 
-/* Reports, leaves, and rows that follow each other, before a start; then perhaps in vain. */
+/* A start is preceded by a chain of reports, directives and record updates, and may then fail. */
 uint64_t sim_volume_recovery_bound(const struct schedule *s)
 {
 	const struct core_config *c = &s->config;
@@ -583,6 +606,7 @@ uint64_t sim_volume_recovery_bound(const struct schedule *s)
 
 	if (!c->n_volumes)
 		return 0;
-	/* or before that copies that nobody remembers meet, and are made the same */
-	return 12 * latency_us + 2 * (s->start_us + s->stop_us) + (s->state_lost ? 12 : 4) * c->timeout_us;
+	/* If the cluster has lost its records, the replicas first have to connect and resync. */
+	return 12 * latency_us + 2 * (s->start_us + s->stop_us) +
+	       (s->state_lost ? 12 : 4) * c->timeout_us;
 }

@@ -2,8 +2,11 @@
 #ifndef HF_SIM_VOLUME_H
 #define HF_SIM_VOLUME_H
 
-/* Replicated volumes (--volumes): DRBD on two nodes each, and the program between it and the agent.
- * volume.c has what must hold, volume_draw.c what happens. */
+/*
+ * Replicated volumes (--volumes): DRBD on two nodes per volume, and the volume helper between DRBD
+ * and the daemon. tests/sim/volume.c has the model and the invariants, and tests/sim/volume_draw.c
+ * generates the schedules.
+ */
 
 #include "include/core.h"
 
@@ -16,74 +19,78 @@ struct sim_event;
 struct fault;
 struct cluster_survey;
 
-/* What one node has of a volume. */
+/* One node's replica of a volume. */
 struct sim_replica {
 	uint8_t node;
-	/* the kernel */
+	/* State of DRBD in the kernel. */
 	bool primary;
-	bool standalone; /* acknowledges without the other one; else it is frozen when that is away */
-	bool consistent; /* by its own metadata */
-	bool ahead; /* by its numbers it has gone on without the other */
-	bool last_primary;  /* was promoted last, and has not met the other one since */
-	bool reattached;  /* attached since it last met the other one */
+	bool standalone;   /* acknowledges writes without the peer, instead of suspending I/O */
+	bool consistent;   /* according to its own metadata */
+	bool ahead;	   /* its generation IDs show writes without the peer */
+	bool last_primary; /* was promoted last, and has not connected to the peer since */
+	bool reattached;   /* attached since it was last connected */
 	bool split_brain;
-	bool may_connect; /* it may be connected, and tries */
-	/* the truth */
+	bool may_connect; /* it is allowed to connect, and tries to */
+	/* Ground truth. */
 	bool has_all_writes; /* every acknowledged write */
-	/* the program beside the agent */
-	uint32_t change, reported;	 /* state of the kernel; what the agent was told */
-	uint32_t applied_directive, reported_directive;	 /* number of the clearance that was carried out last */
-	struct replica_directive directive; /* the newest one */
+	/* State of the volume helper. */
+	uint32_t change, reported; /* counter of kernel state changes; its last reported value */
+	uint32_t applied_directive, reported_directive; /* numbers of directives */
+	struct replica_directive directive;		/* the newest directive from the daemon */
 };
 
 enum sim_drbd_link { SIM_DISCONNECTED, SIM_RESYNC, SIM_IN_SYNC };
 
 struct sim_volume {
-	uint8_t link;	/* enum sim_link */
-	uint8_t source; /* while RESYNC */
-	uint8_t forced_node; /* by a person, to be used next whatever it has; NODE_NONE */
-	uint64_t n_connects;	/* counts connections */
+	uint8_t link;	     /* enum sim_drbd_link */
+	uint8_t source;	     /* index of the replica, during SIM_RESYNC */
+	uint8_t forced_node; /* an admin forced the use of its data; else NODE_NONE */
+	uint64_t n_connects;
 	struct sim_replica replica[2];
 };
 
 struct sim_volumes {
-	uint8_t cut;  /* how many faults cut the network between copies */
-	uint8_t slow; /* make that program late */
+	uint8_t cut;  /* number of faults that cut the replication network */
+	uint8_t slow; /* number of faults that delay the volume helper */
 	uint32_t slow_us;
 	struct sim_volume volume[SIM_VOLUMES_MAX];
 };
 
-/* Nodes or networks may have come or gone. */
+/* Call whenever a node or a network link may have failed or recovered. */
 void sim_volume_on_topology_change(struct world *w);
 void sim_volume_apply_fault(struct world *w, const struct fault *f, int delta);
 void sim_volume_handle_event(struct world *w, const struct sim_event *e);
 void sim_volume_on_power_off(struct world *w, const struct node *n);
-/* An agent has started, or goes on. */
+/* Call when a daemon has started, cold or hot. */
 void sim_volume_on_daemon_start(struct world *w, const struct node *n);
+/* Passes a replica directive from the core to the volume helper. The directive is copied. */
 void sim_volume_queue_directive(struct world *w, const struct node *n,
-		      const struct replica_directive *directive);
-/* The start or stop of a resource is done. False: it could not be promoted. */
+				const struct replica_directive *directive);
+/* Call when a resource has started or stopped. The start returns false if promotion failed. */
 bool sim_volume_promote(struct world *w, const struct node *options, unsigned int resource);
 void sim_volume_demote(struct world *w, const struct node *options, unsigned int resource);
-/* As its program finds it, also if its device has gone. */
+/* True if the resource's replica is still primary, even if its device has been removed. */
 bool sim_volume_is_promoted(struct world *w, const struct node *n, unsigned int resource);
-/* Rule X1: an order to switch a node off. */
+/* Checks that the node, which is about to fence another, has the data of some group (X1). */
 void sim_volume_check_fencing(struct world *w, const struct node *n);
-/* A half that has the data of no group lets the other one alone, though that is `dead`. */
-bool sim_volume_prevents_fencing(const struct world *w, const struct node *n, const struct node *dead);
-/* Rightly not placed: what has its data is not among `here`. */
+/* True if `n` does not fence `dead`, because its half has the data of no group that should run. */
+bool sim_volume_prevents_fencing(const struct world *w, const struct node *n,
+				 const struct node *dead);
+/* True if the group is legitimately unplaced, because a replica is not on a `present` node. */
 bool sim_volume_blocks_group(const struct world *w, unsigned int group,
-		       const struct core_group_info *info, node_mask present);
-/* The same by the truth: only a person can let it run without them. */
-bool sim_volume_is_data_absent(const struct world *w, unsigned int group, const struct core_group_info *info,
-		    node_mask present);
-/* What only a person can do for a group. True: it was done. */
-bool sim_volume_admin_repair(struct world *w, unsigned int group, const struct core_group_info *info);
-/* That command was carried out. */
+			     const struct core_group_info *info, node_mask present);
+/* True if the group is blocked and no `present` node really has its data, so an admin is needed. */
+bool sim_volume_is_data_absent(const struct world *w, unsigned int group,
+			       const struct core_group_info *info, node_mask present);
+/* Performs a repair that needs an administrator. Returns true if there was one to do. */
+bool sim_volume_admin_repair(struct world *w, unsigned int group,
+			     const struct core_group_info *info);
+/* Records that an administrator has forced the use of a stale replica. */
 void sim_volume_on_forced_promote(struct world *w, const struct event *e);
+/* Returns the time, in microseconds, that volumes add to a recovery. */
 uint64_t sim_volume_recovery_bound(const struct schedule *s);
 
-/* ---- volume_draw.c ---- */
+/* ---- tests/sim/volume_draw.c ---- */
 void schedule_add_volumes(struct schedule *s);
 void sim_volume_init(struct world *w);
 

@@ -1,14 +1,15 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Any small cluster, whose first groups have a volume each, with copies on two nodes. Besides all
- * other faults their network is cut, apart from heartbeats or with them, again and again.
+ * Adds volumes to the schedule of a small cluster. Each of the first groups gets a volume with
+ * replicas on two nodes. In addition to all other faults, the replication network is cut
+ * repeatedly, with or without the heartbeat network.
  */
 #include "tests/sim/world.h"
 
 #include <stdio.h>
 #include <string.h>
 
-#define VOLUME_STREAM 13
+#define VOLUME_STREAM	     13
 #define INITIAL_STATE_STREAM 14
 
 static void append_fault(struct schedule *s, struct fault f)
@@ -19,7 +20,7 @@ static void append_fault(struct schedule *s, struct fault f)
 	}
 }
 
-/* Two nodes that host; the better one is any. */
+/* Picks two nodes that can host groups, in random order of preference. */
 static void pick_replica_nodes(struct schedule *s, unsigned int group, struct rng *rng)
 {
 	struct core_config *c = &s->config;
@@ -47,13 +48,13 @@ static void add_group_volume(struct schedule *s, unsigned int group)
 	c->resources[first].address = false;
 	for (uint16_t r = (uint16_t)(first + 1);
 	     r < c->n_resources && c->resources[r].group == group; r++) {
-		c->resources[r].n_deps = 1; /* what is on it */
+		c->resources[r].n_deps = 1; /* the other resources use the volume */
 		c->resources[r].deps[0] = (uint16_t)(r - 1);
 	}
 	c->n_volumes = (uint8_t)(group + 1);
 }
 
-/* While one goes on alone the other comes back, or is left alone in its turn. */
+/* While one node runs standalone, the other returns or is left standalone in turn. */
 static void gen_alternating_outages(struct schedule *s, struct rng *rng)
 {
 	uint64_t t = s->config.timeout_us, at = s->faults_end_us;
@@ -63,11 +64,11 @@ static void gen_alternating_outages(struct schedule *s, struct rng *rng)
 		uint64_t for_us = rng_range_log(rng, t / 4, 12 * t);
 
 		append_fault(s, (struct fault){.at_us = at,
-				      .duration_us = for_us,
-				      .type = rng_chance(rng, 700)   ? FAULT_CRASH_NODE
-					      : rng_chance(rng, 500) ? FAULT_LEAVE
-								     : FAULT_CRASH_DAEMON,
-				      .node = rng_chance(rng, 500) ? ROLE_OWNER : node});
+					       .duration_us = for_us,
+					       .type = rng_chance(rng, 700)   ? FAULT_CRASH_NODE
+						       : rng_chance(rng, 500) ? FAULT_LEAVE
+									      : FAULT_CRASH_DAEMON,
+					       .node = rng_chance(rng, 500) ? ROLE_OWNER : node});
 		at += rng_chance(rng, 500) ? for_us + rng_range_log(rng, t / 50, 4 * t)
 					   : rng_below(rng, for_us);
 		node = (uint8_t)((node + 1) % s->config.n_nodes);
@@ -90,25 +91,26 @@ void schedule_add_volumes(struct schedule *s)
 		pick_replica_nodes(s, g, &rng);
 		add_group_volume(s, g);
 	}
-	if (s->fragment_bytes && s->fragment_bytes < 80) /* a row of a volume is larger than others */
+	/* a volume record is larger than the others */
+	if (s->fragment_bytes && s->fragment_bytes < 80)
 		s->fragment_bytes = 80;
-	if (!c->lease_margin_us) /* these are no addresses */
+	if (!c->lease_margin_us) /* stopping a volume needs a margin, unlike an address */
 		c->lease_margin_us = t / 10;
 	s->replicas_share_link = rng_chance(&rng, 500);
 	s->state_lost = rng_chance(&rng, 300);
 	if (rng_chance(&rng, 600))
 		gen_alternating_outages(s, &rng);
 	for (uint64_t n = rng_below(&rng, 5); n > 0; n--)
-		append_fault(s,
-		    (struct fault){.at_us = rng_below(&rng, s->faults_end_us),
-				   .duration_us = rng_range_log(&rng, t / 50, 12 * t),
-				   .type = rng_chance(&rng, 800) ? FAULT_REPLICA_CUT : FAULT_REPLICA_SLOW,
-				   .value = (uint32_t)rng_range_log(&rng, 100, 2 * t)});
+		append_fault(s, (struct fault){.at_us = rng_below(&rng, s->faults_end_us),
+					       .duration_us = rng_range_log(&rng, t / 50, 12 * t),
+					       .type = rng_chance(&rng, 800) ? FAULT_REPLICA_CUT
+									     : FAULT_REPLICA_SLOW,
+					       .value = (uint32_t)rng_range_log(&rng, 100, 2 * t)});
 }
 
 /* ---- before the first boot ---- */
 
-/* Whoever made a volume was told of it by a configuration: a state file has it from then on. */
+/* A node that created a volume has had it in its state file ever since. */
 static void init_state_file_volumes(struct world *w, struct node *n)
 {
 	const struct core_config *c = &w->s->config;
@@ -121,10 +123,11 @@ static void init_state_file_volumes(struct world *w, struct node *n)
 	n->has_state_file = true;
 }
 
-/* Nobody knows how it ended the last time: one copy may have gone on alone. */
+/* The cluster has no record of the last shutdown, so one replica may have run standalone. */
 static void gen_unknown_replica_history(struct sim_volume *v, struct rng *rng)
 {
-	struct sim_replica *x = &v->replica[rng_below(rng, 2)], *other = &v->replica[x == v->replica];
+	struct sim_replica *x = &v->replica[rng_below(rng, 2)],
+			   *other = &v->replica[x == v->replica];
 
 	x->reattached = other->reattached = true;
 	x->last_primary = rng_chance(rng, 700);
@@ -143,8 +146,8 @@ void sim_volume_init(struct world *w)
 
 		w->volumes.volume[i].forced_node = NODE_NONE;
 		node_mask_for_each (n, copies)
-			w->volumes.volume[i].replica[k++] =
-				(struct sim_replica){.node = (uint8_t)n, .consistent = true, .has_all_writes = true};
+			w->volumes.volume[i].replica[k++] = (struct sim_replica){
+				.node = (uint8_t)n, .consistent = true, .has_all_writes = true};
 		if (w->s->state_lost)
 			gen_unknown_replica_history(&w->volumes.volume[i], &rng);
 	}

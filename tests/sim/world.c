@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* The event queue and the main loop of the discrete-event simulation. */
 #include "tests/sim/world.h"
 
 #include <string.h>
 
-/* ---- the heap ---- */
+/* ---- the event queue, a binary min-heap ---- */
 
 static bool is_event_earlier(const struct sim_event *a, const struct sim_event *b)
 {
@@ -55,7 +56,7 @@ bool world_pop_event(struct event_heap *h, struct sim_event *ret)
 	return true;
 }
 
-/* ---- its life ---- */
+/* ---- life cycle and queries ---- */
 
 struct world *world_new(void)
 {
@@ -198,7 +199,7 @@ void world_start_schedule(struct world *w, const struct schedule *s)
 		n->bpf.sends_probes = s->probes;
 		n->rng = rng_make(s->seed, 1000 + i);
 		world_schedule_event(w, s->boot_us[i],
-			   (struct sim_event){.type = SIM_EVENT_BOOT, .node = i});
+				     (struct sim_event){.type = SIM_EVENT_BOOT, .node = i});
 		if (s->fencing)
 			world_schedule_event(
 				w, rng_below(&n->rng, s->fence_check_us),
@@ -206,8 +207,9 @@ void world_start_schedule(struct world *w, const struct schedule *s)
 	}
 	for (uint32_t k = 0; k < s->n_faults; k++)
 		if (!s->faults[k].dropped)
-			world_schedule_event(w, s->faults[k].at_us,
-				   (struct sim_event){.type = SIM_EVENT_FAULT_BEGIN, .a = k});
+			world_schedule_event(
+				w, s->faults[k].at_us,
+				(struct sim_event){.type = SIM_EVENT_FAULT_BEGIN, .a = k});
 	sim_arbiter_init(w);
 	sim_volume_init(w);
 	world_schedule_event(w, s->config.timeout_us, (struct sim_event){.type = SIM_EVENT_CHECK});
@@ -219,15 +221,16 @@ static void deliver_fence_confirmation(struct world *w, const struct sim_event *
 
 	event.fenced.node = (uint8_t)e->a;
 	event.fenced.incarnation = e->b;
-	event.fenced.by_admin = w->s->arbiter; /* these have no devices */
+	event.fenced.by_admin = w->s->arbiter; /* such clusters have no fence devices */
 	event.fenced.since.us = node_local_time(&w->node[e->node], w->now);
-	sim_trace(w, e->node, "fenced  n%u incarnation %llu is off", e->a, (unsigned long long)e->b);
-	if (!e->link) /* else a device has lied */
+	sim_trace(w, e->node, "fenced  n%u incarnation %llu is off", e->a,
+		  (unsigned long long)e->b);
+	if (!e->link) /* otherwise a miswired device gave a false reading */
 		sim_fence_record_down(w, e->a, e->b);
 	node_post_event(w, &w->node[e->node], &event);
 }
 
-/* What only some clusters have. */
+/* Handles the events of features that only some clusters have. */
 static void dispatch_feature_event(struct world *w, struct node *n, const struct sim_event *e)
 {
 	if (e->type == SIM_EVENT_ARBITER)
@@ -317,7 +320,7 @@ static void dispatch_event(struct world *w, const struct sim_event *e)
 	invariant_check_single_owner(w);
 }
 
-/* The node that ticks next; NULL if something else happens before. */
+/* Returns the node that ticks next, or NULL if a queued event comes first. */
 static struct node *next_ticking_node(struct world *w)
 {
 	uint64_t at = w->heap.n ? w->heap.entry[0].at : NEVER;
@@ -364,7 +367,8 @@ bool world_run_schedule(struct world *w, const struct schedule *s)
 		(void)sim_sites_run(w, s);
 	} else {
 		world_start_schedule(w, s);
-		while (!w->violated && (next = world_next_event_time(w)) != NEVER && next <= w->ends_at)
+		while (!w->violated && (next = world_next_event_time(w)) != NEVER &&
+		       next <= w->ends_at)
 			world_process_next_event(w);
 	}
 	w->stats.schedules++;

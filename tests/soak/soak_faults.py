@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The faults, and the plan of a round. A plan depends on nothing but the seed and the rig's class.
+"""Fault types and the plan of a round. A plan depends only on the seed and the class of the rig.
 
-A fault's constructor draws its parameters. `active()` is a generator for a context manager: it
-injects the fault, yields for as long as the fault lasts, and repairs it.
+The constructor of a fault chooses its parameters at random. `active()` is a generator for a context
+manager: it injects the fault, yields for the duration of the fault, and repairs it.
 """
 import contextlib
 import dataclasses
@@ -17,16 +17,22 @@ from soak_switch import port_set
 
 DIRECTIONS = {'inbound': ['oifname'], 'outbound': ['iifname'], 'both': ['iifname', 'oifname']}
 HEAVY_LOSS_PERCENT = 90
-LOSS_NOTICE = 3                             # seconds that a node may need to measure heavy loss
-FENCE_NOTICE = FENCE_CHECK_INTERVAL + 3     # a check takes time, and its result must spread
-STANDALONE_BOOT_TIME = 13                             # longer than the default startup_wait and a takeover
+# Seconds that a node may need to detect heavy packet loss.
+LOSS_NOTICE = 3
+# Seconds until all nodes know of a faulty fence device: the check must run, and its result must
+# propagate.
+FENCE_NOTICE = FENCE_CHECK_INTERVAL + 3
+# Seconds; longer than the default startup_wait plus a takeover.
+STANDALONE_BOOT_TIME = 13
 
 
 class Fault:
     weight = 1
-    needs = None            # an attribute that the rig must have
-    is_local = True         # affects only `node`, so the service on another node must not notice
-    uses = None             # two faults of one round must not use the same part of the same node
+    needs = None            # the name of a rig attribute that must be true
+    # The fault affects only `node`, so it must not disturb a service on another node.
+    is_local = True
+    # The affected component. Two faults of one round must not use the same component of a node.
+    uses = None
 
     def __init__(self, rng, rig, node):
         self.node = node
@@ -42,7 +48,7 @@ class Fault:
 
 
 def choose_links(rng, rig):
-    """Link 0 is the clients' network."""
+    """Chooses the links that a fault affects. Link 0 is the client network."""
     return rng.choice([[0], [1], [0, 1], [0, 1]]) if rig.link_count == 2 else [0]
 
 
@@ -51,7 +57,7 @@ def switch_ports(hosts, links):
 
 
 def drop_rules(side, other_side, links, match=''):
-    """Rules that drop the frames from one set of hosts to another one."""
+    """Returns nftables rules that drop the frames from one set of hosts to another."""
     return [f'iifname {switch_ports(side, links)} oifname {switch_ports(other_side, links)} {match} drop']
 
 
@@ -61,7 +67,7 @@ def while_file_exists(path):
     os.unlink(path)
 
 
-# ---- the network ----
+# ---- Network faults ----
 
 class Loss(Fault):
     weight = 8
@@ -80,7 +86,7 @@ class Loss(Fault):
 
 
 class DeadPort(Fault):
-    """The port keeps its carrier and forwards nothing."""
+    """The switch port keeps its carrier but forwards no frames."""
     weight = 3
 
     def draw(self, rng, rig):
@@ -112,7 +118,7 @@ class PulledCable(Fault):
 
 
 class Delay(Fault):
-    """A delay of a minute holds every frame until the repair."""
+    """Delays frames. A delay of one minute holds every frame until the fault is repaired."""
     weight = 4
 
     def draw(self, rng, rig):
@@ -128,7 +134,7 @@ class Delay(Fault):
 
 
 class FullQueue(Fault):
-    """The requests of the client and the observer fill the queue."""
+    """Limits the bandwidth, so that the requests of the client and the observer fill the queue."""
     uses = 'queue'
 
     def draw(self, rng, rig):
@@ -152,7 +158,7 @@ class HeartbeatFilter(Fault):
 
 
 class SplitWithClient(Fault):
-    """The node and the client are on one side, and all other hosts on the other."""
+    """Partitions the node and the client from all other hosts."""
     weight, is_local = 2, False
 
     def active(self, rig, oracles):
@@ -164,7 +170,8 @@ class SplitWithClient(Fault):
 
 
 class IsolatedPorts(Fault):
-    """The node reaches everything except the other nodes. A pair cannot survive this."""
+    """The node reaches every host except the other nodes. A two-node cluster suffers split brain.
+    """
     is_local = False
 
     def active(self, rig, oracles):
@@ -178,7 +185,7 @@ class IsolatedPorts(Fault):
 
 
 class StormControl(Fault):
-    """Each port of a node accepts only so many broadcasts a second."""
+    """The switch limits the broadcast rate on the port of each node."""
     weight, is_local = 2, False
 
     def draw(self, rng, rig):
@@ -211,7 +218,7 @@ class DeadGateway(Fault):
             yield
 
 
-# ---- machines and daemons ----
+# ---- Machine and daemon faults ----
 
 class PowerCut(Fault):
     weight, uses = 3, 'machine'
@@ -253,10 +260,10 @@ class ServiceCrash(Fault):
         yield
 
 
-# ---- devices and agents that lie ----
+# ---- Devices and agents that report wrong results ----
 
 class ArpProxyForDeadNode(Fault):
-    """The node loses power, and the switch goes on answering for the floating IP in its name."""
+    """The node loses power, but the switch still answers ARP for the floating IP with its MAC."""
     uses, is_local = 'machine', False
 
     def draw(self, rng, rig):
@@ -267,7 +274,7 @@ class ArpProxyForDeadNode(Fault):
             rig.cut_power(self.node)
             with oracles.exposed(self, holds=lambda: not rig.has_power(self.node)):
                 yield
-            # A fence device could switch the node on, and make the confirmation a lie.
+            # A fence device could power the node on, which would make the confirmation false.
             if self.confirm and not rig.has_fencing:
                 peer = next(node for node in rig.names if node != self.node)
                 oracles.note(rig.command(peer, 'fence', 'confirm', self.node,
@@ -276,7 +283,7 @@ class ArpProxyForDeadNode(Fault):
 
 
 class BmcReadsOff(Fault):
-    """The BMC is that of a spare machine. Only `lying_device()` plans this fault."""
+    """The configured BMC belongs to a spare machine. Only `lying_device()` plans this fault."""
     weight, needs, uses = 0, 'has_fencing', 'bmc'
 
     def active(self, rig, oracles):
@@ -320,7 +327,7 @@ class SlowStop(Fault):
         yield from while_file_exists(f'{rig.dir}/{self.node}.stop-is-slow')
 
 
-# ---- maintenance ----
+# ---- Maintenance operations ----
 
 class Reboot(Fault):
     weight, uses = 3, 'machine'
@@ -383,7 +390,7 @@ class GroupMove(Fault):
         yield
 
 
-# ---- plans ----
+# ---- Plans ----
 
 @dataclasses.dataclass
 class Step:
@@ -396,7 +403,7 @@ class Step:
 
 
 class Plan:
-    """`owner` runs the group when the round begins. The steps may overlap."""
+    """The faults of one round, which may overlap. `owner` runs the group when the round begins."""
 
     def __init__(self, seed, rig):
         self.rng, self.rig, self.steps = random.Random(seed), rig, []
@@ -414,7 +421,7 @@ class Plan:
         return f'owner {self.owner}: ' + '; '.join(map(str, self.steps))
 
     def spares_owner(self):
-        """Whether the faults are confined to one node, and that node is not the owner."""
+        """Returns whether all faults are confined to one node other than the owner."""
         nodes = {step.fault.node for step in self.steps}
         return (len(nodes) == 1 and self.owner not in nodes
                 and all(step.fault.is_local for step in self.steps))
@@ -443,7 +450,8 @@ class Plan:
         for _ in range(self.rng.choice([0, 1, 1, 2, 2, 3])):
             self.add_random(self.rng.uniform(0, 2))
 
-    # The following combinations are too rare in a mixture.
+    # A random mixture produces the following combinations too rarely, so they are planned
+    # explicitly.
 
     def lossy_node(self):
         self.add(Loss, self.rng.choice([self.owner, self.standby]), 0, self.rng.uniform(4, 6),
@@ -460,7 +468,9 @@ class Plan:
         self.add(HeartbeatFilter, self.rng.choice([self.owner, self.standby]), 0.3, 4)
 
     def lying_device(self):
-        """Nothing can notice that a device has begun to lie until it is checked again."""
+        """The BMC starts to misreport, and the next fault waits until a device check can detect
+        that.
+        """
         self.add(BmcReadsOff, self.owner, 0, FENCE_NOTICE + 5)
         self.add(self.rng.choice([DeadPort, IsolatedPorts, HeartbeatFilter]), self.owner,
                  FENCE_NOTICE + 1, 3.5)

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The oracles. They judge by the wire, the service's lock and the injected faults.
+"""The test oracles. They rely on observed traffic, the lock of the service and the injected faults.
 
-Holdfast's status is only ever the subject of a check, never its evidence. Times are microseconds
+The status that Holdfast reports is checked, but is never used as evidence. Times are microseconds
 of CLOCK_MONOTONIC, as in lib.Watch.
 """
 import contextlib
@@ -12,16 +12,19 @@ import typing
 SECOND = 1000000
 PROBE_PERIOD_US = 10000
 MAX_REPLY_GAP_US = 25000         # a node that misses two of the observer's requests has stopped answering
-SPLIT_RESOLUTION_US = SECOND     # holdfast-two-nodes(7): after a split, one node stops within a second
+# After a partition heals, one node stops within a second (holdfast-two-nodes(7)).
+SPLIT_RESOLUTION_US = SECOND
 
 
 @dataclasses.dataclass
 class Exposure:
     """A fault after which the cluster would not survive one more failure."""
     fault: object
-    due: int                   # from then on, the status must show it
-    holds: typing.Callable     # false once the cluster has repaired it, as by a power cycle
-    measure_us: int            # a daemon must have run for so long to be able to know
+    due: int                   # the time from which the status must report the fault
+    # returns false once the cluster has repaired the fault, for example by a power cycle
+    holds: typing.Callable
+    # the time for which a daemon must have run before it can detect the fault
+    measure_us: int
 
 
 class Oracles:
@@ -31,7 +34,7 @@ class Oracles:
         self.notice_us = rig.detection_ms * 1000 + SECOND
         self.exposures = []
         self.split_since = None
-        self.violations = {}   # oracle -> its first finding
+        self.violations = {}   # oracle name -> its first violation
         self.timeline = []
         self.status_checks = 0
 
@@ -43,13 +46,14 @@ class Oracles:
             self.violations[oracle] = text
             self.note(f'VIOLATION {oracle}: {text}')
 
-    # ---- what the faults declare ----
+    # ---- Expectations that the faults declare ----
 
     @contextlib.contextmanager
     def exposed(self, fault, seconds=None, holds=lambda: True, is_measured=False):
-        """The status must not be healthy after `seconds`; by default the detection time and 1 s.
+        """Declares that the status must not be healthy once the fault has lasted for `seconds`.
 
-        If the fault `is_measured` over time, a daemon that starts or resumes gets that time again.
+        The default is the detection time plus 1 s. If `is_measured` is true, the daemon detects the
+        fault by measuring over time, so the delay starts again whenever a daemon starts or resumes.
         """
         delay = self.notice_us if seconds is None else int(seconds * SECOND)
         exposure = Exposure(fault, self.watch.now() + delay, holds, delay * is_measured)
@@ -60,18 +64,21 @@ class Oracles:
             exposure.holds = None
 
     def allow_split_brain(self):
-        """The nodes of a pair reach the arbiter but not each other (docs/guarantees.md)."""
+        """Tolerates two owners, because both nodes reach the arbiter but not each other
+        (docs/guarantees.md).
+        """
         self.split_since = self.split_since or self.watch.now()
 
-    # ---- the status is honest ----
+    # ---- Oracle: the status is accurate ----
 
     def client_log_end(self):
-        """The time up to which the client has written its log; 0 if it lags far behind."""
+        """Returns the time up to which the client has written its log, or 0 if it lags far behind.
+        """
         samples = self.watch.questions(self.watch.now() - SECOND)
         return samples[-1][0] if samples else 0
 
     def is_unanswered(self, since, until):
-        """Whether the client asked all the time, and got no reply."""
+        """Returns whether the client sent requests throughout the period and received no reply."""
         stalled = sum(us for t, us in self.watch.client_stalls() if since < t <= until)
         return all(responder[0] == '=' for _, responder in self.watch.replies(since - stalled, until))
 
@@ -84,9 +91,11 @@ class Oracles:
                 yield exposure
 
     def check_status(self, wait):
-        """Queries all nodes if none may say "healthy". `wait(condition)` waits for a short time.
+        """Queries all nodes while "healthy" would be wrong, and records a violation if one reports
+        it.
 
         A reason against "healthy" counts only if it held from before the query until after it.
+        `wait(condition)` must wait briefly for a condition.
         """
         queried_at, logged = self.watch.now(), self.client_log_end()
         unanswered = logged and self.is_unanswered(logged - self.notice_us, logged)
@@ -101,17 +110,18 @@ class Oracles:
             for exposure in self.due_exposures(queried_at):
                 if queried_at - self.rig.running_since[node] >= exposure.measure_us:
                     self.record_violation('healthy-exposed', f'{node} says healthy during {exposure.fault}')
-            # If the service has just returned, the client finds out with its next requests.
+            # If the service has just recovered, the next requests of the client will show that.
             until = answered + 5 * PROBE_PERIOD_US
             if (unanswered and wait(lambda: self.client_log_end() > until)
                     and self.is_unanswered(logged - self.notice_us, self.client_log_end())):
                 self.record_violation('healthy-unanswered', f'{node} says healthy, but the client has had '
                               f'no answer for {self.notice_us / SECOND} s')
 
-    # ---- one owner ----
+    # ---- Oracle: at most one owner ----
 
     def check_owners(self, repaired):
-        """`repaired` is when the last fault ended."""
+        """Checks that the group never ran twice. `repaired` is the time when the last fault ended.
+        """
         now = self.watch.now()
         periods = [(self.start, now)]
         if self.split_since:
@@ -122,10 +132,10 @@ class Oracles:
         if nodes := self.rig.service_conflicts():
             self.record_violation('two-services', f'{nodes[0]} started the service while it ran elsewhere')
 
-    # ---- the service stays, or returns ----
+    # ---- Oracle: the service stays available or recovers ----
 
     def check_undisturbed(self, owner):
-        """For rounds whose faults are confined to a standby node."""
+        """Checks that faults confined to a standby node caused neither a failover nor an outage."""
         now = self.watch.now()
         others = set(self.watch.answering_nodes(self.start, now)) - {owner}
         outage = self.watch.outage_ms(self.start, now)
@@ -147,7 +157,7 @@ class Oracles:
                 self.record_violation('crash', f'holdfastd on {node} died of signal {-daemon.returncode}')
 
     def record_reply_periods(self):
-        """Adds to the timeline when each node began and ceased to answer."""
+        """Adds the periods in which each node replied to the timeline."""
         periods = {}
         for t, responder in self.watch.replies(self.start):
             node_periods = periods.setdefault(responder, [])

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The clusters of the random-fault run, and the operations on their machines."""
+"""The cluster configurations ("rigs") of the random-fault run, and operations on their nodes."""
 import contextlib
 import fcntl
 import os
@@ -46,7 +46,7 @@ esac
 
 
 def setup_detection_ms():
-    """The detection time that `holdfast setup` writes for a pair."""
+    """Returns the detection time that `holdfast setup` configures for a two-node cluster."""
     with open(f'{TOP}/setup/internal.h', encoding='utf-8') as header:
         return int(re.search(r'#define PLAN_FAST_DETECTION "(\d+)ms"', header.read())[1])
 
@@ -66,9 +66,9 @@ class Rig(lib.Cluster):
         super().__init__(nodes=self.size, detection=f'{self.detection_ms}ms', **options)
         self.switch = Switch(self.ns('sw'))
         self.unplugged = []   # (host, link), once for each fault that has pulled this cable
-        self.daemons = []     # (node, process) of each daemon that was ever started
-        self.running_since = {}  # node -> when its daemon started or resumed, as Watch.now()
-        self.revision = 0     # of the configuration
+        self.daemons = []     # (node, process) for every daemon started so far
+        self.running_since = {}  # node -> the time (Watch.now()) when its daemon started or resumed
+        self.revision = 0     # the revision number of the configuration
         self.mutex = {node: threading.RLock() for node in self.names}
         self.macs['c'] = '02:5a:00:00:00:fe'
         if self.has_arbiter:
@@ -116,7 +116,7 @@ class Rig(lib.Cluster):
         sh('ip', '-n', self.ns('sw'), 'link', 'set', f'p{host}-{link}', state, check=False)
 
     def locked(self, node):
-        """Keeps others from switching the node's power."""
+        """Returns the lock that serializes power operations on the node."""
         return self.mutex[node]
 
     def has_power(self, node):
@@ -146,7 +146,7 @@ class Rig(lib.Cluster):
             self.start(node)
 
     def start_daemon(self, node):
-        """Starts holdfastd if the node has power and lacks it, as the service manager would."""
+        """Starts holdfastd if the node has power and no running daemon, as systemd would."""
         with self.locked(node):
             if self.has_power(node) and not self.daemon_runs(node):
                 self.start(node)
@@ -161,7 +161,7 @@ class Rig(lib.Cluster):
             daemon.wait()
 
     def command(self, node, *arguments, timeout=5):
-        """Runs the CLI and returns its last line. Commands may fail while faults last."""
+        """Runs the CLI and returns its exit status and last line. It may fail during a fault."""
         try:
             result = sh(f'{BIN}/holdfast', '--socket', self.socket(node), *arguments, check=False,
                         timeout=timeout, stdin=subprocess.DEVNULL)
@@ -171,7 +171,7 @@ class Rig(lib.Cluster):
         return f'exit {result.returncode}: {output}'
 
     def quick_status(self, node):
-        """Returns None unless the daemon answers promptly."""
+        """Returns the status, or None if the daemon does not reply promptly."""
         with contextlib.suppress(OSError, KeyError, ValueError):
             with lib.Varlink(self.socket(node)) as daemon:
                 daemon.sock.settimeout(0.3)
@@ -182,7 +182,7 @@ class Rig(lib.Cluster):
         return True
 
     def service_conflicts(self):
-        """The nodes that started the service while another instance held its lock."""
+        """Returns the nodes that started the service while another instance held its lock."""
         return []
 
 
@@ -221,7 +221,7 @@ class FencedTrio(Rig, power.PoweredCluster):
     def __init__(self):
         super().__init__(fencing=f'check_interval = "{FENCE_CHECK_INTERVAL}s";')
         self.heartbeat = [0, 1]
-        self.reads_off = set()  # nodes whose BMC reads "off" whatever the truth is
+        self.reads_off = set()  # nodes whose BMC reports "off" regardless of the real power state
         for node in self.names:
             directory = f'{self.dir}/{node}.ocf/soak'
             os.makedirs(directory)

@@ -21,7 +21,7 @@ ROTATION = ['pair', 'fenced', 'pair', 'fenced', 'pair-cable', 'trio', 'pair', 'f
 TICK = 0.1
 SERVICE_LIMIT = 30      # seconds after the repair; covers startup_wait and one retry of fencing
 HEALTHY_LIMIT = 90
-OPERATOR_DELAY = 4      # the cluster gets this long before the operator steps in
+OPERATOR_DELAY = 4      # seconds for automatic recovery before the operator intervenes
 
 
 @dataclasses.dataclass
@@ -60,13 +60,14 @@ class Round:
         return {node: self.rig.quick_status(node) for node in self.rig.names}
 
     def unhealthy_reasons(self, statuses):
-        """What keeps the nodes from saying "healthy"."""
+        """Returns the reasons why nodes do not report "healthy"."""
         return [f'{node}: ' + ('; '.join(status['verdict']['reasons']) if status else 'no status')
                 for node, status in statuses.items()
                 if not status or status['verdict']['level'] != 'healthy']
 
     def prepare(self):
-        """Every round starts from a healthy cluster, or the status oracles would be vacuous."""
+        """Starts the round from a healthy cluster; otherwise the status oracles would be vacuous.
+        """
         rig, owner, watch = self.rig, self.plan.owner, self.rig.watch
         self.oracles = Oracles(rig, watch)
 
@@ -99,13 +100,15 @@ class Round:
                 step.result()
 
     def act_as_operator(self, statuses):
-        """Does what is an administrator's job by design. Nothing here hurries a recovery."""
+        """Performs the actions that require an administrator by design. None speeds up a recovery.
+        """
         for node, status in statuses.items():
             if not self.rig.has_power(node):
                 self.oracles.note(f'the operator switches {node} on')
                 self.rig.restore_power(node)
             for reason in status['verdict']['reasons'] if status else ():
-                # Quarantine and failover_limit: "... To admit it now: holdfast server start n1"
+                # The reasons for quarantine and failover_limit end in a command, as in "... To
+                # admit it now: holdfast server start n1".
                 advice = reason.partition(' holdfast ')[2].split()
                 is_limit = 'lost repeatedly' in reason or 'failover_limit' in reason
                 if is_limit and advice[1:2] == ['start'] and reason not in self.advice_taken:

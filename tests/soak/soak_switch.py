@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Faults of the network. They are all made in the switch, so they outlast the reboot of a node."""
+"""Network faults. All are injected in the switch, so that they persist when a node reboots."""
 import contextlib
 import ctypes
 import heapq
@@ -13,7 +13,8 @@ import time
 
 from lib import VIP, sh
 
-OBSERVER_PORTS = '41000-41039'  # probe.c sends its requests to each node's MAC address from these
+# probe.c uses these ports for the requests that it sends to the MAC address of each node.
+OBSERVER_PORTS = '41000-41039'
 CLONE_NEWNET = 0x40000000
 ETH_P_ARP = 0x0806
 
@@ -44,7 +45,7 @@ def logged_frames(data):
 
 
 def with_udp_checksum(frame):
-    """Completes the checksum of a UDP/IPv4 frame; veth leaves that to an imaginary card."""
+    """Fills in the checksum of a UDP/IPv4 frame, which veth omits because of checksum offload."""
     if frame[12:15] != b'\x08\x00\x45' or frame[23] != socket.IPPROTO_UDP:
         return frame
     words = frame[26:34] + b'\0\x11' + frame[38:40] + frame[34:40] + frame[42:]
@@ -57,7 +58,7 @@ def port_set(ports):
 
 
 class Switch:
-    """Each method is a context manager: the fault lasts until the block ends."""
+    """Injects network faults. Each fault method is a context manager that undoes it on exit."""
 
     def __init__(self, namespace):
         self.namespace = namespace
@@ -93,7 +94,9 @@ class Switch:
 
     @contextlib.contextmanager
     def thread(self, work):
-        """Runs `work(ready, done)`, which takes two events, in the switch's namespace."""
+        """Runs `work(ready, done)` in a thread in the switch's namespace. Both arguments are
+        Events.
+        """
         ready, done, errors = threading.Event(), threading.Event(), []
 
         def main():
@@ -118,10 +121,10 @@ class Switch:
 
     @contextlib.contextmanager
     def delay(self, matches, seconds):
-        """Delays ARP, ICMP and UDP by `seconds()` each. What is left is delivered at the end.
+        """Delays each ARP, ICMP and UDP frame by `seconds()`, and flushes the queue on exit.
 
-        The kernel may lack netem. So a rule behind all others drops each frame and passes a copy
-        to a thread, which sends it out of the same port later.
+        The kernel may lack netem. Instead, a rule that runs after all others drops each frame and
+        passes a copy to a thread, which later sends it through the same port.
         """
         group = next(self.numbers)
 

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The oracles of the random-fault run can fail. They read made-up logs here, on a virtual clock."""
+"""Checks that the oracles of the random-fault run detect violations, using synthetic logs and a
+virtual clock.
+"""
 import types
 
 import pytest
@@ -25,7 +27,9 @@ class OracleFixture:
         self.oracles = Oracles(rig, watch)
 
     def run(self, seconds, *replies):
-        """`replies` are those of each period: 'n1' to the client, '=n1' to the observer."""
+        """Advances the clock and logs `replies` in each probe period: 'n1' is a reply to the
+        client, and '=n1' a reply to the observer.
+        """
         with open(self.path, 'a', encoding='ascii') as log:
             for _ in range(round(seconds * SECOND / PROBE_PERIOD_US)):
                 self.time += PROBE_PERIOD_US

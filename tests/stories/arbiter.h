@@ -2,7 +2,10 @@
 #ifndef HF_TEST_STORY_ARBITER_H
 #define HF_TEST_STORY_ARBITER_H
 
-/* Two nodes with an arbiter and one address. Each has a clock of its own, and can run alone. */
+/*
+ * Fixture: two nodes with an arbiter and one address. Each node has its own clock and can be run
+ * separately.
+ */
 #include "include/core.h"
 #include "tests/unit/test.h"
 
@@ -19,21 +22,21 @@ struct node {
 	struct core *core;
 	struct core_config config;
 	ha_time now, next_question, answer_at;
-	struct core_action ask;	     /* the open one; operation 0: none */
-	uint32_t ping;		     /* the control ping that is to be answered; 0: none */
-	unsigned int pings, passing; /* of control pings, only each `passing`-th is answered */
+	struct core_action ask;	     /* the pending address probe; operation 0: none */
+	uint32_t ping;		     /* the control ping that awaits its reply; 0: none */
+	unsigned int pings, passing; /* only every `passing`-th control ping gets a reply */
 	uint8_t loss_percent;
 	bool disk_fails;
-	enum address_probe_result result;  /* of all of them, but: */
-	enum address_probe_result claimed; /* of claims */
-	bool arbiter;		   /* it answers */
-	bool runs, stuck;	   /* its stop fails */
+	enum address_probe_result result;  /* result of address probes, except claims */
+	enum address_probe_result claimed; /* result of claims */
+	bool arbiter;			   /* the arbiter replies to this node */
+	bool runs, stuck;		   /* stuck: stopping the resource fails */
 	unsigned int asked, claims;
 	struct heartbeat_header queued; /* see queue_heartbeat() */
 	struct group_observed queued_actual;
 	struct group_desired queued_intent;
-	struct event last[700]; /* by id */
-	struct node *other;	/* who hears it, and can be asked; NULL: nobody */
+	struct event last[700]; /* the newest event of each ID */
+	struct node *other;	/* the peer that receives its heartbeats and probes, or NULL */
 };
 
 static struct pair {
@@ -134,8 +137,8 @@ static void run(struct pair *p, uint8_t i, uint64_t us)
 	ha_time until = ha_time_add(n->now, us);
 
 	while (ha_time_before(n->now, until)) {
-		ha_time next =
-			ha_time_min(ha_time_min(core_next_deadline(n->core), until), n->next_question);
+		ha_time next = ha_time_min(ha_time_min(core_next_deadline(n->core), until),
+					   n->next_question);
 
 		if (n->ping) {
 			uint32_t operation = n->ping;
@@ -151,10 +154,11 @@ static void run(struct pair *p, uint8_t i, uint64_t us)
 			n->next_question = ha_time_add(n->now, INTERVAL);
 			if (n->arbiter)
 				arbiter_replies(n, 0);
-		} else if (n->ask.address_probe.operation && ha_time_reached(n->answer_at, n->now)) {
-			struct core_event e = {
-				.type = CORE_EVENT_ADDRESS_PROBED,
-				.asked = {n->ask.address_probe.operation, (uint8_t)ask_others(n), "02:aa"}};
+		} else if (n->ask.address_probe.operation &&
+			   ha_time_reached(n->answer_at, n->now)) {
+			struct core_event e = {.type = CORE_EVENT_ADDRESS_PROBED,
+					       .asked = {n->ask.address_probe.operation,
+							 (uint8_t)ask_others(n), "02:aa"}};
 
 			n->ask.address_probe.operation = 0;
 			take(n, &e);
@@ -177,7 +181,7 @@ static void step(struct pair *p, uint8_t i, const struct core_event *event)
 	take(&p->nodes[i], event);
 }
 
-/* Keeps the heartbeat that node `i` would send now. */
+/* Saves the heartbeat that node `i` would send now, for later delivery. */
 static void queue_heartbeat(struct pair *p, uint8_t i)
 {
 	struct node *n = &p->nodes[i];
@@ -192,15 +196,15 @@ static void deliver_heartbeat(struct pair *p, uint8_t i)
 {
 	const struct node *n = &p->nodes[i];
 	const struct heartbeat v = {.header = n->queued,
-				 .n_groups = 1,
-				 .observed_groups = &n->queued_actual,
-				 .desired_groups = &n->queued_intent};
+				    .n_groups = 1,
+				    .observed_groups = &n->queued_actual,
+				    .desired_groups = &n->queued_intent};
 
 	take(&p->nodes[1 - i],
 	     &(struct core_event){.type = CORE_EVENT_HEARTBEAT, .heartbeat.heartbeat = &v});
 }
 
-/* The kernel of the other node answers a probe of node `i`, for an agent that does not run. */
+/* The peer's kernel replies to a probe from node `i` while the peer's daemon is not running. */
 static void kernel_replies(struct pair *p, uint8_t i)
 {
 	const struct node *other = &p->nodes[1 - i];
@@ -221,7 +225,7 @@ static void report_mac(struct pair *p, uint8_t i)
 	take(&p->nodes[i], &(struct core_event){.type = CORE_EVENT_MACS, .macs = {1, {{2, i}}}});
 }
 
-/* Another life, with what is configured now. Returns what core_new() does. */
+/* Starts a new incarnation with the current configuration. Returns the result of core_new(). */
 static int start(struct pair *p, uint8_t i, bool remembers)
 {
 	struct node *n = &p->nodes[i];
@@ -286,7 +290,7 @@ static void story_end(bool failed)
 	*w = (struct pair){0};
 }
 
-/* Both are configured alike, and neither has started. */
+/* Gives both nodes the same configuration, without starting them. */
 static void begin_pair(struct pair *p)
 {
 	const struct core_config config = {

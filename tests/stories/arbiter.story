@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# Two nodes with an arbiter, mostly one of them alone (rules A1 to A8). Faults of both are the
-# simulator's (--two). A beat each 100 ms, silence counts after 300 ms, a lease lasts 360 ms, and a
-# node waits 1 s for the other one at its start. A probe round takes 40 ms and a claim 100 ms, so
-# that 9 rounds take 420 ms and 32 take 1340 ms.
+# Two nodes with an arbiter, mostly with one node running alone (rules A1 to A8). The simulator
+# (--two) covers faults of both nodes. The heartbeat interval is 100 ms, the timeout 300 ms and the
+# lease 360 ms, and a starting node waits 1 s for its peer. A probe round takes 40 ms and a claim
+# 100 ms, so 9 rounds take 420 ms and 32 rounds take 1340 ms.
 about arbiter
 
 define start $nodes...: for n in $nodes: start($n,no) = 0
@@ -13,7 +13,7 @@ define both start and hear each other: start n0 n1; they hear each other; wait 2
 
 define $n goes on for $time: call run $n $time
 define wait $time: call run_both $time
-# Who is heard can also ask the other one for the address.
+# A node whose heartbeats arrive can also probe its peer for the address.
 define $n is heard by $other: set $n.other=&nodes[$other]
 define $n is not heard: set $n.other=NULL
 define they hear each other: n0 is heard by n1; n1 is heard by n0
@@ -27,27 +27,27 @@ condition $n waits: not $n.runs
 condition only n0 serves: n0 serves and n1 waits
 condition $n has no event $names...: each name in $names: $n.last[EVENT_$name].id = 0
 
-story alone after a start it serves what nobody answers for, and claims it first (A3, A5, A6)
+story a node that starts alone claims an unanswered address, then serves it (A3, A5, A6)
 	n1 starts alone; n1 goes on for 900ms; n1 waits; n1.claims = 0
 	n1 goes on for 400ms; n1 serves; n1.claims = 1; n1.asked >= 9
 	self(n1).arbiter_quorum; self(n1).lease_valid; self(n1).arbiter_reached_at.us
 
-story without an arbiter it has no view; when that ceases to answer, its lease ends (A3)
+story a lone node has no view without the arbiter, and loses its lease with it (A3)
 	n0 starts alone; set n0.arbiter=no; n0 goes on for 3s; n0 waits; not self(n0).quorate
 	set n0.arbiter=yes; n0 goes on for (TIMEOUT + 2 * LEASE); n0 serves
 	set n0.arbiter=no; n0 goes on for (LEASE - 200ms); n0 serves
 	n0 goes on for 200ms; n0 waits; not self(n0).lease_valid
 	set n0.arbiter=yes; n0 goes on for (TIMEOUT + 2 * LEASE); n0 serves # by itself
 
-# The pings are not in step with the heartbeats.
-story after the last reply of the arbiter the whole lease is left for a pause (A20)
+# The pings are not synchronized with the heartbeats.
+story the lease lasts its full time after the arbiter's last reply (A20)
 	for pings in 10..25
 		n0 starts alone; n0 goes on for 2s; set n0.arbiter=no
 		for ping in 1..$pings: n0 goes on for 40ms; n0 gets ARBITER asked=n0.now
 		n0 goes on for (LEASE - 1ms); n0 serves; self(n0).lease_valid
 		n0 goes on for 2ms; n0 waits
 
-story whose address answers is served: it stays where it is, and the status says by whom (A5)
+story a group whose address is answered is not taken over, and the status names the host (A5)
 	n1 starts alone; the questions of n1 for the address get REPLIED
 	n1 goes on for 3s; n1 waits; n1.claims = 0
 	group(n1).blocked = GROUP_BLOCK_ADDRESS_IN_USE; group(n1).address_holder = "02:aa"
@@ -56,17 +56,17 @@ story whose address answers is served: it stays where it is, and the status says
 	the questions of n1 for the address get NO_REPLY; n1 goes on for 1200ms; n1 waits # it was alive
 	n1 goes on for 500ms; n1 serves
 
-story of two that claim at once the first in rank goes on (A6)
+story the higher-ranked node wins simultaneous claims (A6)
 	for n,does in n0,serves n1,waits
 		$n starts alone; the claims of $n get CLAIMED; $n goes on for 3s; $n $does
 
-story alone it asks for the address that it has; of two that answer the second in rank stops (A8)
+story a lone owner probes its address, and the lower-ranked of two owners stops (A8)
 	for n,does in n0,serves n1,waits
 		$n starts alone; $n goes on for 2s; $n serves
 		the questions of $n for the address get REPLIED; $n goes on for 500ms; $n $does
 		$n.last[EVENT_ADDRESS_ANSWERED].arg[0] = ($n + 1)
 
-story the first in rank need not have the number 0 (A6, A8, J8)
+story the highest-ranked node need not have number 0 (A6, A8, J8)
 	for number,does in 1,serves 2,waits
 		two nodes; configure n_nodes=3 self=$number nodes[2]=n0.config.nodes[0]
 		configure nodes[0].removed=yes nodes[0].votes=0 nodes[0].hosts=no
@@ -76,13 +76,13 @@ story the first in rank need not have the number 0 (A6, A8, J8)
 		the questions of n0 for the address get REPLIED; n0 goes on for 500ms; n0 $does
 		n0.last[EVENT_ADDRESS_ANSWERED].arg[0] = $number
 
-story what was not answered while the agent stood still counts for nothing (A5)
+story probes that went unanswered while the daemon was stalled do not count (A5)
 	n1 starts alone; the questions of n1 for the address get REPLIED; n1 goes on for 2s
 	the questions of n1 for the address get NO_REPLY; n1 goes on for 1200ms
 	set n1.now.us=(n1.now.us + 250ms) # no lease is over yet
 	n1 goes on for 1200ms; n1 waits; n1 goes on for 500ms; n1 serves
 
-story the later order wins here too, if nobody else answers for what did not stop (G17)
+story a start command overrides a failed stop if no other host answers for the address (G17)
 	n1 starts alone; n1 goes on for 2s; set n1.stuck=yes
 	n1 gets REQUEST kind=REQUEST_GROUP_STOP target=nobody; n1 goes on for 1s
 	group(n1).state = GROUP_STOP_FAILED
@@ -92,8 +92,8 @@ story the later order wins here too, if nobody else answers for what did not sto
 	the questions of n1 for the address get NO_REPLY; the claims of n1 get NO_REPLY
 	n1 goes on for 3s; group(n1).state = GROUP_ONLINE
 
-# When they hear each other again, the rows of one say nothing to the other.
-story cut off from each other they got different configurations, and both serve (A8, C3)
+# When they reconnect, neither node can interpret the other's records.
+story one of two owners with different configurations stops when they reconnect (A8, C3)
 	two nodes; start n0 n1; wait 2s; n0 serves; n1 serves
 	set n0.config.config_hash=1 n0.config.objects_hash=1; call reconfigure n0
 	they hear each other; wait (LEASE + TIMEOUT); only n0 serves
@@ -101,23 +101,23 @@ story cut off from each other they got different configurations, and both serve 
 	wait 3s; only n0 serves # so it stays, and the other one takes over as ever
 	n1 is not heard; n1 goes on for (2 * TIMEOUT + 1500ms); n1 serves
 
-story the lease of who is cut off counts from the first heartbeat that is missing (A5)
+story the wait for an unreachable owner's lease starts at the first missed heartbeat (A5)
 	two nodes; both start and hear each other; only n0 serves
 	set n1.asked=0; they lose each other; n1 goes on for 420ms; n1 waits; n1.asked >= 7
 	n1 goes on for 130ms; n1 serves; n1.last[EVENT_PROBES_UNANSWERED].arg[0] = 9
 
-story for a program nobody would answer: there it counts from the end of the timeout
+story for a group without an address, the wait starts when the timeout expires
 	two nodes; configure resources[r0].address=no; both start and hear each other
 	only n0 serves; they lose each other; n1 goes on for (TIMEOUT + 320ms); n1 waits
 	n1 goes on for 200ms; n1 serves
 
-story a lost heartbeat or two: who answers for the address is asked, and nothing else follows
+story a few lost heartbeats trigger address probes and nothing else
 	two nodes; both start and hear each other; clear n1.last n1.asked n1.claims
 	for time in 1..5: n0 is not heard; wait 100ms; n0 is heard by n1; wait 100ms
 	only n0 serves; n1.asked > 0; n1.claims = 0; n1 has no event ADDRESS_ANSWERED NODE_SILENT
 
-# Its row stays that of who serves it, and there it goes on when they meet again.
-story they do not hear each other, but the address is still answered (A7)
+# The record keeps naming the node that serves the group, which stays there after they reconnect.
+story the group stays with its owner during a partition if its address is answered (A7)
 	for has,other in n0,n1 n1,n0
 		two nodes; start n0 n1
 		if $has = n1: n1 goes on for 2s; n0 catches up with n1
@@ -127,7 +127,7 @@ story they do not hear each other, but the address is still answered (A7)
 		they hear each other; wait 2s; $has serves; $other waits
 		for n in n0 n1: $n has no event GROUP_STOPPING
 
-story that a node has once started alone makes no later failover a start of the whole cluster (G8)
+story an earlier lone start does not turn a later failover into a cold start (G8)
 	two nodes; configure groups[g0].failover_manual=yes
 	start n1; n1 goes on for 2s; n0 catches up with n1; start n0; they hear each other; wait 2s
 	n0 gets REQUEST kind=REQUEST_GROUP_MOVE target=n0; wait 2s; only n0 serves
@@ -138,11 +138,11 @@ define a person says that n1 is off, and n0 goes on without an arbiter
 	n0 serves; not self(n0).arbiter_quorum; they lose each other; wait 2s; n0 waits; n1 waits
 	n0 gets REQUEST kind=REQUEST_FENCE_CONFIRM target=n1; wait 2s; n0 serves; self(n0).arbiter_quorum
 
-story the word of a person counts until that node is heard again (A3, X11)
+story an administrator's confirmation holds until the peer is reachable again (A3, X11)
 	a person says that n1 is off, and n0 goes on without an arbiter
 	n1 is heard by n0; wait TIMEOUT; wait (TIMEOUT + LEASE); n0 waits
 
-story of a later life of that node one word is enough (A3, X11)
+story one heartbeat from a later incarnation ends the confirmation (A3, X11)
 	a person says that n1 is off, and n0 goes on without an arbiter
 	start(n1,yes) = 0; n1 is heard by n0; wait 200ms
 	n1 is not heard; wait (TIMEOUT + LEASE); n0 waits
@@ -159,7 +159,7 @@ define n1 is confirmed off
 define the daemon of n0 restarts after $time
 	set n0.now.us=(n0.now.us + $time); clear n0.last; call resume n0
 
-story the lease outlasts a restart while the peer is known to be out
+story the lease outlasts a daemon restart while the peer is known to be down
 	for clean in yes no
 		n0 serves and may stall for 5s
 		if $clean: n1 stops cleanly
@@ -169,7 +169,7 @@ story the lease outlasts a restart while the peer is known to be out
 			the daemon of n0 restarts after 2s; n0 goes on for 100ms
 			n0 serves; n0 has no event LEASE_EXPIRED GROUP_STOPPING
 
-story the long lease is cut back as soon as the peer is heard again
+story the long lease is shortened as soon as the peer is reachable again
 	for clean in yes no
 		n0 serves and may stall for 5s
 		if $clean: n1 stops cleanly
@@ -178,33 +178,33 @@ story the long lease is cut back as soon as the peer is heard again
 		n1 is heard by n0; wait 200ms; n1 is not heard
 		set n0.arbiter=no; n0 goes on for (LEASE + 1ms); n0 waits
 
-story a peer that is merely silent may be running, so the lease stays short
+story a peer that is merely unreachable may be running, so the lease stays short
 	n0 serves and may stall for 5s; they lose each other; n0 goes on for 2s
 	n0 serves; needs_daemon(n0)
 	set n0.arbiter=no; n0 goes on for LEASE; n0 waits; not needs_daemon(n0)
 
-story a cold start does not wait for a peer that was absent, but still asks for the address
+story a cold start does not wait for a peer that was absent, but still probes the address
 	for result,does in NO_REPLY,serves REPLIED,waits
 		two nodes; configure startup_wait_us=60s; start n0; n0 gets PEER_WAS_ABSENT
 		the questions of n0 for the address get $result; the claims of n0 get $result
 		n0 goes on for LEASE; n0 waits; n0 goes on for 3s; n0 $does
 
-# ---- the evidence for a takeover, clean stops and confirmations ----
+# ---- evidence for a takeover, clean stops and confirmations ----
 
 define n0 is the owner: two nodes; both start and hear each other; only n0 serves
 define $n leaves: $n gets LEAVE; wait 1s; self($n).mode = NODE_MODE_STOPPED
 define $n boots: start($n,yes) = 0
 
-story a node whose control pings are lost takes nothing, although the arbiter answers (A5)
+story a node that loses its control pings does not take over although the arbiter answers (A5)
 	n0 is the owner; set n1.passing=0; they lose each other; wait 10s; only n0 serves
 
-story each lost control ping costs more rounds, up to 32 valid ones (A5)
+story each lost control ping adds probe rounds, up to 32 valid rounds (A5)
 	for each,valid,before in 2,32,2500ms 3,32,3700ms
 		n0 is the owner; set n1.passing=$each; they lose each other
 		n1 goes on for $before; n1 waits; n1 goes on for 1s; n1 serves
 		n1.last[EVENT_PROBES_UNANSWERED].arg[0] = $valid
 
-story so does a loss of pings before the silence (A5)
+story ping loss before the peer became unreachable also adds probe rounds (A5)
 	n0 is the owner; set n1.loss_percent=4; they lose each other; wait 2s; n1 serves
 	n1.last[EVENT_PROBES_UNANSWERED].arg[0] = 17
 
@@ -218,26 +218,26 @@ story a heartbeat from before the failover does not stop the new owner (A8)
 	the questions of n1 for the address get NO_REPLY; wait 3s; n1 serves; n0 waits; clear n1.last
 	call deliver_heartbeat n0; wait 2s; n1 has no event GROUP_STOPPING
 
-story a current heartbeat does, if the other node does not hear this one (A8)
+story a current heartbeat stops the second owner if the link works in one direction only (A8)
 	two nodes; start n0 n1; they hear each other; wait 2s; they lose each other; wait 2s
 	n0 serves; n1 serves; call queue_heartbeat n0; call deliver_heartbeat n0; wait 250ms; n1 waits
 
-story of two owners the lossy one gives way, whichever has the newer row (A8)
+story the owner with packet loss yields, whichever owner has the newer record (A8)
 	for lossy,healthy in n0,n1 n1,n0
 		n0 is the owner; they lose each other; wait 2s; n0 serves; n1 serves
 		set $lossy.loss_percent=60; wait 200ms; clear $healthy.last
 		$lossy is heard by $healthy; wait 600ms; they hear each other; wait 2s
 		$healthy serves; $lossy waits; $healthy has no event GROUP_STOPPING
 
-story a lossy owner that never hears the other one is not waited for without end (A8)
+story the wait for a lossy owner that never receives heartbeats is bounded (A8)
 	n0 is the owner; they lose each other; wait 2s; set n0.loss_percent=60; wait 200ms
 	n0 is heard by n1; wait 1s; n1 serves; wait 500ms; only n0 serves
 
-story the second node does not give way to a third machine (A8)
+story the lower-ranked node does not yield to a third machine (A8)
 	n1 starts alone; n1 goes on for 2s; the questions of n1 for the address get FOREIGN
 	n1 goes on for 3s; n1 serves; n1.last[EVENT_ADDRESS_ANSWERED].arg[0] = 1
 
-story nor to an unidentified one after the first node has stopped cleanly (A8)
+story a node does not yield to an unidentified host after its peer has stopped cleanly (A8)
 	n0 is the owner; n0 leaves; n1 serves; they lose each other
 	the questions of n1 for the address get REPLIED; n1 goes on for 3s; n1 serves
 
@@ -246,14 +246,14 @@ story a third machine delays a takeover until it has gone (A5)
 	n1 goes on for 3s; n1 waits; group(n1).blocked = GROUP_BLOCK_ADDRESS_IN_USE
 	the questions of n1 for the address get NO_REPLY; n1 goes on for 1200ms; n1 serves
 
-story after a clean stop a node takes nothing until it has heard the other one (A12)
+story after a clean stop a node starts no group until it has reached its peer (A12)
 	n0 is the owner; n1 leaves; they lose each other; set n0.arbiter=no; n1 boots
 	wait 5s; only n0 serves; self(n1).awaits_peer; n1.last[EVENT_AWAITING_PEER].id
 	n1 boots; wait 5s; only n0 serves # however often it starts
 	set n0.arbiter=yes; they hear each other; wait 2s; only n0 serves; not self(n1).awaits_peer
 	they lose each other; n1 boots; n1 goes on for 3s; n1 serves
 
-story or until an administrator confirms that the other one is off (A12, A13)
+story a confirmation that the peer is off ends the wait after a clean stop (A12, A13)
 	n0 is the owner; n1 leaves; they lose each other; n1 boots; n1 goes on for 100ms
 	n1 gets REQUEST kind=REQUEST_FENCE_CONFIRM target=n0
 	n1 goes on for 500ms; n1 serves # before the end of startup_wait
@@ -262,7 +262,7 @@ story the node that stopped last may start alone, and the other one may not (A12
 	n0 is the owner; n0 leaves; they lose each other; n1 leaves; n0 boots; n1 boots
 	wait 3s; n1 serves; n0 waits
 
-story a node that stops while its peer is silent may start alone (A12)
+story a node that stops while its peer is unreachable may start alone (A12)
 	n0 is the owner; they lose each other; n1 goes on for 2s; n1 gets LEAVE; n1 goes on for 1s
 	n1 boots; n1 goes on for 2s; n1 serves
 
@@ -291,8 +291,8 @@ story with an arbiter that answers, a confirmation still lets the lease outlast 
 	the daemon of n0 restarts after 2s; n0 goes on for 1s; n0 has no event GROUP_STOPPING
 	set n0.arbiter=no; n0 goes on for (TIMEOUT + LEASE + 100ms); n0 waits
 
-# The node was only unplugged, or a paused virtual machine, and returns in the same incarnation.
-story a confirmation does not come back into force at the next silence (A13)
+# The node was only unplugged, or was a paused virtual machine, and returns in the same incarnation.
+story an ended confirmation does not apply when the peer next becomes unreachable (A13)
 	n0 is the owner; they lose each other; the questions of n1 for the address get REPLIED
 	set n0.arbiter=no; wait 2s; n1 gets REQUEST kind=REQUEST_FENCE_CONFIRM target=n0; wait 1s
 	n1 serves; set n0.arbiter=yes; they hear each other; wait 3s
@@ -317,13 +317,13 @@ story a confirmation is refused while heartbeats arrive in one direction (A13)
 	two nodes; start n0 n1; n0 is heard by n1; wait 2s; clear n1.last
 	n1 gets REQUEST kind=REQUEST_FENCE_CONFIRM target=n0; n1 has no event FENCE_BY_PERSON
 
-story a later life ends a confirmation even if it has never heard this one (A3, X11)
+story a later incarnation ends a confirmation even if it never reached this node (A3, X11)
 	two nodes; set n0.arbiter=no n1.arbiter=no; both start and hear each other
 	they lose each other; n0 boots; wait 1s
 	n0 gets REQUEST kind=REQUEST_FENCE_CONFIRM target=n1; wait 2s; n0 serves
 	n1 boots; n1 is heard by n0; wait 200ms; n1 is not heard; wait (TIMEOUT + LEASE); n0 waits
 
-story a peer that comes and goes does not delay a view of one (A3)
+story a flapping peer does not delay a single-node view (A3)
 	two nodes; set n0.arbiter=no n1.arbiter=no; start n0 n1; wait 2s
 	they hear each other; wait 250ms; they lose each other; set n0.arbiter=yes
 	n0 goes on for (TIMEOUT + 50ms); self(n0).arbiter_quorum
@@ -338,6 +338,6 @@ story a stalled peer is waited for only if it has a lease (A3, K11)
 		if $leased: not self(n0).arbiter_quorum
 		if not $leased: self(n0).arbiter_quorum
 
-story an arbiter is for equal votes and leases (A1)
+story an arbiter requires equal votes and takeover by lease (A1)
 	for setting in nodes[n1].votes=2 takeover=TAKEOVER_FENCE
 		two nodes; configure $setting; start(n0,no) = -EINVAL

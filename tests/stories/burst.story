@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 # pytest, all cases: compute
-# Nothing fails, but the network carries nothing for a moment (`detection_time` 250 ms).
+# Short bursts of packet loss without any node failure, with a `detection_time` of 250 ms.
 use kernels
 
 define three nodes that beat each $interval
@@ -12,12 +12,12 @@ define three nodes that beat each $interval
 
 condition $n is among $set: ($set & {$n})
 
-# Nothing is heard of them, and they hear nothing.
+# These nodes neither send nor receive during the burst.
 define a burst hits $set
 	for n in all: if $n is among $set: isolate $n
 	wait 175ms; mend all
 
-# The first one begins in each of 17 moments of a beat.
+# The first burst begins at each of 17 phases of the heartbeat interval.
 define bursts at $lost do no harm while $still stand still
 	let phase = 0
 	while phase < 17
@@ -32,13 +32,13 @@ story bursts of loss lead to no failover
 	for lost in {n0} {n1} {n2} {n0,n1} {n0,n2} {n1,n2} {n0,n1,n2}
 		bursts at $lost do no harm while {} stand still
 
-# Their kernels have to be asked again soon, or their leases run out (K6).
-story bursts of loss lead to no failover while agents stand still
+# The kernels of stalled nodes must be probed again quickly, or their leases expire (K6).
+story loss bursts cause no failover while daemons are stalled
 	for lost in {n0} {n1} {n2} {n0,n1} {n0,n2} {n1,n2} {n0,n1,n2}
 		for still in {n0} {n1} {n2} {n0,n1} {n0,n2} {n1,n2}
 			bursts at $lost do no harm while $still stand still
 
-# n1 stands still twice, each time for less than `stall_timeout`. In between the owner does.
+# n1 stalls twice, each time for less than `stall_timeout`. The owner stalls in between.
 story two stalls are not added up
 	three nodes that beat each 50ms
 	freeze n1; during 3s n0 holds the group
@@ -49,19 +49,19 @@ story two stalls are not added up
 	thaw n1; during 1s n0 holds the group
 	no event NODE_SILENT VIEW_ACCEPTED
 
-# One wake-up does for both, and the rate stays.
-story members beat right after the coordinator
+# One wakeup then serves both receiving and sending, and the heartbeat rate stays the same.
+story members send their heartbeats right after the coordinator
 	three nodes that beat each 50ms; clear sent
 	for beat in 1..100
 		wait for a beat of n0 in steps of 50us; wait (2 * DELAY_US)
 		sent[n1] = sent[n0]; sent[n2] = sent[n0]
 	sent[n0] = 100
-	# without it each one goes on by itself
+	# Without the coordinator, each member keeps its own schedule.
 	freeze n0; wait 500ms; clear sent
 	wait 5s; sent[n1] between 85 110
 
-# Heartbeats take half of what the line carries, and for a moment it stands still.
-story a queue on the line drains (D9)
+# Heartbeats use half of the link's capacity, and the link stops briefly.
+story a queue on the link drains (D9)
 	for interval,shortest in 25ms,40ms 50ms,80ms: for halt in $shortest..1s/80ms
 		three nodes that beat each $interval
 		set datagram_us=1250us; during 1s n0 holds the group
@@ -69,8 +69,8 @@ story a queue on the line drains (D9)
 		forget events; wait 1s; no event LEASE_EXPIRED KERNEL_DOWN
 		each n in all: $n is leased
 
-# Each beat asks the kernels, so that the loss of a few does no harm.
-story a long line is not taken for a queue
+# Each heartbeat also probes the kernels, so that losing a few probes does no harm.
+story a high-latency link is not mistaken for a queue
 	three nodes that beat each 25ms; set line_us=110ms; wait 30s; forget events
 	for phase in 1..17
 		set kernels().lose_probes[n0][n1]=yes; wait 75ms

@@ -2,12 +2,12 @@
 #ifndef HF_TEST_STORY_CLUSTER_H
 #define HF_TEST_STORY_CLUSTER_H
 
-/* What a story is about unless it names something else: a cluster of cores. */
+/* The default fixture of a scenario: a cluster of cores. */
 #include "tests/stories/look.h"
 
 static struct world *w;
 
-/* A new world, in the place of the one before. */
+/* Replaces the current fixture with a new cluster. */
 static inline void begin(uint8_t nodes, uint8_t witnesses)
 {
 	if (w)
@@ -24,7 +24,7 @@ static inline void story_end(bool failed)
 	w = NULL;
 }
 
-/* Now, and after each half of a millisecond. */
+/* True if the condition holds now and at every half millisecond during the next `us`. */
 static inline bool lasts(struct world *world, uint64_t us, bool (*is_so)(const struct world *))
 {
 	for (uint64_t gone = 0; gone < us && is_so(world); gone += 500)

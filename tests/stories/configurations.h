@@ -2,7 +2,7 @@
 #ifndef HF_TEST_STORY_CONFIGURATIONS_H
 #define HF_TEST_STORY_CONFIGURATIONS_H
 
-/* What a core says to the configuration of the world, which it does not take. */
+/* Asks whether a core would accept the fixture's configuration, without applying it. */
 #include "tests/unit/core_world.h"
 
 #include <errno.h>
@@ -22,7 +22,7 @@ static inline int as_first(const struct world *w)
 	return verdict_of(r, made);
 }
 
-/* At n0. */
+/* Tries the configuration as a reload on n0. */
 static inline int as_next(const struct world *w)
 {
 	struct core *made = NULL;

@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# Which configuration a core takes, and which may follow which (rules C4, J1, J2, J4, J8). What a
-# cluster does with one that it takes is in reconfigure.story.
+# The configurations that the core accepts, and the allowed transitions between them (rules C4, J1,
+# J2, J4, J8). reconfigure.story covers how a cluster applies an accepted configuration.
 include tests/stories/configurations.h
 
 condition no core starts with it: as_first() = -EINVAL
 define refused is $settings...: cluster of 3; configure $settings; no core starts with it
 
-story what makes no sense is refused
+story invalid configurations are rejected
 	refused is n_nodes=0; refused is n_nodes=(NODES_MAX + 1); refused is self=n3
 	refused is n0.votes=0 n1.votes=0 n2.votes=0
 	refused is timeout_us=(3 * config.interval_us - 1)
@@ -21,24 +21,24 @@ story the limits of the stall timeout
 	configure stall_timeout_us=(config.timeout_us - 1); no core starts with it
 	configure stall_timeout_us=(UINT64_MAX / 4); no core starts with it
 
-story with an arbiter both halves could have a row of their own of a volume; and a copy needs a node
+story a volume is rejected together with an arbiter, or with a replica on an unknown node
 	cluster of 2; configure r0.address=no n_volumes=1; give v0 name="db" replica_nodes={n0,n1} id=1
 	configure arbiter=yes; no core starts with it
 	configure arbiter=no v0.replica_nodes={n2}; no core starts with it
 
-story paths are known once their ends are heard
+story paths are known once both of their ends are reachable
 	cluster of 3; n0.r0 = RESOURCE_OFFLINE; paths(n1,n2) = 0
 	within 500ms g0 on n0; wait 100ms; paths(n0,n1) = 1; paths(n1,n2) = 1
 
-story of a few nodes each word is read when it comes, also while nothing happens
+story a small cluster reads each heartbeat on arrival, even when idle
 	cluster of 3; within 500ms g0 on n0; wait 2s; not is_calm()
 
-story of many nodes that start together none has anything to lose before there is a view
+story a large cluster counts as quiescent until its first view
 	for count,calm in 8,no 9,yes
 		cluster of 3; configure n_nodes=$count; for n in n3..n8: give $n name="$n" votes=1
 		boot n0; wait 500ms; is_calm() = $calm
 
-story nodes are kept by name: in their rows, and as owner, target and origin of a command (P5)
+story nodes are persisted by name in records and as owner, target or origin (P5)
 	cluster of 3; within 500ms g0 on n0; wait 200ms; disk[n0].desired_groups[g0].owner = n0
 	for s in target=n1 request.incarnation=7 request.number=8 request.node=n0
 		set disk[n0].desired_groups[g0].$s
@@ -48,7 +48,7 @@ story nodes are kept by name: in their rows, and as owner, target and origin of 
 	n0.g0.desired.target = nobody # it is gone
 	call write_state; next[n0].desired_nodes[n2].incarnation = 5; next[n0].node_names[n2] = "n0"
 
-# From here on the configuration is the next one of n0.
+# From here on, `configure` edits the next configuration of n0.
 define started: boot all; wait 2s; configure self=n0
 define three nodes run
 	cluster of 3; configure config_hash=0x100 objects_hash=0x100 r0.name="r0" r1.name="r1"
@@ -56,7 +56,7 @@ define three nodes run
 define $setting gets $error
 	three nodes run; configure $setting; as_next() = -$error; wait 1s; g0 on n0
 
-story what cannot follow is refused, and the core goes on
+story an invalid transition is rejected, and the core keeps running
 	n1.votes=3 gets EINVAL; n2.name="other" gets EINVAL; n2.hosts=no gets EINVAL
 	n_nodes=2 gets EINVAL; self=n1 gets EINVAL; timeout_us=config.interval_us gets EINVAL
 	n1.votes=2 gets EBUSY; takeover=TAKEOVER_FENCE gets EBUSY # the others do not know of it
@@ -69,7 +69,7 @@ define the votes are $votes...
 define of $count nodes votes $now... before $next... give $result
 	cluster of $count; the votes are $now; started; the votes are $next; regroups() = $result
 
-story which votes may follow which while groups run (J1, J2)
+story allowed vote changes while groups run (J1, J2)
 	of 3 nodes votes 1 1 1 before 1 1 1 give 0
 	of 3 nodes votes 1 1 1 before 1 1 1 1 give 1
 	of 3 nodes votes 1 1 1 before 1 1 1 0 give 1
@@ -83,14 +83,14 @@ story which votes may follow which while groups run (J1, J2)
 	of 3 nodes votes 3 1 1 before 3 1 0 give 1
 	of 3 nodes votes 1 1 1 before 1 1 give -EINVAL
 
-# Which disk it is only the agent knows.
-story nodes change with the same quorum disk before and after (J4)
+# Only the daemon, not the core, knows the identity of the disk.
+story a membership change must keep the quorum disk (J4)
 	cluster of 2; configure disk_timeout_us=100ms stall_timeout_us=100ms; started
 	configure takeover=TAKEOVER_FENCE; regroups() = 1
 	configure takeover=TAKEOVER_LEASE; the votes are 1 1 1; regroups() = 1
 	configure disk_timeout_us=0; regroups() = -EINVAL
 
-story only a node that surely holds nothing is removed, and not the last but one (J8)
+story only a node known to run nothing is removed, and two nodes must remain (J8)
 	three nodes run; configure config_hash=0x200 n2.removed=yes
 	no core starts with it # with a vote
 	configure n2.votes=0; regroups() = -EADDRINUSE

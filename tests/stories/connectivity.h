@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Helpers for scenarios with arbiter pings and congested ports. */
 #ifndef HF_TEST_STORY_CONNECTIVITY_H
 #define HF_TEST_STORY_CONNECTIVITY_H
 

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 # pytest, all cases: compute
-# Nodes report whether they reach the arbiter (rules A22 to A24), and whether they can get a lease
-# (L20, L21). The times are those of `holdfast setup`. The heartbeats have a network of their own.
+# Nodes report whether they reach the arbiter (rules A22 to A24) and whether they can get a lease
+# (L20, L21). The timing is that of `holdfast setup`. Heartbeats use a separate network.
 include tests/stories/connectivity.h
 
 define $time pass: call run_with_pings $time
@@ -31,12 +31,12 @@ story the group moves to the node that reaches the arbiter, and stays there (A23
 	1200ms pass; all see n0 as GOOD; g0.unmet_prereq[n0] = PREREQ_OK; event GROUP_CLEAR once
 	g0 on n1; n1 loses the arbiter; 720ms pass; g0 on n0
 
-story a standby that does not reach the arbiter is no target (A24)
+story a standby that does not reach the arbiter is not a move target (A24)
 	a pair; n1 loses the arbiter; 1s pass; nothing has moved
 	each n in all: $n.g0.unmet_prereq[n1] = PREREQ_NO_LINK
 	n0 enters GROUP_MOVE of g0 to n1; 200ms pass; answer UNMET_PREREQ; nothing has moved
 
-# The two nodes notice the failure, and the end of it, at different times.
+# The two nodes notice the beginning and the end of the failure at different times.
 story nothing moves when the arbiter fails for both nodes (A23)
 	for first,second in n0,n1 n1,n0: for skew in 0ms 80ms 160ms
 		a pair; $first loses the arbiter; $skew pass; $second loses the arbiter; 3s pass
@@ -71,7 +71,7 @@ story a group that cannot move is reachable again with the first reply (A24)
 	n0 loses the arbiter; 1s pass; g0.unmet_prereq[n0] = PREREQ_NO_LINK
 	n0 reaches the arbiter; 80ms pass; g0.unmet_prereq[n0] = PREREQ_OK; nothing has moved
 
-story of three nodes the one that reaches the arbiter gets the group (A23)
+story with three nodes, the node that reaches the arbiter gets the group (A23)
 	three nodes with an arbiter; n0 n1 n2 lose the arbiter; 5s pass
 	n0 n1 n2 reach the arbiter; 3s pass; nothing has moved
 	n0 loses the arbiter; 400ms pass; n1 loses the arbiter; 1200ms pass; nothing has moved
@@ -107,7 +107,7 @@ story a group does not fail back to a node whose queue keeps filling (L21)
 	for time in 1..3: the queue of n0 drains; 800ms pass; the queue of n0 fills to 400ms; 1s pass
 	n_stopped = 0; the queue of n0 drains; 4s pass; g0 on n0
 
-# Each lease ends just after it has begun, and a new view follows.
+# Each lease expires just after it has begun, and a new view follows.
 story a delay that lets a lease continue can be too long for a new one (L20, L7)
 	for delay in 140ms..280ms/20ms
 		start 3 nodes with arbiter=no; the queue of n0 fills to 300ms

@@ -2,7 +2,7 @@
 #ifndef HF_TEST_STORY_COPY_H
 #define HF_TEST_STORY_COPY_H
 
-/* The copy of volume 7 on this node, as the program beside the agent knows it. */
+/* Fixture: the local replica of volume 7, as the volume helper sees it. */
 #include "volume/plan.h"
 
 #include <string.h>

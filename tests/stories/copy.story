@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# What DRBD's events say of a copy, and what is done next about it. Fields: struct copy.
+# How DRBD's events update the state of a replica, and which step follows. Fields are those of
+# struct copy.
 about copy
 
 # ---- events ----
@@ -46,7 +47,7 @@ story events of DRBD 9
 
 define ignored are $lines...: for line in $lines: take($line) = DRBD_EVENT_IGNORED; is_blank()
 
-story events that are none of ours, or none of DRBD's
+story events for foreign resources and malformed events are ignored
 	ignored are "" " " "exists" "exists resource" "exists resource name" "exists resource name:"
 	for name in r0 hf-8 hf- hf-7x hf-7-site hf--site hf-site hf-99999999999999999999
 		ignored are "exists resource name:$name role:Primary"
@@ -58,7 +59,7 @@ story events that are none of ours, or none of DRBD's
 
 define DRBD has $settings...: for s in $settings: set drbd.$s
 define the clearance has $settings...: for s in $settings: set directive.$s
-# Connected, in sync, and allowed to be.
+# A replica that is connected and in sync, as its directive allows.
 define a calm copy
 	call forget; set listed=yes ever_queried=yes queried=yes snapshots_listed=yes capacity=(8 * MIB) change=5
 	set settings.id=7 settings.bytes=(8 * MIB)
@@ -68,7 +69,7 @@ define a calm copy
 condition next is $step: plan_next_replica_step() = STEP_$step
 define it reports: set FORMER=TOLD; call plan_build_replica_report &TOLD
 
-story the life of a copy
+story the life cycle of a replica
 	a calm copy; next is NONE; set queried=no; next is QUERY
 	set queried=yes; clear drbd; DRBD has peer_disk=DRBD_DISK_UNKNOWN; next is UP
 	DRBD has up=yes disk=DRBD_CONSISTENT; the clearance has number=0
@@ -82,13 +83,13 @@ story the life of a copy
 	a calm copy; set settings.bytes=(16 * MIB); next is GROW
 	a calm copy; set has_consistent_snapshot=yes; next is REMOVE_SNAPSHOT
 
-story what is here may be of a former copy; who has the volume tells the one that goes (U17)
+story data may stem from an earlier replica, and the primary informs the departing one (U17)
 	a calm copy; set settings.moved=5; it reports; TOLD.replica_state = REPLICA_UNKNOWN; next is UP
 	set created_for_move=5; it reports; TOLD.replica_state = REPLICA_CONSISTENT; next is NONE
 	a calm copy; set peer_removed=yes addresses_changed=yes; it reports; not TOLD.connected; not TOLD.in_sync
 	next is READDRESS; DRBD has promoted=yes; next is DISCONNECT
 
-story the end of a copy
+story removal of a replica
 	a calm copy; set settings.target_state=VOLUME_PURGED
 	DRBD has promoted=yes; next is NONE # whoever uses it gives it up first
 	DRBD has promoted=no; next is DOWN; DRBD has up=no; next is REMOVE
@@ -96,7 +97,7 @@ story the end of a copy
 	set settings.target_state=VOLUME_PURGED listed=no
 	next is NONE # what the agent does not name is never removed
 
-story it goes on alone (U4)
+story a replica resumes writes without its peer (U4)
 	a calm copy
 	DRBD has promoted=yes frozen=yes link=DRBD_CONNECTING resync=RESYNC_OFF peer_disk=DRBD_DISK_UNKNOWN
 	next is NONE
@@ -105,14 +106,14 @@ story it goes on alone (U4)
 	set change=6; next is CONNECT # the clearance was for something older
 	set change=5; DRBD has promoted=no; next is CONNECT
 
-story two empty copies, and one node of the two that says so
+story only one of two empty replicas declares itself up to date
 	a calm copy; DRBD has disk=DRBD_INCONSISTENT peer_disk=DRBD_INCONSISTENT; next is NONE
 	the clearance has never_used=yes; next is SKIP_INITIAL_SYNC
 	set settings.replica[0].name="n3"; next is NONE
 
 # ---- reports ----
 
-story a clearance is carried out when the kernel is as it says, and nothing older is under way
+story a directive counts as applied when the kernel state matches and no older step is pending
 	a calm copy; the clearance has number=4 link=no; set executed_directive=3
 	it reports; TOLD.directive = 3
 	DRBD has link=DRBD_STANDALONE; set busy=yes; it reports; TOLD.directive = 3 # it may connect
@@ -121,23 +122,23 @@ story a clearance is carried out when the kernel is as it says, and nothing olde
 define a disk that is $disk is told as $copy
 	DRBD has disk=DRBD_$disk; it reports; TOLD.replica_state = REPLICA_$copy
 
-story the state of a copy
+story the disk states of DRBD map to replica states
 	a calm copy
 	for disk,copy in UP_TO_DATE,CONSISTENT CONSISTENT,CONSISTENT OUTDATED,OUTDATED INCONSISTENT,PARTIAL DISKLESS,FAILED DISK_TRANSIENT,UNKNOWN
 		a disk that is $disk is told as $copy
 	DRBD has split=yes; a disk that is OUTDATED is told as OUTDATED; a disk that is CONSISTENT is told as SPLIT_BRAIN
 
-story progress
+story resync progress is reported
 	a calm copy; set resync_total_kib=1000; DRBD has resync=RESYNC_TARGET behind_kib=250
 	it reports; TOLD.percent = 75; not TOLD.in_sync
 	DRBD has behind_kib=200; it reports; news() = REPORT_PROGRESS; it reports; news() = REPORT_UNCHANGED
 	DRBD has frozen=yes behind_kib=150; it reports; news() = REPORT_STATE_CHANGED
 
-story LVM has rounded its device up; programs see what was ordered
+story the requested size is reported although LVM has rounded the device up
 	a calm copy; DRBD has size_kib=(11 * 1024); it reports; TOLD.bytes = (8 * MIB)
 	DRBD has promoted=yes; it reports; TOLD.bytes = (8 * MIB)
 
-# ---- with another site ----
+# ---- replication to another site ----
 
 define the pair is to have $settings...: for s in $settings: set pair.desired.$s
 define a copy in use with a pair
@@ -146,7 +147,7 @@ define a copy in use with a pair
 condition the pair needs $step: plan_next_site_step() = STEP_$step
 condition the pair is reported: plan_build_site_report(&PAIR)
 
-story the data of a snapshot come first, and again for whoever has the volume next (U14a)
+story a snapshot rollback runs first, and again on the next node that uses the volume (U14a)
 	set listed=yes; DRBD has up=yes promoted=yes disk=DRBD_UP_TO_DATE
 	the pair is to have kind=VOLUME_MESSAGE_PAIR rollback="monday"; the pair needs SITE_CONFIGURE
 	set pair.configured=yes; the pair needs ROLL_BACK; the pair is reported; not PAIR.rolled_back
@@ -155,13 +156,13 @@ story the data of a snapshot come first, and again for whoever has the volume ne
 	set pair.rolled_back_to="monday"; the pair needs NONE; the pair is reported; PAIR.rolled_back
 	DRBD has promoted=no; the pair is reported; not PAIR.rolled_back
 
-story a copy that was not looked at yet may have been written alone: nothing is said of it before
+story a replica is not reported until it is known whether it was written standalone
 	a copy in use with a pair; not the pair is reported
 	set pair.ahead_known=yes pair.ahead=yes; the pair is reported; PAIR.ahead; PAIR.written
-	# who has it in use may write: it is not said that he has
+	# A promoted replica may be written, but is not reported as written.
 	set pair.drbd.promoted=yes pair.ahead_known=no; the pair is reported; PAIR.ahead; not PAIR.written
 
-story who is to give way after a split says so when it connects, and is not in use then
+story the split-brain victim is demoted first and connects with the discard flag
 	a copy in use with a pair; the pair is to have link=yes serves=yes discard=yes
 	set pair.drbd.promoted=yes; the pair needs NONE # programs that use it are being stopped
 	the pair is to have serves=no; set pair.drbd.promoted=no; the pair needs SITE_CONNECT

@@ -1,47 +1,47 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# The first things to know of a cluster: it starts, loses nodes, takes commands, and meets failures.
+# The basic behaviour of a cluster: start-up, node loss, commands and resource failures.
 
 define it comes up: within 500ms g0 on n0; wait 100ms
 define started: cluster of 3; it comes up
 
-# ---- the start ----
+# ---- start-up ----
 
-story nodes that start together form one view and start the group, and nothing happens any more
+story nodes that start together form one view, start the group, and then stay stable
 	cluster of 3; within 500ms g0 on n0; wait 10ms
 	for n in all: $n.view.members = {n0,n1,n2}; $n.view.coordinator = n0
 	wait 2s; starts = 2; g0 on n0
 
-# Ten intervals to a timeout, as installed.
+# The timeout is ten heartbeat intervals, as in a default installation.
 define many nodes start: cluster of 9; configure timeout_us=100ms lease_us=120ms; boot all
 condition n0 has a view: n0.view.members != {}
 
-story when all of many are there nobody else can come, so they do not wait (V3)
+story a large cluster skips the start-up wait when all nodes are present (V3)
 	many nodes start; within 50ms n0 has a view; n0.view.members = all_nodes()
 
-story if one of many is missing they wait, since it may be about to come (V3)
+story a large cluster waits at start-up for a missing node (V3)
 	many nodes start; isolate n8; not within 100ms n0 has a view
 	within 100ms n0 has a view; n0.view.members = {n0,n1,n2,n3,n4,n5,n6,n7}
 
-story who comes to a cluster that runs is no trouble
+story a node that joins a running cluster is not reported as isolated
 	cluster of 3; within 500ms g0 on n0
 	power off n2; wait 5s; boot n2; wait 5s; no event NODE_ISOLATED
 
-story the group runs again after an agent died and came back at once, while what it ran went on
+story the group runs again after the daemon restarts while its resources kept running
 	cluster of 3; within 500ms g0 on n0; boot n0; wait 1s; not g0 nowhere
 
-# ---- nodes are lost ----
+# ---- node loss ----
 
-story the group of a node that is cut off moves when the lease can have run out, and soon after
+story the group of an isolated node moves promptly after its lease has expired
 	started; wait 100ms; isolate n0; let then = now.us
 	within 200ms g0 on n1; (now.us - then) between 30ms 50ms
 	wait 200ms; not n0 runs r0 # the loser let go by itself
 	reconnect n0; wait 1s; g0 on n1 # no failback
 
-story an owner that was frozen for longer than its lease gives up with its first step
+story an owner that was frozen beyond its lease stops the group in its first step
 	started; freeze n0; within 200ms g0 on n1; wait 5s
 	thaw n0; wait 1s; not n0 runs r0; g0 on n1; event LEASE_EXPIRED once
 
-story a minority stops what it runs
+story a minority stops its groups
 	started; kill n1 n2; wait 500ms; g0 nowhere; n0 runs none of r0 r1
 	boot n2; within 3s g0 on n0
 
@@ -60,7 +60,7 @@ story a cut in one direction changes the view once, and the lower ids stay (V1)
 	cut n1 to n2; wait 3s # n0 hears both
 	(seen[EVENT_VIEW_PROPOSED] - before) between 1 2; g0 on n0; event NODE_ISOLATED
 
-story a node that comes and goes is kept out, until a command
+story a flapping node is quarantined until a command releases it
 	cluster of 3; within 500ms g0 on n0
 	for time in 1..3: isolate n2; wait 200ms; reconnect n2; wait 500ms
 	n0.n2.state = PEER_QUARANTINED
@@ -72,11 +72,11 @@ story a group is moved, stopped and started by commands at any node
 	started; n2 enters GROUP_MOVE of g0; within 500ms g0 on n1; wait 100ms; answer ACCEPTED
 	n2 enters GROUP_MOVE of g0 to n1; wait 100ms; answer NOTHING_TO_DO
 	n1 enters GROUP_STOP of g0; wait 200ms; answer ACCEPTED; g0 nowhere
-	# accepted: not forgotten when everybody is restarted
+	# An accepted command survives a restart of all nodes.
 	kill all; wait 1ms; boot all; wait 3s; g0 nowhere
 	n0 enters GROUP_START of g0; within 500ms g0 on n0
 
-story a node that is stopped leaves in good order, and is started into its next life
+story a stopped node leaves gracefully and restarts with a new incarnation
 	started; n1 enters NODE_STOP for n0; within 500ms g0 on n1; wait 200ms
 	n1.n0.state = PEER_LEFT; n1.n0.down_confirmation = DOWN_LEFT; no event NODE_SILENT
 	let life = n1.n0.incarnation
@@ -86,18 +86,18 @@ story a command needs the disks, but a failover does not
 	started; set disk_fails[n1]=yes
 	n2 enters GROUP_STOP of g0; wait 1500ms; answer STORE_FAILED
 	not g0 on n0 # it was on its way when the failure showed
-	# now that it is known, a command that cannot be accepted changes nothing
+	# Once the disk failure is known, a command that cannot be accepted changes nothing.
 	n2 enters GROUP_START of g0; answer NONE; not within 500ms g0 on n0; answer STORE_FAILED
 	set disk_fails[n1]=no; wait 3s; event STORE_RECOVERED
 	n2 enters GROUP_START of g0; within 1s g0 on n0; wait 100ms
-	# within the reserve
+	# A failover within the epoch reserve needs no disk write.
 	set disk_fails[n1]=yes disk_fails[n2]=yes; kill n0; within 200ms g0 on n1
 
-# ---- resources fail ----
+# ---- resource failures ----
 
 define g0 has failed to start on n0: cluster of 3; set fail_start[n0]=yes; within 1s g0 on n1
 
-story a group that does not start moves on, but does not wander for ever
+story a group that fails to start tries other nodes, but not forever
 	g0 has failed to start on n0; set fail_start[n1]=yes fail_start[n2]=yes; wait 100ms
 	n0 orders GROUP_MOVE of g0 to n2
 	g0 nowhere; n0.g0.failed; n0.g0.failed_on = {n0,n1,n2}; starts < 10
@@ -108,15 +108,15 @@ story a failure is forgotten when the group has been online elsewhere for a minu
 	set fail_start[n0]=no; wait 65s; n0.g0.failed_on = {}
 	g0 on n1; starts = 3 # and it stays where it is
 
-story a resource that is lost makes its group fail over
+story a lost resource makes its group fail over
 	started; n0 gets RESOURCE_LOST resource=r0 text="gone"; within 500ms g0 on n1
 
-story a node that joins again gets another chance
-	# its link went down: the address is lost, and so is the node
+story a node that rejoins is eligible again after a failure
+	# The node's link went down, so both the address and the node are lost.
 	started; n0 gets RESOURCE_LOST resource=r0; isolate n0; within 500ms g0 on n1
 	reconnect n0; wait 1s; isolate n1; within 500ms g0 on n0
 
-story a stop that fails holds the group back, until it is tried again and succeeds
+story a failed stop blocks the move until a retry succeeds
 	started; set fail_stop[n0]=yes
 	n0 enters GROUP_MOVE of g0 to n1; wait 1s; n1 runs none of r0 r1
 	set fail_stop[n0]=no; within 2min g0 on n1 # that is done from time to time,

@@ -2,17 +2,20 @@
 #ifndef HF_TEST_STORY_DRBD_H
 #define HF_TEST_STORY_DRBD_H
 
-/* One volume with copies on n0 and n1, in a few lines. The simulator has DRBD as it is. */
+/*
+ * A minimal fake of DRBD for one volume with replicas on n0 and n1. The simulator has a faithful
+ * model.
+ */
 #include "tests/unit/core_world.h"
 
-/* What it has of the volume, beside what the world says: r0 runs, the node lives. */
+/* DRBD's state. Whether r0 runs and whether a node is alive is taken from the cluster fixture. */
 static struct {
-	bool cut;	       /* the network between the copies */
-	bool whole[2], old[2]; /* by its metadata; it says that it is old */
-	uint8_t making;	       /* not 0: it has got so far */
+	bool cut;	       /* the replication network is down */
+	bool whole[2], old[2]; /* consistent; outdated, according to its metadata */
+	uint8_t making;	       /* if not 0, the state that its creation has reached */
 	bool alone[2], ahead[2];
-	bool left[2]; /* promoted, though it was stopped: that could not be done */
-	bool serves;  /* this site has it in use, not another one */
+	bool left[2]; /* still primary after a stop, because the demotion failed */
+	bool serves;  /* the volume is in use at this site */
 	struct replica_report said[2];
 } DRBD;
 
@@ -28,10 +31,10 @@ static inline struct replica_report drbd_report(const struct world *w, uint8_t i
 	node_mask other = node_bit(1U - i);
 
 	return (struct replica_report){
-		.state = DRBD.making	? DRBD.making
-			: DRBD.whole[i] ? REPLICA_CONSISTENT
-			: DRBD.old[i]	? REPLICA_OUTDATED
-					: REPLICA_PARTIAL,
+		.state = DRBD.making	 ? DRBD.making
+			 : DRBD.whole[i] ? REPLICA_CONSISTENT
+			 : DRBD.old[i]	 ? REPLICA_OUTDATED
+					 : REPLICA_PARTIAL,
 		.ahead = DRBD.ahead[i],
 		.site_may_use = DRBD.serves,
 		.frozen = promoted && !link && !DRBD.alone[i],
@@ -50,7 +53,7 @@ static inline void drbd_tell(struct world *w, uint8_t i)
 	step(w, i, &(struct core_event){.type = CORE_EVENT_VOLUME, .volume = DRBD.said[i]});
 }
 
-/* One change of what its kernel has, by what it may do. */
+/* Advances the replica's kernel state by one change, as far as its directive allows. */
 static inline void drbd_work(struct world *w, uint8_t i)
 {
 	struct replica_report now;
@@ -61,7 +64,7 @@ static inline void drbd_work(struct world *w, uint8_t i)
 		memset(&DRBD.said[i], 0, sizeof DRBD.said[i]);
 		return;
 	}
-	if (drbd_is_connected(w)) { /* the one that went on alone is copied at once */
+	if (drbd_is_connected(w)) { /* a resync completes instantly */
 		DRBD.whole[0] = DRBD.whole[1] = true;
 		DRBD.alone[0] = DRBD.alone[1] = DRBD.ahead[0] = DRBD.ahead[1] = false;
 	} else if (w->running[i][0] &&
@@ -72,9 +75,10 @@ static inline void drbd_work(struct world *w, uint8_t i)
 	now = drbd_report(w, i);
 	if (memcmp(&now, &DRBD.said[i], offsetof(struct replica_report, wall_s)) == 0 && now.seq)
 		return;
-	now.applied_directive = DRBD.said[i].applied_directive; /* what is new besides? */
+	/* ignore the directive when looking for changes */
+	now.applied_directive = DRBD.said[i].applied_directive;
 	now.seq += !now.seq ||
-		      memcmp(&now, &DRBD.said[i], offsetof(struct replica_report, wall_s)) != 0;
+		   memcmp(&now, &DRBD.said[i], offsetof(struct replica_report, wall_s)) != 0;
 	now.applied_directive = w->clearance[i].number;
 	DRBD.said[i] = now;
 	if (!w->frozen[i])
@@ -90,7 +94,7 @@ static inline void drbd_run(struct world *w, uint64_t us)
 	}
 }
 
-/* Of the vectors that are on their way. */
+/* Removes the volume records from the heartbeats of `from` that are in flight. */
 static inline void lose_rows_of_volumes(struct world *w, uint8_t from)
 {
 	for (unsigned int k = 0; k < w->n_queue; k++)

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# What `explain` tells from the events of all nodes. g0 is "web", g1 "db"; m0 is "http", m1 "disk".
+# The timelines that `explain` builds from the events of all nodes. g0 is "web", g1 is "db", m0 is
+# "http" and m1 is "disk".
 about journal
 
-# ---- events: at a true time, by a node; settings are fields of struct event ----
+# ---- input events, by true time and node; settings are fields of struct event ----
 
 define at $time $n notes $id [of $node=nobody] [with $settings...]
 	call add $time $n EVENT_$id
@@ -18,7 +19,7 @@ define at $time $n has the view $step
 define at $time monitor $m says $id [with $settings...]
 	at $time n0 notes MONITOR_$id of n0 with arg[0]=$m $settings
 
-# ---- what is told: the fields of struct explain ----
+# ---- the result: fields of struct explain ----
 
 define explain $g: tell($g,0) = 0
 define explain record $index: tell(ANY,records[$index].number) = 0
@@ -37,7 +38,7 @@ define $count steps have $field $value
 
 # ---- a failover ----
 
-# n0 has web and dies; n1 coordinates, n2 takes over. Records are counted from 0.
+# n0 runs web and dies. n1 is the coordinator, and n2 takes over. Records are counted from 0.
 define web fails over and stays
 	at 1ms n1 gives g0 to n0 for START; at 2ms n0 has web GROUP_ONLINE with arg[0]=CAUSE_START
 	at 50s n1 misses n0 # another time, long before
@@ -59,7 +60,7 @@ define that failover is told
 	the first step is "last heartbeat from n0"; step NODE_SILENT of n1 is at 300ms
 	step VIEW_PROPOSED of n1 is at 301ms; step VIEW_INSTALLED of n1 is at 303ms
 	step PROOF of n1 is at 380ms; step GROUP_PLACED of n1 is at 380ms
-	# the clock of n2 is known to within the view change
+	# The clock of n2 is only known to within the duration of the view change.
 	step VIEW_ACCEPTED of n2 is between 301ms 303ms
 	step VIEW_INSTALLED of n2 is between 303ms 306ms
 	step GROUP_STARTING of n2 is between 380ms 384ms
@@ -73,39 +74,39 @@ story a failover
 	down_us = 25ms; up_us between 381ms 385ms # down between the last heartbeat and the next
 	explain ANY; title contains "group db" # the newest one
 
-story the same, asked by any event that belongs to it
+story any event of a failover selects the same timeline
 	web fails over
 	for i in 3 10 12..16: explain record $i; that failover is told
 	tell(ANY,5) = -ENOENT; tell(ANY,100000) = -ENOENT # numbers that no record has
 
-story nothing to tell
+story there is no timeline without matching events
 	tell(ANY,0) = -ENOENT; list() = 0; web fails over; tell(g5,0) = -ENOENT
 
-story the list has each but the first start, the newest first
+story the list has every placement except the first start, newest first
 	web fails over; list() = 2; rows[0].group = "db"; rows[0].took_us = -1
 	rows[1].group = "web"; rows[1].origin = "n1"; not rows[1].planned
 	rows[1].title contains "group web failed over from n0 to n2 in 38"
 	rows[1].took_us between 381ms 385ms; rows[1].outage_us = (rows[1].took_us - 25ms)
 	(rows[1].began_wall_us - CLOCKS[n0].wall_us) between 99999ms 100001ms
 
-story of a journal that is full of failovers the newest ones are listed, and that does not take long
+story the newest failovers of a full journal are listed quickly
 	web fails over; call repeat 200s; list() = TIMELINE_SUMMARIES_MAX
 	for i in 1..99: rows[$i].number < rows[$i - 1].number
 
-story it went back since, which is said too; nobody responded for its node, which ran
+story the timeline mentions an unresponsive daemon and a later failback
 	web fails over; at 100299ms n1 notes NODE_STALL_EXPIRED of n0
 	at 950s n1 gives g0 to n0 from n2 for FAILBACK; explain g0
 	title contains "from n0 to n2 in 38"; title contains ": holdfastd on n0 did not respond"
 	the last evidence has "group web is assigned to n0 (before: n2, reason: failback)"
 
-story the cable of the clients is out for 2 s, and the group stays, since no node is better
+story a client link loss of 2 s is an outage even if the group stays
 	web fails over and stays
 	at 200300ms n2 has web GROUP_OBSTACLE with arg[0]=PREREQ_NO_LINK arg[1]=300ms
 	at 202s n2 has web GROUP_CLEAR with arg[0]=PREREQ_NO_LINK arg[1]=2s; explain g0
 	title = "clients could not reach group web on n2 for at least 2 s"; down_us = 0; up_us = 2s
 	tell(g0,records[n - 2].number) = 0; up_us = 2s # the loss belongs to the same story
 	list() > 1; rows[0].outage_us = 2s; not rows[0].planned
-	# where it does not run nobody misses it
+	# A link loss on a node that does not run the group is no outage.
 	set newest().event.arg[1]=0; explain g0; title contains "failed over"
 
 story the switch forwards 8 s after the carrier has returned
@@ -123,10 +124,10 @@ story a late gateway counts for a failover only if it was silent when the new ow
 	set newest().event.arg[0]=7950ms; explain g0; up_us between 8381ms 8385ms
 	title contains "in 38"; title contains "; the gateway answered 8 s later"
 
-# By the clock of who placed the group, within the time that a copy takes.
+# Measured by the clock of the node that placed the group, to within the event replication delay.
 condition record $i was at $time: time_of($i,10) between ($time - COPY_US) ($time + COPY_US)
 
-story no wall clock counts, and neither does it that this node or another one has booted since
+story wall clocks and later reboots do not affect the timeline
 	web fails over
 	for i in 0..17: for clock in wall_us local_wall_us: set records[$i].$clock=($i * $i * DAY_US)
 	record 6 was at 100302ms
@@ -137,7 +138,7 @@ story no wall clock counts, and neither does it that this node or another one ha
 	set newest().event.at.us=5s newest().origin_incarnation=2 # n2 has booted, too
 	record 17 was at 900s
 
-story n0 becomes deaf, and only itself knows since when; what it had missed before is another story
+story a one-way link loss is dated by the affected node, ignoring earlier losses
 	at 1s n0 has web GROUP_ONLINE; at 5300ms n0 misses n1
 	at 5400ms n1 notes NODE_STALL_EXPIRED of n0; at 7s n0 notes NODE_HEARD of n1
 	at 10300ms n0 misses n1; at 10330ms n0 notes LEASE_REFUSED
@@ -145,7 +146,7 @@ story n0 becomes deaf, and only itself knows since when; what it had missed befo
 	explain g0; title contains "group web failed over from n0 to n2 in 2"
 	title contains "n0 was unreachable"; (up_us - down_us) between 19ms 21ms
 
-story the lost owner is fenced: its steps are part of the story, a failed try is evidence
+story fencing steps appear in the timeline, and a failed attempt is evidence
 	web fails over
 	at 100310ms n1 notes FENCE_ORDERED of n0 with arg[0]=1
 	at 100311ms n1 notes FENCE_STARTED of n0 with arg[0]=1
@@ -157,7 +158,7 @@ story the lost owner is fenced: its steps are part of the story, a failed try is
 	step FENCE_CONFIRMED of n1 is "confirmed off"; 1 steps have event.id EVENT_FENCE_CONFIRMED
 	some i in 0..6: $i < n_evidence and evidence[$i] contains "bmc1: no answer"
 
-story what is known of an order to fence that has not ended
+story the state of an unfinished fence request is derived from its events
 	for time,id in 1s,STARTED 1100ms,FAILED 1200ms,CONFIRMED: at $time n1 notes FENCE_$id of n0
 	call tell_fence n0; fence.since_wall_us = 0; fence.failed = "" # it has ended
 	at 5s n1 notes FENCE_ORDERED of n0; at 5001ms n1 notes FENCE_STARTED of n0
@@ -171,7 +172,7 @@ story what is known of an order to fence that has not ended
 	call tell_fence n2; fence.since_wall_us = 0
 	at 7s n1 notes FENCE_BY_PERSON of n0; call tell_fence n0; fence.failed = ""
 
-story nobody may have it: the story ends with why; a later placement makes it history
+story the timeline of a blocked group ends with the reason, until it is placed again
 	at 1s n1 gives g0 to n0 for START; at 1010ms n0 has web GROUP_ONLINE
 	at 50300ms n1 misses n0; at 50310ms n1 gives g0 to nobody from n0 for FAILOVER
 	at 50311ms n1 has web GROUP_BLOCKED with arg[0]=GROUP_BLOCK_MANUAL
@@ -182,14 +183,14 @@ story nobody may have it: the story ends with why; a later placement makes it hi
 		the last evidence has "manual"
 	at 90s n1 gives g0 to n2 for ADMIN; explain g0; title contains "by command"
 
-story many events in the window are cut off
+story the number of steps is limited
 	for time in 100200ms..100309ms/1ms: at $time n0 has web RESOURCE_RETRY
 	at 100310ms n1 gives g0 to n0 from n0 for FAILOVER; at 100420ms n0 has web GROUP_ONLINE
 	explain g0; n_steps = TIMELINE_STEPS_MAX
 
-# ---- what was planned ----
+# ---- planned moves ----
 
-story a move begins with its command, whatever else was asked for before
+story a move begins with its own command, not with earlier requests
 	at 1s n0 has web GROUP_ONLINE; at 2s n1 has the view PROPOSED # a node came
 	at 3s n2 has web REQUEST_RECEIVED with arg[1]=1
 	at 3001ms n2 has web REQUEST_ANSWERED with arg[1]=1 arg[2]=REPLY_RUNS_ELSEWHERE
@@ -205,26 +206,26 @@ story a move begins with its command, whatever else was asked for before
 	n_evidence = 4 # the command, but not the one that was refused
 	number_of(n1,EVENT_GROUP_ONLINE) = 120; number_of(n0,EVENT_GROUP_OFFLINE) = 90
 
-story a group that is new has no story before its first start
+story the timeline of a new group begins with its first start
 	at 1s n1 notes CLUSTER_SUSPENDED; at 2s n1 notes CLUSTER_RESUMED
 	at 90s n1 gives g0 to n0 for START
 	at 90001ms n0 has web GROUP_STARTING; at 90080ms n0 has web GROUP_ONLINE
 	explain g0; title = "group web started on n0 in 80 ms"
 
-story after the whole cluster was stopped it is where it was
+story a group that returns to its node after a cluster stop is reported as started again
 	at 1s n0 has web GROUP_ONLINE; at 5s n1 notes NODE_LEAVING of n0
 	at 5010ms n0 has web GROUP_OFFLINE; at 8s n1 gives g0 to n0 from n0 for LEAVE
 	at 8100ms n0 has web GROUP_ONLINE
 	explain g0; title = "group web started again on n0 in 3.1 s: n0 was stopped"
 
-story all nodes say that one has stopped: it is told once
+story a node stop that all nodes report appears once
 	at 1s n0 has web GROUP_ONLINE
 	for time,n in 5000ms,n0 5001ms,n1 5002ms,n2: at $time $n notes NODE_LEAVING of n0
 	at 5100ms n1 gives g0 to n1 from n0 for LEAVE; at 5200ms n1 has web GROUP_ONLINE
 	explain g0; n_evidence = 3; evidence[0] contains "node n0 is being stopped"
 	not evidence[1] contains "node n0 is being stopped"
 
-story a node was stopped in good order: that is the cause, not a silence
+story a graceful node stop is reported as the cause, not as an unreachable node
 	at 1010ms n0 has web GROUP_ONLINE
 	at 5s n1 notes REQUEST_RECEIVED of n0 with arg[0]=REQUEST_NODE_STOP
 	at 5001ms n1 notes NODE_LEAVING of n0
@@ -234,7 +235,7 @@ story a node was stopped in good order: that is the cause, not a silence
 
 # ---- monitors, and other events ----
 
-story a restart in place did not help, so the group was moved away
+story a failover after an unsuccessful local restart includes that restart
 	at 1s n1 gives g0 to n0 for START; at 1010ms n0 has web GROUP_ONLINE
 	at 30s monitor m1 says CAUTION # record 2, which has nothing to do with it
 	at 60s monitor m0 says CAUTION; at 61s monitor m0 says ERROR
@@ -253,7 +254,7 @@ story a restart in place did not help, so the group was moved away
 	0 steps have number records[2].number
 	evidence[0] contains "monitor http reports a failure on n0"
 
-story a restart in place that helped is a story of its own, unless there is a failover to tell
+story a successful local restart has its own timeline, unless there is a failover
 	at 1s n0 gives g0 to n0 for START; at 1010ms n0 has web GROUP_ONLINE
 	at 61s monitor m0 says ERROR; at 61s monitor m0 says RESTART with group=g0
 	at 61050ms n0 has web RESOURCE_STOPPING with resource=r0; at 61125ms n0 has web GROUP_ONLINE
@@ -264,6 +265,6 @@ story a restart in place that helped is a story of its own, unless there is a fa
 		the first step is "monitor reports an error: http"; the last step is "group online"
 	explain record 7; title contains "around event 80" # it did nothing
 
-story an event without a failover is told with what that node did around it
+story an event without a failover is shown with the surrounding events of its node
 	at 1s n0 notes STORE_FAILED; at 2s n0 notes STORE_RECOVERED; at 9s n0 notes NO_REALTIME
 	explain record 0; n_steps = 2; title contains "around event 10"

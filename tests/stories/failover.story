@@ -1,13 +1,13 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 # pytest, all cases: compute
-# Where groups go when their node or they themselves fail (rules G8 to G11, G20).
+# The placement of groups after a node failure or their own failure (rules G8 to G11, G20).
 use groups
 
 define started with $settings...: two groups on 3 nodes; give g0 $settings; start all
 
 # ---- G8 ----
 
-story a group that fails over by hand waits for a command when its node is lost
+story a group with manual failover waits for a command when its node is lost
 	started with failover_manual=yes; g0 is online on n0; g1 is online on n0
 	power off n0; wait 1s; g1 is online on n1
 	g0 is not online; g0 is blocked by MANUAL; event GROUP_BLOCKED once
@@ -15,22 +15,22 @@ story a group that fails over by hand waits for a command when its node is lost
 	order GROUP_START of g0 -> ACCEPTED; g0 is online on n0; g0 is blocked by NONE
 	order NODE_STOP for n0; g0 is online on n1 # leaving in good order is no failure
 
-story after a failure of its own it waits, too, but a restart of the whole cluster places it
+story a group with manual failover also waits after its own failure, until a cold start
 	started with failover_manual=yes
 	r1 is lost on n0; wait 1s; g0 is not online; g0 is blocked by MANUAL
 	power off all; wait 1s; start all; wait 1s; g0 is online on n0
 
 # ---- G9 ----
 
-story a group that asks for it goes back to its first node
+story a group with failback returns to its first node
 	started with failback=yes; power off n0; wait 1s; g0 is online on n1
 	boot n0; wait 1s; g0 is online on n0; g0.desired.cause = CAUSE_FAILBACK
 	g1 is online on n1 # has not asked for it
-	# where a command has put it, it stays
+	# A group stays on the node to which a command has moved it.
 	order GROUP_MOVE of g0 to n2 -> ACCEPTED; wait 1s; g0 is online on n2
 	power off n2; wait 1s; g0 is online on n0
 
-story a failback keeps away from a failure
+story a failback avoids a node on which the group recently failed
 	two groups on 3 nodes; give g0 failback=yes failover_limit=2 failover_window_us=10s
 	configure failure_expiry_us=6s; set broken[n0]={r1}
 	start all; g0 is online on n1; let before = starts
@@ -39,7 +39,7 @@ story a failback keeps away from a failure
 	wait 4s; g0 is online on n1; starts = (before + 4) # both are forgotten: it is tried once
 	wait 30s; g0 is online on n1 # and that does not wear out the limit
 
-story what is online is not taken away while an absent node lacks its proof: it could not be given
+story a failback waits while an absent node is not confirmed down
 	two groups on 4 nodes; configure takeover=TAKEOVER_FENCE
 	give g0 failback=yes; give n1 votes=3; start all
 	order NODE_STOP for n0; g0 is online on n1
@@ -49,7 +49,7 @@ story what is online is not taken away while an absent node lacks its proof: it 
 
 # ---- G10 ----
 
-story a group that has failed over as often as it may waits, or is started by a command
+story a group at its failover limit waits for a retry or a command
 	started with failover_limit=1 failover_window_us=3s
 	r1 is lost on n0; wait 1s; g0 is online on n1; g0.desired.failovers = 1
 	r1 is lost on n1; wait 1s; g0 is not online; g0 is blocked by LIMIT
@@ -57,7 +57,7 @@ story a group that has failed over as often as it may waits, or is started by a 
 	wait 7s; g0 is blocked by LIMIT
 	order GROUP_START of g0 -> ACCEPTED; g0 is online on n0; g0.desired.failovers = 0
 
-story a failover counts only within its window, and only if it is the fault of the group
+story a failover counts only within its window, and only if the group itself failed
 	started with failover_limit=1 failover_window_us=10s
 	r1 is lost on n0; wait 12s; g0 is online on n1; g0.desired.failovers = 0
 	power off n1; wait 1s; g0 is online on n2; g0.desired.failovers = 0
@@ -68,7 +68,7 @@ define nothing is tried until shortly before the time
 	let before = seen[EVENT_RESOURCE_START_FAILED]
 	wait (g0.retry_us - 500ms); event RESOURCE_START_FAILED before times
 
-story what starts nowhere is tried again by itself, ever more slowly, until the cause is gone
+story a group that starts nowhere is retried with backoff until the cause is gone
 	two groups on 3 nodes; for n in all: set broken[$n]={r1}
 	start all; wait 1s; g0.failed; event GROUP_RETRY_WAIT once
 	nothing is tried until shortly before the time
@@ -86,7 +86,7 @@ define a bad minute passes
 	while seconds < 60: a bad second passes; let seconds = (seconds + 1)
 	let its_starts = (starts - before)
 
-story what ends a second after each start neither races through all nodes nor is given up
+story a group that fails shortly after each start is retried with backoff and not abandoned
 	two groups on 3 nodes; start all
 	a bad minute passes; its_starts between 6 60; let at_first = its_starts
 	for minute in 2..4: a bad minute passes
@@ -100,7 +100,7 @@ story what ends a second after each start neither races through all nodes nor is
 define they exclude each other with $absolute
 	configure n_exclusions=1 exclusions[0].groups[0]={g0,g1} exclusions[0].$absolute
 
-story groups that exclude each other absolutely are never on one node
+story groups with an absolute exclusion never share a node
 	two groups on 3 nodes with 1 witness; they exclude each other with absolute=yes
 	start all; g0 is online on n0; g1 is online on n1
 	order GROUP_MOVE of g1 to n0 -> EXCLUDED; order GROUP_MOVE of g1 -> NO_TARGET
@@ -110,13 +110,13 @@ story groups that exclude each other absolutely are never on one node
 	order GROUP_START of g0 -> ACCEPTED; g0 is not online; g0 is blocked by EXCLUDED
 	boot n1; wait 1s; g0 is online on n1; g1 is online on n0
 
-story a group that does not stop may be running still, and keeps the other one away
+story a group whose stop failed may still run, so its exclusion still applies
 	two groups on 3 nodes; they exclude each other with absolute=yes; start all
 	set stuck[n0]={r0}; order GROUP_STOP of g0; g0.state = GROUP_STOP_FAILED
 	order GROUP_MOVE of g1 to n0 -> EXCLUDED
 	power off n1; wait 1s; g1 is online on n2
 
-story with a normal exclusion they run together rather than not at all
+story groups with a normal exclusion share a node rather than stay down
 	two groups on 3 nodes with 1 witness; they exclude each other with absolute=no
 	start all; g0 is online on n0; g1 is online on n1
 	power off n1; wait 1s; g0 is online on n0; g1 is online on n0

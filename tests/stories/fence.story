@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# Who is lost is switched off before its groups are taken over (docs/fencing.md, rules X1 to X7).
+# A lost node is powered off before its groups are taken over (docs/fencing.md, rules X1 to X7).
 use fencing
 
-# ---- X1: who is fenced ----
+# ---- X1: which nodes are fenced ----
 
-story a lost owner is ordered off, that is confirmed, and only then it is taken over (X1, X5, Q2)
+story a lost owner is taken over only after its fencing is confirmed (X1, X5, Q2)
 	3 nodes that fence; let life = n0.incarnation
 	power off n0; within 500ms a device is at work
 	n1 is fencing n0; n1.fence[n0].state = FENCE_RUNNING # the coordinator itself
@@ -14,11 +14,11 @@ story a lost owner is ordered off, that is confirmed, and only then it is taken 
 	wait 5s; 1 shot in all # once is enough
 	n2.fence[n0].off_incarnation = life # X6: the other one knows it too
 
-story an owner that hangs goes on as soon as it can, so it is off before
+story a hung owner could resume, so it is powered off before the takeover
 	3 nodes that fence; freeze n0; within 500ms a device is at work
 	within 500ms g0 on n1; n0 is down
 
-story who is only cut off from its disks answers for its addresses while its lease lasts (X13)
+story storage fencing also waits for the lease, as the node keeps its addresses (X13)
 	fencing cluster of 3 with fence_tie=no fence_reboot=yes lease_us=300ms
 	set strict=no device_us=1ms; for n in all: give $n storage_levels={0}
 	bring it up; freeze n0; within 200ms a device is at work
@@ -27,24 +27,24 @@ story who is only cut off from its disks answers for its addresses while its lea
 	wait 1s; ons[n0] = 0; 1 shot in all # X14
 	thaw n0; wait 5s; g0 on n1; n0.lease_valid
 
-story who has left in good order is not fenced (Q3)
+story a node that has left gracefully is not fenced (Q3)
 	3 nodes that fence; n0 leaves; within 500ms g0 on n1
 	wait 3s; n0 is down; no shot; no event FENCE_ORDERED
 
-story a node is not fenced if nothing of it must fail over (X1)
+story a node is not fenced if none of its groups must fail over (X1)
 	3 nodes that fence; power off n2; during 3s g0 on n0; no shot; no event FENCE_ORDERED
 
-story nobody is fenced while nothing is wanted (X1)
+story no node is fenced while no group should run (X1)
 	3 nodes that fence; n1 orders GROUP_STOP of g0 -> ACCEPTED
 	power off n0; during 2s g0 nowhere; no shot
 	n1 enters GROUP_START of g0; within 1s g0 on n1
 
-story nobody is fenced while the cluster is suspended (O1)
+story no node is fenced while the cluster is suspended (O1)
 	3 nodes that fence; n1 orders CLUSTER_SUSPEND -> ACCEPTED
 	power off n0; during 3s g0 nowhere; no shot
 	n1 enters CLUSTER_RESUME; within 1s g0 on n1; 1 shot in all
 
-story without a device only a person helps, who is not believed while the node is heard (X1, X11)
+story without a device an admin must confirm, which a reachable node rules out (X1, X11)
 	fencing cluster of 3 with fence_tie=no; give n0 n_fence_levels=0; bring it up
 	n1 enters FENCE_CONFIRM for n0; answer TARGET_UP
 	n1 enters FENCE_CONFIRM for n1; answer BAD_TARGET
@@ -52,28 +52,28 @@ story without a device only a person helps, who is not believed while the node i
 	n2 enters FENCE_CONFIRM for n0; answer ACCEPTED # by whom does not matter
 	within 200ms g0 on n1; event FENCE_BY_PERSON once; n2.fence[n0].confirmed_by_admin
 
-# ---- orders that would need a proof ----
+# ---- commands that would need a down confirmation ----
 
-story what runs is not stopped by a move that would have to wait for somebody to be fenced (G3)
+story a move that would have to wait for fencing is refused without stopping the group (G3)
 	3 nodes that fence; power off n2; during 1s g0 on n0
 	n0 enters GROUP_MOVE of g0 to n1; during 1s g0 on n0; answer NOT_CONFIRMED_DOWN
 	n0 enters FENCE_CONFIRM for n2
 	n0 enters GROUP_MOVE of g0 to n1; within 1s g0 on n1; no shot
 
-story the stop of a node does not stop a service for good (O5)
+story a node stop is refused if its groups could not start elsewhere (O5)
 	4 nodes that fence; the devices of n3 fail
 	for n in n0 n1 n2: $n finds the devices of n3 ERROR
 	power off n3; during 1s g0 on n0
 	n1 enters NODE_STOP for n0; during 1s g0 on n0; answer NOT_CONFIRMED_DOWN
 	n0 enters NODE_STOP for n1; during 1s g0 on n0; answer ACCEPTED # it runs nothing
 
-story that it waits for a device that works is no reason to refuse the stop of a node (O5)
+story a node stop is accepted if it only has to wait for a working fence device (O5)
 	4 nodes that fence; power off n3; during 1s g0 on n0
 	n1 enters NODE_STOP for n0; within 2s g0 on n1; answer ACCEPTED
 
-# ---- X5: by whom ----
+# ---- X5: choice of the fence executor ----
 
-story a member whose check is well fences for the coordinator, who does it when that one dies (X5)
+story a member with a good device check fences, and the coordinator does if it dies (X5)
 	fencing cluster of 3; give n1 votes=3 # enough alone
 	bring it up; set device_us=200ms
 	n1 finds the devices of n0 ERROR; wait 100ms
@@ -85,23 +85,23 @@ story a member whose check is well fences for the coordinator, who does it when 
 	within 300ms g0 on n1; n1 has shot at n0 once
 	n1 has shot at n2 once # it is absent, so what it may hold is in question too
 
-story who has failed at every level is replaced by somebody who can (X5)
+story an executor that fails at every level is replaced by another node (X5)
 	3 nodes that fence; set unable[n1]=yes; power off n0; within 2s g0 on n1
 	n1 has shot at n0 2 times; n2 has shot at n0 once; event FENCE_EXHAUSTED once
 
-# ---- X7: devices that fail ----
+# ---- X7: device failures ----
 
-story the second level comes after each try of the first one (X7)
+story the second level is used after all attempts of the first (X7)
 	3 nodes that fence with fence_retries=1; device 0 of n0 fails
 	power off n0; within 1s g0 on n1
 	n_tried = 3; tried[0] = 0; tried[1] = 0; tried[2] = 1
 	event FENCE_FAILED 2 times; no event FENCE_EXHAUSTED; last FENCE_CONFIRMED has arg[0] 2
 
-story an off that nobody has read is no proof (X7a)
+story a power-off that was not read back is no confirmation (X7a)
 	3 nodes that fence; for level in 0 1: set device[n0][$level]=DEVICE_UNREAD
 	freeze n0; during 10s g0 nowhere; n0 is down; no event FENCE_CONFIRMED
 
-story if every level fails it is tried for ever, and no time that passes lets anybody take over (X7)
+story if all levels fail, fencing is retried forever and no timeout allows a takeover (X7)
 	3 nodes that fence; the devices of n0 fail
 	power off n0; during 2s g0 nowhere; seen[EVENT_FENCE_EXHAUSTED] >= 2
 	during 1min g0 nowhere; last FENCE_EXHAUSTED has arg[2] 5s
@@ -109,67 +109,67 @@ story if every level fails it is tried for ever, and no time that passes lets an
 	(shots() - before) between (2 * 60 / 6) (2 * 2 * 60 / 5) # by one or both
 	device 1 of n0 works; within 6s g0 on n1
 
-story a device that never answers is given up, and counts as failed (X7)
+story a device that never answers times out and counts as failed (X7)
 	3 nodes that fence; set device[n0][0]=DEVICE_SILENT
 	power off n0; during 5s g0 nowhere
 	within 15s g0 on n1; cancels[n1] = 1
 
-# ---- X3: it is heard again ----
+# ---- X3: the target becomes reachable again ----
 
 define n0 is isolated and a slow device is at work
 	set device_us=300ms; isolate n0; within 500ms a device is at work
 
-story who is heard again before the device has acted stays on (X3)
+story a node that is reachable again before the device acts stays on (X3)
 	3 nodes that fence; n0 is isolated and a slow device is at work
 	wait 100ms; reconnect n0; wait 5s; n0 is up; cancels[n1] = 1
 	event FENCE_CANCELLED once; last FENCE_CANCELLED has arg[0] 0; no event FENCE_CONFIRMED
 	n1.fence[n0].state = FENCE_IDLE; n1.view.members = {n0,n1,n2}; g0 somewhere
 
-story who is heard, though it does not hear, stops, says so, and need not be switched off (X3, Q5)
+story a node that can only send reports its groups stopped and is not fenced (X3, Q5)
 	3 nodes that fence; n0 is isolated and a slow device is at work
 	mend n0 to n1; mend n0 to n2; within 1s g0 on n1; last PROOF has arg[0] DOWN_RELEASED
 	wait 5s; n0 is up; cancels[n1] = 1; 1 shot in all
 
-story who is heard, and whose stop hangs, has its time and is then switched off (X3a)
+story a reachable node whose stop hangs is fenced after a grace period (X3a)
 	3 nodes that fence; set slow[n0]={r0,r1}; cut n1 to n0; cut n2 to n0
 	wait config.r0.stop_timeout_us; no shot
 	within 10s n0 is down; within 1s g0 on n1
 
-story if it is too late for the device, what that says counts, and it is not asked again (X3)
+story if cancelling is too late, the device's result counts and fencing is not repeated (X3)
 	3 nodes that fence; set deaf=yes; n0 is isolated and a slow device is at work
 	wait 100ms; reconnect n0; within 300ms n0 is down; within 200ms g0 on n1
 	event FENCE_CANCELLED once; event FENCE_CONFIRMED once; 1 shot in all
 
-# ---- X7b: on again ----
+# ---- X7b: power-on after fencing ----
 
-story nothing waits for a node to be on again; the old owner joins and takes nothing back (X7b)
+story the takeover does not wait for power-on, and the old owner rejoins as standby (X7b)
 	3 nodes that fence with fence_reboot=yes; set device_us=200ms
 	power off n0; within 1s g0 on n1
 	n1 is fencing n0; ons[n0] = 0 # at switching it on
 	during 3s g0 on n1; ons[n0] = 1; n1.view.members = {n0,n1,n2}; 1 shot in all
 
-story unless a reboot is configured, what is off stays off
+story a fenced node stays off unless a reboot is configured
 	3 nodes that fence; power off n0; within 1s g0 on n1
 	during 3s g0 on n1; ons[n0] = 0
 
-story an order that a person ends, by his word or for maintenance, never switches a server on (X7b)
+story fencing cancelled by a confirmation or maintenance mode never powers a node on (X7b)
 	for kind,target in FENCE_CONFIRM,n0 CLUSTER_SUSPEND,nobody
 		3 nodes that fence with fence_reboot=yes
 		power off n0; within 500ms a device is at work; wait 5ms
 		n1 enters $kind for $target; wait 300ms
 		event FENCE_CANCELLED once; ons[n0] = 0; n0 is down
 
-# ---- X6: what a proof is good for ----
+# ---- X6: scope of a down confirmation ----
 
-story a later life is another one: its loss needs a proof of its own
+story the loss of a later incarnation needs its own down confirmation
 	3 nodes that fence; power off n0; within 1s g0 on n1
 	boot n0; wait 2s; n1.view.members = {n0,n1,n2}
 	n1 enters GROUP_MOVE of g0 to n0; within 1s g0 on n0; wait 200ms
 	the devices of n0 fail; freeze n0; during 3s g0 nowhere; shots() >= 2
 
-# n0, a witness, knows that the former life of n2 is off and has not heard of the present one; n1
-# has been with that, and has forgotten it.
-story no wait for a lease stands in for the proof of a life that is forgotten (X6a)
+# The witness n0 knows that the previous incarnation of n2 is down, but has never seen the current
+# one. n1 has shared a view with the current one, but has forgotten that after a reboot.
+story lease expiry does not replace fencing for a forgotten incarnation (X6a)
 	fencing cluster of 3 with fence_tie=no; give n0 hosts=no; give g0 nodes=[n2,n1]
 	boot all; within 5s g0 on n2; wait 200ms
 	power off n2; within 1s g0 on n1; wait 200ms
@@ -180,7 +180,7 @@ story no wait for a lease stands in for the proof of a life that is forgotten (X
 	during 5s g0 nowhere; n0.view.members = {n0,n1}; shots() > before
 	device 0 of n2 works; within 6s g0 on n1; n2 is down
 
-story what somebody else has confirmed counts without an order (X12, Q2)
+story an external fencing confirmation counts without a fence request (X12, Q2)
 	3 nodes that fence; let life = n0.incarnation
 	the devices of n0 fail; power off n0; during 1s g0 nowhere
 	n2 gets FENCED node=n0 incarnation=life; within 200ms g0 on n1 # X6: told by its rows
@@ -191,7 +191,7 @@ story an unverified level is not used, and the next one is (X16)
 	3 nodes that fence; for n in n1 n2: $n distrusts levels 1 of n0
 	power off n0; within 1s g0 on n1; n_tried = 1; tried[0] = 1
 
-story nothing is taken over without a verified level, and at once when there is one (X16)
+story a takeover waits for a verified level and then proceeds immediately (X16)
 	3 nodes that fence with fence_retry_wait_us=1min
 	for n in n1 n2: $n distrusts levels 3 of n0
 	power off n0; during 5s g0 nowhere; no shot; seen[EVENT_FENCE_EXHAUSTED] >= 1
@@ -206,7 +206,7 @@ story a level that loses its verification while it works confirms nothing (X16)
 	for n in n1 n2: $n distrusts levels 3 of n0
 	during 2s g0 nowhere; no event FENCE_CONFIRMED
 
-story a reading of off by an unverified level is no proof (X10a, X16)
+story an off reading from an unverified level is no confirmation (X10a, X16)
 	3 nodes that fence; for n in n1 n2: $n distrusts levels 3 of n0
 	let life = n0.incarnation; power off n0; wait 1s
 	n1 gets FENCED node=n0 incarnation=life; during 1s g0 nowhere

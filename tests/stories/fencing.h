@@ -2,10 +2,10 @@
 #ifndef HF_TEST_STORY_FENCING_H
 #define HF_TEST_STORY_FENCING_H
 
-/* What fencing.words cannot say by itself. */
+/* C helpers for fencing.words. */
 #include "tests/unit/core_world.h"
 
-/* Orders to switch off, by anybody and for anybody. */
+/* Returns the total number of power-off requests, from any node and for any target. */
 static inline unsigned int shots(const struct world *w)
 {
 	unsigned int sum = 0;

@@ -3,14 +3,14 @@
 #define HF_TEST_STORY_FILE_H
 
 /*
- * A configuration file that a story writes and edits, and another one that runs. Stories write '
- * for the " of files and messages.
+ * Fixture: a draft configuration file that a scenario writes and edits, and a running
+ * configuration. Scenarios write ' for the " in files and messages.
  */
 #include "tests/unit/config_text.h"
 
 #define TEXT_SIZE 4096
 
-/* Resources, as stories put them together. */
+/* Resource definitions for use in scenarios. */
 #define FIP(name)  "{ name = '" name "'; type = 'fip'; address = '10.0.0.100/24'; }"
 #define EXEC(name) "{ name = '" name "'; type = 'exec'; start = [ '/a' ]; stop = [ '/b' ]; }"
 
@@ -25,7 +25,7 @@ static char *swap(char *text, char from, char to)
 	return text;
 }
 
-/* The draft is read when a story looks at it, and has to be accepted then. */
+/* The draft is parsed when a scenario first inspects it, and must be valid at that point. */
 static struct config *draft_loaded(void)
 {
 	if (!loaded)
@@ -43,7 +43,7 @@ static inline void draft_is(const char *head, const char *middle, const char *ta
 	loaded = config_free(loaded);
 }
 
-/* The first `old`. */
+/* Replaces the first occurrence of `old`. */
 static inline void draft_change(const char *old, const char *new)
 {
 	char *at = strstr(swap(draft, '"', '\''), old);
@@ -64,7 +64,7 @@ static inline bool draft_is_refused(void)
 	return config_load_text("test", draft, &loaded, &report) == -EINVAL;
 }
 
-/* These do not look at `w`: between two edits the draft may be wrong. */
+/* These macros do not evaluate `w`, because the draft may be invalid between two edits. */
 #define new_file(w)	    draft_is("", "", "")
 #define as_running(w)	    draft_is(running_text, "", "")
 #define append(w, text)	    draft_is(draft, text, "\n")
@@ -74,7 +74,7 @@ static inline bool draft_is_refused(void)
 #define was_said(w, words)  report_contains(swap((char[]){words}, '\'', '"'))
 #define problems(w)	    ((void)(w), report)
 
-/* Takes `text`. Good until the next call. */
+/* Takes ownership of `text`. The result is valid until the next call. */
 static inline const char *told(char *text)
 {
 	static char *last;
@@ -105,7 +105,7 @@ static inline unsigned int affected(const struct config *to)
 	return groups[0];
 }
 
-/* Of the draft, on a node that has what runs. */
+/* Counts the watchdog errors of the draft on a node that has the running configuration. */
 static inline unsigned int watchdog_errors(const struct config *to)
 {
 	report = (struct config_report){0};
@@ -117,13 +117,14 @@ static inline const struct core_config *to_core(const struct config *config, uin
 {
 	static struct core_config core;
 
-	memset(&core, 0xff, sizeof core); /* nothing may stay as it was */
+	memset(&core, 0xff, sizeof core); /* every field must be overwritten */
 	config_to_core(config, self, &core);
 	return &core;
 }
-#define core(config, self)   (*to_core(config, self))
-#define partner(config)	     (*config_get_paired_site(config))
-#define device(config, name) (config)->fencing.devices[config_find_object(config, CONFIG_DEVICE, name)]
+#define core(config, self) (*to_core(config, self))
+#define partner(config)	   (*config_get_paired_site(config))
+#define device(config, name) \
+	(config)->fencing.devices[config_find_object(config, CONFIG_DEVICE, name)]
 
 static inline void story_end(bool failed)
 {

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# A file is applied where another one runs: what differs, what must stop, what needs a restart, and
-# what nodes must agree on.
+# Changes to a running configuration: the reported differences, the groups that must stop, the
+# changes that need a restart, and the settings that nodes must agree on.
 about file
 use file
 
@@ -28,7 +28,7 @@ story differences
 	web has "nodes = [ 'n0', 'n1' ];"
 	the differences are "groups are in another order\nresources are in another order\n"
 
-story what is derived differs, too
+story derived settings are listed as differences too
 	web runs; change "'1s';" to "'2s'; interval = '200ms'; startup_wait = '10s';"
 	the differences are "cluster: detection_time: '1s' -> '2s'\n\
 		cluster: interval: '100ms' -> '200ms'\ncluster: timeout: '1s' -> '2s'\n\
@@ -36,7 +36,7 @@ story what is derived differs, too
 		cluster: flap_window: '1m' -> '2m'\ncluster: failure_expiry: '1m' -> '2m'\n\
 		cluster: quarantine: '30s' -> '1m'\n"
 
-story what is added is told in one line, with all keys but its name
+story an added object is listed in one line, with all keys except its name
 	web runs with FIP("ip"); put (", " EXEC("app")) after FIP("ip")
 	differences() contains "resource app of group web added: type = 'exec'; "
 	differences() contains "start = [ '/a' ]"; not differences() contains "name = "
@@ -44,22 +44,22 @@ story what is added is told in one line, with all keys but its name
 
 story which groups must stop
 	web runs with FIP("ip") and db with EXEC("app"); the groups {} must stop
-	# what a resource is
+	# The definition of a resource changes.
 	instead change "10.0.0.100" to "10.0.0.101"; the groups {g0} must stop
 	instead app has "user = 'u';"; the groups {g1} must stop
-	# how it is looked after
+	# Only the management settings of a resource change.
 	instead ip has "comment = 'x'; start_retries = 3; check = '1s'; refresh = '2m';"
 	app has "start_timeout = '5s'; failovers = 2; on_start_failure = 'stop-group';"
 	app has "final_action_on_last_node = true;"; the groups {} must stop
-	# another type, another name
+	# The type or the name changes.
 	instead change FIP("ip") to EXEC("ip"); the groups {g0} must stop
 	instead change "'ip'" to "'ip2'"; the groups {g0} must stop
-	# the whole group
+	# A whole group is removed.
 	a cluster of three; add the group db with EXEC("app"); db accepts the risk
 	the groups {g0} must stop
-	# one more is started by the way
+	# An added resource starts without stopping its group.
 	instead put (", " EXEC("b")) after EXEC("app"); the groups {} must stop
-	# their order; another group
+	# The dependencies change, or a resource moves to another group.
 	it runs; app has "depends = [ 'b' ];"; the groups {g1} must stop
 	instead remove (", " EXEC("b")); put (", " EXEC("b")) after FIP("ip")
 	the groups {g1} must stop
@@ -67,8 +67,8 @@ story which groups must stop
 define $keys with $old changed to $new is $fate
 	web runs with ("{ name = 'r'; " $keys " }"); change $old to $new; fate(r0) = CONFIG_$fate
 
-# To stop another unit does not stop the first.
-story whose stop program is mended is the same thing still; another unit is not
+# Stopping the new unit would not stop the old one.
+story a new stop program keeps the resource's identity, but a different unit does not
 	"type = 'exec'; start = [ '/a' ]; stop = [ '/b' ];" with "/b" changed to "/c" is RESOURCE_CHANGED
 	"type = 'exec'; start = [ '/a' ]; stop = [ '/b' ];" with "'exec'; start = [ '/a' ]; stop = \
 		[ '/b' ]" changed to "'systemd'; unit = 'a.service'" is RESOURCE_REMOVED
@@ -78,7 +78,7 @@ story whose stop program is mended is the same thing still; another unit is not
 		":a'; parameters = { p = '1'; };" is RESOURCE_REMOVED
 	"type = 'fip'; address = '10.0.0.98/24';" with ".98" changed to ".99" is RESOURCE_REMOVED
 
-story what needs a restart
+story changes that need a restart
 	web runs; it needs no restart
 	instead change "'1s';" to "'3s'; channel_port = 99;"; it needs no restart
 	instead change "'c';" to "'d'; port = 9;"
@@ -92,14 +92,14 @@ story what needs a restart
 		event_records = 500; };"
 	only at rest changes "operate_group of agent\nrealtime of agent\nevent_records of agent\n"
 
-story the gateway has another address now: nothing stops for that
+story changing the arbiter address stops nothing
 	a cluster of two; the cluster has "arbiter = '10.0.0.254';"
 	add the group web with FIP("ip")
 	config_has_arbiter(); it runs; change "'10.0.0.254'" to "[ '10.0.0.253', 'fd00::fe' ]"
 	config_has_arbiter(); it needs no restart; the groups {} must stop
 	the differences are "cluster: arbiter: [ '10.0.0.254' ] -> [ '10.0.0.253', 'fd00::fe' ]\n"
 
-# ---- what a node keeps of its own ----
+# ---- node-local settings ----
 
 define a quorum disk runs
 	a cluster of two; add "quorum_disk = { device = '/dev/a'; id = '0123456789abcdef'; };"
@@ -107,13 +107,13 @@ define a quorum disk runs
 condition this node keeps something of its own: config_keep_local_settings(RUNNING) = 1
 condition this node has nothing to keep: config_keep_local_settings(RUNNING) = 0
 
-story each node keeps its own name of a quorum disk, whose time limit changes at any time
+story each node keeps its own quorum disk path, and the timeout can change online
 	a quorum disk runs; change "/dev/a" to "/dev/b"; the differences are ""
 	the hashes are the same; this node keeps something of its own; quorum_disk.device = "/dev/a"
 	put "timeout = '7s';" after "quorum_disk = {"; it needs no restart
 	the differences are "quorum_disk: timeout: '5s' -> '7s'\n"
 
-story which quorum disk it is changes only at rest, and nobody keeps the old one
+story replacing the quorum disk needs a cluster stop, and no node keeps the old path
 	a quorum disk runs; change "0123456789abcdef" to "fedcba9876543210"
 	only at rest changes "id of quorum_disk\n"; nodes must agree on that
 	the differences are "quorum_disk: id: '0123456789abcdef' -> 'fedcba9876543210'\n"
@@ -139,7 +139,7 @@ story layout and paths are not hashed
 			"script_directory = '/s'; power_command = '/p';"
 		instead add ("agent = { " $keys " };"); the hashes are the same
 
-story in what nodes may differ
+story settings in which nodes may differ
 	web runs
 	instead the cluster has "lease = '1201ms';"; nodes may differ in that
 	instead the cluster has "channel_port = 7412;"; nodes may differ in that
@@ -149,7 +149,7 @@ story in what nodes may differ
 	instead web has "autostart = false;"; nodes may differ in that
 	instead change "'/a'" to "'/c'"; nodes may differ in that
 
-story on what nodes must agree
+story settings on which nodes must agree
 	web runs
 	instead change "'c'" to "'d'"; nodes must agree on that
 	instead the cluster has "port = 7412;"; nodes must agree on that
@@ -157,7 +157,7 @@ story on what nodes must agree
 	instead change "n2" to "x2"; nodes must agree on that
 	instead n2 has "witness = true;"; nodes must agree on that
 
-story when the objects are others
+story changes that alter the objects hash
 	web runs
 	a cluster of three; the cluster has "detection_time = '1s';"; the objects are others
 	instead add "monitors = ( { type = 'fip'; name = 'm'; resource = 'ip'; } );"

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# What follows from fencing, watchdogs, the kernel and sites in a file: for the core, between nodes,
-# and when another one is applied. What is refused, word for word: tests/golden/config.
+# The effects of the fencing, watchdog, kernel and site settings on the core, on agreement between
+# nodes, and on configuration changes. tests/golden/config has the exact error messages.
 about file
 use file
 
@@ -19,7 +19,7 @@ define $n is fenced by $device: $n has "fence = ( { devices = '$device'; } );"
 define fencing decides
 	the cluster has "takeover = 'fence';"; add a program; add devices for n0 and n1
 define two nodes that fence: a cluster of two; fencing decides; n0 has "fence_delay = '2s';"
-# n2 holds nothing that others could take over.
+# n2 runs nothing that other nodes could take over.
 define three nodes of which two fence
 	a cluster of three; fencing decides; g has "nodes = [ 'n0', 'n1' ];"
 define a device of n2 cuts $what
@@ -28,7 +28,7 @@ define a device of n2 cuts $what
 
 # ---- fencing ----
 
-story what the core knows of fencing
+story fencing settings are passed to the core
 	two nodes that fence; core(n0).takeover = TAKEOVER_FENCE; core(n0).fence_tie
 	not core(n0).fence_reboot; core(n0).quorum_loss = FINAL_STOP_GROUP
 	core(n0).fence_retries = 3; core(n0).fence_retry_wait_us = 7s
@@ -37,22 +37,22 @@ story what the core knows of fencing
 	core(n0).nodes[n0].fence_timeout_us[0] = 11s; core(n0).nodes[n1].fence_timeout_us[0] = 20s
 	device("b").name = "b"; config_find_object(CONFIG_DEVICE,"z") = -ENOENT
 
-story where a lease decides no tie is broken, whatever there is
+story with takeover by lease, fence devices never break a tie
 	a cluster of three; n2 has "witness = true;"; add devices for n0 and n1
 	the cluster has "on_quorum_loss = 'panic';"
 	not core(n0).fence_tie; core(n0).quorum_loss = FINAL_PANIC
 
-story a tie asks every node that hosts (X8); one that nobody inherits from may go without a level
+story tie-breaking needs devices for all hosting nodes (X8), except those with nothing to move
 	two nodes that fence; remove "fence = ( { devices = 'b'; } );"
 	it is refused with "node 'n1': without a fencing device" "two nodes have no majority"
 	three nodes of which two fence; not config_fencing_breaks_tie()
 
-story which votes can be split into halves
+story vote distributions that allow an even split
 	two nodes that fence; config_is_even_split_possible()
 	set n1.votes=2; not config_is_even_split_possible(); set n1.votes=3; not config_is_even_split_possible()
 	set n_nodes=3 n2.votes=2; config_is_even_split_possible(); set n_nodes=2 # 1 + 2 against 3
 
-story other devices need no restart, and nodes may differ in them (C3)
+story fence device changes need no restart, and may differ between nodes (C3)
 	two nodes that fence; it runs; it needs no restart
 	change "'11s'" to "'12s'"; remove "priority_delay = '9s';"
 	change "'b'; agent = 'fence_x'; parameters = { ip = '2'; };" to "'c'; agent = 'fence_x';"
@@ -64,7 +64,7 @@ story other devices need no restart, and nodes may differ in them (C3)
 	change "'off'" to "'reboot'"; change "fence_x" to "fence_y"
 	change "devices = 'a'" to "devices = 'c:1'"; it needs no restart; nodes may differ in that
 
-story that a node can be fenced, and how, needs a restart
+story changing whether or how a node can be fenced needs a restart
 	three nodes of which two fence; it runs; n2 is fenced by b:9
 	only at rest changes "fencing of equal halves: a node now has fencing devices, or has \
 		none\n"
@@ -72,14 +72,14 @@ story that a node can be fenced, and how, needs a restart
 	only at rest changes "fencing of equal halves: a node now has fencing devices, or has \
 		none\nfence of node n2: which levels cut off storage alone\n"
 
-story the addresses of whom only storage is taken from are ended by its lease (X13)
+story a node with storage fencing only relies on its lease to release addresses (X13)
 	three nodes of which two fence; a device of n2 cuts power
 	config_storage_fence_levels(n2) = 0; not config_relies_on_leases(); config_fencing_breaks_tie()
 	change "'power'" to "'storage'"; config_storage_fence_levels(n0) = 0
 	config_storage_fence_levels(n2) = 1; config_relies_on_leases(); not config_fencing_breaks_tie()
 
-# With the devices and the margin that come or go with it.
-story a process that goes on where the former one was can take another takeover
+# The fence devices and the lease margin change together with the takeover mode.
+story a hot restart can change the takeover mode
 	a program with a watchdog of 4s; it runs
 	three nodes of which two fence; a device of n2 cuts storage
 	restart_for(yes) = "fence of node n2: which levels cut off storage alone\n"
@@ -89,7 +89,7 @@ story a process that goes on where the former one was can take another takeover
 
 # ---- watchdogs ----
 
-story the margin waits for watchdogs, unless fencing decides
+story the lease margin covers the watchdog timeout, unless takeover is by fencing
 	a program with a watchdog of 4s; timing.lease_margin_us = 8008ms
 	config_watchdog_enforces(); config_relies_on_watchdogs()
 	not config_is_group_unenforced(g0); config_group_needs_watchdog(g0)
@@ -98,7 +98,7 @@ story the margin waits for watchdogs, unless fencing decides
 	two nodes that fence; add a watchdog of 4s
 	timing.lease_margin_us = 60ms; not config_relies_on_watchdogs()
 
-story a watchdog is a node's own; the wait for those of others is not (C3, W3)
+story the watchdog is node-local, but the wait for other nodes' watchdogs is not (C3, W3)
 	a program with a watchdog of 2s; it runs; the cluster has "lease_margin = '4004ms';"
 	change "watchdog'" to "watchdog1'"; change "'2s'" to "'1s'"; the hashes are the same
 	instead change "'2s'" to "'3s'"; nodes must agree on that
@@ -108,7 +108,7 @@ story a watchdog is a node's own; the wait for those of others is not (C3, W3)
 	a program with a watchdog of 2s
 	only at rest changes "lease_margin, which depends on the watchdogs\n"
 
-story a node that is given a file keeps its watchdog, and says if the two do not fit
+story a node keeps its watchdog under a new configuration, and reports a mismatch
 	a program with a watchdog of 2s; it runs; change "'2s'" to "'4s'"; watchdog_errors() = 0
 	it runs; change "'4s'" to "'2s'"; watchdog_errors() = 1
 	it is said "lease_margin = '4004ms' must be at least '8008ms'"
@@ -121,12 +121,12 @@ define a unit that is isolated
 	add the group db with "{ name = 'u'; type = 'systemd'; unit = 'u.service'; \
 		isolate_on_quorum_loss = true; }"
 	add a watchdog of 4s
-# `db`: whether that group needs the watchdog of this node.
+# `db` is whether that group needs this node's watchdog.
 define watchdogs are waited for $waits and needed by db $db
 	config_waits_for_watchdogs() = $waits; config_watchdog_enforces() = $waits
 	(timing.lease_margin_us > 8s) = $waits; config_group_needs_watchdog(g0) = $db
 
-story nobody waits for a watchdog that no group needs (K18)
+story no node waits for a watchdog that no group needs (K18)
 	a cluster of three; a unit that is isolated; it runs
 	watchdogs are waited for no and needed by db no
 	change "true" to "false"; watchdogs are waited for yes and needed by db yes
@@ -138,14 +138,14 @@ story nobody waits for a watchdog that no group needs (K18)
 	watchdogs are waited for yes and needed by db no
 	b accepts the risk; watchdogs are waited for yes and needed by db no # it has none then
 	instead b has "nodes = 'n0';"; watchdogs are waited for no and needed by db no
-	# two nodes that may both have a lease
+	# With an arbiter, both nodes may hold a lease.
 	a cluster of two; the cluster has "arbiter = '10.0.0.9';"; a unit that is isolated
 	put (FIP("ip") ",") after "resources = ("; db accepts the risk
 	watchdogs are waited for yes and needed by db no
 
-# ---- the kernel, and times ----
+# ---- kernel support and timing ----
 
-story the kernel enforces what addresses need, unless it is told not to; programs it cannot
+story the kernel enforces the lease for addresses unless disabled, but never for services
 	a cluster of three; add a program; g has "nodes = 'n2';" # nobody takes it over
 	add a second group web with FIP("ip"); web accepts the risk; problems().n = 0
 	not config_is_group_unenforced(g0); not config_group_needs_bpf(g0)
@@ -155,7 +155,7 @@ story the kernel enforces what addresses need, unless it is told not to; program
 	not config_is_group_unenforced(g0)
 	config_is_group_unenforced(g1); not config_group_needs_bpf(g1)
 
-story detection is short only where a failover that was not needed costs little
+story the default detection time is short only where a false failover is cheap
 	a cluster of three; add the group g with FIP("ip"); g accepts the risk; it runs
 	timing.detection_us = 250ms
 	put (", " EXEC("p")) after FIP("ip"); timing.detection_us = 1s
@@ -163,14 +163,14 @@ story detection is short only where a failover that was not needed costs little
 		instead the cluster has $key; timing.detection_us = 1s
 	instead the cluster has "detection_time = '2s';"; timing.detection_us = 2s
 
-story a monitor is a gate, or a wish
+story a monitor can ban a node or express a preference
 	for value,gate in "false",0 "true",1 "'prefer'",LOCATION_PREFERRED
 		a cluster of three
 		add "monitors = ( { name = 'm'; type = 'ping'; addresses = '10.0.0.254'; } );"
 		m has ("gate = " $value ";"); core(n0).monitors[m0].gate = $gate
 		core(n0).monitors[m0].lag_us = 61s # a minute between checks
 
-# ---- a node that was removed (docs/protocol.md, J8) ----
+# ---- removed nodes (docs/protocol.md, J8) ----
 
 define n1 is removed: change "links = '10.0.0.2';" to "removed = true;"
 define three nodes and an arbiter: a cluster of three; the cluster has "arbiter = '10.0.0.254';"
@@ -179,7 +179,7 @@ story a detection time that leaves room for only two pings is reported (A20)
 	a cluster of two; the cluster has "arbiter = '10.0.0.254'; detection_time = '100ms';"
 	problems().errors = 0; it is said "one lost ping can stop the groups"
 
-story a removed node has a number, and nothing else
+story a removed node keeps only its number
 	three nodes and an arbiter; problems().errors = 0; not core(n2).arbiter
 	core(n2).pings_arbiter
 	n1 is removed
@@ -196,7 +196,7 @@ story a removed node has a number, and nothing else
 	three nodes and an arbiter; n1 is removed; change "'n2'" to "'n1'"
 	it is refused with "has the same name"
 
-# ---- two sites of which one is active (docs/sites.md) ----
+# ---- an active and a passive site (docs/sites.md) ----
 
 define a group for the active site
 	a cluster of two; the cluster has "arbiter = '10.0.0.254';"
@@ -209,19 +209,19 @@ define it is paired with d
 define a paired site with $keys
 	a group for the active site; it is paired with d; this site has $keys
 
-story with etcd
+story site settings with etcd
 	a paired site with "lease = '10s'; etcd = [ 'https://192.0.2.20:2379' ];"
 	partner().name = "d"; config_group_needs_site_lease(g0)
 	it is said "etcd asks for no login"; not was_said("not encrypted")
 	config_site_takeover_wait_us() > (10s + timing.stall_timeout_us) # and clocks
 	core(n0).site; core(n0).groups[g0].site; not core(n0).site_odd; core(n0).site_lease_us = 10s
 
-story without etcd
+story site settings without etcd
 	a paired site with ""; not config_group_needs_site_lease(g0)
 	a group for the active site; this site has ""
 	not config_get_paired_site(); it is said "paired with another one"
 
-story sites that are refused
+story invalid site settings are rejected
 	a group for the active site; it is paired with d; it is refused with "needs another site"
 	a paired site with "failover = 'auto';"; it is refused with "needs etcd"
 	a paired site with "failover = 'auto'; failover_after = '5s'; \

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Helpers for scenarios about the eligibility of nodes. */
 #ifndef HF_TEST_STORY_FITNESS_H
 #define HF_TEST_STORY_FITNESS_H
 
 #include "tests/unit/core_world.h"
 
-/* As a story can call it: with the world first. */
+/* A wrapper that takes the fixture as its first argument, as scenarios require. */
 static inline const char *obstacle_name(const struct world *w, enum unmet_prereq obstacle)
 {
 	(void)w;

@@ -2,7 +2,7 @@
 #ifndef HF_TEST_STORY_FORGET_H
 #define HF_TEST_STORY_FORGET_H
 
-/* A copy of what a node has on its disk. */
+/* Backs up and restores a node's durable state. */
 #include "tests/unit/core_world.h"
 
 static struct durable_state backup;

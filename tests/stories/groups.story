@@ -1,22 +1,23 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# Single resources, groups that wait, orders to all (rules G12, G13, O1, O3).
+# Commands for single resources, ordering between groups, and cluster-wide commands (rules G12, G13,
+# O1, O3).
 use groups
 
 define started: two groups on 3 nodes; start all
 
 # ---- G12 ----
 
-story a resource is stopped with what depends on it, and started with what it depends on
+story a resource stops with its dependents and starts with its dependencies
 	started; clear n_stopped
 	order RESOURCE_STOP of r0 -> ACCEPTED
 	n_stopped = 2; stopped[0] = r1; stopped[1] = r0; g0.desired.stopped[0] = {r0,r1}
 	g0 is online on n0 # with what is left: nothing
 	order RESOURCE_STOP of r0 -> NOTHING_TO_DO
-	# it stays so elsewhere
+	# The resources stay stopped after a move.
 	order GROUP_MOVE of g0 to n1 -> ACCEPTED; g0 is online on n1; n1 runs none of r0 r1
 	order RESOURCE_START of r1 -> ACCEPTED; g0 is online on n1; n1 runs r0 r1
 	order RESOURCE_START of r1 -> NOTHING_TO_DO
-	# the one on top alone; a start of the group clears all, in place
+	# Only the dependent resource stops. A group start restarts it on the same node.
 	order RESOURCE_STOP of r1 -> ACCEPTED; n1 runs r0; not n1 runs r1
 	order GROUP_START of g0 -> ACCEPTED; n1 runs r0 r1
 	no event GROUP_FAILED
@@ -39,29 +40,29 @@ story the event names the node that had the group until then
 	order GROUP_STOP of g0 -> ACCEPTED
 	GROUP_START brings g0 to n1; last GROUP_PLACED has arg[1] nobody
 
-story an address that is handed over is not asked for again (G29)
+story an address that is handed over is not probed for duplicates again (G29)
 	started; not proven[n0]
 	for n in n1 n2: GROUP_MOVE brings g0 to $n; proven[$n]
 	order RESOURCE_STOP of r1 -> ACCEPTED; order RESOURCE_START of r1 -> ACCEPTED
 	n2 runs r1; not proven[n2]
-	# nobody was to have it: anybody may have taken it
+	# The group was stopped, so any host may have taken the address.
 	order GROUP_STOP of g0 -> ACCEPTED; GROUP_START brings g0 to n1; not proven[n1]
 
-story a start that has failed says nothing of other hosts
+story a failed start does not show that the address is free
 	two groups on 3 nodes; set fail_start[n0]=yes; start all
 	g0 is online on n1; not proven[n1]
 
-story which resources are stopped is kept by their names (P5)
+story stopped resources are persisted by name (P5)
 	started; order RESOURCE_STOP of r3 -> ACCEPTED
 	power off all; wait 1s
-	# the first group is gone, and the second one has one more below
+	# The first group is removed, and the second one gains a resource at the front.
 	configure n_groups=1 g0=config.g1 n_resources=3 r1=config.r2 r2=config.r3
 	clear config.r0; give r0 name="new" start_timeout_us=1s stop_timeout_us=1s
 	give r1 group=g0; give r2 group=g0 deps=[r1]
 	start all; wait 1s
 	g0 is online on n0; g0.desired.stopped[0] = {r2}; n0 runs r0 r1; not n0 runs r2
 
-story a stop that failed is never followed by a start elsewhere without a proof
+story a failed stop is never followed by a start elsewhere without a down confirmation
 	started; set stuck[n0]={r1}
 	order RESOURCE_STOP of r1 -> ACCEPTED; n0.r1 = RESOURCE_STOP_FAILED
 	g0 is online on n0; n0 runs r0 # the rest of it
@@ -80,27 +81,27 @@ story a group waits for another one
 	g1 waits for g0; g1 is blocked by WAIT; g1.waits_for = g0; event GROUP_WAITING once
 	order GROUP_START of g0 -> ACCEPTED
 	g0 is online on n0; g1 is online on n0; g1.waits_for = UINT16_MAX
-	# a failover waits too: the first one cannot start any more
+	# A failover also waits, because the first group can no longer start.
 	set broken[n1]={r0} broken[n2]={r0}; power off n0; wait 2s; g1 is blocked by WAIT
 
-story it gives up waiting, until a command
+story a group whose wait has timed out stays down until a command
 	g1 waits for g0; wait 11s
 	g1 is blocked by WAIT_FAILED; g1.waits_for = g0; event GROUP_WAIT_TIMEOUT once
 	order GROUP_START of g0; wait 1s; g1 is not online; g1 is blocked by WAIT_FAILED
 	order GROUP_START of g1 -> ACCEPTED; g1 is online on n0
 
-story it starts all the same when it has waited
+story a group can be configured to start after its wait has timed out
 	g1 waits for g0 with start_wait_continue=yes
 	wait 8s; g1 is not online
 	wait 3s; g1 is online on n0; event GROUP_WAIT_TIMEOUT once
 
-story it waits for the other one on its node
+story a group can wait for another group on the same node
 	two groups on 3 nodes; give g0 nodes=[n1,n2]
 	give g1 start_after=[g0] start_same_node=yes start_wait_us=100s
 	start all; g0 is online on n1; g1 is online on n1
 	power off n1; wait 1s; g0 is online on n2; g1 is online on n2
 
-# And g1 takes its time.
+# The stop of g1 does not succeed for a while.
 define at a stop of $occasion g0 waits $time for g1
 	two groups on 3 nodes
 	give g0 stop_after=[g1] stop_wait_when=STOP_WAIT_$occasion stop_wait_us=$time
@@ -120,21 +121,21 @@ story a stop does not wait for ever
 	order GROUP_STOP of g0; wait 8s; g0 is online on n0
 	wait 3s; n0 runs none of r0 r1; event GROUP_WAIT_TIMEOUT once
 
-story a stop does not wait on another occasion
+story a stop waits only for the configured kinds of stop
 	at a stop of CLUSTER g0 waits 60s for g1; stop both; n0 runs none of r0 r1
 
-story the end of a lease waits for nothing
+story lease expiry ignores the stop order
 	at a stop of GROUP g0 waits 60s for g1; stop both; n0 runs r0
 	isolate n0; wait 200ms; n0 runs none of r0 r1
 
-story the stop of a node waits
+story a node stop follows the stop order
 	at a stop of NODE g0 waits 60s for g1
 	order NODE_STOP for n0; g0 is online on n0
 	set stuck[n0]={}; wait 31s; g0 is online on n1; g1 is online on n1
 
 # ---- O1, O3 ----
 
-story a restart tells its own time, not that since the group came here
+story a restart reports its own duration, not the time since the group was placed
 	started; wait 10s; let before = seen[EVENT_GROUP_ONLINE]
 	r1 is lost on n0; wait 1s
 	seen[EVENT_GROUP_ONLINE] > before; last[EVENT_GROUP_ONLINE].arg[1] < 1s
@@ -150,13 +151,13 @@ story while the cluster is suspended nothing is restarted, moved or started
 	g1 is not online; g1 is blocked by SUSPENDED
 	order CLUSTER_RESUME; wait 1s; g1 is online on n1
 	order CLUSTER_SUSPEND; boot n0; wait 2s; g1 is online on n1 # no failback either
-	# safety is not suspended, but final actions are
+	# Suspension disables final actions, but not the safety rules.
 	set stuck[n1]={r1}; isolate n1; wait 1s
 	n1 runs none of r2 r3; power[n1] = FINAL_NONE
 
 define two patient groups: two groups on 3 nodes; for r in r0..r3: give $r stop_timeout_us=60s
 
-story who has nothing to stop does not take the lease away from the one that has
+story in a cluster stop, idle nodes keep granting the lease to a node that is still stopping
 	two patient groups
 	give g0 stop_after=[g1] stop_wait_when=STOP_WAIT_CLUSTER stop_wait_us=60s
 	start all; set slow[n0]={r3}

@@ -12,10 +12,10 @@ story the disk is due to stop while its service still hangs
 	a disk and its service; not must_stop(n0, r0); set slow[n0]={r1}
 	n1 orders GROUP_STOP of g0 -> ACCEPTED; n0.r0 = RESOURCE_ONLINE
 	must_stop(n0, r0); not must_stop(n1, r0)
-	# a later command wants the group again, so queueing returns
+	# A later command starts the group again, so I/O queueing is restored.
 	n1 orders GROUP_START of g0 -> ACCEPTED; not must_stop(n0, r0)
 
-story so it is when the disk has failed, but not when only the service has
+story the disk is due to stop when it has failed, but not when only the service has
 	a disk and its service; set slow[n0]={r1}
 	r1 ends on n0; wait a moment; n0.r1 = RESOURCE_STOPPING; not must_stop(n0, r0)
 	r0 ends on n0; wait a moment; must_stop(n0, r0)

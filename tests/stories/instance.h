@@ -2,7 +2,7 @@
 #ifndef HF_TEST_STORY_INSTANCE_H
 #define HF_TEST_STORY_INSTANCE_H
 
-/* The instance of a service that runs on all nodes, and what its agent knows. */
+/* Fixture: one instance of a clone, and the input that its daemon provides. */
 #include "include/instance.h"
 
 static struct clone_instance instance, *const w = &instance;

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# What becomes of the instance of a service that runs on all nodes (rules G40 to G47).
+# The state machine of a clone instance, a service that runs on all nodes (rules G40 to G47).
 about instance
 
 define the facts are $facts...
@@ -23,7 +23,7 @@ define a promoted instance
 	a standby; the core orders PROMOTE; next is PROMOTE
 	at 4s; that succeeds; next is SUCCEEDED; next is NOTHING; at 5s
 
-story it starts and stops by itself
+story an instance starts and stops without a command from the core
 	a new instance; there is no quorum; next is NOTHING
 	the facts are may_act lease_valid should_run dependency_down; next is NOTHING # what it depends on is not up
 	a standby; there is no quorum; next is NOTHING
@@ -32,24 +32,24 @@ story it starts and stops by itself
 	at 4s; that succeeds; next is NOTHING; clone_encode_state() = 0
 	a standby; the facts are should_run node_leaving; next is STOP # nobody waits for a quorum
 
-story only the core demotes it
+story only the core demotes an instance
 	a promoted instance; it is stopped by command; next is NOTHING
 	there is no quorum; the core orders DEMOTE; next is DEMOTE
 	at 6s; that succeeds; next is SUCCEEDED; up
 	the core orders DEMOTE; next is SUCCEEDED
 
-story it is started to be promoted, and the lease ends before the core knows it
+story a promotion fails if the lease expires during the preceding start
 	a new instance; the core orders PROMOTE; next is START; at 2s; that succeeds
 	the facts are may_act should_run; next is FAILED; not promoted
 	at 3s; it is wanted; the core orders PROMOTE; next is PROMOTE
 
-story what cannot be demoted is stopped
+story an instance that cannot be demoted is stopped
 	a promoted instance; the core orders DEMOTE; next is DEMOTE
 	at 6s; that fails; next is STOP; at 7s; that fails; next is FAILED; promoted
 	at 70s; next is NOTHING; the core orders DEMOTE; next is STOP
 	at 71s; that succeeds; next is SUCCEEDED; next is START
 
-story the core gives its order up
+story the core cancels a promotion
 	a new instance; the core orders PROMOTE; next is START
 	not clone_cancel_command(); at 2s; next is FAILED # the start goes on, as a standby
 	the core orders DEMOTE; next is SUCCEEDED; at 3s; that succeeds; up
@@ -57,7 +57,7 @@ story the core gives its order up
 	clone_cancel_command(); at 5s; next is NOTHING; that fails; next is FAILED
 	the core orders DEMOTE; next is DEMOTE # it may be promoted
 
-story it ends by itself
+story an instance that exits unexpectedly is stopped and restarted
 	a promoted instance; was_promoted(); next is NOTHING # the core restarts it
 	the core orders DEMOTE; next is STOP; that succeeds; next is SUCCEEDED
 	a standby; at 5s; not was_promoted(); next is STOP; that succeeds
@@ -65,7 +65,7 @@ story it ends by itself
 
 define its start fails: next is START; that fails; next is STOP; that succeeds
 
-story each failure waits for longer, but for a group that nobody has
+story start retries back off, unless a group without an owner needs the instance
 	a new instance; at 100s
 	for time in first second: not clone_keeps_failing(); its start fails
 	for pause in 10s 20s 40s 80s 160s 300s
@@ -74,7 +74,7 @@ story each failure waits for longer, but for a group that nobody has
 	set FACTS.urgent=yes; at 5000s; its start fails; next is NOTHING
 	at 5001s; next is START; at 5002s; that succeeds; not clone_keeps_failing()
 
-story the next agent knows what may be
+story a restarted daemon restores the possible state of an instance
 	a promoted instance; the agent dies; up and promoted
 	the core orders DEMOTE; next is DEMOTE; the agent dies; up and promoted
 	a new instance; next is START; the agent dies; dirty and not up; next is STOP

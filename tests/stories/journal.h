@@ -2,7 +2,10 @@
 #ifndef HF_TEST_STORY_JOURNAL_H
 #define HF_TEST_STORY_JOURNAL_H
 
-/* A made-up journal of three nodes whose clocks started at different times, and what is told. */
+/*
+ * Fixture: a synthetic event journal of three nodes with different clocks, and the timeline that is
+ * derived from it.
+ */
 #include "report/explain.h"
 
 #include "report/explain_internal.h"
@@ -15,7 +18,7 @@
 
 #define DAY_US	(86400ULL * USEC_PER_SEC)
 #define COPY_US 500
-#define ANY	UINT16_MAX /* group */
+#define ANY	UINT16_MAX /* any group */
 
 /* Boot-time clock and wall clock of a node, at true time 0. */
 static const struct {
@@ -29,7 +32,7 @@ static const struct {
 static struct journal {
 	size_t n;
 	struct event_record records[EVENT_RING_DEFAULT];
-	/* what was told last */
+	/* The most recent timeline. */
 	union {
 		struct timeline;
 		struct timeline told;
@@ -52,7 +55,7 @@ static const char *name_of(void *, enum event_name_kind kind, uint16_t index)
 static const struct event_names names = {.name = name_of};
 #define SOURCE(j) (&(struct timeline_source){(j)->records, (j)->records, (j)->n, &names})
 
-/* An event of `origin` at true time `us`. */
+/* Appends an event that occurred on `origin` at true time `us`. */
 static void add(struct journal *j, uint64_t us, uint8_t origin, enum event_id id)
 {
 	j->records[j->n] = (struct event_record){
@@ -62,11 +65,13 @@ static void add(struct journal *j, uint64_t us, uint8_t origin, enum event_id id
 			  .resource = UINT16_MAX,
 			  .origin = origin,
 			  .node = NODE_NONE},
-		.number = 10 * (j->n + 1), /* real numbers have gaps */
+		.number = 10 * (j->n + 1), /* real record numbers have gaps */
 		.origin_number = j->n + 1,
 		.origin_incarnation = 1,
 		.wall_us = CLOCKS[origin].wall_us + us,
-		/* as n0 tells it, which gets copies after half a millisecond */
+		/*
+		 * The journal is that of n0, which receives remote events after half a millisecond.
+		 */
 		.local_wall_us = CLOCKS[0].wall_us + us,
 		.local_us = (int64_t)(CLOCKS[0].boot_us + us + (origin ? COPY_US : 0)),
 		.local_incarnation = 1,
@@ -74,7 +79,7 @@ static void add(struct journal *j, uint64_t us, uint8_t origin, enum event_id id
 	j->n++;
 }
 
-/* All of it happens again and again, each time so much later, until the journal is full. */
+/* Repeats the existing events every `us` until the journal is full. */
 static void repeat(struct journal *j, uint64_t us)
 {
 	for (size_t once = j->n; j->n < EVENT_RING_DEFAULT; j->n++) {
@@ -90,7 +95,7 @@ static void repeat(struct journal *j, uint64_t us)
 	}
 }
 
-/* Steps always begin at 0, and are in order. */
+/* Builds the timeline, and checks that its steps start at 0 and are in order. */
 static int tell(struct journal *j, uint16_t group, uint64_t number)
 {
 	int r;
@@ -106,7 +111,7 @@ static int tell(struct journal *j, uint16_t group, uint64_t number)
 #define tell_fence(j, node) timeline_get_fence_state(SOURCE(j), node, &(j)->fence)
 #define record_of(j, i)	    (*(j)->steps[i].record)
 
-/* Not the first one, which may be what came before an event. */
+/* Skips the first step, which may describe the time before an event. */
 static struct timeline_step step_of(const struct journal *j, uint8_t origin, enum event_id id)
 {
 	size_t i = 1;
@@ -119,7 +124,7 @@ static struct timeline_step step_of(const struct journal *j, uint8_t origin, enu
 }
 #define number_of(j, origin, id) (step_of(j, origin, id).record->number)
 
-/* The true time of a record, as the node of another one makes it out. */
+/* Returns the true time of a record, as estimated on the node of the record `anchor`. */
 static int64_t time_of(const struct journal *j, size_t record, size_t anchor)
 {
 	static struct timeline_clock clock;

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# Answers of kernels, grants by probe and the lease (docs/kernel.md).
+# Probe replies from kernels, lease grants by probe, and the lease in the kernel (docs/kernel.md).
 use kernels
 
-# Forged: to a probe of just now, with a grant. The settings are fields of core_event.probe.
+# Injects a reply with a grant to a probe that was sent just now. The settings are fields of the
+# probe reply event.
 define $n is answered by $peer [with $settings...]
 	let own_life = $n.incarnation; let peer_life = $n.$peer.incarnation
 	$n gets PROBE_REPLY reply.incarnation=own_life reply.stamp.us=now.us reply.from=$peer \
@@ -12,42 +13,42 @@ define two nodes whose kernels do not hear each other
 	2 nodes that may stall for 2s
 	lose probes and answers from n0 to n1; lose probes and answers from n1 to n0
 
-story an answer that waited in the socket while the agent did not run is as good as a fresh one
+story a reply that was queued in the socket during a stall is still valid
 	2 nodes that may stall for 2s; wait 3ms
 	let life = probe(n0,n1).incarnation; let stamp = probe(n0,n1).stamp.us
 	freeze n0; wait 1s; thaw n0; forget events
 	n0 gets PROBE_REPLY reply.incarnation=life reply.stamp.us=stamp reply.from=n1
 	n0.n1.kernel_paths = 1; no event KERNEL_DOWN; n0.n1.kernel_rtt_us between 1s 1010ms
 
-# ---- answers that do not count (D1) ----
+# ---- invalid replies (D1) ----
 
 define the grants of n1 are running out
 	2 nodes that may stall for 2s; isolate n1; clear kernels().n_notes; wait 20ms
 
-story a grant in an answer keeps the lease
+story a grant in a reply extends the lease
 	the grants of n1 are running out; n0 is answered by n1; wait 30ms; n0.lease_valid
 
-story an answer for another life, of long ago, or from where none can come keeps no lease
+story a reply with the wrong incarnation, timestamp, sender or link does not extend the lease
 	for flaw in reply.incarnation=(n0.incarnation + 1) \
 			reply.incarnation=(n0.incarnation - 1) reply.stamp.us=(now.us - 60ms) \
 			reply.from=n0 reply.from=n7 link=1
 		the grants of n1 are running out
 		n0 is answered by n1 with $flaw; wait 30ms; not n0.lease_valid
 
-story a second answer with the same stamp keeps no lease
+story a second reply with the same timestamp does not extend the lease
 	the grants of n1 are running out; n0 is answered by n1 with reply.grant=no
 	n0 is answered by n1; wait 30ms; not n0.lease_valid
 
-story an answer from the future keeps no other one from being heard
+story a reply with a future timestamp does not block later replies
 	the grants of n1 are running out; n0 is answered by n1 with reply.stamp.us=(now.us + 1s)
 	n0 is answered by n1; wait 30ms; n0.lease_valid
 
-story an answer that is as old as the timeout brings no path back
+story a reply that is as old as the timeout does not restore a path
 	two nodes whose kernels do not hear each other; wait 500ms; n0.n1.kernel_paths = 0
 	n0 is answered by n1 with reply.stamp.us=(now.us - 30ms); n0.n1.kernel_paths = 0
 	n0 is answered by n1 with reply.stamp.us=(now.us - 29ms); n0.n1.kernel_paths = 1
 
-story the newest probe tells, by whatever link its answer came
+story the reply to the newest probe counts, whichever link it arrives on
 	cluster of 2; configure n_links=2; boot with kernels and a stall timeout of 2s
 	within 5s g0 on n0; wait 5ms; let epoch = n1.view.epoch
 	n1 is answered by n0 with reply.lease_epoch=epoch reply.token=5
@@ -55,7 +56,7 @@ story the newest probe tells, by whatever link its answer came
 		link=1 reply.stamp.us=(now.us - 1ms)
 	n1.n0.kernel_paths = {0,1}; probe(n1,n0).grant; probe(n1,n0).token = 5
 
-story what was granted for a stamp of before the lease does not prolong it (L7)
+story a grant for a timestamp from before the lease does not extend it (L7)
 	for stamp,prolongs in (began + 5ms),yes (began - 1ms),no
 		two nodes whose kernels do not hear each other; isolate n1; wait 200ms; reconnect n1
 		while not n0.lease_valid: wait 100us
@@ -65,11 +66,11 @@ story what was granted for a stamp of before the lease does not prolong it (L7)
 
 # ---- grants by probe (K6) ----
 
-story a probe grants the newest token, to the agent that it knows, if that has a lease
+story a probe grants the newest token, only to the known incarnation and if it has a lease
 	3 nodes that may stall for 2s
 	probe(n1,n0).grant; not probe(n1,n0).excluded; probe(n1,n0).lease_us = 40ms
 	probe(n1,n0).installed = n1.view.epoch; probe(n1,n0).to_incarnation = n0.incarnation
-	# who holds nothing needs nothing
+	# A node without a lease needs no grant.
 	wait 1ms; n1 is answered by n0 with reply.lease_epoch=0; not probe(n1,n0).grant
 	the clock jumps by 1us
 	n1 is answered by n0 with reply.lease_epoch=n1.view.epoch reply.token=77
@@ -79,7 +80,7 @@ story a probe grants the newest token, to the agent that it knows, if that has a
 		reply.from_incarnation=(n1.n0.incarnation + 1)
 	not probe(n1,n0).grant
 
-story a lease that dates from before a view without its holder is granted nothing (L8)
+story a lease that predates a view without its holder gets no grant (L8)
 	3 nodes that may stall for 2s; let before = n1.view.epoch
 	isolate n0; within 200ms g0 on n1
 	reconnect n0; wait 1s; n1.view.members = {n0,n1,n2}
@@ -91,11 +92,11 @@ define $n hears that n0 has stalled for a second [with $settings...]
 	$n is answered by n0 with reply.grant=no reply.lease_epoch=epoch reply.age_us=1s \
 		$settings
 
-# n0 hears neither beats nor answers, but its kernel is asked on: its beats tell stamps that are
-# long over, and its lease goes on by probes.
-story what was granted by probe is waited for (L4)
+# n0 receives neither heartbeats nor replies, but its kernel is still probed. The timestamps in its
+# heartbeats have long expired, and only probes keep its lease alive.
+story a takeover waits for grants that were made by probe (L4)
 	3 nodes that may stall for 10s; freeze n0; wait 1s; let epoch = n2.view.epoch
-	# the newest token came just now, and is granted just now
+	# The newest token has just arrived, and is granted immediately.
 	n2 hears that n0 has stalled for a second; probe(n2,n0).grant; let granted = now.us
 	the kernel of n0 finds no agent; isolate n0
 	n1 hears that n0 has stalled for a second with reply.daemon_gone=yes
@@ -104,7 +105,7 @@ story what was granted by probe is waited for (L4)
 
 # ---- the lease (K1, K2, K5, K7) ----
 
-story a lease keeps its number in another view, and its end and the next one get new ones
+story the lease number survives a view change, and rises when a lease ends or begins
 	3 nodes that may stall for 10s; let installed = kernels().node[n0].installed
 	kernels().number[n0] = 2; installed = n0.view.epoch
 	isolate n2; wait 300ms; kernels().number[n0] = 2
@@ -123,28 +124,28 @@ define the lease ends, and then a refusal is no news
 	its kernel tells of a grant to lease kernels().number[n0] and a refusal in 99
 	no event LEASE_REFUSED
 
-story what the kernel was granted, or refused, counts for the lease
+story grants and refusals that the kernel has received apply to the lease
 	n0 is alone for a moment; its kernel tells of a grant to lease current
 	no event LEASE_REFUSED; wait 50ms; n0.lease_valid
 	n0 is alone for a moment; its kernel tells of a grant to lease current and a refusal in 99
 	event LEASE_REFUSED once; the lease ends, and then a refusal is no news
 
-story what another lease was granted, or refused, is no news
+story grants and refusals for another lease are ignored
 	for epoch in 0 99
 		n0 is alone for a moment
 		its kernel tells of a grant to lease (current - 1) and a refusal in $epoch
 		no event LEASE_REFUSED; the lease ends, and then a refusal is no news
 
-# ---- ratio, configuration ----
+# ---- timeout multiplier and configuration changes ----
 
-story a ratio stretches the grants of kernels, and the stall timeout
+story the timeout multiplier extends kernel grants and the stall timeout
 	3 nodes that may stall for 300ms; let before = delegation(n1).number
 	n0 orders RATIO_SET with ratio=4 value=600s; delegation(n1).number > before
 	delegation(n1).lease_us = 160ms; kernels().node[n1].grant_lease_us = 160ms
 	freeze n0; during 1s n0 holds the group; last NODE_STALLED has arg[1] 1200ms
 	within 300ms event NODE_STALL_EXPIRED
 
-story as long as the kernel may grant the longer lease, the disk says so (P4, R5)
+story the longer lease time stays on disk while the kernel may still grant it (P4, R5)
 	3 nodes that may stall for 300ms
 	n0 orders RATIO_SET with ratio=4 value=600s; disk[n1].lease_max_us = 160ms
 	the kernel of n1 is slow to take back; n0 orders RATIO_RESET with ratio=1; wait 5s
@@ -152,13 +153,13 @@ story as long as the kernel may grant the longer lease, the disk says so (P4, R5
 	the kernel of n1 has taken back; wait 150ms; disk[n1].lease_max_us = 160ms
 	wait 500ms; disk[n1].lease_max_us = 40ms
 
-story a new configuration leaves the kernel path as it is, unless it has none
+story a new configuration leaves the BPF datapath unchanged, unless it disables it
 	3 nodes that may stall for 10s; call note_delegation n1; let before = delegation(n1).number
 	give g0 failback=yes; n1 is reconfigured; wait 300ms
 	delegation_is_as_noted(n1); n1.n0.kernel_paths = 1
-	# a stall lasts through it
+	# A stall persists across the change.
 	freeze n0; wait 300ms; n1 takes n0 for UNRESPONSIVE
 	n1 is reconfigured; wait 300ms; n1 takes n0 for UNRESPONSIVE; during 100ms n0 holds the group
-	# what the kernel may grant is taken back
+	# The kernel's delegation is revoked.
 	configure kernel=no; n1 is reconfigured; wait 20ms
 	delegation(n1).number > before; kernels().node[n1].peer[n0].grant_incarnation = 0

@@ -2,15 +2,18 @@
 #ifndef HF_TEST_STORY_KERNEL_PATH_H
 #define HF_TEST_STORY_KERNEL_PATH_H
 
-/* The real kernel path of one node, between namespaces. The sentences are in kernel_path.words. */
+/*
+ * Fixture: the real BPF datapath of one node, between network namespaces. kernel_path.words defines
+ * the scenario steps.
+ */
 #include "tests/unit/kernel_world.h"
 
 #include <sys/wait.h>
 #include <wchar.h>
 
 static struct bpf_net_fixture *w;
-static __attribute__((unused)) struct hb_bpf_problem PROBLEM; /* that problems() has seen */
-static int NEWS_ERROR; /* of the last news that raised() did not count */
+static __attribute__((unused)) struct hb_bpf_problem PROBLEM; /* set by problems() */
+static int NEWS_ERROR; /* error of the last notification that raised() did not count */
 static int GUEST = -1; /* a third namespace */
 
 static inline void story_end(bool)
@@ -29,7 +32,7 @@ static inline void begin(const void *)
 	bpf_net_setup_bare((void **)&w);
 }
 
-/* Returns on how many interfaces it has put programs. */
+/* Returns the number of interfaces to which it has attached programs. */
 static inline int look(struct bpf_net_fixture *k)
 {
 	int r = hb_bpf_recheck_interfaces(k->kernel, k->error);
@@ -57,7 +60,9 @@ static inline bool is_listed(struct bpf_net_fixture *k, const char *interface)
 	return n > 0;
 }
 
-/* As a child process that has closed all other descriptors. Returns how many it has attached. */
+/*
+ * Attaches from a child process that has closed all other descriptors. Returns the number attached.
+ */
 static inline int look_in_child(struct bpf_net_fixture *k)
 {
 	int keep[HB_BPF_ATTACH_FDS], status;
@@ -74,7 +79,10 @@ static inline int look_in_child(struct bpf_net_fixture *k)
 	return WEXITSTATUS(status);
 }
 
-/* First of all, both ways, a classifier that lets everything pass, and no other program see it. */
+/*
+ * Attaches a classifier in first position, in both directions, that passes every packet and hides
+ * it from later programs.
+ */
 static inline void put_before(const void *)
 {
 	for (int egress = 0; egress < 2; egress++) {
@@ -89,7 +97,7 @@ static inline void put_before(const void *)
 	}
 }
 
-/* How many of them carry our program at ingress. */
+/* Returns the number of interfaces that have our ingress program. */
 static inline unsigned int carrying(const struct bpf_net_fixture *k)
 {
 	struct if_nameindex *list = if_nameindex();
@@ -121,11 +129,12 @@ static inline void send_from(const char *ip, const char *to)
 {
 	int fd = socket_at(SOCK_DGRAM, ip, 4444);
 
-	(void)send_datagram_to(fd, to, 4444, "x", 1); /* a dropped one may tell it */
+	/* the send may fail if the packet is dropped */
+	(void)send_datagram_to(fd, to, 4444, "x", 1);
 	close(fd);
 }
 
-/* Sends from both floating IPs, and announces them. Returns how much of that was seen there. */
+/* Sends from both floating IPs and announces them. Returns how many packets the remote end saw. */
 static inline unsigned int send_out(struct bpf_net_fixture *k)
 {
 	unsigned int n;
@@ -165,19 +174,21 @@ static inline void add_guest(struct bpf_net_fixture *k)
 #define take_away(k, ...)	  detach_externally(__VA_ARGS__)
 #define foreign(k, ...)		  attach_foreign_filter(false, __VA_ARGS__)
 #define index_of(k, interface)	  (int)if_nametoindex(interface)
-#define program_at(k, number)	  loader_get_hook_program_id(&(struct iface_hook){.index = (int)(number)})
-#define own_program(k)		  (k)->kernel->program[PROGRAM_INGRESS].id
-#define hint(k, i)		  (k)->kernel->state->hint[i]
+#define program_at(k, number) \
+	loader_get_hook_program_id(&(struct iface_hook){.index = (int)(number)})
+#define own_program(k) (k)->kernel->program[PROGRAM_INGRESS].id
+#define hint(k, i)     (k)->kernel->state->hint[i]
 
-/* Those of hb/kernel.h. */
-#define with_ip(k, function, ip) function((k)->kernel, parse_test_ip(ip).family, parse_test_ip(ip).bytes)
-#define protect(k, ip)		 with_ip(k, hb_bpf_protect_address, ip)
-#define unprotect(k, ip)	 with_ip(k, hb_bpf_unprotect_address, ip)
-#define mute(k, ip)		 with_ip(k, hb_bpf_mute_address, ip)
-#define unmute(k, ip)		 with_ip(k, hb_bpf_unmute_address, ip)
-#define unmute_all(k)		 hb_bpf_unmute_address((k)->kernel, AF_UNSPEC, NULL)
-#define protect_no_ip(k)	 hb_bpf_protect_address((k)->kernel, AF_UNIX, parse_test_ip(V4).bytes)
-#define unprotect_no_ip(k)	 hb_bpf_unprotect_address((k)->kernel, AF_UNIX, parse_test_ip(V4).bytes)
+/* Wrappers for the functions of the BPF loader. */
+#define with_ip(k, function, ip) \
+	function((k)->kernel, parse_test_ip(ip).family, parse_test_ip(ip).bytes)
+#define protect(k, ip)	   with_ip(k, hb_bpf_protect_address, ip)
+#define unprotect(k, ip)   with_ip(k, hb_bpf_unprotect_address, ip)
+#define mute(k, ip)	   with_ip(k, hb_bpf_mute_address, ip)
+#define unmute(k, ip)	   with_ip(k, hb_bpf_unmute_address, ip)
+#define unmute_all(k)	   hb_bpf_unmute_address((k)->kernel, AF_UNSPEC, NULL)
+#define protect_no_ip(k)   hb_bpf_protect_address((k)->kernel, AF_UNIX, parse_test_ip(V4).bytes)
+#define unprotect_no_ip(k) hb_bpf_unprotect_address((k)->kernel, AF_UNIX, parse_test_ip(V4).bytes)
 #define lease(k, number, until, epoch) \
 	hb_bpf_set_lease((k)->kernel, number, (ha_time){until}, epoch, epoch)
 #define refuses(k)	 hb_bpf_is_lease_refused((k)->kernel)

@@ -2,10 +2,13 @@
 #ifndef HF_TEST_STORY_KERNELS_H
 #define HF_TEST_STORY_KERNELS_H
 
-/* What stories need of the kernel path: behind kernels.words. */
+/* C helpers for kernels.words, which simulate the BPF datapath. */
 #include "tests/unit/core_world.h"
 
-/* `kernels().off[n2]`: struct kernels (tests/unit/core_kernel.h), to read and to set. */
+/*
+ * Gives read and write access to struct kernels (tests/unit/core_kernel.h), as in
+ * `kernels().off[n2]`.
+ */
 #define kernels(w) (*(w)->kernels)
 
 static inline void add_kernels(struct world *w)
@@ -14,20 +17,20 @@ static inline void add_kernels(struct world *w)
 	assert_non_null(w->kernels);
 }
 
-/* Of the lease in the kernel of `node`. */
+/* Returns the generation of the lease in the kernel of `node`. */
 static inline uint64_t generation_of(const struct world *w, uint8_t node)
 {
 	return lease_unpack_generation(w->kernels->node[node].lease);
 }
 
-/* As an agent does it. */
+/* Writes the lease into the map, as the daemon does. */
 static inline void write_lease(struct world *w, uint8_t node, uint64_t generation,
 			       uint64_t until_us, uint64_t epoch)
 {
 	lease_publish(&w->kernels->node[node], generation, until_us, epoch, epoch);
 }
 
-/* It is made, which counts as a question and a grant, but not sent. */
+/* Builds a probe without sending it. The core still counts it as a probe and as a grant. */
 static inline struct bpf_probe_request probe(const struct world *w, uint8_t from, uint8_t to)
 {
 	struct bpf_probe_request p;
@@ -36,7 +39,7 @@ static inline struct bpf_probe_request probe(const struct world *w, uint8_t from
 	return p;
 }
 
-/* What the core of `node` lets its kernel grant. */
+/* Returns the grants that the core of `node` delegates to its kernel. */
 static inline struct delegation delegation(const struct world *w, uint8_t node)
 {
 	struct delegation d;

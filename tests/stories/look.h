@@ -2,7 +2,10 @@
 #ifndef HF_TEST_STORY_LOOK_H
 #define HF_TEST_STORY_LOOK_H
 
-/* What node `at` says of itself and of others, as values: behind `n0.g1.state` of a story. */
+/*
+ * Queries of the state that node `at` reports, returned by value. They implement expressions such
+ * as `n0.g1.state` in scenarios.
+ */
 #include "tests/unit/core_world.h"
 
 static inline struct core_self_info self_at(const struct world *w, uint8_t at)
@@ -75,7 +78,7 @@ static inline enum resource_state resource_at(const struct world *w, uint8_t at,
 	return core_get_resource_state(w->core[at], resource, at);
 }
 
-/* The first one that runs and takes itself for it. The test fails if there is none. */
+/* Returns the first running node that considers itself the coordinator, or fails the test. */
 static inline uint8_t coordinator(const struct world *w)
 {
 	for (uint8_t i = 0; i < w->n; i++)

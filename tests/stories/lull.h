@@ -2,7 +2,7 @@
 #ifndef HF_TEST_STORY_LULL_H
 #define HF_TEST_STORY_LULL_H
 
-/* What lull.story counts. */
+/* Counters for the scenarios about heartbeat offload. */
 #include "tests/unit/core_world.h"
 
 static inline node_mask sleepers(const struct world *w)
@@ -14,7 +14,7 @@ static inline node_mask sleepers(const struct world *w)
 	return mask;
 }
 
-/* Of any kind. */
+/* Returns the number of logged events of all kinds. */
 static inline unsigned int events(const struct world *w)
 {
 	unsigned int n = 0;

@@ -1,23 +1,23 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# Agents that sleep while nothing happens (docs/kernel.md, rules K19 to K22).
+# Heartbeat offload: daemons sleep while the cluster is idle (docs/kernel.md, rules K19 to K22).
 use kernels
 include tests/stories/lull.h
 
-# A beat each 10 ms, timeout and lease of 30 ms; n0 has the group.
+# The heartbeat interval is 10 ms, and the timeout and the lease are 30 ms. n0 runs the group.
 define $count nodes at rest [with a lull of $time=250ms]
 	cluster of $count; configure lease_us=config.timeout_us offload_interval_us=$time
 	boot with kernels and a stall timeout of 5s; settle; forget events; clear sent
 
-story while nothing happens hardly anything is said, and all keep their leases
+story an idle cluster sends few heartbeats, and all nodes keep their leases
 	3 nodes at rest; during 2s n0 holds the group
 	sleepers() = {n1,n2}; n1 is leased; n2 is leased; events() = 0
 	for n in all: sent[$n] between 7 8
 
-story all but the pacers sleep, and in a large cluster nobody does
+story all nodes except the probers sleep, but none does in a large cluster
 	for count,asleep in 2,{n1} 3,{n1,n2} 4,{n2,n3} 5,{n2,n3,n4} 9,{}
 		$count nodes at rest; sleepers() = $asleep
 
-story the owner paces
+story the group's owner is the prober
 	3 nodes at rest; n2 enters GROUP_MOVE of g0 to n1; within 10ms g0 on n1
 	wait 1s; sleepers() = {n0,n2}
 
@@ -26,46 +26,46 @@ define add the time of a failover to $sum
 	event LEASE_EXPIRED once # of the owner alone
 	let $sum = ($sum + now.us - since)
 
-story a failover is as fast as among nodes that are awake
+story a failover is as fast with heartbeat offload as without
 	let asleep = 0; let awake = 0
 	for phase in 0..9ms/1ms
 		3 nodes at rest; wait $phase; add the time of a failover to asleep
 		3 nodes at rest with a lull of 0; wait $phase; add the time of a failover to awake
 	asleep <= (awake + 10ms) # 1 ms each
 
-# In each moment of a beat, also before it has read the answers to its probes.
-story a pacer that stalls keeps all that it has
+# The stall begins at each phase of the interval, including before the probe replies have been read.
+story a prober that stalls keeps its lease and its group
 	for phase in 0..10ms/190us
 		3 nodes at rest; wait $phase; freeze n0; during 100ms n0 holds the group
 		n1 takes n0 for UNRESPONSIVE; no event NODE_SILENT LEASE_EXPIRED
 
-# As on a busy host of virtual machines.
-story the sleepers keep their leases when all stand still for a moment (K22)
+# This happens on a busy virtualization host.
+story idle nodes keep their leases when all nodes pause briefly (K22)
 	for phase in 0..9ms/1ms
 		3 nodes at rest; wait $phase; the clock jumps by 18ms
 		during 100ms n0 holds the group; no event NODE_SILENT LEASE_EXPIRED
 
-story nobody is taken for dead when all stand still for so long that leases end
+story no node is declared unreachable when all nodes pause until their leases expire
 	for time in 20ms..60ms/1500us
 		3 nodes at rest; the clock jumps by $time
 		n1 gets TICK # before the pacer
 		wait 100ms; no event NODE_SILENT
 
-story a lost sleeper is found in time, and nobody sleeps while it is missing
+story a lost idle node is detected in time, and no node sleeps while it is missing
 	3 nodes at rest; isolate n2
 	during 45ms n0 holds the group; n0.view.members = {n0,n1}
 	during 1s n0 holds the group; sleepers() = {}
 
-story a sleeper that stalls has all its time
+story an idle node that stalls gets the full stall timeout
 	3 nodes at rest; wait 200ms; freeze n2
 	not within (5s - 10ms) event NODE_STALL_EXPIRED; n0 takes n2 for UNRESPONSIVE
 	within (config.offload_interval_us + 100ms) event NODE_STALL_EXPIRED
 
-story a cut between sleepers is found
+story a cut link between idle nodes is detected
 	3 nodes at rest; cut n1 n2
 	during (config.offload_interval_us + 100ms) n0 holds the group; seen[EVENT_NODE_SILENT] >= 2
 
-story all stay awake if one kernel has no timers
+story no node sleeps if one kernel lacks BPF timers
 	3 nodes at rest; set kernels().no_timers[n2]=yes; wait 100ms
 	during 1s n0 holds the group and sleepers() = {}
 	events() = 0

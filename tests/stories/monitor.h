@@ -2,10 +2,10 @@
 #ifndef HF_TEST_STORY_MONITOR_H
 #define HF_TEST_STORY_MONITOR_H
 
-/* As many monitors as there can be. */
+/* Helpers for scenarios with the maximum number of monitors. */
 #include "tests/unit/core_world.h"
 
-/* Those that are configured, again and again. */
+/* Repeats the configured monitors until there are MONITORS_MAX. */
 static inline void repeat_monitors(struct world *w)
 {
 	struct core_config *c = &w->config;
@@ -25,7 +25,7 @@ static inline void all_monitors_say(struct world *w, uint8_t node, uint8_t statu
 					  .monitor = {m, status, "no answer"}});
 }
 
-/* How many of them check there. */
+/* Returns the number of monitors that are active on `node`. */
 static inline unsigned int checking(const struct world *w, uint8_t node)
 {
 	unsigned int count = 0;

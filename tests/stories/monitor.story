@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# Monitors: when they check, what is told of them, their rows (rules M1, M4, M6, M7, G5).
+# Monitors: when they check, how their status is reported, and their replicated records (rules M1,
+# M4, M6, M7, G5).
 use monitors
 include tests/stories/monitor.h
 
 define one monitor: two plain groups; add monitor m0; start all
 
-# ---- when it checks ----
+# ---- when a monitor checks ----
 
 story a monitor checks always, or with its group, or with its resource, and only on its nodes
 	two plain groups; add monitor m0; add monitor m1 with active_group=g0
@@ -17,26 +18,26 @@ story a monitor checks always, or with its group, or with its resource, and only
 	n2 orders NODE_STOP for n1 -> ACCEPTED; n1 checks none of m0..m3
 	n2 orders NODE_START for n1 -> ACCEPTED; wait 1s; n1 checks m0 m3
 
-story it ends with the order to stop, not with the stop
+story a monitor stops when the stop is requested, not when it completes
 	two plain groups; add monitor m0 with active_resource=r0; start all; n0 checks m0
 	set slow[n0]={r1} # r0 must wait for it
 	n0 orders GROUP_STOP of g0; n0 runs r0; not n0 checks m0
 	m0 says ERROR on n0 # on its way when it was told to stop
 	n0 sees m0 OFFLINE on n0; no event MONITOR_ERROR
 	r1 succeeds on n0; not n0 runs r0
-	# and one that is stopped alone, while its group goes on
+	# The same applies to a resource that is stopped while its group keeps running.
 	n0 orders GROUP_START of g0; n0 checks m0
 	n0 orders RESOURCE_STOP of r0; n0 runs r0; not n0 checks m0
 	r1 succeeds on n0
 
-story it does not check before the start is complete
+story a monitor does not check before the start is complete
 	two plain groups
 	add monitor m0 with active_resource=r1; add monitor m1 with active_group=g0
 	set slow_start[n0]={r1}; boot all; wait 500ms; n0 runs r0; n0 checks none of m0 m1
 	r1 succeeds on n0; n0 checks m0 m1; n0 sees m0 OFFLINE on n0 # has said nothing yet
 	m0 says NORMAL on n0; n0 sees m0 NORMAL on n0
 
-# ---- what is told of it ----
+# ---- status reporting ----
 
 define m0 is $status on $n: m0 says $status on $n
 define m0 is SUSPENDED on $n: n2 orders MONITOR_SUSPEND of m0 on $n
@@ -48,7 +49,7 @@ define $a $b $c make $sum
 		$at sees m0 $a on n0; $at sees m0 $b on n1; $at sees m0 $c on n2
 		$at sees m0 UNUSED on n3
 
-story each node makes the same status over all of those of the nodes
+story all nodes derive the same overall status from the per-node statuses
 	NORMAL    NORMAL    NORMAL    make NORMAL
 	NORMAL    OFFLINE   SUSPENDED make NORMAL
 	ERROR     ERROR     ERROR     make ERROR
@@ -60,7 +61,7 @@ story each node makes the same status over all of those of the nodes
 	SUSPENDED OFFLINE   OFFLINE   make OFFLINE
 	OFFLINE   OFFLINE   OFFLINE   make OFFLINE
 
-story who is away has no status
+story an absent node has no monitor status
 	two plain groups; add monitor m0; add monitor m1 with nodes={n0}; start all
 	m0 says ERROR on n2; m0 says NORMAL on n1; wait a moment
 	n1 sees m0 CAUTION over all; n1 sees m1 UNUSED on n1
@@ -68,7 +69,7 @@ story who is away has no status
 	isolate n1; wait 1s # alone it knows of itself only
 	n1 sees m0 UNUSED on n0; n1 sees m0 NORMAL on n1; n1 sees m1 UNUSED over all
 
-story a verdict is an event if it is news
+story a monitor result is logged only when it changes
 	one monitor; event MONITOR_STARTED 3 times
 	m0 says NORMAL on n1; m0 says NORMAL on n1; event MONITOR_NORMAL once
 	m0 says CAUTION on n1; m0 says ERROR on n1
@@ -76,12 +77,12 @@ story a verdict is an event if it is news
 	event MONITOR_CAUTION once; event MONITOR_ERROR once
 	last MONITOR_ERROR has arg[0] m0; last MONITOR_ERROR has arg[1] MONITOR_CAUTION
 	last MONITOR_ERROR has node n1; last MONITOR_ERROR has text "no answer"
-	# what is of no monitor, or no verdict
+	# Results for unknown monitors, and invalid status values, are ignored.
 	m1 says ERROR on n1; UINT16_MAX says ERROR on n1
 	m0 says SUSPENDED on n1; n1 gets MONITOR monitor=m0 status=200 text="no answer"
 	n1 sees m0 ERROR on n1
 
-# ---- orders, and their rows ----
+# ---- commands and their records ----
 
 story a monitor is suspended and resumed, on one node or on all of its list
 	two plain groups; add monitor m0; add monitor m1 with nodes={n0,n1}; start all
@@ -91,41 +92,41 @@ story a monitor is suspended and resumed, on one node or on all of its list
 	n2 orders MONITOR_SUSPEND of m1 on n1 -> NOTHING_TO_DO
 	n1 orders MONITOR_SUSPEND of m1 -> ACCEPTED; not n0 checks m1; n2 sees m1 SUSPENDED over all
 	n1 orders MONITOR_SUSPEND of m1 -> NOTHING_TO_DO
-	# a node that is not in its list, a monitor or a node that does not exist
+	# The node is not in the monitor's list, or the monitor or the node does not exist.
 	n1 orders MONITOR_SUSPEND of m1 on n2 -> BAD_TARGET
 	n1 orders MONITOR_RESUME of m1 on n2 -> BAD_TARGET
 	n1 orders MONITOR_SUSPEND of m2 on n1 -> BAD_TARGET
 	n1 orders MONITOR_FAIL of m1 on n77 -> BAD_TARGET
-	# what it says while it is suspended counts for nothing
+	# Results are ignored while the monitor is suspended.
 	m1 says ERROR on n0; n0 sees m1 SUSPENDED on n0
 	n2 orders MONITOR_RESUME of m1 -> ACCEPTED; n0 checks m1; n1 checks m1
 	event MONITOR_RESUMED 2 times; n2 sees m1 OFFLINE on n0
 	n2 orders MONITOR_RESUME of m1 on n0 -> NOTHING_TO_DO
 
-story a dummy failure is told to the driver of its node until it is ended
+story a dummy failure is passed to the node's driver until it is ended
 	one monitor; n2 orders MONITOR_FAIL of m0 on n1 -> ACCEPTED
 	failing[n1][m0]; n1 checks m0; not failing[n0][m0]
 	event MONITOR_FAILING once; last MONITOR_FAILING has node n1
 	n0 orders MONITOR_FAIL of m0 on n1 -> NOTHING_TO_DO
-	# a suspended one keeps it for later
+	# A suspended monitor keeps its dummy failure.
 	n0 orders MONITOR_SUSPEND of m0 on n1; failing[n1][m0]; not n1 checks m0
 	n0 orders MONITOR_UNFAIL of m0 -> ACCEPTED
 	not failing[n1][m0]; event MONITOR_FAILING_ENDED once
 
-story rows outlive all nodes, and belong to the names of monitors (P5)
+story monitor records survive a full restart and are matched by monitor name (P5)
 	two plain groups; add monitor m0; add monitor m1; add monitor m2; start all
 	n1 orders MONITOR_SUSPEND of m0 on n2 -> ACCEPTED
 	n1 orders MONITOR_FAIL of m1 on n0 -> ACCEPTED
 	n1 orders MONITOR_SUSPEND of m2 -> ACCEPTED
 	power off all; wait 1s
-	# the last one is gone, the first one has its place, and there is a new one
+	# The last monitor is removed, the first one takes its index, and a new one is added.
 	configure m2=config.m0; give m0 name="new"; start all
 	each n in all: $n checks m0
 	failing[n0][m1]; n0 checks m1; not failing[n1][m1]
 	n0 checks m2; n1 checks m2; not n2 checks m2
 	n0.m0.desired.suspended = {}
 
-story rows follow the names of nodes
+story monitor records are matched by node name
 	one monitor
 	n1 orders MONITOR_SUSPEND of m0 on n2 -> ACCEPTED
 	n1 orders MONITOR_FAIL of m0 on n1 -> ACCEPTED
@@ -134,25 +135,25 @@ story rows follow the names of nodes
 	give n1 name="new"
 	boot n0; n0.m0.desired.suspended = {}; n0.m0.desired.failing = {n2}
 
-story what a coordinator wrote last, and nobody heard, does not come back with it (N3)
+story an unreplicated write of an isolated coordinator is discarded when it rejoins (N3)
 	one monitor; n1 orders MONITOR_FAIL of m0 on n1 -> ACCEPTED
 	isolate n0; n0 orders MONITOR_SUSPEND of m0 -> NO_QUORUM
 	not n0 checks m0 # it was written while the view was not lost yet
 	within 1s g0 on n1; reconnect n0; wait 1s
 	for n in all: $n.m0.desired.suspended = {}; $n checks m0
 
-story a new coordinator keeps the rows
+story a new coordinator keeps the monitor records
 	one monitor; n1 orders MONITOR_SUSPEND of m0 on n1 -> ACCEPTED
 	power off n0; within 1s g0 on n1; wait 1s; not n1 checks m0; n2 checks m0
 	n2 orders MONITOR_RESUME of m0 on n1 -> ACCEPTED; n1 checks m0
-	# who was away learns it, its own older rows do not count
+	# A returning node adopts the current records instead of its own older ones.
 	boot n0; wait 1s; n0.m0.desired.suspended = {}; n0 checks m0; n1 checks m0
 
 # ---- counters ----
 
 condition its restarts are $count: n2.m0.on[n0].restarts = $count
 
-story recoveries are forgotten when it has been well for long enough
+story recovery counters are reset after the monitor has been healthy for long enough
 	m0 watches r1 with restarts=3; m0 finds an error on n0; its restarts are 1
 	m0 says NORMAL on n0; wait 40s
 	m0 says CAUTION on n0 # not well for long enough: it counts anew
@@ -162,14 +163,14 @@ story recoveries are forgotten when it has been well for long enough
 	wait 2s; event MONITOR_FORGOT once; last MONITOR_FORGOT has arg[1] 2; its restarts are 0
 	wait 100s; event MONITOR_FORGOT once
 
-story to resume a monitor clears its counters
+story resuming a monitor clears its counters
 	m0 watches r1; m0 finds an error on n0; its restarts are 1
 	n1 orders MONITOR_SUSPEND of m0 on n0; its restarts are 1
 	n1 orders MONITOR_RESUME of m0 on n0; its restarts are 0
 
-# ---- placement, and limits ----
+# ---- placement and limits ----
 
-story an error of a critical one forbids a node, any other is a reason to prefer another (G5)
+story a critical monitor error bans a node, and any other error lowers its preference (G5)
 	two plain groups; add monitor m0 with critical=yes; add monitor m1; start all
 	m1 says ERROR on n1; wait a moment
 	n0 orders NODE_STOP for n0; wait 1s; g0 on n2 # n1 stands before it, but is not well
@@ -177,23 +178,23 @@ story an error of a critical one forbids a node, any other is a reason to prefer
 	n2 orders GROUP_MOVE of g0 to n1 -> MONITOR_ERROR
 	power off n2; boot n0 # or n1 would be the last, without a quorum
 	wait 2s; g0 on n0
-	# where it runs it stays: that is for a recovery to say
+	# A running group stays. Only a recovery action would move it.
 	m0 says ERROR on n0; wait a moment; g0 on n0
 	n0 orders GROUP_STOP of g0; n0 orders GROUP_START of g0
 	g0 nowhere; n0 sees g0 blocked by MONITOR_ERROR
 	m0 says NORMAL on n1; within 1s g0 on n1
 
-story the most that one step can ask of the drivers fits into its actions
+story the largest possible step fits into the action buffer
 	two plain groups
 	for i in 0..3: add watch m$i of r$i
 	call repeat_monitors; start all; checking(n0) = MONITORS_MAX
 	call all_monitors_say n0 MONITOR_NORMAL; wait a moment
 	n2 sees m511 NORMAL on n0; MONITORS_MAX = 512 # the last one
-	# all of them say it; what follows is done once for each group
+	# All monitors report an error, and recovery runs once per group.
 	set slow[n0]={r0,r1,r2,r3}; call all_monitors_say n0 MONITOR_ERROR; wait a moment
 	event MONITOR_RESTART 2 times
 	set slow[n0]={}; r1 succeeds on n0; r2 succeeds on n0; wait a moment
 	g0 on n0; checking(n0) = MONITORS_MAX
-	# suspended and failing, all with one change of the view
+	# One view change stops all monitors, including one with a dummy failure.
 	n2 orders MONITOR_FAIL of m7 -> ACCEPTED; isolate n0; wait 1s; checking(n0) = 0
 	most_actions between (2 * MONITORS_MAX) CORE_ACTIONS_MAX

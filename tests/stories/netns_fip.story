@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 # pytest, all cases: netns
-# Floating IPs against the real kernel: what should work. Needs root.
+# Normal operation of floating IPs on the real kernel. Requires root.
 about network
 use network
 
@@ -18,7 +18,7 @@ story an address is added, announced at 0, 50 ms, 200 ms, 1 s and 3 s, and remov
 		wait 100ms; 2 events # neither repaired nor missed
 		10.0.0.1 on left; fd00::1 on left
 
-story it is announced again and again if that is wished
+story an address is announced periodically if a refresh is configured
 	two hosts; start fd00::99 with refresh_s=1; longest_interval("fd00::99", 300s) = 1s
 
 story announcements continue while a spanning tree may block the port, and then back off
@@ -39,7 +39,7 @@ story known neighbours get a unicast copy, whatever their address family
 		two hosts; ip neigh add 10.0.0.7 lladdr 02:00:00:00:00:07 dev left
 		start $ip; soon claims_on_wire(yes) > 0
 
-story a gateway that answers late begins a new series
+story a gateway that answers late triggers a new series of announcements
 	two hosts; ip route add default via 10.0.0.7; ip route add default via fd00::7
 	start both; soon gateway_is_silent(); GATEWAY.interface = "left"; not gateway_recovered()
 	the series of 10.0.0.99 ends; the series of fd00::99 ends
@@ -58,7 +58,7 @@ story a gateway that answers at once is not probed again
 
 define it is told when $command...: wait 50ms; set links=0; $command; soon links > 0
 
-story links that come, change and go are told
+story new, changed and removed links are reported
 	two hosts; wait 50ms
 	take 10.0.0.1; has_address(); INTERFACE = "left"; not FOREIGN
 	take 10.0.0.99; not has_address()
@@ -70,7 +70,8 @@ story links that come, change and go are told
 	it is told when ip link set other down; not has_link("extra")
 	it is told when ip link del extra
 
-# The kernel asks for a client in vain while the link is away, and again only a second later.
+# The kernel's neighbour lookup for a client fails while the link is down, and is only retried a
+# second later.
 story clients are answered as soon as the link is back
 	two hosts; start 10.0.0.99; wait 50ms
 	pull the cable; soon not has_link("left")
@@ -79,7 +80,7 @@ story clients are answered as soon as the link is back
 	plug the cable in; soon has_link("left")
 	not "ip neigh show dev left" shows "10.0.0.77.*INCOMPLETE"
 
-story where it would go, and why it cannot, is known without a start
+story the target interface, or the reason for having none, is known without a start
 	two hosts without addresses
 	take 10.0.0.99; it has no place as ENODEV "10.0.0.99: no active interface is in its subnet"
 	call add_host_addresses; call dispatch; its place is left
@@ -93,7 +94,7 @@ story an interface is found by the longest subnet that holds the address
 	start 10.0.6.9; 10.0.6.9/16 on left
 	stop 10.0.5.9 10.0.6.9; not 10.0.5.9/24 on narrow; not 10.0.6.9/16 on left
 
-story an interface is found by an alternative name, and called by it
+story an interface is found and reported by its alternative name
 	for alias in the-way-to-customers
 		two hosts; take 10.0.0.99 with interface="$alias"
 		it has no place as ENODEV "10.0.0.99: there is no interface $alias"
@@ -109,20 +110,21 @@ story an interface is found by an alternative name, and called by it
 		not has_interface("$alias"); has_interface("l"); has_interface(LONGEST_NAME)
 		clean(CONFIG) = 1
 
-story if nobody answers three probes it starts when the time is over, not earlier
+story an address starts only when three probes stay unanswered for the full check time
 	for ip in 10.0.0.99 fd00::99
 		two hosts; let began = now(); start $ip unproven with check_ms=400
 		no STARTED of $ip; await STARTED of $ip; (now() - began) >= 400ms
 		announced_at("$ip", 1) >= (began + 399ms); probes_before_announcement("$ip") = 3
 		$ip answers
 
-story a stop takes back a start that is being checked, or whose answer is not taken yet
+story a stop cancels a start that is still probing or whose result is unread
 	two hosts; start 10.0.0.99 unproven with check_ms=100; stop 10.0.0.99
 	start 10.0.0.99 with check_ms=100; stop 10.0.0.99
 	wait 300ms; 0 events; not 10.0.0.99 on left; no timer is set
 
-# Without an address of the node's own, the first of two is primary and the other hangs on it.
-story of two in one subnet one stays when the other goes
+# Without an address of the node itself, the first floating IP is primary and the second depends on
+# it.
+story one of two floating IPs in a subnet stays when the other is removed
 	two hosts without addresses; the other host takes 10.0.0.2
 	for ip in 10.0.0.98 10.0.0.99: start $ip with interface="left" prefix=24
 	"ip -o addr show dev left" shows "10.0.0.99/24.*secondary"
@@ -130,14 +132,14 @@ story of two in one subnet one stays when the other goes
 	wait 100ms; no REPAIRED of 10.0.0.99; 10.0.0.99 answers # it was not gone for a moment
 	shell "grep -q 0 /proc/sys/net/ipv4/conf/left/promote_secondaries" # as before
 
-story the node's own address comes and goes while ours stays, and ours goes without taking it along
+story the node's own address and a floating IP can be removed independently
 	two hosts; start 10.0.0.99; wait 20ms
 	remove 10.0.0.1 # which takes ours along
 	await REPAIRED of 10.0.0.99; await ANNOUNCED of 10.0.0.99 number 2; 10.0.0.99 on left
 	add 10.0.0.1 to left; "ip -o addr show dev left" shows "10.0.0.1/24.*secondary" # for a moment
 	stop 10.0.0.99; 10.0.0.1 on left; not 10.0.0.99 on left
 
-story confirmed it stays, and the kernel removes it when the agent no longer runs
+story an address stays while it is refreshed, and expires in the kernel without the daemon
 	for ip in 10.0.0.99 fd00::99
 		two hosts; start $ip with lifetime_s=2; let began = now()
 		while (now() - began) < 5s: call confirm; wait 100ms; $ip on left
@@ -150,7 +152,7 @@ story loopback has no neighbours, so nothing is checked and nothing is announced
 	call collect_net_events; there was STARTED of 10.0.0.99
 	wait 50ms; 1 events; 10.0.0.99/32 on lo; stop 10.0.0.99
 
-# ---- whether another host has an address (net_fip_ask()) ----
+# ---- probing whether another host has an address (net_fip_start_query()) ----
 
 define the one answer for $ip is $asked $text
 	await QUERY_DONE of $ip; EVENT.text = $text; EVENT.query_result = NET_QUERY_$asked
@@ -159,7 +161,7 @@ define nobody has $ip: the one answer for $ip is FREE ""
 define the other host has $ip: the one answer for $ip is IN_USE ("" RIGHT_MAC)
 define nothing is known of $ip as $why: the one answer for $ip is UNCONFIRMED ("$ip: " $why)
 
-story there is one question, or three probes with as much time for the last one as for the others
+story a lookup sends one request, and a claim sends three evenly timed probes
 	for ip in 10.0.0.99 fd00::99
 		two hosts; wait 50ms
 		set trace_n=0; let began = now(); ask for $ip; nobody has $ip; (now() - began) >= PROBE_WAIT_US
@@ -167,26 +169,27 @@ story there is one question, or three probes with as much time for the last one 
 		set trace_n=0; let began = now(); claim $ip; nobody has $ip; (now() - began) >= PROBE_WAIT_US
 		questions("$ip", no) = 0; questions("$ip", yes) = 3; not $ip on left
 
-story who has it answers
+story a host that has the address answers
 	two hosts; wait 50ms
 	for ip in 10.0.0.2 fd00::2: ask for $ip; the other host has $ip; claim $ip; the other host has $ip
 
-story an interface without an address of its own can ask, since many have only the floating IP
+story an interface without its own address can probe, as many only have the floating IP
 	two hosts without addresses; the other host takes 10.0.0.2
 	ask for 10.0.0.2 with interface="left"; the other host has 10.0.0.2
 	ask for 10.0.0.3 with interface="left"; nobody has 10.0.0.3
 
-story a question that nobody could hear, or whose answer may be lost, shows nothing
+story a probe is inconclusive if it or its reply may have been lost
 	for ip in 10.0.0.99
 		two hosts without addresses
 		claim $ip; nothing is known of $ip as "no active interface is in its subnet"
 		call add_host_addresses; wait 50ms; claim $ip; wait 30ms; pull the cable
 		await QUERY_DONE of $ip; EVENT.query_result = NET_QUERY_UNCONFIRMED
-		# The next probe may fail before the kernel has told of the link.
+		# The next probe may fail before the kernel has reported the link change.
 		EVENT.text = "$ip: there is no link on left" or EVENT.text = "$ip: the question could not be sent on left"
 		soon not has_link("left"); forget events
 		ask for $ip; nothing is known of $ip as "there is no link on left"
-		# The link is away for a moment. A slow kernel may tell that in two messages: then once more.
+		# The link goes down briefly. A slow kernel may report that in two messages, so the
+		# step is repeated.
 		plug the cable in; let tries = 0
 		while EVENT.text = "$ip: there is no link on left" and tries < 20
 			soon has_link("left"); wait 50ms; forget events; claim $ip; let tries = (tries + 1)
@@ -195,8 +198,8 @@ story a question that nobody could hear, or whose answer may be lost, shows noth
 	add interface none; ip link set none arp off; add 10.9.0.1 to none; wait 50ms
 	ask for 10.9.0.99; nothing is known of 10.9.0.99 as "nobody can be asked on none"
 
-# Its rival is no conflict then: the core knows of it.
-story what is held here is asked for as well, and clients are told at once when a rival has let go
+# A remote duplicate is not reported as a conflict then, because the core already knows of it.
+story an assigned address is probed too, and announced as soon as a duplicate is gone
 	for ip in 10.0.0.99 fd00::99
 		two hosts; wait 50ms; start $ip; await ANNOUNCED of $ip; the series of $ip ends; forget events
 		ask for $ip; await QUERY_DONE of $ip; EVENT.query_result = NET_QUERY_FREE
@@ -208,7 +211,7 @@ story what is held here is asked for as well, and clients are told at once when 
 		await announcement (before + 1) of $ip; wait 500ms; count_announcements("$ip") = (before + 1)
 		announce() = 1; await announcement (before + 6) of $ip; stop $ip
 
-story a start or a stop ends a question, also if its answer waits to be taken
+story a start or a stop cancels a probe, even if its result is unread
 	for ip in 10.0.0.99
 		two hosts; wait 50ms; claim $ip; ask(number("$ip"), yes) = -EALREADY
 		stop $ip; the one answer for $ip is UNCONFIRMED ""

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 # pytest, all cases: root
-# The lease in the real kernel beside others who use tc, who make interfaces, and who forward
-# through this node. Needs root.
+# The BPF lease filter on the real kernel, together with other users of tc, programs that create
+# interfaces, and traffic that this node forwards. Requires root.
 about kernel_path
 use kernel_path
 include tests/stories/tcx_and_tc.h
@@ -10,10 +10,10 @@ define the agent looks: call look
 condition $interface has a program: program_at(index_of("$interface")) > 0
 condition $interface has no program: program_at(index_of("$interface")) = 0
 
-# ---- others at the same place ----
+# ---- other filters on the same hook ----
 
-# clsact cannot be made beside it, and it has no hook for what goes out.
-story an ingress qdisc was there first
+# A clsact qdisc cannot be added next to an ingress qdisc, which has no egress hook.
+story an existing ingress qdisc allows only ingress filtering without tcx
 	call begin; call add_node_addresses "left" "right"; tc qdisc add dev left ingress
 	try_load_datapath() = 0; let attached = try_attach_datapath(); call add_fips; neither is answered
 	if tcx(): attached = 1; announce_and_count() = 0; problems() = 0
@@ -24,13 +24,13 @@ story an ingress qdisc was there first
 		shell "tc qdisc del dev left clsact; tc qdisc add dev left ingress"; the agent looks
 	neither is answered; detach() >= 0; "tc qdisc show dev left" shows "ingress"
 
-story ours go before a filter that somebody has put first
+story the programs move ahead of a foreign filter that was inserted first
 	an agent with floating IPs; neither is answered
 	call put_before; 10.0.0.99 is found # so it is not merely for show
 	the agent looks; neither is answered; announce_and_count() = 0; raised() = 1
 	the agent looks; raised() = 0; probes are answered; lease 1; 10.0.0.99 is found
 
-story who comes back again and again is let alone, and that is said
+story a foreign filter that keeps moving ahead is left alone and reported
 	an agent; let times = 0
 	for round in 1..20: call put_before; the agent looks; let times = (times + raised())
 	times = 5; NEWS_ERROR = -EBUSY; problems() = 1; interfaces() = 0
@@ -38,7 +38,7 @@ story who comes back again and again is let alone, and that is said
 		shell "tc filter del dev left ingress; tc filter del dev left egress"
 		the agent looks; problems() = 0; raised() = 0; NEWS_ERROR = 0
 
-story a filter behind ours that drops all still does, and probes are answered before it
+story a later filter that drops everything still works, but probes are answered first
 	an agent; probes are answered # neighbours know each other now
 	call foreign 1 5 TC_ACT_SHOT; call foreign 1 KERNEL_TC_PRIORITY TC_ACT_UNSPEC
 	call ask; not there shell "ping -c 1 -W 1 10.0.0.1 >/dev/null"
@@ -47,8 +47,8 @@ story a filter behind ours that drops all still does, and probes are answered be
 	not "tc filter show dev left ingress" shows "hf_"; not "tc filter show dev left egress" shows "."
 	"tc qdisc show dev left" shows "clsact"; not there shell "ping -c 1 -W 1 10.0.0.1 >/dev/null"
 
-# With tcx there are no handles.
-story both our handles in somebody else's hands are told and left alone, and other interfaces are served
+# tcx has no handles.
+story a conflict on both tc handles is reported, and other interfaces are still attached
 	an agent; detach() >= 1; let i = 0
 	while i < KERNEL_TC_HANDLES: call foreign (KERNEL_TC_HANDLE + i) KERNEL_TC_PRIORITY TC_ACT_UNSPEC; let i = (i + 1)
 	ip link add more type veth
@@ -56,9 +56,9 @@ story both our handles in somebody else's hands are told and left alone, and oth
 	if not tcx(): try_attach_datapath() = -EEXIST; error contains "left: "
 	more has a program; detach() >= 0; "tc filter show dev left ingress" shows "foreign"
 
-# ---- interfaces that come and go, and what others take away ----
+# ---- interfaces that are added or removed, and filters that other programs remove ----
 
-story all interfaces but loopback get the programs, again and again
+story the programs are attached to all interfaces except loopback, idempotently
 	an agent; try_attach_datapath() = 1; ip link add more type veth; try_attach_datapath() = 3; try_attach_datapath() = 3
 	let number = index_of("more"); program_at(number) = own_program()
 	ip link del more; program_at(number) = 0; try_attach_datapath() = 1
@@ -66,7 +66,7 @@ story all interfaces but loopback get the programs, again and again
 	call take_away "more" "ingress"; try_attach_datapath() = 3; more has a program
 	lo has no program; probes are answered
 
-story the link goes and comes back, as with a driver that is loaded anew
+story the programs return when an interface is recreated, as after a driver reload
 	an agent; ip link del left; call lay_cable; call add_node_addresses "left" "right"
 	try_attach_datapath() = 1; probes are answered
 
@@ -81,27 +81,27 @@ define $count are healed in $turns turns
 	for turn in 1..$turns: let healed = (healed + look())
 	healed = $count
 
-story new interfaces get them at the next look
+story new interfaces get the programs at the next scan
 	an agent; look() = 0; add 6 pairs; look() = 12; interfaces() = 13; carrying() = 13; look() = 0
 	ip link del a3; look() = 0; interfaces() = 11
 	ip link add a3 type veth peer name b3; look() = 2; probes are answered
 
-story what somebody takes away comes back within one round
+story removed programs are reattached within one scan cycle
 	an agent; add 6 pairs; look() = 12
 	call take_away "left" "clsact"; call take_away "b5" "clsact"; call take_away "a2" "egress"
 	3 are healed in 13 turns; carrying() = 13; probes are answered
 
-story an interface that matters is looked at whatever the turn
+story a flagged interface is checked in every scan
 	an agent; add 6 pairs; look() = 12
 	while changed(): look() = 0
 	for time in 1..5: call take_away "b5" "egress"; call touch index_of("b5"); look() = 1
 
-story the turn also comes of one that was made again with the number of another
+story an interface recreated with a reused index is checked within one scan cycle
 	an agent; ip link add x index 7000 type veth peer name y index 7001; look() = 2
 	ip link del x; ip link add x index 7000 type veth peer name y index 7001
 	2 are healed in 4 turns; carrying() = 3
 
-story netlink tells of a qdisc that is removed
+story the removal of a qdisc is noticed through netlink
 	an agent; the agent looks
 	while changed(): the agent looks # what we did ourselves
 	call add_fips; add 8 pairs # so that turns alone would take long
@@ -132,9 +132,9 @@ story a new container port is left alone at first, unless a floating IP needs it
 	look() = 1; pod has no program; far has a program; interfaces() = 2; is_listed("far"); not is_listed("pod")
 	call defer 0 0; look() = 1; pod has a program; interfaces() = 3
 
-# ---- packets that are only forwarded ----
+# ---- forwarded packets ----
 
-# `left` is a port of a bridge that has this node's addresses, and a guest is behind it.
+# `left` is a port of a bridge that has this node's addresses. A guest is attached to the bridge.
 define an agent on a bridge
 	an agent; call add_guest
 	ip link add br0 address 02:00:00:00:00:0b type bridge; ip link set br0 up
@@ -150,7 +150,7 @@ story a guest reaches the new owner, though the addresses are still here without
 	runs_at_guest("ip neigh flush all nud all"); ping_succeeds(GUEST, V4, yes); ping_succeeds(GUEST, V6, yes)
 	probes are answered # by the bridge
 
-story a guest that knows the old owner learns of the new one by what that announces
+story a guest that has cached the old owner learns the new one from its announcement
 	an agent on a bridge; lease 1; call add_fip "br0" V4; ping_succeeds(GUEST, V4, yes)
 	lease 2 is none; call claim V4; runs_at_guest("ip neigh show " V4 " | grep -q " RIGHT_MAC)
 

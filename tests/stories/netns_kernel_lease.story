@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 # pytest, all cases: root
-# Floating IPs under lease, in the real kernel. Whether a lease is valid is decided by the programs
-# alone: nothing here renews anything while it waits. Needs root.
+# Floating IPs under a lease, on the real kernel. Only the BPF programs decide whether the lease is
+# valid, and no step renews it while waiting. Requires root.
 about kernel_path
 use kernel_path
 
-story the agent's word alone decides (K2)
+story the lease that the daemon writes decides whether addresses answer (K2)
 	an agent with floating IPs; both are silent
 	lease 1; both are answered; ask().lease_valid
 	lease 2 is none; both are silent; not ask().lease_valid
@@ -13,7 +13,7 @@ story the agent's word alone decides (K2)
 	lease 3; both are answered # the same, renewed
 	call unprotect V4; lease 4 is none; 10.0.0.99 is answered; fd00::99 is silent # a person's business now
 
-story of a muted address neighbours learn nothing, with a lease too, until it is started here or unmuted (K17)
+story a muted address is not resolved, even with a lease, until it is started or unmuted (K17)
 	an agent with floating IPs; lease 1
 	for ip in 10.0.0.99 fd00::99
 		$ip is found; mute("$ip") = 0; call unprotect "$ip" # it is removed once more
@@ -23,17 +23,17 @@ story of a muted address neighbours learn nothing, with a lease too, until it is
 	mute(V6) = 0; call unmute_all; lease 2 is none
 	10.0.0.99 is silent; fd00::99 is answered # the first was not muted any more, but protected
 
-story nothing leaves from a floating IP without a lease
+story no packet is sent from a floating IP without a lease
 	an agent with floating IPs; probes are answered # the hosts know each other
 	let before = datapath_counter(KERNEL_COUNT_DROPPED_OUT)
 	send_out() = 0; datapath_counter(KERNEL_COUNT_DROPPED_OUT) = (before + 4)
 	lease 1; send_out() = 4; datapath_counter(KERNEL_COUNT_DROPPED_OUT) = (before + 4)
 
-# `leased` is what the answer says.
+# Sets `leased` to the value in the reply.
 define node 1 grants $time
 	let token = ask().token; let leased = ask(.token=token, .lease_us=$time, .grant=yes).lease_valid
 
-story two votes of three keep the lease, until the agent's word ends it (K3, K4)
+story two of three votes keep the lease until the daemon ends it (K3, K4)
 	an agent with floating IPs; a short lease 1; node 1 grants LONG_US; leased; datapath_counter(KERNEL_COUNT_GRANT) = 1
 	the short lease is over; both are answered; read_datapath_lease().valid; read_datapath_lease().number = 1
 	read_datapath_lease().until[1].us >= end; read_datapath_lease().until[1].us <= (now() + LONG_US); read_datapath_lease().until[2].us = 0
@@ -41,18 +41,18 @@ story two votes of three keep the lease, until the agent's word ends it (K3, K4)
 	lease 2 is none; both are silent
 	node 1 grants LONG_US; not leased; datapath_counter(KERNEL_COUNT_LAPSED) = 1; both are silent
 
-story grants run out, and what comes later begins nothing
+story grants expire, and a later grant does not start a new lease
 	an agent with floating IPs; a short lease 1; node 1 grants 600ms
 	the short lease is over; while now() < read_datapath_lease().until[1].us: call doze
 	both are silent; node 1 grants LONG_US; not leased; both are silent
 	lease 2; both are answered # at once
 
-story a token of a former lease is no grant of this one (K1, L7)
+story a token of an earlier lease is no grant for the current one (K1, L7)
 	an agent with floating IPs; lease 1; node 1 grants LONG_US
 	a short lease 2; call ask .token=token .lease_us=LONG_US .grant=yes; datapath_counter(KERNEL_COUNT_LAPSED) = 1
 	the short lease is over; both are silent
 
-story a refusal of a newer epoch ends the lease, until the agent has a newer one
+story a refusal from a newer epoch ends the lease until the daemon has a still newer epoch
 	an agent with floating IPs; lease 1; node 1 grants LONG_US; both are answered
 	ask(.excluded=yes).lease_valid # of an epoch that we have installed
 	ask(.excluded=yes, .installed=9, .to_incarnation=KW_INC - 1).lease_valid # to a former life of ours
@@ -61,7 +61,7 @@ story a refusal of a newer epoch ends the lease, until the agent has a newer one
 	call set_lease_duration 1 (2 * LONG_US); both are silent # an agent that has not heard of it
 	call lease 2 (now() + LONG_US) 10; both are answered; read_datapath_lease().refused_epoch = 0
 
-story the kernel grants in the agent's name (K8, K9)
+story the kernel grants leases on behalf of the daemon (K8, K9)
 	an agent; not ask().grant; delegate_grants(5ms, 0).us = 0
 	let before = now(); ask().grant; ask().lease_us = 5ms; let after = now()
 	not ask_as(2, 0).grant; not ask(.lease_epoch=0).grant # another node; one that holds nothing
@@ -69,17 +69,17 @@ story the kernel grants in the agent's name (K8, K9)
 	let granted = delegate_grants(0, 0).us; granted >= before; granted <= after
 	call delegate_grants 5ms 3; ask().grant; not ask(.incarnation=KW_PEER + 1).grant
 
-story what a dead agent leaves goes dark by itself, and stays so until the next one has a lease
+story a dead daemon's addresses are blocked until its successor has a lease
 	an agent with floating IPs; a short lease 1; call end_agent; call close_local_sockets
 	the short lease is over; neither is answered; ask().daemon_gone
 	call start_datapath (KW_INC + 1); both are silent; lease 1; both are answered
 	call start_datapath (KW_INC + 2); both are silent # one that is replaced loses its lease at once
 
-story that the agent is gone is told by link, as each has a socket of its own
+story the daemon's absence is reported per link, because each link has its own socket
 	an agent; call close_socket 1; not ask().daemon_gone; ask_as(1, 1).daemon_gone
 	call open_socket 1; not ask_as(1, 1).daemon_gone
 
-story only so many addresses can be protected
+story the number of protected addresses is limited
 	an agent; protect_no_ip() = -EAFNOSUPPORT; let i = 0
 	while i < KERNEL_ADDRESSES_MAX: protect(many(i)) = 0; let i = (i + 1)
 	protect(many(7)) = 0; protect("10.2.0.1") = -ENOSPC

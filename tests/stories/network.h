@@ -2,19 +2,22 @@
 #ifndef HF_TEST_STORY_NETWORK_H
 #define HF_TEST_STORY_NETWORK_H
 
-/* Floating IPs of include/net.h against the real kernel. The sentences are in network.words. */
+/*
+ * Fixture: the floating IPs of include/net.h on the real kernel. network.words defines the scenario
+ * steps.
+ */
 #include "tests/unit/fip_world.h"
 
 #include "net/internal.h"
 
 #define X42	     "xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx"
-#define LONGEST_NAME X42 X42 X42 "x" /* that an interface can have */
+#define LONGEST_NAME X42 X42 X42 "x" /* longest valid interface name */
 _Static_assert(sizeof LONGEST_NAME == NET_IFNAME_MAX, "");
 
 static struct netns_fixture *w;
 static struct net_fip_config CONFIG;   /* of the address that was named last */
-static struct net_event EVENT;	       /* that was awaited last */
-static char INTERFACE[NET_IFNAME_MAX]; /* that was told last */
+static struct net_event EVENT;	       /* the event that was awaited last */
+static char INTERFACE[NET_IFNAME_MAX]; /* the interface that was reported last */
 static bool FOREIGN;
 static const char *numbered[16]; /* the address of each floating IP */
 
@@ -35,7 +38,7 @@ static inline void begin(const void *)
 	netns_setup((void **)&w);
 }
 
-/* Each address that a story names is a floating IP of its own. */
+/* Assigns a separate floating IP index to each address that a scenario names. */
 static inline uint16_t number(const void *, const char *ip)
 {
 	uint16_t fip = 3;
@@ -63,7 +66,7 @@ static inline void probe_from_there(const void *, const char *text)
 	broadcast_from_remote(w, probe, sizeof probe);
 }
 
-/* On the wire: probes if `claim`, else plain questions. */
+/* Counts the captured requests for `ip`: claims if `claim` is set, otherwise plain requests. */
 static inline unsigned int questions(const void *, const char *ip, bool claim)
 {
 	const struct net_ip target = parse_test_ip(ip);
@@ -74,13 +77,13 @@ static inline unsigned int questions(const void *, const char *ip, bool claim)
 	for (const struct seen_packet *p = w->trace; p < w->trace + w->trace_n; p++)
 		if (target.family == AF_INET)
 			n += p->size >= sizeof(want) && !memcmp(p->data, want, sizeof(want));
-		else /* a solicitation; from :: if it is a claim */
+		else /* a neighbour solicitation, from :: if it is a claim */
 			n += p->protocol == ETH_P_IPV6 && p->data[40] == 135 &&
 			     !memcmp(p->data + 48, target.bytes, 16) && (p->data[8] == 0) == claim;
 	return n;
 }
 
-/* Of ours, on the wire. */
+/* Counts the probes that this host sent before its first announcement. */
 static inline unsigned int probes_before_announcement(const void *, const char *ip)
 {
 	size_t seen = w->trace_n;
@@ -110,7 +113,7 @@ static inline bool is_stray(const void *, enum net_local_dup stray, const char *
 	       strcmp(INTERFACE, interface) == 0;
 }
 
-/* Its address is removed as soon as it is there. */
+/* Removes the address as soon as it appears. */
 static inline void remove_at_once(const void *, const char *text)
 {
 	struct net_ip ip = parse_test_ip(text);
@@ -187,10 +190,11 @@ static struct net_gateway GATEWAY __attribute__((unused));
 #define name(w, ip)	       (CONFIG = fip_config_for(ip))
 #define name_longest(w)	       strcpy(CONFIG.interface, LONGEST_NAME)
 #define take_event(w, ...)     (EVENT = *await_net_event(w, __VA_ARGS__))
-#define has(w, interface, ip)  ((void)(w), interface_has_address(interface, strchr(ip, '/') ? ip : with_prefix_length(ip)))
-#define add(w, interface, ip)  add_address(interface, ip)
-#define drop(w, ip)	       shell("ip addr del %s dev left", with_prefix_length(ip))
-#define plug_in(w, interface)  add_interface(interface)
+#define has(w, interface, ip) \
+	((void)(w), interface_has_address(interface, strchr(ip, '/') ? ip : with_prefix_length(ip)))
+#define add(w, interface, ip) add_address(interface, ip)
+#define drop(w, ip)	      shell("ip addr del %s dev left", with_prefix_length(ip))
+#define plug_in(w, interface) add_interface(interface)
 #define lay_second_cable(w) \
 	shell("ip link add left2 type veth peer name right2 netns /proc/self/fd/%d", (w)->there)
 #define announced_at(w, ip, nth) await_announcement(w, ip, false, (nth)-1)->at.us
@@ -199,15 +203,15 @@ static struct net_gateway GATEWAY __attribute__((unused));
 	setsockopt(netlink_monitor_fd(&(w)->net->netlink), SOL_SOCKET, SO_RCVBUF, &(int){4096}, \
 		   sizeof(int))
 
-/* Those of include/net.h; about an address, they are about CONFIG. */
+/* Wrappers for include/net.h. Those that need an address use CONFIG. */
 #define crash(w)    net_free((w)->net)
 #define restart(w)  net_new(&(w)->net)
 #define dispatch(w) net_dispatch((w)->net, clock_boottime())
 #define confirm(w)  net_renew_lifetimes((w)->net, clock_boottime())
 #define announce(w) net_reannounce_all((w)->net, clock_boottime())
-#define clean(w, ...)                                               \
+#define clean(w, ...)                                                        \
 	net_remove_orphans((w)->net, (struct net_fip_config[]){__VA_ARGS__}, \
-		  COUNT(((struct net_fip_config[]){__VA_ARGS__})))
+			   COUNT(((struct net_fip_config[]){__VA_ARGS__})))
 #define plain(w, ip)		    fip_config_for(ip)
 #define place(w)		    net_fip_locate((w)->net, &CONFIG, &(struct net_fip_location){})
 #define ask(w, fip, claim)	    try_probe_fip((w)->net, fip, &CONFIG, claim)

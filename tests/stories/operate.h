@@ -1,16 +1,18 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Helpers for scenarios about administrators' commands. */
 #ifndef HF_TEST_STORY_OPERATE_H
 #define HF_TEST_STORY_OPERATE_H
 
 #include "tests/unit/core_world.h"
 
-/* The newest order that `at` knows of about the same thing as this one (rule N4). */
+/* Returns the newest command that `at` knows for the same object as this one (N4). */
 static inline uint64_t newest(const struct world *w, uint8_t at, uint8_t kind, uint8_t target)
 {
-	return core_get_request_revision(w->core[at], &(struct request){.kind = kind, .target = target});
+	return core_get_request_revision(w->core[at],
+					 &(struct request){.kind = kind, .target = target});
 }
 
-/* It has something to do at once, again and again. */
+/* True if the core has been due immediately more than 1000 times in a row: a busy loop. */
 static inline bool spins(const struct world *w, uint8_t node)
 {
 	static unsigned int times;

@@ -1,15 +1,15 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 # pytest, all cases: compute
-# Orders about nodes and the cluster, and an agreed configuration (rules N4, O1 to O6, C1, C2).
+# Commands for nodes and the cluster, and agreement on a configuration (rules N4, O1 to O6, C1, C2).
 use orders
 include tests/stories/operate.h
 
 define wait for the answer: wait 3s
 condition all are $mode: each n in all: $n is down or $n.mode = NODE_MODE_$mode
 
-# ---- two orders about the same thing (N4) ----
+# ---- two commands for the same object (N4) ----
 
-# An order tells which one its sender knew to be the newest when he last looked.
+# A command carries the latest command that its sender knew of when it last read the status.
 define $n looks before $kind for $target: let known_$n = newest($n, REQUEST_$kind, $target)
 define $n gives $order... -> $answer: $n orders $order with value=known_$n -> $answer
 
@@ -18,7 +18,7 @@ define after $first an unknowing $second is refused and a knowing one is $answer
 	n0 gives $first for n1 -> ACCEPTED; n2 gives $second for n1 -> BUSY
 	n2 looks before $second for n1; n2 gives $second for n1 -> $answer
 
-story an order whose sender did not know of the one before is refused, though that has ended
+story a command is refused if its sender missed the previous one, even a finished one
 	after GROUP_MOVE an unknowing GROUP_STOP is refused and a knowing one is ACCEPTED
 	after GROUP_STOP an unknowing GROUP_START is refused and a knowing one is ACCEPTED
 	after GROUP_STOP an unknowing RESOURCE_START is refused and a knowing one is ACCEPTED
@@ -27,7 +27,7 @@ story an order whose sender did not know of the one before is refused, though th
 	after NODE_STOP an unknowing NODE_REBOOT is refused and a knowing one is ACCEPTED
 	after NODE_STOP an unknowing CLUSTER_STOP is refused and a knowing one is ACCEPTED
 
-story orders about different things need not know of each other
+story commands for different objects are independent
 	started; n0 looks before RESOURCE_STOP for n1
 	n1 looks before GROUP_MOVE for n1; n2 looks before NODE_STOP for n2
 	n0 gives RESOURCE_STOP for n1 -> ACCEPTED
@@ -43,7 +43,7 @@ define $first... goes along with $second...
 		started; $one enters $first; $other enters $second; wait 1s
 		answered[REPLY_BUSY] = 0
 
-story of two orders at the same moment, wherever they are given, none is accepted in vain
+story of two simultaneous conflicting commands on any nodes, only one is accepted
 	GROUP_MOVE to n1 excludes GROUP_MOVE to n2
 	GROUP_MOVE to n1 goes along with GROUP_MOVE to n1
 	GROUP_MOVE to n1 excludes GROUP_STOP
@@ -55,7 +55,7 @@ story of two orders at the same moment, wherever they are given, none is accepte
 	CLUSTER_SUSPEND goes along with RATIO_SET with ratio=2 value=1s
 	RATIO_SET with ratio=2 value=1s excludes RATIO_SET with ratio=3 value=1s
 
-story a start moves nothing: what runs is started where it is, or refused
+story a start command never moves a running group
 	started; n1 orders GROUP_START on n0 -> NOTHING_TO_DO
 	n1 orders GROUP_START on n2 -> RUNS_ELSEWHERE; n1 orders RESOURCE_START on n2 -> RUNS_ELSEWHERE
 	n1 orders RESOURCE_STOP of r0 -> ACCEPTED
@@ -63,7 +63,7 @@ story a start moves nothing: what runs is started where it is, or refused
 	n1.g0.desired.owner = n0; n1 orders GROUP_START on n0 -> ACCEPTED
 	n1 orders GROUP_STOP -> ACCEPTED; n1 orders GROUP_START on n2 -> ACCEPTED; g0 on n2
 
-story an order to a node shows in each moment from its acceptance until it is done
+story a node command is visible in the status from acceptance until completion
 	started; n0 enters NODE_STOP for n1
 	while answer NONE: wait 1ms
 	n0.n1.phase != NODE_MODE_ONLINE; wait 1s; n0.n1.phase = NODE_MODE_STOPPED
@@ -72,11 +72,11 @@ story an order to a node shows in each moment from its acceptance until it is do
 		answer NONE or n0.n1.phase = NODE_MODE_STARTING; wait 1ms
 	n0.n1.phase = NODE_MODE_ONLINE
 
-# ---- suspended (O1, O4) ----
+# ---- suspension (O1, O4) ----
 
 define suspended: started; n1 orders CLUSTER_SUSPEND
 
-story each node tells that the cluster is suspended or resumed, and by whom
+story each node logs a suspend or resume, and the node that requested it
 	started; n2 orders CLUSTER_RESUME -> NOTHING_TO_DO
 	n2 orders CLUSTER_SUSPEND -> ACCEPTED; event CLUSTER_SUSPENDED 3 times
 	last CLUSTER_SUSPENDED has node n2; last CLUSTER_SUSPENDED has arg[0] n2
@@ -85,7 +85,7 @@ story each node tells that the cluster is suspended or resumed, and by whom
 	n1 orders CLUSTER_RESUME -> ACCEPTED
 	event CLUSTER_RESUMED 3 times; last CLUSTER_RESUMED has node n1
 
-story a suspended cluster refuses what would start or stop something
+story a suspended cluster refuses commands that would start or stop anything
 	suspended
 	for kind in GROUP_START GROUP_STOP GROUP_MOVE RESOURCE_START RESOURCE_STOP NODE_STOP \
 		NODE_SHUTDOWN NODE_REBOOT CLUSTER_STOP CLUSTER_SHUTDOWN CLUSTER_REBOOT
@@ -94,14 +94,14 @@ story a suspended cluster refuses what would start or stop something
 	n1 orders CONFIG for n1 -> BAD_VALUE
 	g0 on n0; all are ONLINE
 
-story it stays suspended when the coordinator starts again, and all do; what was lost waits
+story suspension survives coordinator and cluster restarts, and lost groups stay down
 	suspended; power off n0; wait 2s; g0 nowhere; n1.g0.blocked = GROUP_BLOCK_SUSPENDED
 	boot n0; wait 2s; g0 nowhere # its node is back, and nothing starts by itself
 	reboot all; wait 5s
 	n1.view.members = {n0,n1,n2}; n2.cluster.desired.mode = CLUSTER_SUSPENDED; g0 nowhere
 	n2 orders CLUSTER_RESUME -> ACCEPTED; g0 on n0
 
-story what an order took from its node before is brought to the other one; nothing else starts
+story a move that began before the suspension completes, but nothing else starts
 	for kind,target,goal in GROUP_MOVE,n2,n2 NODE_STOP,n1,n0
 		started; set slow[n1]={r1}; n0 orders GROUP_MOVE to n1 -> ACCEPTED
 		n0 orders $kind for $target -> ACCEPTED after 100ms
@@ -109,18 +109,18 @@ story what an order took from its node before is brought to the other one; nothi
 		set slow[n1]={}; r1 succeeds on n1; wait 1s; g0 on $goal
 		power off $goal; wait 1s; g0 nowhere
 
-story what did not stop for a restart is left alone while suspended, and costs no processor
+story a failed stop during a restart is left alone while suspended, without busy looping
 	started; set slow[n0]={r1}; n0 gets RESOURCE_LOST resource=r1
 	n1 orders CLUSTER_SUSPEND -> ACCEPTED after 100ms
 	r1 fails on n0; set slow[n0]={}; not within 40s spins(n0); n_stopped = 1
 	n1 orders CLUSTER_RESUME -> ACCEPTED; g0 on n1
 
-story safety is not suspended: who loses its lease stops its groups
+story a node that loses its lease stops its groups even while suspended
 	suspended; isolate n0; wait 1s; n0 runs none of r0 r1; g0 nowhere
 	reconnect n0; wait 2s; g0 nowhere
 	n0 orders CLUSTER_RESUME -> ACCEPTED; g0 on n0
 
-story an agent that its system tells to end does not hang while suspended; nobody takes over
+story a daemon can shut down while suspended, and no node takes over
 	suspended; n0 leaves; wait 2s; n0 is down; g0 nowhere
 	n1 orders CLUSTER_RESUME -> ACCEPTED; g0 on n1
 
@@ -139,25 +139,26 @@ story a machine is shut down or rebooted when its groups have stopped
 	set slow[n0]={}; r1 succeeds on n0; within 1s g0 on n1
 	wait 1s; power[n0] = FINAL_SHUTDOWN; answer ACCEPTED
 	event NODE_POWER once; last NODE_POWER has arg[0] POWER_SHUTDOWN
-	# the machine goes; nobody is fenced, nothing is lost; its next life is not told to leave
+	# The machine powers off without fencing or an outage. The command does not apply to its
+	# next incarnation.
 	kill n0; wait 1s; g0 on n1
 	set power[n0]=FINAL_NONE; boot n0; wait 2s
 	n0.mode = NODE_MODE_ONLINE; power[n0] = FINAL_NONE
-	# one that has stopped already can still be sent to reboot
+	# A node that has already stopped can still be rebooted.
 	n1 orders NODE_STOP for n2 -> ACCEPTED; n1 orders NODE_STOP for n2 -> NOTHING_TO_DO
 	n1 orders NODE_REBOOT for n2 -> ACCEPTED; power[n2] = FINAL_REBOOT
 	n1 orders NODE_REBOOT for n9 -> BAD_TARGET
 
-story a node that is to leave is no candidate from that row on, before it says so itself
+story a node is ineligible as soon as its stop is recorded, before it reports that
 	started; freeze n1; wait 5ms; n0 enters NODE_STOP for n1; wait 5ms
 	n0 enters GROUP_MOVE; thaw n1; wait 3s
 	g0 on n2; starts = 4 # two resources, here and there
 
-# ---- the last vote (O5) ----
+# ---- the last vote for quorum (O5) ----
 
 define one of three is away: started; power off n2; wait 1s
 
-story a node by whose vote the last one's groups run is stopped only by force
+story a node whose vote keeps groups running is stopped only by force
 	one of three is away
 	for target in n0 n1 # the group could go on elsewhere, too
 		for kind in STOP SHUTDOWN REBOOT: n1 orders NODE_$kind for $target -> NEEDED_FOR_QUORUM
@@ -166,27 +167,27 @@ story a node by whose vote the last one's groups run is stopped only by force
 	n0 orders NODE_STOP for n2 -> NEEDED_FOR_QUORUM # who left is away
 	set force=yes; n0 orders NODE_STOP for n2 -> ACCEPTED; g0 nowhere
 
-story a node is not needed if nothing is lost by it that would go on
+story a node may stop if no group that could keep running is lost
 	one of three is away
 	n1 orders GROUP_STOP -> ACCEPTED; n1 orders NODE_STOP for n1 -> ACCEPTED
 	one of three is away; n1 orders CLUSTER_STOP -> ACCEPTED; all are STOPPED
-	# the others could not run it
+	# The other nodes could not run the group.
 	cluster of 3; give g0 nodes=[n0]; boot all; wait 2s; power off n2; wait 1s
 	n1 orders NODE_STOP for n1 -> NEEDED_FOR_QUORUM; n1 orders NODE_STOP for n0 -> ACCEPTED
 
-story of two nodes that are to go at the same moment one does, wherever it is ordered
+story only one of two simultaneous node stops is accepted if quorum needs the other
 	for one,other in n0,n1 n1,n2 n2,n0
 		started; $one enters NODE_STOP for n1; $other enters NODE_REBOOT for n2; wait 2s
 		answered[REPLY_ACCEPTED] = 1; answered[REPLY_NEEDED_FOR_QUORUM] = 1; g0 on n0
 
-# ---- the permit (O6) ----
+# ---- the reboot lock (O6) ----
 
 define $n asks for the permit: $n enters NODE_STOP for $n with value=VALUE_REBOOT_LOCK
 define $n asks for the permit -> $answer: $n asks for the permit; wait 3s; answer $answer
 define $n takes the permit from $holder -> $answer
 	$n orders NODE_START for $holder with value=VALUE_REBOOT_LOCK -> $answer
 
-story of all that ask at the same moment one may go, and the next one only when that is back
+story one of many simultaneous requests gets the reboot lock, until that node returns
 	for first in n0..n4
 		started on 5 nodes
 		for i in 0..4: (($first + $i) % 5) asks for the permit
@@ -198,7 +199,7 @@ story of all that ask at the same moment one may go, and the next one only when 
 		boot holder; wait 2s; other asks for the permit -> ACCEPTED
 		other asks for the permit -> NOTHING_TO_DO
 
-story a person takes the permit from one that does not come back
+story an administrator releases the reboot lock of a node that does not return
 	started on 5 nodes; n1 asks for the permit -> ACCEPTED; power off n1; wait 1s
 	n2 orders NODE_START for n1 -> TARGET_DOWN; n2 asks for the permit -> BUSY
 	n3 takes the permit from n1 -> ACCEPTED; n3 takes the permit from n1 -> TARGET_DOWN
@@ -219,10 +220,10 @@ story the cluster is stopped and started from any node, with groups and without
 		if $groups: g0 on n0
 		if not $groups: starts = 0
 		$starter orders CLUSTER_START -> NOTHING_TO_DO
-		# that start does not bring back who is stopped later
+		# The cluster start does not apply to a node that is stopped later.
 		$starter orders NODE_STOP for n2 -> ACCEPTED; wait 5s; n2.mode = NODE_MODE_STOPPED
 
-story when their systems end them one after the other, the last one has a lease to stop its groups
+story when nodes shut down in turn, the last one keeps its lease to stop its groups
 	started; set slow[n0]={r1}
 	for n in n2 n1 n0: $n leaves; wait (config.timeout_us / 2)
 	wait 500ms; no event LEASE_EXPIRED; n0.lease_valid
@@ -231,17 +232,17 @@ story when their systems end them one after the other, the last one has a lease 
 
 condition all reboot: each n in all: power[$n] = FINAL_REBOOT
 
-story the cluster is rebooted, and nothing wanders meanwhile
+story no group moves during a cluster reboot
 	started; n1 orders CLUSTER_REBOOT -> ACCEPTED
 	all reboot; event NODE_POWER 3 times; starts = 2
 	boot all; wait 3s; g0 on n0
 
-# It alone knows the rows that tell the others to go.
-story a reboot reaches all, though the coordinator has nothing to stop
+# Only the coordinator has the records that tell the other nodes to reboot.
+story a cluster reboot reaches all nodes even if the coordinator has nothing to stop
 	cluster of 3; give g0 nodes=[n1,n0,n2]; set power_is_quick=yes; boot all; wait 2s; g0 on n1
 	n2 enters CLUSTER_REBOOT; wait 2s; all reboot; no event NODE_SILENT
 
-# ---- an agreed configuration (C1, C2) ----
+# ---- agreement on a configuration (C1, C2) ----
 
 define $nodes... prepare|prepares $hash: for n in $nodes: $n has $hash ready; wait 100ms
 define $n proposes $hash -> $answer: $n orders CONFIG with value=$hash -> $answer after 500ms
@@ -249,7 +250,7 @@ condition nobody has applied it: each n in all: applied[$n] = 0
 define all but n2 have agreed
 	started; all prepare 0xbeef; slow disk on n2; n1 proposes 0xbeef -> NONE
 
-story a configuration is agreed on only if all have the same text ready
+story a configuration is agreed on only if all nodes have prepared the same text
 	started; n1 proposes 0 -> BAD_VALUE; n1 proposes 0xbeef -> NOT_READY
 	n0 n1 prepare 0xbeef; event CONFIG_READY 2 times; n1 proposes 0xbeef -> NOT_READY
 	n2 prepares 0xbef0; n1 proposes 0xbeef -> NOT_READY; nobody has applied it
@@ -259,36 +260,38 @@ story a configuration is agreed on only if all have the same text ready
 		applied[$n] = 1; apply_generation[$n] = 1; apply_hash[$n] = 0xbeef
 		$n.cluster.desired.config_generation = 1
 
-story all or none: nobody applies it before all have it on disk
+story no node applies a configuration before all have the agreement on disk
 	all but n2 have agreed; nobody has applied it
 	quick disk on n2; wait 100ms; answer ACCEPTED; each n in all: applied[$n] = 1
 
-# It had no view for a moment. Two halves that differ would never have another one.
-story when one has applied it, the others follow
+# That node had no view for a moment. Two halves with different configurations could never form a
+# view again.
+story once one node has applied a configuration, the others follow
 	all but n2 have agreed
 	configure config_hash=0xbeef objects_hash=0xbeef; n1 is reconfigured; wait 100ms
 	applied[n0] = 1; applied[n2] = 0 # not before it is on its own disk
 	quick disk on n2; wait 100ms; applied[n2] = 1
 
-story the others go on without a coordinator that dies with the row told and nothing answered
+story the change completes if the coordinator dies after replicating it but before replying
 	all but n2 have agreed; power off n0; quick disk on n2; wait 2s
 	answer ACCEPTED; applied[n1] = 1; applied[n2] = 1
 
-# It would run with what the cluster never agreed on, and with a newer generation, for ever.
-story a coordinator that is cut off does not apply a row that nobody else has heard of
+# It would permanently run a configuration that the cluster never agreed on, with a newer
+# generation.
+story an isolated coordinator does not apply an unreplicated configuration record
 	started; all prepare 0xbeef; isolate n0
 	n0 enters CONFIG with value=0xbeef; wait 500ms; not answer ACCEPTED
 	wait 2s; applied[n0] = 0
 	n1 orders CLUSTER_SUSPEND -> ACCEPTED; reconnect n0; wait 2s
 	nobody has applied it; each n in all: $n.cluster.desired.config_generation = 0
 
-story who was away gets the row when it is back, and applies it as soon as it has the text
+story a returning node receives the record, and applies it as soon as it has the text
 	one of three is away; n0 n1 prepare 0xbeef; n1 proposes 0xbeef -> ACCEPTED
 	boot n2; wait 2s; n2.cluster.desired.config_hash = 0xbeef; applied[n2] = 0
 	n2 prepares 0xbeef; applied[n2] = 1
 	wait 1s; applied[n2] = 1 # once
 	n2 prepares 0xbeef; applied[n2] = 2 # it did not succeed, and says so by another try
 
-story generations go on from what is configured, though the rows on disk were lost
+story generations continue from the configured one if the records on disk were lost
 	cluster of 3; configure config_generation=7 config_hash=0xbeee; boot all; wait 2s
 	all prepare 0xbeef; n1 proposes 0xbeef -> ACCEPTED; apply_generation[n2] = 8

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# Groups that have stopped for another configuration (rule C7).
+# Groups that are paused for a configuration change (rule C7).
 use orders
 
 define all prepare the change: all have 0xbeef ready; wait 100ms
@@ -8,7 +8,7 @@ define $nodes... give|gives up the change: $nodes have 0xbeef ready with abandon
 define the change is agreed on: n0 proposes 0xbeef -> ACCEPTED
 define $n takes the change: configure config_hash=0xbeef; $n is reconfigured
 
-# Not on the first of its list, but where a command or a failure has put it.
+# The group runs where a command or a failure has placed it, not on its first node.
 define g0 was moved to n1 [with $settings...]
 	cluster of 3; give g0 failback=no $settings; boot all; wait 2s
 	n0 orders GROUP_MOVE to n1 -> ACCEPTED; g0 on n1
@@ -17,45 +17,45 @@ define g0 is paused on n1 [with $settings...=failback=no]
 	all prepare the change; n0 orders GROUP_PAUSE -> ACCEPTED
 	wait 5s; g0 nowhere; n0.g0.blocked = GROUP_BLOCK_CONFIG_CHANGE
 
-story a paused group goes on where it was when the change is given up
+story a paused group resumes on its node when the change is abandoned
 	g0 is paused on n1 with failback=yes
-	# one is enough: that configuration cannot be agreed on any more
+	# One node is enough, because the configuration can then no longer be agreed on.
 	n2 gives up the change; within 1s g0 on n1
 	wait 5s; g0 on n1 # where the command had put it, it stays (G9)
 
-story it goes on when all have the configuration, and not before
+story a paused group resumes only when all nodes have the new configuration
 	g0 is paused on n1; the change is agreed on
 	for n in all: wait 1s; g0 nowhere; $n takes the change
 	within 1s g0 on n1
 
-story if somebody has started it on two nodes meanwhile, one goes on and the other one stops it
+story if a paused group was started by hand on two nodes, one keeps it and the other stops
 	cluster of 3; wait 2s; all prepare the change; n0 orders GROUP_PAUSE -> ACCEPTED
 	clear n_stopped
 	for n in n1 n2: $n gets UNMANAGED resource=r0 unmanaged=UNMANAGED_RUNNING text="why"
 	wait 1s; n_stopped = 0 # nobody knows yet which of them
 	n2 gives up the change; wait 5s; g0 on n1; n_stopped = 1
 
-story it does not wait without end for a node that cannot take the configuration
+story a paused group does not wait forever for a node that cannot apply the change
 	g0 is paused on n1; the change is agreed on
 	wait 50s; g0 nowhere; within 15s g0 on n1
 
-story all take a change that is given up in the moment in which it was agreed on
+story all nodes apply a change that is abandoned just after it was agreed on
 	g0 is paused on n1; the change is agreed on
 	all give up the change; wait 100ms; g0 nowhere
 	for n in all: applied[$n] > 0; $n takes the change
 	within 1s g0 on n1
 
-story it goes on when the node dies that got the order, or all do at once
+story a paused group resumes when the requesting node dies, or all nodes do
 	g0 is paused on n1; power off n0; within 2s g0 on n1
 	g0 is paused on n1; power off all; boot all; within 5s g0 on n1
 
-story a group is paused only for a change, and what a person has stopped before stays so
+story a group is paused only for a prepared change, and a stopped group stays stopped
 	g0 was moved to n1; n2 orders GROUP_PAUSE -> NOT_READY; g0 on n1
 	n2 orders GROUP_STOP -> ACCEPTED
 	all prepare the change; n0 orders GROUP_PAUSE -> NOTHING_TO_DO
 	all forget the change; wait 5s; g0 nowhere
 
-story what a person orders during a pause holds, meanwhile and after it
+story a command given during a pause applies both during and after it
 	g0 is paused on n1; n2 orders GROUP_STOP -> ACCEPTED
 	all forget the change; wait 5s; g0 nowhere
 	n2 orders GROUP_START -> ACCEPTED; g0 on n0

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 # pytest, all cases: compute
-# The timeout ratio (rules R1 to R6). The world has a timeout of 30 ms and a lease of 40 ms. It
-# checks at each sending that a lease is on disk before it is told (P4), and at each step that
-# nothing has two owners.
+# The timeout multiplier, or "ratio" (rules R1 to R6). The timeout is 30 ms and the lease 40 ms. The
+# fixture checks at each send that a lease time is on disk before it is announced (P4), and at each
+# step that no group has two owners.
 use orders
 
 define $n sets ratio $ratio for $time: $n orders RATIO_SET with ratio=$ratio value=$time
@@ -19,7 +19,7 @@ story a ratio multiplies the timeout and the lease, and ends by itself
 	started; let epoch = n0.view.epoch; ratio 1 is in force
 	n1 sets ratio 10 for 1min -> ACCEPTED; ratio 10 is in force
 	event RATIO_SET 3 times; last RATIO_SET has arg[0] 10
-	# no silence of 200 ms is a failure now
+	# A stall of 200 ms is now tolerated.
 	for n in all all all n0: $n stalls for 200ms; wait 100ms
 	no event NODE_SILENT LEASE_EXPIRED; n2.view.epoch = epoch; g0 on n0
 	wait 1min; ratio 1 is in force; n2.cluster.desired.ratio = 1 # rule R3
@@ -38,57 +38,57 @@ story a ratio and its time have limits
 condition all have a ratio: each n in all: $n.cluster.timeout_us != config.timeout_us
 condition anybody has a ratio: some n in all: $n.cluster.timeout_us != config.timeout_us
 
-story all end it within one hop, though they heard of its beginning at different times
+story all nodes end a ratio within one hop, although they learned of it at different times
 	started; n0 sets ratio 5 for 10s -> ACCEPTED
 	while all have a ratio: wait 100us
 	let first = now.us
 	while anybody has a ratio: wait 100us
 	(now.us - first) <= (3 * DELAY_US)
 
-story of the same ratio for a longer or a shorter time, the last word counts
+story the latest command sets the duration when the ratio stays the same
 	started; n0 sets ratio 10 for 10s
 	n1 sets ratio 10 for 1min -> ACCEPTED; event RATIO_SET 6 times
 	each n in all: $n.cluster.ratio_left_us > 50s
 	n2 sets ratio 10 for 10s -> ACCEPTED; each n in all: $n.cluster.ratio_left_us <= 10s
-	# a command about something else does not begin it again
+	# An unrelated command does not restart the countdown.
 	n1 orders CLUSTER_SUSPEND -> ACCEPTED after 1s
 	n1.cluster.ratio_left_us < 9s; event RATIO_SET 6 times
 	wait 9s; ratio 1 is in force
 
-# ---- a ratio that shrinks (R4) ----
+# ---- a decreasing ratio (R4) ----
 
-story a silence that began under the old ratio may last as long as that allowed
+story a heartbeat gap that began under the old ratio keeps the old timeout
 	started; n0 sets ratio 10 for 1min; freeze n2; wait 100ms
 	n0 enters RATIO_RESET; wait 100ms; n1.cluster.timeout_us = 30ms; n0 hears n2; n1 hears n2
 	thaw n2; wait 1s; no event NODE_SILENT; ratio 1 is in force
 	n2 stalls for 60ms; wait 1s; event NODE_SILENT # from here on the new one counts
 
-story a silence may go on if we judged by the longer timeout, though the peer never told it
+story a heartbeat gap keeps the longer local timeout even if the peer never announced it
 	cluster of 3; configure lease_us=400ms; boot all; wait 2s
 	slow disk on n2; n0 sets ratio 10 for 600ms -> NONE
 	n2.cluster.timeout_us = 30ms; n0.cluster.timeout_us = 300ms
 	freeze n2; wait 200ms; n0.cluster.timeout_us = 30ms # it has ended
 	thaw n2; quick disk on n2; wait 1s; no event NODE_SILENT
 
-story who died under a large ratio is found soon after its end, and its lease is still waited for
+story a node that died under a large ratio is detected after it, and its lease is awaited
 	started; n1 sets ratio 5000 for 10s # 150 s, and a lease of 200 s
 	kill n0; wait 11s; let then = now.us; n1.cluster.timeout_us = 30ms; no event NODE_SILENT
 	wait 61s; event NODE_SILENT 2 times
 	within 200s g0 on n1; now.us > (then + 180s)
 
-story a limit that grows does not bring back who is silent: only a beat does
+story a longer timeout does not make an unreachable node reachable again
 	started; freeze n2; wait 1s; not n0 hears n2; let before = seen[EVENT_NODE_HEARD]
 	n0 sets ratio 10000 for 1min -> ACCEPTED
 	event NODE_HEARD before times; event LINK_UP 6 times; not n0 hears n2
 
-story when the ratio shrinks, the long lease of who is cut off is still waited for
+story the long lease of an isolated node is still awaited after the ratio decreases
 	started; n1 sets ratio 10 for 1min; isolate n0; let then = now.us
 	wait 20ms; n1 enters RATIO_RESET; within 2s g0 on n1
 	now.us >= (then + 390ms); now.us < (then + 450ms) # it counts from its last beat
-	# it comes back with the old row, and learns the new one
+	# The node returns with the old record and learns the new one.
 	reconnect n0; wait 1s; ratio 1 is in force; n1 hears n0
 
-# ---- the disk (P4, R5) ----
+# ---- persistence (P4, R5) ----
 
 story a longer lease waits for the disk
 	started; slow disk on n2; n0 sets ratio 10 for 1min -> NONE
@@ -96,18 +96,18 @@ story a longer lease waits for the disk
 	ratio[n2] = 10 # drivers need not wait for that
 	quick disk on n2; wait 100ms; answer ACCEPTED; ratio 10 is in force
 
-story a ratio that grows further stays what it was while a disk is slow, and does not fall to 1
+story an increasing ratio keeps its old value while a disk is slow, and does not fall to 1
 	started; n0 sets ratio 10 for 1min
 	slow disk on all; n0 sets ratio 20 for 1min -> NONE
 	each n in all: $n.cluster.timeout_us = 300ms
 	n1 stalls for 200ms; wait 100ms; no event NODE_SILENT
 	quick disk on all; wait 1s; ratio 20 is in force
 
-story the longest lease leaves the disk when those grants are over, not before
+story the longest lease time stays on disk until its grants have expired
 	started; n0 sets ratio 10 for 1min; disk[n1].lease_max_us = 400ms
 	n0 enters RATIO_RESET; wait 390ms; n1.cluster.lease_us = 40ms; disk[n1].lease_max_us = 400ms
 	slow disk on n1; wait 200ms; next[n1].lease_max_us = 40ms
-	# a new ratio that comes while that is being written waits for its own write
+	# A new ratio that arrives during that write waits for its own write.
 	n0 sets ratio 10 for 1min -> NONE; n1.cluster.lease_us = 40ms
 	call finish_write n1; wait 100ms; disk[n1].lease_max_us = 40ms; n1.cluster.lease_us = 40ms
 	quick disk on n1; wait 100ms; ratio 10 is in force
@@ -118,7 +118,7 @@ story a restart waits for the longest lease that its predecessor granted (L5)
 	kill n1 n2; wait 1ms; boot n1 n2
 	within 5s g0 on n1; now.us >= (then + 2s)
 
-story a lease is waited for that is longer than an entry of a vector can say (71 minutes)
+story a lease longer than a heartbeat entry can encode (71 minutes) is awaited
 	cluster of 3; configure interval_us=1s timeout_us=3s lease_us=6s request_timeout_us=10s
 	boot all; wait 1min; g0 on n0
 	n1 enters NONE; n1 sets ratio 1000 for 10min; wait 1min; ratio 1000 is in force
@@ -127,43 +127,44 @@ story a lease is waited for that is longer than an entry of a vector can say (71
 
 # ---- restarts and views (R2, R6) ----
 
-story a node that starts again takes the count of its peers
+story a restarted node adopts the remaining time from its peers
 	started; n0 sets ratio 10 for 2min; wait 30s
 	kill n2; wait 30s; boot n2; wait 2s; ratio 10 is in force
 	let left = n0.cluster.ratio_left_us
 	n2.cluster.ratio_left_us between (left - 1ms) (left + 1ms)
 	wait (left + 1ms); ratio 1 is in force
 
-story when the coordinator goes, another one ends it at the same time
+story a new coordinator ends the ratio at the original time
 	started; n2 sets ratio 10 for 1min
 	power off n0; wait 2s; n1.view.coordinator = n1; ratio 10 is in force
 	wait 57s; ratio 10 is in force
 	wait 1s; ratio 1 is in force; n2.cluster.desired.ratio = 1
 
-story it goes on, and it ends, though all start again and again
+story a ratio persists and still ends across repeated restarts of all nodes
 	started; let left = 5min; n0 sets ratio 10 for left
 	for round in 1..3
 		wait 90s; reboot all; wait 2s; ratio 10 is in force
-		# less than a minute of each life is forgotten
+		# Each restart loses less than a minute of the elapsed time.
 		n1.cluster.ratio_left_us < (left - 30s); let left = n1.cluster.ratio_left_us
 	wait (left + 1ms); ratio 1 is in force
 
-story it ends on a node that is alone after a restart, without a quorum or a coordinator
+story a ratio ends on a restarted node without quorum or coordinator
 	started; n0 sets ratio 10 for 1min; wait 10s
 	kill n0 n1; reboot n2; wait 1s; ratio 10 is in force; n2.view.epoch = 0
 	wait 1min; ratio 1 is in force
 	n2.cluster.desired.ratio = 10 # the row waits for a coordinator
-	# the others were away at the end, and begin with what was left then
+	# The other nodes were down when the ratio ended, and start with the time that they had
+	# left.
 	boot n0 n1; wait 5s; ratio 1 is in force; n1.cluster.desired.ratio = 1
 
-story a node that has missed its beginning or its end catches up
+story a node that has missed the start or the end of a ratio catches up
 	started; isolate n2; wait 1s; n0 sets ratio 10 for 1min
 	reconnect n2; wait 1s; ratio 10 is in force; n0 hears n2
 	isolate n2; wait 2s; not n0 hears n2
 	n1 orders RATIO_RESET -> ACCEPTED; n2.cluster.timeout_us = 300ms
 	reconnect n2; wait 1s; ratio 1 is in force; n0 hears n2; g0 on n0
 
-story waits are not multiplied: a node joins, and leaves, as fast as ever
+story a ratio does not slow down joining or leaving
 	started; kill n2; wait 1s; n0 sets ratio 10000 for 1min
 	boot n2; wait 1s; n0 hears n2
 	n2 enters NODE_STOP for n0; wait 1s; g0 on n1

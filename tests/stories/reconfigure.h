@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Helpers for scenarios about configuration reloads. */
 #ifndef HF_TEST_STORY_RECONFIGURE_H
 #define HF_TEST_STORY_RECONFIGURE_H
 
@@ -9,7 +10,10 @@
 #define HASH_OLD 0x100ULL
 #define HASH_NEW 0x200ULL
 
-/* The core of `node` goes on with what is configured now: 0. Or it stays as it is: -errno. */
+/*
+ * Applies the current configuration to the core of `node`. Returns 0, or -errno with the core
+ * unchanged.
+ */
 static inline int try_config(struct world *w, uint8_t node)
 {
 	struct core *c;
@@ -20,7 +24,7 @@ static inline int try_config(struct world *w, uint8_t node)
 		return r;
 	core_free(w->core[node]);
 	w->core[node] = c;
-	/* monitors begin anew, whatever their drivers did */
+	/* A reload restarts all monitors, regardless of their previous state. */
 	memset(w->checks[node], 0, sizeof w->checks[node]);
 	memset(w->failing[node], 0, sizeof w->failing[node]);
 	core_assert_invariants(c);

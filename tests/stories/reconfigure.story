@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# Another configuration without an end of what runs (rules C3, C4).
+# Configuration changes that leave running groups undisturbed (rules C3, C4).
 use orders
 include tests/stories/reconfigure.h
 
@@ -8,16 +8,16 @@ define started [on $count=3 nodes]
 	give r0 name="r0"; give r1 name="r1"; boot all; wait 2s; g0 on n0
 define wait for the answer: wait 1s
 
-# A story changes the configuration; a node goes by it when it has taken it.
+# A scenario edits the configuration, and a node uses it once it "takes" it.
 define $nodes... take|takes it: for n in $nodes: try_config($n) = 0
 define $n is too busy to take it: try_config($n) = -EBUSY
 
 define the objects are others: configure config_hash=HASH_NEW objects_hash=HASH_NEW
 define remove r1: configure n_resources=1; the objects are others
-# It is g1, with r2.
+# Adds the group g1 with the resource r2.
 define add a group behind
 	add group g1 like g0; add resource r2 like r0 with group=g1; the objects are others
-# It is g0, with r0. What was g0, with r0 and r1, is g1 with r1 and r2 then.
+# Adds the group g0 with the resource r0. The old g0 with r0 and r1 becomes g1 with r1 and r2.
 define add a group in front
 	configure n_groups=2 g1=config.g0 n_resources=3 r2=config.r1 r1=config.r0
 	give r1 group=g1; give r2 group=g1 deps=[r1]
@@ -28,7 +28,7 @@ define all take a group in front
 		set running[$n][r2]=running[$n][r1] running[$n][r1]=running[$n][r0]
 		set running[$n][r0]=no
 
-story when all indexes change, what runs goes on running, and the new group is started
+story running groups are unaffected when all indexes change, and the new group starts
 	started; let epoch = n0.view.epoch; let life = n0.incarnation; clear starts n_stopped
 	all take a group in front; wait 1s
 	starts = 1; n_stopped = 0; n0 runs r0 r1 r2
@@ -36,28 +36,28 @@ story when all indexes change, what runs goes on running, and the new group is s
 	for n in all: $n.g1.state = GROUP_ONLINE; $n.g1.current = n0; $n.g0.state = GROUP_ONLINE
 	no event LEASE_EXPIRED VIEW_LOST
 	power off n0; wait 1s; n1 runs r0 r1 r2 # what was carried over can fail over
-	# rows on disk have the new names: a restart of all begins with them
+	# The records on disk have the new names, which a restart of all nodes would use.
 	disk[n1].group_names[g1] = "g0"
 
-story a new group stays on a node where it ran before, which does not say so at once (G22)
+story a new group stays where it already runs, even if that node's probe is slow (G22)
 	started; add a group behind; all take it; wait config.interval_us
 	n1 gets UNMANAGED resource=r2 unmanaged=UNMANAGED_PROBING text="why"; wait 1s
 	n0.g1.state = GROUP_OFFLINE
 	n1 gets UNMANAGED resource=r2 unmanaged=UNMANAGED_RUNNING text="why"; wait 1s
 	n0.g1.state = GROUP_ONLINE; n0.g1.current = n1
 
-# ---- while members differ ----
+# ---- while members have different configurations ----
 
-# Rows of those who differ are left alone.
-story nothing is lost when they take it one after the other, some time apart
+# The records of nodes with a different configuration are left alone.
+story nothing is lost when nodes apply a configuration at different times
 	started; let epoch = n0.view.epoch; add a group behind
 	for n in n2 n1 n0
 		$n takes it; wait 200ms; g0 on n0; n0.g0.state = GROUP_ONLINE
 		if $n != n0: each k in all: not $k runs r2 # not before all are the same
 	wait 1s; n0 runs r2; n1.view.epoch = epoch
 
-# Where only names differ, rows and digests look alike.
-story nothing is placed on the word of a member whose objects are others (C3, G3)
+# If only names differ, the records and digests look the same.
+story no group is placed while a member has different objects (C3, G3)
 	started; n0 orders GROUP_STOP; let before = starts
 	give r1 name="other"; the objects are others; n0 n1 take it; wait 100ms
 	n0 enters GROUP_START; wait 300ms; n0.view.members = {n0,n1,n2}; starts = before
@@ -65,64 +65,64 @@ story nothing is placed on the word of a member whose objects are others (C3, G3
 
 condition n0 goes on as before: n0 runs r0 r1 and n0 is up and n0 is leased
 
-story a command of one that has other objects means something else, and is not carried out
+story a command from a node with different objects is not executed
 	started; add a group in front; n2 takes it
 	n2 orders GROUP_STOP of g0 -> NONE after 900ms; n0 goes on as before # its g0 is the new one
 	wait 1s; not answer ACCEPTED; n0 goes on as before
 
-story a member that stays different leaves the view after a request_timeout, until it catches up
+story a member that stays different leaves the view after request_timeout until it matches
 	started; add a group behind; n1 n2 take it
 	wait 900ms; n2.view.members = {n0,n1,n2}
 	wait 1s; n2.view.members = {n1,n2}; n1.n0.config_differs; n1 runs r0 r1 r2; not n0 runs r0
 	wait 2s; n2.view.members = {n1,n2}; no event NODE_ISOLATED # its network is well
 	n0 takes it; wait 1s; n2.view.members = {n0,n1,n2}; not n1.n0.config_differs
 
-# Neither half could go on alone.
-story where two differ from two, what runs goes on, and nothing is placed
+# Neither half would have quorum alone.
+story with two nodes on each configuration, groups keep running and nothing is placed
 	started on 4 nodes; add a group behind; n2 n3 take it; wait 5s
 	g0 on n0; n2.view.members = {n0,n1,n2,n3}; not n2 runs r2; not n3 runs r2
 	n0 n1 take it; wait 1s; n0 runs r2
 
-story a difference is no alarm while what was agreed is being applied; if it stays, it is
+story a mismatch is not reported while a change is being applied, but is if it persists
 	started; all have HASH_NEW ready; wait 100ms; n1 proposes HASH_NEW -> ACCEPTED
 	configure config_hash=HASH_NEW config_generation=1
 	for n in all: applied[$n] = 1; $n takes it; wait 100ms
 	no event CONFIG_MISMATCH CONFIG_MATCH; applied[n0] = 1
-	# a file that somebody changed by hand
+	# An administrator has edited the file by hand.
 	configure config_hash=(HASH_NEW + 1); n2 takes it; wait 500ms; no event CONFIG_MISMATCH
 	wait 1s; event CONFIG_MISMATCH 4 times # it of both, both of it
 	configure config_hash=HASH_NEW; n2 takes it; wait 100ms; event CONFIG_MATCH 4 times
 
-# Its next process takes longer than anybody is given who hangs.
-story the others wait for the first agent that changes over, but not for ever (J7)
+# Its hot restart takes longer than the time that a hung node is allowed.
+story the other nodes wait a limited time for the first daemon's hot restart (J7)
 	started; all have HASH_NEW ready with changes_members=yes; wait 100ms
 	n0 enters CONFIG with value=HASH_NEW; wait 100ms; applied[n0] = 1
 	freeze n0; wait config.request_timeout_us
 	n1.view.members = {n1,n2}; applied[n1] = 0; applied[n2] = 0
 	wait (2 * config.request_timeout_us); applied[n1] = 1; applied[n2] = 0 # it has failed
 
-# ---- what is carried over ----
+# ---- state that is carried over ----
 
-story a configuration is refused by which something that runs would be lost
+story a configuration that would lose track of a running resource is refused
 	started; remove r1; n0 is too busy to take it
 	configure n_resources=2 config_hash=HASH_OLD objects_hash=HASH_OLD; g0 on n0
-	# another thing by the same name, and the same by another one
+	# A different object has the same name, or the same object has a different name.
 	give r0 address=no; n0 is too busy to take it; give r0 address=yes
 	give g0 name="other"; n0 is too busy to take it; give g0 name="g0"
-	# other limits are no loss
+	# Changed limits lose nothing.
 	give r1 start_timeout_us=2s; give g0 failover_limit=3; n0 takes it
 	n0 orders GROUP_STOP; give g0 failover_limit=0; remove r1; all take it
 	n1 orders GROUP_START; n0 runs r0; not n0 runs r1
 
-story a stop that failed need not keep its resource for ever (C4)
+story a configuration change can fix or remove a resource whose stop has failed (C4)
 	started; set stuck[n0]={r1}; n0 orders GROUP_STOP; n0 runs r0 # it waits for the one on top
-	# perhaps its stop program is another one now: it is tried at once
+	# The stop program may have changed, so the stop is retried immediately.
 	set stuck[n0]={}; n0 takes it; wait 1s; n0 runs none of r0 r1
-	# and the same with one that is removed
+	# The same holds for a resource that is removed.
 	n0 orders GROUP_START; set stuck[n0]={r1}; n0 orders GROUP_STOP
 	remove r1; all take it; wait 1s; not n0 runs r0; n0 runs r1
 
-story an operation on its way is answered by its number, whatever its resource is called now
+story a pending operation is matched by its number, even if its resource is renumbered
 	started; set slow[n0]={r1}; n0 enters GROUP_MOVE to n1; wait 100ms
 	let stop = unanswered[n0][r1]; stop != 0
 	set slow[n0]={}; all take a group in front; wait 100ms; n0 runs r2 # no second order
@@ -134,7 +134,7 @@ define $n drops the group in front
 	give r0 group=g0; give r1 group=g0 deps=[r0]; $n takes it
 	set running[$n][r0]=running[$n][r1] running[$n][r1]=running[$n][r2] running[$n][r2]=no
 
-story a command in hand follows its object; if that has gone, it is refused
+story a pending command follows its object, and is refused if the object is removed
 	started; isolate n0; n2 enters GROUP_MOVE of g0 to n2 # the coordinator does not hear it
 	all take a group in front; reconnect n0; wait 1s
 	answer ACCEPTED; n2 runs r1 r2; n0 runs r0 # the new one is where it was
@@ -142,7 +142,7 @@ story a command in hand follows its object; if that has gone, it is refused
 	isolate n0; n2 enters GROUP_START of g0
 	n2 drops the group in front; n2 gets TICK; answer BAD_TARGET
 
-story what an operator has said stays said: stopped resources, suspended monitors
+story stopped resources and suspended monitors survive a configuration change
 	started; add monitor m0; reboot all; wait 2s
 	n1 orders RESOURCE_STOP of r1 -> ACCEPTED; n1 orders MONITOR_SUSPEND of m0 on n2 -> ACCEPTED
 	n0 runs r0; not n0 runs r1; m0 says ERROR on n1
@@ -153,7 +153,7 @@ story what an operator has said stays said: stopped resources, suspended monitor
 	n0.m0.on[n2].status = MONITOR_OFFLINE # runs, and has not said anything
 	n2 checks m0; not n2 checks m1; n1 checks m1
 
-story a longer lease waits for its disk (P4), and a shorter one is over in time
+story a longer lease waits for the disk write (P4), and a shorter one takes effect in time
 	started; configure config_hash=HASH_NEW timeout_us=60ms lease_us=80ms
 	slow disk on n1; all take it; wait 500ms
 	n0.cluster.lease_us = 80ms; n0.cluster.timeout_us = 60ms
@@ -162,12 +162,12 @@ story a longer lease waits for its disk (P4), and a shorter one is over in time
 	configure config_hash=HASH_OLD timeout_us=30ms lease_us=40ms; all take it; wait 1s
 	n1.cluster.lease_us = 40ms; disk[n1].lease_max_us = 40ms; no event NODE_SILENT LEASE_EXPIRED
 
-# ---- what is new may be wrong ----
+# ---- new monitors may be misconfigured ----
 
 define all take a new monitor with $settings...
 	add monitor m0 with $settings; the objects are others; all take it; wait 1s
 
-story a new monitor moves nothing that runs before it has been well once (M3)
+story a new monitor moves no running group before it has passed once (M3)
 	started
 	all take a new monitor with active_resource=r0 recovery=RECOVER_RESOURCE \
 		failovers=FAILOVERS_NODES
@@ -176,7 +176,7 @@ story a new monitor moves nothing that runs before it has been well once (M3)
 	m0 says NORMAL on n0; m0 says ERROR on n0; wait 1s; g0 on n1
 	m0 says ERROR on n1; wait 1s; g0 on n2 # there it was started anew, so it counts at once
 
-story nor does a new gate, which is not passed elsewhere either (M8)
+story a new mandatory monitor moves nothing before it has passed, but bans other nodes (M8)
 	started; all take a new monitor with gate=yes
 	m0 says ERROR on all; wait 1s; g0 on n0
 	n1.m0.on[n0].status = MONITOR_CAUTION; n1.m0.on[n1].status = MONITOR_ERROR

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# What follows a monitor's error (rules M1 to M5, F1, F2, G10, G14).
+# Recovery after a monitor error (rules M1 to M5, F1, F2, G10, G14).
 use monitors
 
 define m0 is well again on $n: m0 says NORMAL on $n; wait a moment
-# The one that was begun last, before a step.
+# Completes the most recently started pre-recovery hook.
 define the program of $n succeeds: $n gets SCRIPT_DONE operation=script[$n] ok=yes; wait a moment
 define the program of $n fails: $n gets SCRIPT_DONE operation=script[$n] ok=no; wait a moment
 
@@ -13,7 +13,7 @@ define m0 fails over at once, and g0 has $settings...
 condition the final action was $action: last FINAL_ACTION has arg[0] FINAL_$action
 condition the last skip was for $reason: last MONITOR_SKIPPED has arg[1] SKIP_$reason
 
-# ---- the steps, one after the other ----
+# ---- the order of recovery steps ----
 
 story restarts come first, then failovers, then the final action
 	m0 watches r1 with restarts=2 final=FINAL_STOP_GROUP
@@ -28,7 +28,7 @@ story restarts come first, then failovers, then the final action
 	event FINAL_ACTION once; the final action was STOP_GROUP; last FINAL_ACTION has arg[1] m0
 	wait 5s; g0 nowhere; n0 sees g0 blocked by HALTED
 
-story an error that comes again soon after a good check gets to the next step all the same
+story an error that recurs soon after a good check still advances to the next step
 	m0 watches r1; m0 finds an error on n0; m0 is well again on n0; wait 10s
 	m0 finds an error on n0; within 1s g0 on n1
 
@@ -38,7 +38,7 @@ story there are as many failovers as nodes
 	for i in 1..3
 		m0 finds an error on n0; within 1s g0 on n1; n2.m0.on[n0].failovers = $i
 		n2 orders GROUP_MOVE of g0 to n0; g0 on n0 # which clears the marks, not the count
-	# three nodes, three times: the final action, none
+	# After three failovers, one per node, the final action follows, which is "none".
 	m0 finds an error on n0; wait 1s; g0 on n0; n2.m0.on[n0].final; event FINAL_ACTION once
 	m0 finds an error on n0; event FINAL_ACTION once
 	event MONITOR_SKIPPED once; the last skip was for DONE
@@ -51,25 +51,25 @@ story there is no failover without a candidate
 	m0 finds an error on n0; no event MONITOR_FAILOVER; the final action was STOP_RESOURCE
 	wait a moment; n0 runs r0; not n0 runs r1; not n0 checks m0
 
-# Nobody would be given it any more, so it is better not taken away.
+# The group would not be placed again, so it is better left where it is.
 story there is no failover beyond the limit of the group (G10)
 	m0 fails over at once, and g0 has failover_limit=1
 	m0 finds an error on n0; within 1s g0 on n1; wait 1s
 	m0 finds an error on n1; wait 1s; g0 on n1; the final action was NONE
 
-story with manual failover the group stops, and a person is to look at it (G8)
+story with manual failover the group stops and waits for an administrator (G8)
 	m0 fails over at once, and g0 has failover_manual=yes
 	m0 finds an error on n0; wait 1s; g0 nowhere; n0 sees g0 blocked by MANUAL
 	n1 orders GROUP_START of g0 -> ACCEPTED; g0 on n0
 
-story a coordinator that is somebody else learns the cause
+story a coordinator on another node learns the cause
 	m0 watches r1 with restarts=0; n0 orders GROUP_MOVE of g0 to n2; g0 on n2
 	m0 finds an error on n2; wait 1s; g0 on n0
 	n1.g0.desired.cause = CAUSE_MONITOR; last GROUP_PLACED has arg[0] CAUSE_MONITOR
 
-# ---- what keeps it from recovering ----
+# ---- conditions that prevent recovery ----
 
-story a target that is not active is not recovered, which is told once
+story an inactive target is not recovered, which is logged once
 	m0 watches r1 with active_resource=UINT16_MAX
 	for time in 1..3: m0 finds an error on n1
 	event MONITOR_SKIPPED once; the last skip was for INACTIVE; n0.m0.on[n1].restarts = 0
@@ -88,7 +88,7 @@ story a node that leaves recovers nothing
 	set slow[n0]={r0,r1,r2,r3}; n1 orders NODE_STOP for n0
 	m0 says ERROR on n0; wait a moment; no event MONITOR_RESTART; not n0 checks m0
 
-story a monitor that is suspended does not go on with its recovery
+story a suspended monitor does not continue its recovery
 	m0 watches r1 with scripts={RECOVERY_RESTART}; m0 finds an error on n0; script[n0] != 0
 	n2 orders MONITOR_SUSPEND of m0 on n0; clear n_stopped
 	the program of n0 succeeds; n_stopped = 0
@@ -107,20 +107,20 @@ story a group has one recovery at a time
 	n_stopped = 2; event MONITOR_RESTART 2 times; g0 on n0
 	m1 finds an error on n0; event MONITOR_RESTART 3 times # it is somebody else's turn now
 
-story a dummy failure, ordered at another node, is recovered like a real one
+story a dummy failure requested on another node is recovered like a real one
 	m0 watches r1; n2 orders MONITOR_FAIL of m0 on n0 -> ACCEPTED; failing[n0][m0]
 	for round in 1..10: if n0 checks m0: m0 finds an error on n0 # what its driver says of it
 	within 1s g0 on n1; event MONITOR_RESTART once; not failing[n1][m0]
 
-# ---- programs before a step ----
+# ---- pre-recovery hooks ----
 
-story each step waits for its program, however that ends
+story each step waits for its hook, whether that succeeds or fails
 	m0 watches r1 with scripts={RECOVERY_RESTART,RECOVERY_FAILOVER,RECOVERY_FINAL} final=FINAL_STOP_GROUP
 	clear n_stopped
 	for step,stops,ends,result in RECOVERY_RESTART,0,succeeds,1 RECOVERY_FAILOVER,1,fails,2
 		m0 finds an error on n0; stage[n0] = $step; n_stopped = $stops
 		last MONITOR_SCRIPT has arg[1] $step; last MONITOR_SCRIPT has arg[2] 0
-		# it goes on checking, which brings no second one
+		# The monitor keeps checking, but does not start a second hook.
 		m0 finds an error on n0; event MONITOR_SCRIPT (2 * $stops + 1) times
 		n0 gets SCRIPT_DONE operation=(script[n0] + 1) ok=yes # not that one
 		wait a moment; n_stopped = $stops
@@ -132,7 +132,7 @@ story each step waits for its program, however that ends
 	m0 finds an error on n1; stage[n1] = RECOVERY_FINAL; g0 on n1 # n0 is marked, n2 away
 	the program of n1 succeeds; the final action was STOP_GROUP; wait 1s; g0 nowhere
 
-story a program that never answers is not waited for for ever
+story a hook that never completes times out
 	m0 watches r1 with scripts={RECOVERY_RESTART}; m0 finds an error on n0
 	wait 14s; no event MONITOR_RESTART # five, and ten for the driver to end it
 	wait 2s; event MONITOR_RESTART once; last MONITOR_SCRIPT has arg[2] 2
@@ -143,12 +143,12 @@ define no restart follows if during the program $something...
 	$something
 	clear starts; the program of n0 succeeds; no event MONITOR_RESTART; starts = 0
 
-story a step is not taken if its reason goes during the program
+story a step is skipped if its reason disappears during the hook
 	no restart follows if during the program m0 is well again on n0
 	no restart follows if during the program n1 orders GROUP_STOP of g0
 	no restart follows if during the program n1 orders CLUSTER_SUSPEND
 
-story if another step is due after the program, that has its own program
+story a different step that is due after the hook runs its own hook
 	two plain groups; give g0 nodes=[n0,n1]
 	add watch m0 of r1 with restarts=0 scripts={RECOVERY_RESTART,RECOVERY_FAILOVER,RECOVERY_FINAL}
 	start all
@@ -166,28 +166,28 @@ define all that m0 can do is to reboot [with $settings...]
 define the others are not well: m1 says ERROR on n1 n2
 define it comes to the end: wait a moment; m0 finds an error on n0; wait 1s
 
-story a node reboots in good order
+story the final action reboots a node gracefully
 	all that m0 can do is to reboot; it comes to the end
 	power[n0] = FINAL_REBOOT; n0 runs none of r0 r2; g0 on n1; no event NODE_SILENT
 
-story it does not reboot if no other node is well
+story a node does not reboot if no other node is healthy
 	all that m0 can do is to reboot; the others are not well; it comes to the end
 	power[n0] = FINAL_NONE; g0 on n0; n1.m0.on[n0].final
 	event FINAL_SUPPRESSED once; last FINAL_SUPPRESSED has arg[1] m0
 
-story it reboots all the same if it is to do so alone
+story the last healthy node reboots if that is configured
 	all that m0 can do is to reboot with final_alone=yes
 	the others are not well; it comes to the end
 	no event FINAL_SUPPRESSED; power[n0] = FINAL_REBOOT
 
-story one that checks on where its group was lets it return when it is well there (G20)
+story a group fails back once the monitor on its previous node passes again (G20)
 	two plain groups; add monitor m0 with recovery=RECOVER_GROUP failovers=FAILOVERS_NODES
 	give g0 failback=yes failover_limit=5 failover_window_us=600s; start all
 	m0 finds an error on n0; wait 3s; g0 on n1
 	m0 finds an error on n0; wait 1s; g0 on n1
 	m0 is well again on n0; wait 1s; g0 on n0; n0.g0.desired.cause = CAUSE_FAILBACK
 
-story nothing follows if nothing is configured
+story a monitor without recovery settings triggers no action
 	two plain groups; add monitor m0; start all; clear n_stopped begun[n0]
 	m0 finds an error on n0; m0 finds an error on n0
 	n_stopped = 0; begun[n0] = 0; no event FINAL_ACTION MONITOR_SKIPPED

@@ -2,7 +2,7 @@
 #ifndef HF_TEST_STORY_RESTART_H
 #define HF_TEST_STORY_RESTART_H
 
-/* Whether a group's row, as node `at` has it, is still the same in each byte. */
+/* Checks whether a group's record on node `at` is byte for byte unchanged. */
 #include "tests/stories/look.h"
 
 static struct group_desired noted_row;

@@ -1,29 +1,29 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# Restarts in place, by the recovery of a monitor (rules M1, M2, L3).
+# Local restarts as the recovery action of a monitor (rules M1, M2, L3).
 use monitors
 include tests/stories/restart.h
 
 define count anew: clear n_stopped starts begun[n0]
 
-story a resource is restarted with what depends on it
+story a resource is restarted together with its dependents
 	m0 watches r0; call note_row n1 g0; count anew; forget events; set slow[n0]={r1}
 	m0 finds an error on n0; n_stopped = 1; stopped[0] = r1; cause[n0] = CAUSE_RESTART
 	not n0 checks m0 # rule M1
 	n1.g0.state = GROUP_STARTING; n1 sees m0 ERROR on n0 # nothing says otherwise yet
 	r1 succeeds on n0; n_stopped = 2; stopped[1] = r0; starts = 2; cause[n0] = CAUSE_RESTART
 	wait a moment; n0 checks m0; begun[n0] = 1
-	# by the same owner, by the same row, and nobody else has moved
+	# The owner and the record are unchanged, and no group has been placed.
 	g0 on n0; row_is_as_noted(n1, g0); no event GROUP_PLACED
 	last MONITOR_RESTART has arg[1] 1; last MONITOR_RESTART has arg[2] 1
 	last MONITOR_RESTART has resource r0; last RESOURCE_RESTARTING has arg[0] m0
 	last GROUP_ONLINE has arg[0] CAUSE_RESTART
 
-story what it depends on is not touched
+story the dependencies of a restarted resource keep running
 	two plain groups; add watch m0 of r1; add monitor m1 with active_resource=r0; start all
 	count anew; m0 finds an error on n0
 	n_stopped = 1; stopped[0] = r1; starts = 1; begun[n0] = 1
 
-story all of a group is down before any of it comes up again
+story a group restart stops all resources before it starts any
 	two plain groups
 	for m,g in m0,g1 m1,g1 m2,g0
 		add monitor $m with recovery=RECOVER_GROUP target=$g restarts=1
@@ -44,10 +44,11 @@ story the recovery of a node restarts all of its groups, and then moves them
 	m0 finds an error on n0; n1 sees m0 ERROR on n0; not n0 checks m0 # till its groups are gone
 	r0 succeeds on n0; wait 1s; begun[n0] = 1 # rule M3
 	g0 on n1; n1 runs r2 r3; n2.g1.desired.cause = CAUSE_MONITOR
-	# the monitor goes on there, with nothing to do it good: nothing is left but the end
+	# The monitor keeps checking there with no group left to recover, so only the final action
+	# remains.
 	m0 finds an error on n0; last FINAL_ACTION has arg[0] FINAL_NONE
 
-story if the start of a restart fails, it has all its tries, and then the group fails over
+story a failed start during a restart gets all its retries, and then the group fails over
 	two plain groups; add watch m0 of r1 with restarts=5; give r1 start_retries=2; start all
 	n0 gets RESOURCE_LOST resource=r1 # one failure of long ago, which does not count any more
 	wait a moment; g0 on n0
@@ -55,7 +56,7 @@ story if the start of a restart fails, it has all its tries, and then the group 
 	starts = (3 + 2) # three here, two there
 	n2.g0.desired.cause = CAUSE_FAILURE
 
-story if the stop of a restart fails, nothing starts before it has worked (Q4)
+story after a failed stop during a restart, nothing starts until a stop succeeds (Q4)
 	m0 watches r0; set stuck[n0]={r0}; m0 finds an error on n0; wait 5s
 	n2.g0.state = GROUP_STOP_FAILED; n0 runs r0; not n0 runs r1; not n1 runs r0; not n2 runs r0
 	set stuck[n0]={}; within 31s g0 on n1
@@ -67,11 +68,11 @@ define nothing is left of the restart
 	wait 1s; starts = 4; n0 runs none of r0..r3
 	set slow_start[n0]={}; reconnect n0; wait 1s; starts = 4; g0 on n1
 
-story a restart is a stop and a start under one lease, or nothing (L3, G1)
+story a restart is abandoned if the lease ends between its stop and its start (L3, G1)
 	the lease ends while r1 is slow; r1 succeeds on n0; nothing is left of the restart
 	the lease ends while r1 is slow_start; nothing is left of the restart
 
-story a row that takes the group away ends its restart
+story unassigning a group cancels its restart
 	m0 watches r0; set slow[n0]={r1}; m0 finds an error on n0; count anew
 	n2 orders GROUP_MOVE of g0 to n2; not n2 runs r0
 	r1 succeeds on n0; cause[n0] = CAUSE_ADMIN # of the stop of r0

@@ -2,12 +2,12 @@
 #ifndef HF_TEST_STORY_RESUME_H
 #define HF_TEST_STORY_RESUME_H
 
-/* What an agent does with a core in resume.story. */
+/* The daemon's part of a hot restart, for the scenarios that test it. */
 #include "tests/unit/core_world.h"
 
 #include <errno.h>
 
-/* A new agent goes on with the core of one that was killed: 0, or why it does not. */
+/* A new daemon resumes the core of a killed one. Returns 0, or -errno if it cannot. */
 static inline int resume(struct world *w, uint8_t i)
 {
 	struct core_config config = w->config;

@@ -1,14 +1,14 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# Agents that are killed, and who goes on with their core (rule K16).
+# Hot restart: a new daemon resumes the core state of a killed one (rule K16).
 use kernels
 include tests/stories/resume.h
 
-# Its machine and what it started live on. What was left of its step is not carried out.
+# The machine and the resources keep running. The remaining actions of the current step are lost.
 define kill -9 $n
 	kill $n; the kernel of $n finds no agent; set n_rest[$n]=0 budget[$n]=-1 frozen[$n]=no
 define resume $n: resume($n) = 0
 
-story nobody notices that an agent was gone for two seconds, whichever it is
+story a daemon can be absent for two seconds on any node without any effect
 	for n,other in n0,n1 n1,n0 n2,n0
 		3 nodes that may stall for 5s; let life = $n.incarnation; let epoch = $n.view.epoch
 		kill -9 $n; during 2s n0 holds the group; $other takes $n for UNRESPONSIVE
@@ -16,33 +16,33 @@ story nobody notices that an agent was gone for two seconds, whichever it is
 		$n.incarnation = life; $n.view.epoch = epoch; starts = 0; n_stopped = 0
 		no event NODE_SILENT VIEW_INSTALLED NODE_RESTARTED
 
-story if nobody comes it counts as failed when the stall timeout is over, and not before
+story a node whose daemon does not return fails exactly when the stall timeout expires
 	3 nodes that may stall for 1s; kill -9 n0
 	not within 900ms g0 on n1; no event NODE_SILENT
 	within 300ms g0 on n1; event NODE_STALL_EXPIRED 2 times
 	resume n0 # a real agent finds no lease in the kernel and does not
 	wait 500ms; not n0 runs r0; g0 on n1
 
-story whoever ended its lease is not waited for
+story a node whose lease was ended in the kernel is not waited for
 	3 nodes that may stall for 10s; kill -9 n0; the lease of n0 is ended
 	within 200ms g0 on n1; no event NODE_STALLED
 
-story what was being started is stopped first, and it is no failure of the resource
+story an interrupted start is stopped first, and does not count as a failure
 	3 nodes that may stall for 5s; set slow_start[n1]={r1}
 	n0 enters GROUP_MOVE of g0 to n1; wait 200ms; n1 runs r0; unanswered[n1][r1]
 	kill -9 n1; wait 1s; set slow_start[n1]={}; clear starts n_stopped
 	resume n1; wait 200ms; n_stopped = 1; stopped[0] = r1; starts = 1; g0 on n1
 	no event GROUP_FAILED RESOURCE_START_FAILED
 
-story a write whose end nobody heard is made again, with a higher number
+story an unacknowledged disk write is repeated with a higher generation
 	3 nodes that may stall for 5s; set disk_slow[n1]=yes
 	n0 enters GROUP_STOP of g0; wait 100ms; not answer ACCEPTED
 	let generation = unwritten[n1]; generation != 0
 	kill -9 n1; wait 300ms; set disk_slow[n1]=no
 	resume n1; wait 100ms; disk[n1].generation > generation
 
-# Before any action of the steps of two beats.
-story what was left of a step is made up for
+# The daemon is killed before each action in the steps of two heartbeats.
+story the lost actions of an interrupted step are made up for
 	for n in n0 n1: for actions in 0..29
 		3 nodes that may stall for 5s; set budget[$n]=$actions
 		n2 enters GROUP_MOVE of g0 to n1; let latest = (now.us + 100ms)
@@ -53,7 +53,7 @@ story what was left of a step is made up for
 define n0 refuses with $error if $field is $value
 	let was = $field; set $field=$value; resume(n0) = -$error; set $field=was
 
-story nobody goes on with a core that does not fit the disk or the configuration
+story a core state that does not match the disk or the configuration is not resumed
 	3 nodes that may stall for 5s; kill -9 n0
 	n0 refuses with ESTALE if on_disk[n0] is no
 	n0 refuses with ESTALE if disk[n0].incarnation is (disk[n0].incarnation + 1)
@@ -62,17 +62,18 @@ story nobody goes on with a core that does not fit the disk or the configuration
 	n0 refuses with EINVAL if config.kernel is no
 	resume n0
 
-# Told to leave, and killed for taking too long: whoever starts it again wants it to take part.
-story nobody goes on with a core that was leaving
+# The daemon was shutting down and was killed for taking too long. An administrator who starts it
+# again wants it to rejoin.
+story the core state of a daemon that was leaving is not resumed
 	3 nodes that may stall for 5s; set slow[n0]={r0,r1}; n0 leaves; wait 100ms
 	kill -9 n0; resume(n0) = -ESHUTDOWN
 
-story an order to leave is carried out, whatever happens to the one who does so
+story a reboot command is completed even if the daemon is killed meanwhile
 	3 nodes that may stall for 5s; set slow[n0]={r0,r1}
 	n1 enters NODE_REBOOT for n0 with token=1; wait 100ms
 	kill -9 n0; resume n0; set slow[n0]={}; wait 5s; power[n0] = FINAL_REBOOT
 
-story a core may lie anywhere, and moves as it is
+story the core state is position-independent
 	3 nodes that may stall for 5s; call place_elsewhere n0; wait 1s
 	g0 on n0; no event NODE_SILENT; n_stopped = 0
 
@@ -81,7 +82,7 @@ story a core may lie anywhere, and moves as it is
 condition $n has stopped: $n.mode = NODE_MODE_STOPPED
 condition $n takes part: $n.mode = NODE_MODE_ONLINE and $n.lease_valid
 
-story maintenance goes on until `server start`, though the agent was killed or replaced
+story a stopped node stays stopped until `server start`, even across daemon restarts
 	3 nodes that may stall for 5s; not n0.service_stopped
 	n1 enters NODE_STOP for n0; within 1s n0 has stopped
 	for time in first second
@@ -89,7 +90,7 @@ story maintenance goes on until `server start`, though the agent was killed or r
 		not within 5s n0 takes part; n0 has stopped; g0 on n1
 	n1 enters NODE_START for n0; within 5s n0 takes part; not n0.service_stopped
 
-story an order to start that was accepted for a life that has just ended is not lost
+story a start command accepted for an incarnation that has just ended is not lost
 	3 nodes that may stall for 5s
 	n1 enters NODE_STOP for n0; within 1s n0 has stopped; wait 100ms
 	power off n0; n1 enters NODE_START for n0; wait 200ms

@@ -1,36 +1,36 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# A node that has lost its power and is needed is switched on, and one that is off for a reason is
-# not (docs/fencing.md, rule X15).
+# A needed node that has lost power is powered on, but not a node that is off on purpose
+# (docs/fencing.md, rule X15).
 use fencing
 
 define a group that can run on n0 alone [with $setting=fence_reboot=yes]
 	fencing cluster of 3 with $setting; give g0 nodes=[n0]; bring it up
 define n0 stays off: wait 30s; n0 is down; ons[n0] = 0
 
-story a node that is needed and has no power is switched on, and nobody is shot for it
+story a needed node without power is powered on, and no node is fenced
 	a group that can run on n0 alone; power off n0; within 5s g0 on n0
 	looks[n0] = 1; ons[n0] = 1; no shot
 	event NODE_NEEDED once; last NODE_NEEDED has node n0
 
-story it is tried again and again, until the power comes back
+story power-on is retried until the power returns
 	a group that can run on n0 alone; set unable[n1]=yes unable[n2]=yes; power off n0
 	wait 1min; looks[n0] between 10 20 # ever more slowly: 0.5 s, 1, 2, 4, 5, 5 ...
 	event NODE_NEEDED once
 	clear unable; within 6s g0 on n0
 
-# It is booting, hanging or cut off.
-story nothing is switched at a node that is on and silent
+# The node is booting, hung or cut off.
+story the power of an unreachable node that is on is not switched
 	a group that can run on n0 alone; freeze n0; wait 5s
 	looks[n0] > 1; ons[n0] = 0; no shot
 
 story a node that has left stays off
 	a group that can run on n0 alone; n0 leaves; wait 1s; looks[n0] = 0; n0 stays off
 
-# `fence off` on either node, not only the one that decides.
-story a node that a person has switched off stays off, until it has been on again
+# `fence off` may be run on either node, not only on the coordinator.
+story a node that an administrator has powered off stays off until its next boot
 	for n in n1 n2
 		a group that can run on n0 alone; power off n0
-		# while its last beats still count
+		# This happens before the node's heartbeats have timed out.
 		$n gets FENCED node=n0 incarnation=n0.incarnation since=now by_admin=yes
 		wait 10s; looks[n0] = 0
 		boot n0; within 5s g0 on n0
@@ -40,9 +40,9 @@ story nothing is switched on while the cluster is suspended
 	a group that can run on n0 alone; n1 enters CLUSTER_SUSPEND; wait 1s
 	power off n0; n0 stays off
 
-story with `action = "off"` it is left to a person
+story with the fencing action off, power-on is left to the administrator
 	a group that can run on n0 alone with fence_reboot=no; power off n0; n0 stays off
 
-story who could serve is asked first: an ordinary failover needs nobody
+story an ordinary failover does not power on the lost node
 	3 nodes that fence; power off n0; within 5s g0 on n1
 	wait 5s; looks[n0] = 0; no event NODE_NEEDED

@@ -2,10 +2,13 @@
 #ifndef HF_TEST_STORY_SAFETY_H
 #define HF_TEST_STORY_SAFETY_H
 
-/* Vectors that are on their way from one node to another. */
+/* Inspects and delays heartbeats that are in flight between two nodes. */
 #include "tests/unit/core_world.h"
 
-/* One says that its sender is empty (Q5), has no view, and has promised one after the first. */
+/*
+ * True if a heartbeat says that its sender runs nothing (Q5), has no view, and has promised an
+ * epoch after the first.
+ */
 static inline bool says_empty(const struct world *w, uint8_t from, uint8_t to)
 {
 	for (unsigned int k = 0; k < w->n_queue; k++) {
@@ -18,7 +21,7 @@ static inline bool says_empty(const struct world *w, uint8_t from, uint8_t to)
 	return false;
 }
 
-/* They lie in a socket for so long. */
+/* Delays the heartbeats by `us`, as if they waited in a socket. */
 static inline void delay_vectors(struct world *w, uint8_t from, uint8_t to, uint64_t us)
 {
 	for (unsigned int k = 0; k < w->n_queue; k++)

@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# Stories in which a wrong core would lose data: each of them once did. That nothing has two owners
-# is checked after each step.
+# Regression scenarios in which an earlier bug in the core could have lost data. After each step,
+# the fixture checks that no group has two owners.
 include tests/stories/safety.h
 
 define it comes up: within 500ms g0 on n0; wait 100ms
 
-# ---- configurations that differ ----
+# ---- different configurations ----
 
 define a program in g0 and an address in g1
 	cluster of 3; add group g1 like g0
@@ -16,60 +16,60 @@ define the groups change places
 	configure safety_hash=(config.safety_hash+1)
 condition $g is wanted $how: n0.$g.desired.target_state = TARGET_$how
 
-story what was accepted for a group is kept under its name (P5)
+story an accepted command is persisted under the group's name (P5)
 	a program in g0 and an address in g1
 	n1 enters GROUP_STOP of g0; wait 200ms; answer ACCEPTED
 	the groups change places; boot all; wait 3s; g0 is wanted ONLINE; g1 is wanted OFFLINE
 
-story the rows of a node with other lists of objects are not taken: they mean something else (D4)
+story records from a node with different object lists are rejected (D4)
 	a program in g0 and an address in g1; n1 enters GROUP_STOP of g0; wait 200ms
 	the groups change places; boot n2; wait 500ms; g0 is wanted OFFLINE; g1 is wanted ONLINE
-	# nor are its commands about what the others take them for
+	# That node's commands also refer to other objects than its peers would assume.
 	n2 orders GROUP_START of g0; g0 is wanted OFFLINE; not answer ACCEPTED
 
-story a view that a misconfigured node makes for itself ends nobody's lease
+story a view that a misconfigured node forms alone ends no other node's lease
 	cluster of 3; kill n2; within 2s g0 on n0; wait 100ms
 	give n2 votes=100 hosts=no; configure safety_hash=(config.safety_hash+1)
 	boot n2; wait 1s; no event LEASE_REFUSED; g0 on n0
 
-# ---- L3: the end of a lease ----
+# ---- L3: lease expiry ----
 
-story every address of every group ends before the first program, which is slow to order
+story on lease expiry all addresses stop before any service, whose stop is slow to issue
 	a program in g0 and an address in g1; clear n_stopped
 	isolate n0; wait 500ms; n_stopped = 2; stopped[0] = r1; stopped[1] = r0
 
-story what cannot be stopped keeps nothing else running when the lease has ended
+story after lease expiry, a resource that cannot stop keeps no other resource running
 	cluster of 3; set stuck[n0]={r1}; it comes up
 	give r0 address=no; boot all; set stuck[n0]={}; it comes up
 	set stuck[n0]={r1}; n0 enters GROUP_STOP of g0; wait 100ms; n0 runs r0 r1
 	set stuck[n0]={}; isolate n0; wait 100ms; not n0 runs r0
 	not n0 runs r1 # and it was tried again at once
 
-# ---- proofs ----
+# ---- down confirmations ----
 
 define started with a long lease: cluster of 3; configure lease_us=200ms; boot all; it comes up
-# Not the coordinator n1 has heard of that life, but a member of its view.
+# A member of the view has seen that incarnation, but the coordinator n1 has not.
 define n0 comes back, has the group, and loses it, all unheard by n1
 	cut n0 n1; boot n0; cut n1 n2; within 2s g0 on n0; wait 500ms
 	mend n1 n2; cut n0 n2; within 2s g0 on n1
 
-story that a node was fenced proves nothing of its next life (Q2)
+story fencing confirms nothing about the node's next incarnation (Q2)
 	started with a long lease; power off n0; clear lease[n0]; wait 50ms
 	n1 gets FENCED node=n0 incarnation=n0.incarnation
 	within 100ms g0 on n1 # before the lease has run out
 	n0 comes back, has the group, and loses it, all unheard by n1
 
-story that a node left in good order proves nothing of its next life (Q3)
+story a graceful leave confirms nothing about the node's next incarnation (Q3)
 	started with a long lease; n0 leaves; within 500ms g0 on n1; wait 500ms; n0 is down
 	n0 comes back, has the group, and loses it, all unheard by n1
 
-story a lease that ran out does not end what could not be stopped (Q4)
+story lease expiry does not confirm that a resource with a failed stop is down (Q4)
 	cluster of 3; it comes up; set fail_stop[n0]=yes; n0 enters GROUP_MOVE to n1; wait 100ms
 	kill n0; wait 1s; not n1 runs r0; not n2 runs r0; n1.g0.may_run_on = n0
 	power off n0; n1 gets FENCED node=n0 incarnation=n0.incarnation; within 100ms g0 on n1
 
-# Q5: the coordinator n0 takes a word of n1 for new that is older than a view without n0, in which
-# n1 has a lease again.
+# The coordinator n0 mistakes a delayed heartbeat of n1 for a current one. It predates a view
+# without n0, in which n1 has a lease again (Q5).
 define n0 is overtaken, and gives the group to $heir rather than $other
 	cluster of 3; set strict=yes; give g0 nodes=[n1,$heir,$other]
 	configure takeover=TAKEOVER_FENCE lease_us=2s # so that n0 still has one
@@ -82,21 +82,21 @@ define n0 is overtaken, and gives the group to $heir rather than $other
 	within 200ms last PROOF has origin n0 and last PROOF has arg[0] DOWN_RELEASED
 	last GROUP_PLACED has node $heir
 
-story who has promised a newer view starts nothing by a row of the older one (G1)
+story a node that has accepted a newer view starts nothing from an older record (G1)
 	n0 is overtaken, and gives the group to n2 rather than n0
 	clear starts; wait 20ms; starts = 0
 	reconnect n0; wait 5s; not g0 nowhere
 
-story nobody in the newer view gets the group without a proof for the former coordinator (G3)
+story the newer view places no group until the old coordinator is confirmed down (G3)
 	n0 is overtaken, and gives the group to n0 rather than n2; n0 runs r0
 	wait 1s; n0 runs r0; not n1 runs r0; not n2 runs r0
 	reconnect n0; wait 5s; not g0 nowhere
 
-# ---- views and beats ----
+# ---- views and heartbeats ----
 
-# One of its members dies. n0 proposes the next view itself, so the others hear of that before they
-# hear that the first one came to nothing.
-story who serves, and is left out by a view that nobody installs, keeps its lease (L8)
+# A member of the proposed view dies. n0 proposes the next view itself, so the other nodes receive
+# that proposal before they learn that the first one has failed.
+story an owner keeps its lease if the view that excludes it is never installed (L8)
 	cluster of 4; configure interval_us=3ms timeout_us=30ms lease_us=36ms
 	for g,r in g1,r1 g2,r2 # n3 has more of them
 		add group $g like g0 with nodes=[n3,n1,n2,n0]; add resource $r like r0 with group=$g
@@ -104,7 +104,7 @@ story who serves, and is left out by a view that nobody installs, keeps its leas
 	cut n0 n3; within 200ms last VIEW_PROPOSED has origin n1
 	power off n3; wait 200ms; event LEASE_EXPIRED before times; n0 runs r0
 
-story each beat that is late warns, not just the first one
+story each late heartbeat causes a warning, not just the first one
 	cluster of 3; configure timeout_us=35ms # late: 28 ms
 	boot all; within 500ms g0 on n0
 	for count in 1..3

@@ -2,7 +2,7 @@
 #ifndef HF_TEST_STORY_SITES_H
 #define HF_TEST_STORY_SITES_H
 
-/* Two clusters of two nodes, etcd, and the line between them (docs/sites.md). */
+/* Fixture: two clusters of two nodes, etcd, and the link between the sites (docs/sites.md). */
 #include "tests/stories/look.h"
 
 #include <errno.h>
@@ -12,29 +12,29 @@
 #define ASK_US	  10000
 #define SECOND_US 1000000
 
-/* What stands in etcd. */
+/* The content of etcd. */
 struct record {
 	struct site_record site;
-	int active; /* site; -1: none */
+	int active; /* the active site; -1: none */
 	unsigned int writer;
 };
 
-/* The third one is a copy of the first, which somebody has started elsewhere. */
+/* The third site is a duplicate of the first, which was started elsewhere. */
 enum { NO_SITE = -1, A, B, COPY, SITES };
 
 struct sites {
 	struct world *w[SITES];
-	struct record record, backup, second; /* the last one is in a second etcd */
-	uint8_t strays;			      /* less 1: the site that asks the second etcd */
-	bool apart;			      /* the sites do not hear each other */
-	bool silent;	    /* they do, but none promises the other one anything, as old versions */
-	uint8_t through;    /* less 1: the only node of a site that the other one hears; 0: any */
-	bool cut[SITES][2]; /* by site and node: etcd does not answer */
-	bool down;	    /* it answers nobody */
-	bool mute[SITES];   /* it does what it is told, and says 500, every second time */
-	bool fails_over;    /* by itself */
-	uint32_t lie[2];    /* the number that a site tells, whatever it has; 0: it tells its own */
-	bool incomplete;    /* data are missing at the other site */
+	struct record record, backup, second; /* `second` is in a separate etcd */
+	uint8_t strays;			      /* 1 + the site that uses the second etcd; 0: none */
+	bool apart;			      /* the sites cannot reach each other */
+	bool silent;	    /* the sites grant no peer-site leases, like old versions */
+	uint8_t through;    /* 1 + the only node that the other site reaches; 0: any */
+	bool cut[SITES][2]; /* by site and node: etcd is unreachable */
+	bool down;	    /* etcd is down */
+	bool mute[SITES];   /* etcd executes requests, but every second reply is status 500 */
+	bool fails_over;    /* automatic failover is enabled */
+	uint32_t lie[2];    /* a false term that the site reports; 0: its real term */
+	bool incomplete;    /* the other site lacks some data */
 	unsigned int life[SITES][2];
 	uint64_t steps, answers[SITES][2];
 };
@@ -105,7 +105,7 @@ static struct site_record seen_by(const struct sites *s, int site, uint8_t i)
 
 static void answer_round(struct sites *s, int site, uint8_t i);
 
-/* For the time of a question. */
+/* Swaps in the second etcd for the duration of one request. */
 static void ask_second(struct sites *s, int site, uint8_t i)
 {
 	struct record first = s->record;
@@ -135,7 +135,7 @@ static void answer_round(struct sites *s, int site, uint8_t i)
 	if (s->down || s->cut[site][i]) {
 		e.site_record.result = -ETIMEDOUT;
 	} else if (order.site.write && order.site.record.revision == r->revision) {
-		/* rule Z2, whatever its writer has not heard yet */
+		/* The term never decreases, even if the writer's knowledge is stale (Z2). */
 		assert_true(order.site.record.term >= r->term || r->term > SITE_TERMS_AHEAD);
 		order.site.record.revision++;
 		*r = order.site.record;
@@ -165,10 +165,11 @@ static void tell(struct sites *s, int site)
 		info = look(s, site, i);
 		if (!info.durable)
 			continue;
-		e.site_report = (struct peer_site_report){.term = s->lie[site] ? s->lie[site] : info.term,
-						 .role = info.role,
-						 .has_all_data = !s->incomplete,
-						 .has_etcd_lease = info.serves && !info.needs_peer_lease};
+		e.site_report = (struct peer_site_report){
+			.term = s->lie[site] ? s->lie[site] : info.term,
+			.role = info.role,
+			.has_all_data = !s->incomplete,
+			.has_etcd_lease = info.serves && !info.needs_peer_lease};
 		for (uint8_t k = 0; k < 2; k++)
 			if (lives(s->w[1 - site], k))
 				step(s->w[1 - site], k, &e);
@@ -176,7 +177,7 @@ static void tell(struct sites *s, int site)
 	}
 }
 
-/* Each node that needs the word of the other site asks a node there (rule Z12). */
+/* Each node that needs a peer-site lease requests one from a node of the other site (Z12). */
 static void ask_word(struct sites *s, int site)
 {
 	for (uint8_t i = 0; i < 2; i++) {
@@ -189,16 +190,16 @@ static void ask_word(struct sites *s, int site)
 			continue;
 		info = look(s, site, i);
 		e.site_report = (struct peer_site_report){.term = info.term,
-						 .role = info.role,
-						 .has_all_data = !s->incomplete,
-						 .needs_peer_lease = true};
+							  .role = info.role,
+							  .has_all_data = !s->incomplete,
+							  .needs_peer_lease = true};
 		step(other, k, &e);
 		info = look(s, 1 - site, k);
 		e.site_report = (struct peer_site_report){.term = info.term,
-						 .role = info.role,
-						 .has_all_data = !s->incomplete,
-						 .peer_lease_us = info.peer_lease_us,
-						 .requested_at = w->now};
+							  .role = info.role,
+							  .has_all_data = !s->incomplete,
+							  .peer_lease_us = info.peer_lease_us,
+							  .requested_at = w->now};
 		if (info.durable)
 			step(w, i, &e);
 	}
@@ -256,15 +257,15 @@ static void enter(struct sites *s, int site, enum request_kind kind, bool force)
 		pass(s);
 }
 
-/* The word of B, which is passive, reaches the first node of A. */
+/* Delivers a peer-site lease from B, which is passive, to the first node of A. */
 static void pledge(struct sites *s, uint64_t us, uint64_t asked_us)
 {
 	struct core_event e = {.type = CORE_EVENT_SITE_REPORT};
 
 	e.site_report = (struct peer_site_report){.term = look(s, B, 0).term,
-					 .role = SITE_PASSIVE,
-					 .peer_lease_us = us,
-					 .requested_at = {asked_us}};
+						  .role = SITE_PASSIVE,
+						  .peer_lease_us = us,
+						  .requested_at = {asked_us}};
 	step(s->w[A], 0, &e);
 }
 

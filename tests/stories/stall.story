@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# Agents that stall while their kernel answers (docs/kernel.md, rule K11).
+# Daemons that stall while their kernel still answers (docs/kernel.md, rule K11).
 use kernels
 
-story a kernel path that comes or goes is told once, and nothing else changes
+story a kernel path that appears or disappears is logged once, and changes nothing else
 	cluster of 3; boot with kernels and a stall timeout of 5s
 	the kernel of n2 answers nothing; wait 3s
 	event KERNEL_UP 4 times; no event KERNEL_DOWN # of n0 and n1, at two nodes each
@@ -14,7 +14,7 @@ story a kernel path that comes or goes is told once, and nothing else changes
 	n0 takes n1 for MEMBER; no event NODE_SILENT LINK_DOWN
 	clear kernels().lose; wait 1s; event KERNEL_UP 6 times; event KERNEL_DOWN 2 times
 
-story a stalled owner keeps all that it has
+story a stalled owner keeps its lease and its group
 	3 nodes that may stall for 10s; let epoch = n1.view.epoch
 	freeze n0; within 60ms event NODE_STALLED
 	last NODE_STALLED has node n0; last NODE_STALLED has arg[0] between 15ms 45ms
@@ -28,14 +28,15 @@ story a stalled owner keeps all that it has
 	event NODE_RESUMED 2 times; last NODE_RESUMED has arg[0] between 5s 5100ms
 	no event LEASE_EXPIRED LEASE_REFUSED; n0.view.epoch = epoch; n1 takes n0 for MEMBER
 
-story a stall expires in time, not just by the next beat or answer
+story a stall expires on time, without waiting for the next heartbeat or reply
 	for phase in 0..10ms/1300us
 		3 nodes that may stall for 300ms; wait $phase
 		freeze n0; within 1s event NODE_STALL_EXPIRED
 		last NODE_STALL_EXPIRED has arg[0] between 300ms (300ms + 10us)
 
-# At the limit, by the word of its kernel; and while its lease goes on nobody else has one.
-story the group goes elsewhere when a stall has expired
+# The stall expires at the limit, as measured by the node's kernel. No other node gets a lease while
+# the old one lasts.
+story the group fails over when a stall has expired
 	3 nodes that may stall for 300ms; let since = now.us
 	freeze n0; within 1s event NODE_STALL_EXPIRED; (now.us - since) between 285ms 305ms
 	last NODE_STALL_EXPIRED has arg[0] between 300ms 301ms
@@ -43,21 +44,21 @@ story the group goes elsewhere when a stall has expired
 	event NODE_SILENT once # what others look for
 	n0 holds the group; within 100ms g0 on n1; not n0 holds the group
 	n0 runs r0 # its agent knows nothing of it
-	# it wakes up: the kernel was refused the lease (K5)
+	# The daemon wakes up and finds that its kernel was refused the lease (K5).
 	thaw n0; wait 5ms; event LEASE_REFUSED once; no event LEASE_KEPT; not n0 runs r0
 	wait 1s; n1 takes n0 for MEMBER; n1 holds the group
 
-story a stalled one that is cut off as well is not refused: its lease just ends
+story the lease of a stalled and isolated node expires without a refusal
 	3 nodes that may stall for 10s; freeze n0; wait 500ms; n0 holds the group
 	isolate n0; within 200ms g0 on n1; not n0 holds the group
 	thaw n0; wait 5ms
 	event LEASE_EXPIRED once; no event LEASE_REFUSED LEASE_KEPT; not n0 runs r0
 
-story with no stall timeout it counts as failed at once, as without a kernel path
+story without a stall timeout, a stalled node fails as fast as without a BPF datapath
 	3 nodes that may stall for 0
 	freeze n0; within 45ms event NODE_SILENT; no event NODE_STALLED
 
-# ---- Q6: addresses that a kernel lets nobody reach ----
+# ---- Q6: addresses that the kernel blocks ----
 
 define a group of nothing but addresses
 	cluster of 3; give r1 address=yes; boot with kernels and a stall timeout of 300ms
@@ -66,41 +67,41 @@ define wait until n0 has lost it
 	let last_held = now.us
 	while n0 holds the group: let last_held = now.us; wait 10us
 
-story nobody waits for a lease to run out if the kernel says that it answers for nothing
+story a takeover skips the lease wait if the kernel confirms that it blocks the addresses
 	a group of nothing but addresses
 	freeze n0; the kernel of n0 finds no agent; wait until n0 has lost it
 	within 40ms g0 on n1; (now.us - last_held) between 0 5ms
 	event PROOF once; last PROOF has arg[0] DOWN_FIPS_BLOCKED
 	thaw n0; wait 1s; n1 holds the group; not n0 runs r0
 
-story what the agent had yet to tell of its lease when it stopped changes nothing (K5)
+story a lease update that the daemon writes late after a stall has no effect (K5)
 	a group of nothing but addresses
 	let generation = generation_of(n0); let epoch = kernels().node[n0].installed
 	freeze n0; within 1s event PROOF
 	call write_lease n0 (generation + 2) (now.us + 1s) epoch; not n0 holds the group
 
-story a kernel that has gone dark is a proof after a stall, too
+story blocked addresses also confirm a node down after a stall
 	a group of nothing but addresses; wait 50ms
 	freeze n0; wait until n0 has lost it; within 20ms g0 on n1
 
-story it is no proof where the kernel does not keep the addresses to the lease
+story there is no such confirmation where the kernel does not enforce the lease
 	a group of nothing but addresses
 	n0 gets PREREQ prereq=PREREQ_LEASE_UNENFORCED text=""; wait 50ms
 	freeze n0; wait until n0 has lost it; not within 20ms g0 on n1
 
-story it is no proof if the coordinator does not hear of it
+story there is no such confirmation if the kernel's reply does not reach the coordinator
 	a group of nothing but addresses; wait 50ms
 	freeze n0; lose probes and answers from n0 to n1
 	wait until n0 has lost it; not within 20ms g0 on n1
 
-# ---- stalled or silent ----
+# ---- stalled or unreachable ----
 
 define after $phase n0 is cut off and found silent
 	settle; wait $phase; forget events
 	isolate n0; let since = now.us
 	within 200ms event NODE_SILENT; no event NODE_STALLED
 
-story a node that is gone with its kernel is found as fast as without a kernel path
+story a node that dies completely is detected as fast as without a BPF datapath
 	for phase in 0..10ms/700us
 		cluster of 3; after $phase n0 is cut off and found silent
 		let without = (now.us - since)
@@ -111,21 +112,21 @@ define n0 is found silent and stays so
 	within 45ms event NODE_SILENT; last NODE_SILENT has node n0; no event NODE_STALLED
 	wait 200ms; n1 takes n0 for UNREACHABLE # a kernel that goes on is not a beat
 
-story a node whose beats alone are lost is not stalled
+story a node that only loses its heartbeats is not stalled
 	3 nodes that may stall for 10s; lose beats from n0 to n1 n2
 	n0 is found silent and stays so
 
-story a node whose agent has ended is not stalled
+story a node whose daemon has exited is not stalled
 	3 nodes that may stall for 10s
 	kill n0; the kernel of n0 finds no agent; the lease of n0 is ended
 	n0 is found silent and stays so
 
-story a node whose kernel tells of another agent is not stalled
+story a node whose kernel reports another incarnation is not stalled
 	3 nodes that may stall for 10s
 	kill n0; set kernels().node[n0].incarnation=(kernels().node[n0].incarnation + 1)
 	n0 is found silent and stays so
 
-story a node whose kernel answers nothing is not stalled
+story a node whose kernel does not answer is not stalled
 	3 nodes that may stall for 10s; kill n0; the kernel of n0 answers nothing
 	n0 is found silent and stays so
 
@@ -134,37 +135,37 @@ define n0 has been stalled for a while
 define its stall is not waited out
 	within 45ms event NODE_SILENT; no event NODE_STALL_EXPIRED; within 200ms g0 on n1
 
-story a stall is over when the kernel falls silent too
+story a stall ends when the kernel stops answering too
 	n0 has been stalled for a while; the kernel of n0 answers nothing
 	its stall is not waited out
 
-story a stall is over when the agent ends
+story a stall ends when the daemon exits
 	n0 has been stalled for a while; the kernel of n0 finds no agent; the lease of n0 is ended
 	its stall is not waited out
 
-story it is no news that an agent does nothing after it has left and said so
+story a daemon that has announced its stop is not reported as stalled
 	2 nodes that may stall for 10s; set force=yes; n0 enters NODE_STOP for n1
 	while n1.mode != NODE_MODE_STOPPED: wait 100us
 	while n0.n1.mode != NODE_MODE_STOPPED: wait 10us
 	freeze n1; wait 300ms; no event NODE_STALLED NODE_SILENT; n0 takes n1 for LEFT
 
-story another agent of the node is a restart, not the end of a stall
+story a new incarnation is a restart, not the end of a stall
 	3 nodes that may stall for 10s; freeze n1; wait 300ms; n0 takes n1 for UNRESPONSIVE
 	boot n1; wait 25ms; event NODE_RESTARTED 2 times; no event NODE_RESUMED
 	during 1s n0 holds the group; n0 takes n1 for MEMBER
 
-story only a beat makes a silent one heard, not that it stalls as well
+story an unreachable node that also stalls stays unreachable until a heartbeat arrives
 	2 nodes that may stall for 10s; lose beats from n0 to n1; within 45ms event NODE_SILENT
 	freeze n0; wait 200ms; no event NODE_STALLED; n1 takes n0 for UNREACHABLE
 	n1.view.members = {n0,n1} # its kernel grants on
 
-story a timeout that grows does not wake a stalled one
+story a longer timeout does not end a stall
 	3 nodes that may stall for 10s; freeze n0; within 60ms event NODE_STALLED; wait 0
 	configure timeout_us=300ms lease_us=400ms; n1 is reconfigured; n1 gets TICK; n1 gets TICK
 	n1 takes n0 for UNRESPONSIVE; no event NODE_RESUMED
 
-# For the stall timeout it is taken for one that has yet to be heard.
-story who goes on now and then while its beats are lost is not waited for for ever
+# Until the stall timeout expires, the node is treated as one whose heartbeat is still to come.
+story the wait for an intermittently running node whose heartbeats are lost is bounded
 	3 nodes that may stall for 300ms; freeze n1; wait 40ms; n0 takes n1 for UNRESPONSIVE
 	for time in 1..9
 		set kernels().node[n1].progress=(kernels().node[n1].progress + 1)
@@ -172,25 +173,25 @@ story who goes on now and then while its beats are lost is not waited for for ev
 		wait 27ms; n0 takes n1 for UNRESPONSIVE
 	wait 27ms; n0 takes n1 for UNREACHABLE; event NODE_STALL_EXPIRED
 
-story who goes on for good and is not heard is silent
+story a node that has resumed but whose heartbeats are lost is unreachable
 	3 nodes that may stall for 10s; freeze n1; wait 500ms
 	lose beats from n1 to n0 n2; thaw n1; wait 20ms; n0 takes n1 for UNRESPONSIVE
 	within 15ms event NODE_SILENT; no event NODE_RESUMED
 
-story one that is in no view is not waited for
+story a stalled node outside the view is not waited for
 	cluster of 3; boot with kernels and a stall timeout of 60s
 	lose beats from n2 to n1; lose beats from n1 to n2; settle; n0.view.members = {n0,n1}
 	freeze n2; wait 500ms; no event NODE_STALLED; n0 takes n2 for UNREACHABLE
 
-story neither the age nor the silence of others grows while an agent itself does not run (D3)
+story a daemon's own stall does not count against its peers' timeouts (D3)
 	3 nodes that may stall for 2s; freeze n0; wait 500ms; freeze n1; wait 1s
 	thaw n1; wait 0; n1 takes n0 for UNRESPONSIVE # before it hears anything
 	wait 100ms; no event NODE_STALL_EXPIRED NODE_SILENT
 	n1 takes n0 for UNRESPONSIVE; n0 holds the group
 
-# ---- what waits for a stalled one ----
+# ---- operations that wait for a stalled node ----
 
-story who leaves does not wait for the word of one that cannot say it
+story a leaving node does not wait for a stalled node's acknowledgement
 	3 nodes that may stall for 60s; freeze n2; wait 200ms
 	n1 leaves; wait 30ms; n1 is down
 
@@ -198,7 +199,7 @@ define two hosts whose monitor shuts a node down
 	cluster of 3 with 1 witness; add monitor m0 with recovery=RECOVER_NODE final=FINAL_SHUTDOWN
 	boot with kernels and a stall timeout of 60s; settle
 
-story a stalled one is nobody to leave a group to (F2)
+story a stalled node does not count as a healthy peer for a final action (F2)
 	two hosts whose monitor shuts a node down; wait 200ms
 	m0 says ERROR on n0; event FINAL_ACTION; no event FINAL_SUPPRESSED
 	two hosts whose monitor shuts a node down; freeze n1; wait 200ms
@@ -206,28 +207,29 @@ story a stalled one is nobody to leave a group to (F2)
 
 story no group goes to a stalled node
 	3 nodes that may stall for 2s; freeze n1; wait 200ms
-	# a command that needs everybody's word waits for it, and the group goes on meanwhile
+	# A command that needs every member's acknowledgement waits, and the group keeps running
+	# meanwhile.
 	n0 enters GROUP_MOVE of g0; during 200ms n0 holds the group
 	answer NONE; n0.g0.blocked = GROUP_BLOCK_NONE
 	thaw n1; wait 500ms; answer ACCEPTED; n0.g0.waits_node = nobody; g0 on n1
-	# so does one that names the stalled node, and meanwhile the group stays where it is
+	# A move to the stalled node also waits, and the group stays where it is.
 	freeze n0; wait 200ms
 	n2 enters GROUP_MOVE of g0 to n0; wait 200ms; answer NONE; g0 on n1
 
-story a service stays up while an order waits for a third one that does not respond
+story a service stays up while a command waits for a stalled third node
 	for kind,target in GROUP_MOVE,n1 NODE_STOP,n0
 		3 nodes that may stall for 600ms; freeze n2; wait 200ms; n0 takes n2 for UNRESPONSIVE
 		n0 enters $kind to $target; during 200ms n0 holds the group
 		thaw n2; within 500ms g0 on n1; answer ACCEPTED
 
-story a group tells that the only place left for it is stalled
+story a group reports that its only eligible node is stalled
 	3 nodes with 1 witness that may stall for 60s
 	n0 enters GROUP_STOP of g0; wait 300ms; g0 nowhere
 	set fail_start[n0]=yes; freeze n1; wait 200ms
 	n0 enters GROUP_START of g0; wait 200ms
 	n0.g0.blocked = GROUP_BLOCK_UNRESPONSIVE; n0.g0.waits_node = n1
 
-story nothing is taken away for a failback while a third one is stalled
+story no failback begins while a third node is stalled
 	cluster of 3; give g0 failback=yes; boot with kernels and a stall timeout of 60s; settle
 	set slow_start[n1]={r0}; isolate n0; wait 200ms
 	reconnect n0; wait 300ms; n1.view.members = {n0,n1,n2}

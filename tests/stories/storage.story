@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 # pytest, all cases: compute
-# An owner loses all paths to a disk of its group (docs/storage-paths.md, rules E21 to E23).
+# The owner of a group loses all paths to its disk (docs/storage-paths.md, rules E21 to E23).
 use groups
 
 define the owner $n loses its disk: $n gets STORAGE group=g0 access=STORAGE_LOST silent_us=0
@@ -13,7 +13,7 @@ define a pair [with $settings...=failback=no]
 	g0 is online on n0; forget events
 condition nothing was stopped: no event RESOURCE_STOPPING
 
-story the owner hands over to a node with a path, and is a candidate again with its own
+story the owner hands over to a node with a path, and is eligible again once it has one
 	a pair; n0 gets STORAGE group=g0 access=STORAGE_LOST silent_us=1s
 	wait 7s; nothing was stopped; g0.unmet_prereq[n0] = PREREQ_MISSING
 	wait 2s; g0 is online on n1; g1 is online on n0; event STORAGE_HANDOVER once
@@ -27,13 +27,13 @@ story lost paths do not use up the failover limit
 		the owner $from loses its disk; wait 10s; g0 is online on $to
 		the owner $from has its disk again; wait 1s
 
-story a short loss is a pause
+story a short path loss only pauses I/O
 	a pair
 	for time in 1..3: the owner n0 loses its disk; wait 8s; the owner n0 has its disk again
 	wait 2s; nothing was stopped
 
-# The standby notices the outage later than the owner, and logs in again earlier.
-story a restart of the array is a pause
+# The standby notices the outage later than the owner, and logs in to the array again earlier.
+story a restart of the array only pauses I/O
 	a pair; the owner n0 loses its disk; wait 6s; the standby n1 loses its disk; wait 14s
 	event STORAGE_WAIT once; the standby n1 has its disk again; wait 20s
 	the owner n0 has its disk again; wait 15s; nothing was stopped; g0 is online on n0
@@ -43,7 +43,7 @@ story the group moves when only the standby gets its paths back
 	the standby n1 has its disk again; wait 29s; nothing was stopped
 	wait 2s; g0 is online on n1
 
-story a standby whose paths flap gets nothing, and does not keep the group from a third node
+story a standby whose paths flap is skipped, and does not block a third node
 	two groups on 3 nodes; start all; wait 1s; forget events
 	the standby n2 loses its disk; the owner n0 loses its disk
 	for time in 1..4
@@ -56,12 +56,12 @@ story a path that answers again gets time to be reinstated, but only once
 	the owner n0 loses its disk; a path answers on n0; wait 4s; nothing was stopped
 	wait 2s; g0 is online on n1
 
-story what fails during the pause is restarted only when the disk is back
+story a resource that fails during the pause is restarted only when the disk is back
 	a pair; the standby n1 loses its disk; wait 500ms; the owner n0 loses its disk
 	n0 gets RESOURCE_LOST resource=r0; wait 12s; nothing was stopped
 	the owner n0 has its disk again; wait 1s; g0 is online on n0
 
-story what fails before the handover is not restarted in place
+story a resource that fails before the handover is not restarted locally
 	a pair; the owner n0 loses its disk; n0 gets RESOURCE_LOST resource=r0
 	wait 8s; nothing was stopped; wait 2s; g0 is online on n1
 

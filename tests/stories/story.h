@@ -3,19 +3,22 @@
 #define HF_TEST_STORY_H
 
 /*
- * What a story needs once it is C (README.md). The header of its subject comes first, and has `w`,
- * which points to the fields that sentences name, and story_end().
+ * Runtime support for scenarios after their translation to C (README.md). The fixture's header must
+ * be included first. It defines story_end() and `w`, which points to the fields that steps name.
  */
 #include "tests/unit/test.h"
 
 #include <stdbool.h>
 #include <string.h>
 
-static const char *now_at; /* place and text of the sentence that is at work; NULL: all was told */
-/* Of the last comparison. Signed or not, each number of 64 bits is itself in this type. */
+static const char *now_at; /* location and text of the current step; NULL: the scenario completed */
+/*
+ * Operands of the last comparison. This type represents every 64-bit integer exactly, signed or
+ * not.
+ */
 static long double left_side, right_side;
 static bool compared;
-static const char *text_seen; /* by the last comparison of texts */
+static const char *text_seen; /* operand of the last string comparison */
 
 static inline int end(void **state)
 {

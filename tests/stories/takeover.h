@@ -2,12 +2,12 @@
 #ifndef HF_TEST_STORY_TAKEOVER_H
 #define HF_TEST_STORY_TAKEOVER_H
 
-/* Two calls of the core for takeover.story. */
+/* Wrappers of two core functions, for the scenarios about the takeover mode. */
 #include "tests/unit/core_world.h"
 
 #include <errno.h>
 
-/* What core_regroups() says at node `i` of what is configured now. */
+/* Returns the result of core_check_member_change() on node `i` for the current configuration. */
 static inline int regroups(struct world *w, uint8_t i)
 {
 	w->config.self = i;

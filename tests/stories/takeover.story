@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# Two nodes whose takeover changes while they run (rule J9), and one of them is lost meanwhile.
+# Two nodes change their takeover mode online (rule J9), and one of them is lost during the change.
 use fencing
 include tests/stories/takeover.h
 
-# The arbiter is never reached here. Either way there are the devices.
+# The arbiter is never reachable in these scenarios. Fence devices are configured in both modes.
 define go by arbiter: configure takeover=TAKEOVER_LEASE fence_tie=no arbiter=yes
 define go by fencing: configure takeover=TAKEOVER_FENCE fence_tie=yes arbiter=no
 
@@ -19,12 +19,12 @@ define both get ready
 define $n proposes it: $n enters CONFIG with value=0x200
 define $n changes over: $n is reconfigured; call check_core $n
 
-# They still go by the former one.
+# Afterwards both nodes still use the old mode.
 define two nodes agree to go from $former to $next
 	two nodes that go by $former; the next configuration goes by $next
 	both get ready; n0 proposes it; wait 100ms; answer ACCEPTED
 
-story if nobody is lost nothing moves, nobody is shot, and in the end only the new takeover counts
+story without a failure, the mode changes with no move and no fencing
 	for former,next in fencing,arbiter arbiter,fencing
 		two nodes agree to go from $former to $next
 		n1.cluster.desired.changes_members; n1.cluster.desired.changes_takeover
@@ -33,7 +33,7 @@ story if nobody is lost nothing moves, nobody is shot, and in the end only the n
 		each n in all: not $n.cluster.desired.changes_members
 		g0 on n0; starts = 0; no shot
 
-story that the coordinator goes by it is word enough, if his word that it was accepted is lost
+story the coordinator's use of the new mode confirms the command if its reply is lost
 	two nodes that go by arbiter; the next configuration goes by fencing; both get ready
 	n1 proposes it; within 100ms n1.cluster.desired.changes_members
 	set lose[n0][n1]=yes; within 100ms applied[n0] > 0; answer NONE
@@ -43,23 +43,23 @@ story that the coordinator goes by it is word enough, if his word that it was ac
 define n0 is lost: isolate n0; power off n0; wait 300ms
 define n1 switches it off and takes over: within 5s g0 on n1; shots() > 0
 
-story who is left when both have changed over switches the other one off and takes over
+story the survivor fences and takes over after both nodes have changed the mode
 	for former,next in fencing,arbiter arbiter,fencing
 		two nodes agree to go from $former to $next
 		n0 changes over; wait 20ms; n1 changes over
 		n0 is lost; n1 switches it off and takes over
 
-story who is left and still goes by fencing switches the other one off and takes over
+story a survivor that still uses fencing fences its peer and takes over
 	two nodes agree to go from fencing to arbiter; n0 changes over
 	n0 is lost; n1 switches it off and takes over
 
-story who is left and still goes by the arbiter does so when it has changed over, too
+story a survivor that still uses the arbiter fences and takes over after its own change
 	two nodes agree to go from arbiter to fencing; n0 changes over
 	n0 is lost; n1 changes over # it has no devices before
 	n1 switches it off and takes over
 
-# A half has gone on by the quorum disk, and may do so again by the former configuration.
-story the next configuration is not applied before the other half surely runs nothing (J3)
+# One half has continued with the quorum disk, and may do so again under the old configuration.
+story the new configuration waits until the other half is confirmed down (J3)
 	fencing cluster of 2 with fence_tie=no config_hash=0x100 safety_hash=0x100
 	configure disk_timeout_us=100ms stall_timeout_us=100ms interval_us=5ms; bring it up
 	the devices of n1 fail; let life = n1.incarnation; both get ready
@@ -71,7 +71,7 @@ story the next configuration is not applied before the other half surely runs no
 
 condition it is refused: regroups(n0) = -EINVAL
 
-story not every configuration can follow while groups run
+story some takeover changes are rejected while groups run
 	two nodes that go by fencing; the next configuration goes by arbiter; regroups(n0) = 1
 	give n1 n_fence_levels=0; it is refused # who goes by fencing must be switched off by it
 	give n1 n_fence_levels=2 votes=0; configure arbiter=no; it is refused

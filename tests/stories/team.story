@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 # pytest, all cases: compute
-# Groups that share their node (rule G21).
+# Colocated groups, which share a node (rule G21). The "follower" starts after the "leader" on the
+# same node.
 use monitors
 
-# g1 follows g0.
+# g1 is the follower, and g0 the leader.
 define a team
 	two plain groups; give g1 start_after=[g0] start_same_node=yes start_wait_us=1min
 	for g in g0 g1: give $g stop_wait_us=1min
@@ -16,9 +17,9 @@ define the follower has stopped first
 	n_stopped = 4; stopped[0] >= r2; stopped[1] >= r2; stopped[2] < r2; stopped[3] < r2
 	clear n_stopped
 
-# ---- orders ----
+# ---- commands ----
 
-story they move together, and the follower stops first
+story colocated groups move together, and the follower stops first
 	started; both are on n0
 	order GROUP_MOVE of g0 to n1 -> ACCEPTED; wait 1s
 	both are on n1; the follower has stopped first
@@ -27,7 +28,7 @@ story they move together, and the follower stops first
 	order NODE_STOP for n2 -> ACCEPTED; wait 1s
 	both are on n0; the follower has stopped first
 
-story the follower stops and starts with the other one, which can be without it
+story the follower stops and starts with the leader, which can run without it
 	started; order GROUP_STOP of g0 -> ACCEPTED; wait 1s; the follower has stopped first
 	n1 sees g1 blocked by WAIT; n1.g1.waits_for = g0
 	wait 3min # longer than the wait of a first start
@@ -36,12 +37,12 @@ story the follower stops and starts with the other one, which can be without it
 	order GROUP_START of g1 on n0 -> COLOCATION
 	order GROUP_START of g1 -> ACCEPTED; wait 1s; both are on n2
 
-story a follower that can do without the other one goes on, and joins it later
+story a follower that may run alone keeps running, and rejoins the leader later
 	a team; give g1 start_wait_continue=yes; start all
 	order GROUP_STOP of g0; wait 1s; g1 is online on n0
 	order GROUP_START of g0 on n1; wait 1s; both are on n1
 
-story the follower of a follower stops first, and goes where they go
+story the follower of a follower stops first, and moves with the others
 	a team; add group g2 like g1 with start_after=[g1]; give r3 group=g2
 	start all; wait 1s; g2 is online on n0; clear n_stopped
 	order GROUP_MOVE of g1 to n1; wait 1s
@@ -55,94 +56,94 @@ define all have the configuration $hash ready
 define a change is prepared: all have the configuration 0xbeef ready
 define the change is given up: all have the configuration 0 ready
 
-story a pause stops them in the order of any other stop, and they come back where they were (C7)
+story a pause uses the normal stop order, and the groups resume on the same node (C7)
 	started; order GROUP_MOVE of g0 to n1; wait 1s; both are on n1; clear n_stopped
 	a change is prepared; n0 orders GROUP_PAUSE of g0 -> ACCEPTED; wait 1min
 	the follower has stopped first; n1 sees g0 blocked by CONFIG_CHANGE
 	the change is given up; both are on n1
-	# given up while the stop of the one still waits for the other
+	# The change is abandoned while the leader's stop still waits for the follower.
 	set stuck[n1]={r3}
 	a change is prepared; n0 orders GROUP_PAUSE of g0 -> ACCEPTED; wait 1s; n1 runs r0 r1
 	set stuck[n1]={}; the change is given up; wait 1min; both are on n1
 
 # ---- while the follower stops ----
 
-story after a later order the follower need not stop any more (G17)
+story a later start command cancels the follower's stop (G17)
 	started; set slow[n0]={r2}
 	order GROUP_STOP of g0 -> ACCEPTED; n1.g1.desired.owner = nobody
 	order GROUP_START of g0 -> ACCEPTED; g0 is online on n0; n1.g1.desired.owner = n0
 	r2 succeeds on n0; wait 1s; both are on n0
 	n_stopped = 2 # nothing of the one that it follows
 
-story a move is taken back: the one that is followed has not stopped yet, and stays (G17)
+story a cancelled move leaves the leader running if it has not stopped yet (G17)
 	started; set slow[n0]={r2}
 	order GROUP_MOVE of g0 to n2 -> ACCEPTED; g0 is online on n0
 	order GROUP_MOVE of g0 to n0 -> ACCEPTED; order GROUP_MOVE of g0 to n0 -> NOTHING_TO_DO
 	r2 succeeds on n0; wait 1s; both are on n0; n_stopped = 2
 
-story an order outlives the coordinator
+story a move command survives the loss of the coordinator
 	started; order GROUP_MOVE of g0 to n1; wait 1s; both are on n1; set slow[n1]={r2}
 	order GROUP_MOVE of g0 to n2 -> ACCEPTED; n1.g0.waits_for = g1; n1 runs r0
 	kill n0; wait 1s; r2 succeeds on n1; wait 1s; both are on n2
 
-story they stay if the node is lost where they were to go
+story colocated groups stay if the target of their move is lost
 	started; set slow[n0]={r2}; order GROUP_MOVE of g0 to n2 -> ACCEPTED
 	kill n2; wait 1s; r2 succeeds on n0; wait 1s; both are on n0
 
-# ---- where they go by themselves ----
+# ---- automatic placement ----
 
-story they fail over together, and back
+story colocated groups fail over and fail back together
 	a team; give g0 failback=yes; start all
 	power off n0; wait 1s; both are on n1; clear n_stopped
 	boot n0; wait 2s; both are on n0; the follower has stopped first
-	# where a command has put one of them, all stay
+	# All groups stay where a command has moved one of them.
 	order GROUP_MOVE of g1 to n1; wait 3s; both are on n1
 
-story they go to a node that they have in common, and without one it is better one than none
+story colocated groups use a common node, and without one only the leader runs
 	a team; give g0 nodes=[n1,n2]; give g1 nodes=[n0,n2]
 	boot all; wait 2s; both are on n2 # although g0 prefers n1
 	order GROUP_MOVE of g0 to n1 -> COLOCATION; order GROUP_MOVE of g0 -> NO_TARGET
 	power off n2; wait 1s; g0 is online on n1; g1 is not online
 	boot n2; wait 2s; both are on n2
 
-story if a rule keeps them apart, who runs is not moved from node to node for who cannot
+story the leader is not moved around for a follower that an exclusion blocks
 	a team; configure n_exclusions=1 exclusions[0].absolute=yes exclusions[0].groups[0]={g0,g1}
 	boot all; wait 5s; g0 is online on n0; g1 is not online; n_stopped = 0
 
-story a follower that fails takes the other one along, as long as there is another node
+story a failing follower moves the leader along while another node is available
 	started; set broken[n0]={r2} broken[n1]={r2}
 	r2 ends on n0; wait 3s; both are on n2 # by way of n1
-	# now there is none: the one that is well stays
+	# No other node is left, so the healthy group stays.
 	set broken[n2]={r2}; r2 ends on n2; wait 3s
 	g0 is online on n2; g1 is not online; n1.g1.failed
-	# it is tried again there, without harm to the other
+	# The follower is retried there without disturbing the leader.
 	clear n_stopped; wait 2min; g0 is online on n2
 	each i in 0..63: $i >= n_stopped or stopped[$i] >= r2
 	set broken[n2]={}; wait 6min; both are on n2
 
-story the follower starts though it has missed something for longer than it would wait for g0
+story the follower starts even if a prerequisite was missing beyond its wait timeout
 	started; order GROUP_STOP of g1
 	for n in all: $n gets PREREQ group=g1 prereq=PREREQ_MISSING
 	order GROUP_START of g1; wait 3min; g1 is not online; n0 sees g1 blocked by MISSING
 	for n in all: $n gets PREREQ group=g1 prereq=PREREQ_OK
 	wait 2s; both are on n0
 
-# ---- gates ----
+# ---- mandatory monitors ----
 
 define a team with a gate for $g: a team; add monitor m0 with gate=yes gated_group=$g; boot all
 define the gate opens: wait 500ms; m0 says NORMAL on all; wait 2s; both are on n0
 
-story a group whose gate shuts was well, so those who follow it stop before it (M8)
+story a leader banned by a monitor is healthy, so its followers stop first (M8)
 	a team with a gate for g0; the gate opens; clear n_stopped
 	m0 says ERROR on n0; wait 2s; both are on n1; the follower has stopped first
 
-story the follower starts though its gate was shut for longer than it would wait for g0
+story the follower starts even if a monitor banned it beyond its wait timeout
 	a team with a gate for g1; the gate opens
 	m0 says ERROR on all; wait 3min
 	g0 is online on n0; g1 is not online; n0 sees g1 blocked by MONITOR_ERROR
 	m0 says NORMAL on all; wait 2s; both are on n0
 
-story a gate that fails wherever the follower runs moves the other one ever more rarely
+story a monitor that fails wherever the follower runs moves the leader with backoff
 	a team with a gate for g1; let end = (now.us + 10min); let at = n0; let moves = 0
 	m0 says NORMAL on all; wait 1s
 	while now.us < end

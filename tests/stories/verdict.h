@@ -2,7 +2,7 @@
 #ifndef HF_TEST_STORY_VERDICT_H
 #define HF_TEST_STORY_VERDICT_H
 
-/* The facts of a status, and the verdict on them. */
+/* Fixture: the input of the health evaluation, and its result. */
 #include "report/verdict.h"
 #include "tests/unit/test.h"
 
@@ -30,20 +30,20 @@ static inline void healthy(struct health_input *f)
 		struct health_node *node = &f->nodes[n];
 
 		*node = (struct health_node){.votes = 1,
-					      .hosts = n < 3,
-					      .usable = true,
-					      .member = true,
-					      .reachable = true,
-					      .receives_from = 31,
-					      .state = PEER_MEMBER};
+					     .hosts = n < 3,
+					     .usable = true,
+					     .member = true,
+					     .reachable = true,
+					     .receives_from = 31,
+					     .state = PEER_MEMBER};
 		(void)snprintf(node->name, sizeof node->name, "n%u", n);
 	}
 	for (uint16_t g = 0; g < f->n_groups; g++) {
 		f->groups[g] = (struct health_group){.wanted = true,
-						      .state = GROUP_ONLINE,
-						      .current = (uint8_t)g,
-						      .may_run_on = NODE_NONE,
-						      .allowed = 7};
+						     .state = GROUP_ONLINE,
+						     .current = (uint8_t)g,
+						     .may_run_on = NODE_NONE,
+						     .allowed = 7};
 		(void)snprintf(f->groups[g].name, NAME_SIZE, "g%u", g);
 	}
 }

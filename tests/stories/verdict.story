@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# What a status begins with, and why. The fields are those of struct verdict_facts; n0 is asked.
+# The health level and the reasons at the top of the status, as n0 reports them. Fields are those of
+# struct health_input.
 about verdict
 
-# ---- what happens ----
+# ---- input ----
 
-# g0 runs on n0, g1 on n1; n2 is a spare, n3 and n4 are witnesses.
+# g0 runs on n0 and g1 on n1. n2 is a spare, and n3 and n4 are witnesses.
 define five nodes: call healthy
 define two nodes
 	five nodes; set n_nodes=2 votes_total=2 votes_view=2 g0.allowed={n0,n1} g1.allowed={n0,n1}
@@ -25,10 +26,10 @@ define $g is blocked by $block
 define $g has failed everywhere: $g is offline; give $g failed=yes failed_on={n0,n1,n2}
 define $g meets $obstacle on $nodes...: for n in $nodes: set $g.unmet_prereq[$n]=PREREQ_$obstacle
 
-# ---- what is said ----
+# ---- expected output ----
 
 condition it is HEALTHY: verdict().level = HEALTH_HEALTHY and verdict().n_reasons = 0
-# Each text is a part of one of the reasons.
+# Each text must be a substring of one of the reasons.
 define it is $level with $parts...
 	verdict().level = HEALTH_$level
 	for part in $parts: has_reason($part)
@@ -47,14 +48,14 @@ story a node that may still write to a reserved disk is named
 
 # ---- nodes ----
 
-story all is well
+story a healthy cluster
 	five nodes; it is HEALTHY
 	the first line is "all groups are online (groups 2 of 2, nodes 5 of 5)"
 	set ratio=1; it is HEALTHY
 	set ratio=3 ratio_left_us=3725s
 	it is HEALTHY with "timeouts are multiplied by 3 for 1 h more"
 
-story a node is no member
+story reasons why a node is not a member
 	five nodes; n4 is out as UNREACHABLE; it is DEGRADED with "node n4 is unreachable"
 	set n4.agent_gone=yes; it is DEGRADED with "node n4 runs, but holdfastd does not"
 	give n4 agent_gone=no closed=yes
@@ -70,7 +71,7 @@ story a node is no member
 	it is DEGRADED with "admit it now: holdfast server start n4"
 	set n4.reachable=no; it is DEGRADED with "node n4 is unreachable"
 
-story a node does not hear all others
+story a node does not receive heartbeats from all others
 	five nodes; n4 is out as UNKNOWN; set n4.one_way=yes
 	it is DEGRADED with "node n4 runs, but receives no heartbeats of this node"
 	five nodes; n4 is out as ISOLATED; set n4.receives_from={n4}
@@ -81,7 +82,7 @@ story a node does not hear all others
 define refused for $refusal it is told that $part
 	set n4.refused=HB_DROP_$refusal; it is DEGRADED with $part
 
-story the heartbeats of a node are refused
+story reasons why a node's heartbeats are rejected
 	five nodes; n4 is out as UNKNOWN
 	refused for KEY it is told that "key. Copy /etc/holdfast/key from n0 to n4"
 	refused for CLUSTER it is told that "n4 belongs to a cluster of another name"
@@ -93,7 +94,7 @@ story the heartbeats of a node are refused
 	set n4.unexpected_address="10.0.0.55"
 	refused for ADDRESS it is told that "n4 sends its heartbeats from 10.0.0.55"
 
-story a member has a trouble
+story problems of a member
 	five nodes; set store_ok=no; it is DEGRADED with "cannot write its state directory"
 	five nodes; set n1.leaving=yes; it is DEGRADED with "node n1 is stopping"
 	five nodes; set n1.command_error="it does not answer" channel_port=7411
@@ -107,7 +108,7 @@ story a member has a trouble
 	it is DOWN with "group g1 does not answer: node n1, which ran it, does not respond"
 	the first line is "1 of 2 groups does not answer (nodes 5 of 5)"
 
-story of most members only the kernels are left: they keep what runs, and can decide nothing
+story with most daemons down but their kernels up, groups run but nothing can be decided
 	five nodes; set n2.state=PEER_UNREACHABLE n3.state=PEER_UNREACHABLE # the next view is near
 	not verdict().reasons[0] contains "no failover or command is possible"
 	set n4.state=PEER_UNREACHABLE; verdict().level = HEALTH_UNPROTECTED
@@ -121,7 +122,7 @@ story a failed port of a bond degrades the cluster, but a shared device is only 
 	set n1.network[NETWORK_BOND_PORT_FAILED]="port eth1 of bond bond0 is down"
 	it is DEGRADED with "node n1: port eth1 of bond bond0 is down. Check the cable"
 
-story links
+story failed and lossy heartbeat links
 	five nodes; link 1 between n0 and n1 is down
 	it is DEGRADED with "link 1 between n0 and n1 is down"
 	five nodes; link 2 between n3 and n4 is down
@@ -131,7 +132,7 @@ story links
 	five nodes; for n in n0 n1 n3 n4: link 2 between n2 and $n is down
 	it is DEGRADED with "link 2 between n2 and n0, n1, n3, n4 is down"
 
-story another node has another configuration
+story another node has a different configuration
 	five nodes; set n1.config_differs=yes
 	it is DEGRADED with "node n1 uses a different configuration"
 	five nodes; n4 is out as ISOLATED; set n4.config_differs=yes
@@ -141,7 +142,7 @@ story another node has another configuration
 	it is DEGRADED with "their configurations have different nodes, votes, groups or quorum \
 		disks"
 
-story two nodes are off, and two others have another configuration
+story two nodes are off, and two others have a different configuration
 	five nodes; the quorum is lost; n1 n2 are out as UNREACHABLE; n3 n4 are out as REACHABLE
 	for n in n3 n4: give $n receives_from={n0,n3,n4} config_differs=yes
 	it is UNPROTECTED with "node n4 and this node form no cluster: their configurations differ"
@@ -149,13 +150,14 @@ story two nodes are off, and two others have another configuration
 	it is UNPROTECTED with "this node cannot join the cluster: its configuration differs from \
 		that of node n3"
 	set n0.leaving=yes; it is UNPROTECTED with "node n4 uses a different configuration"
-	# about to join: the wrong file is that of a node that is out as well
+	# This node is about to join. The wrong file belongs to a node that is also outside the
+	# cluster.
 	set n0.leaving=no n3.config_differs=no elsewhere={n3}
 	it is UNPROTECTED with "node n4 uses a different configuration"
 
 # ---- the quorum ----
 
-story the quorum is at its edge
+story one more failure would cost the quorum
 	five nodes; n3 is out as UNREACHABLE; n4 is out as LEFT
 	it is UNPROTECTED with "the cluster loses quorum and all groups stop (3 of 5"
 	the first line is "all groups are online, but one more failure can stop them (groups 2 of \
@@ -183,7 +185,7 @@ story no quorum
 	five nodes that hear nothing; set g0.state=GROUP_STOP_FAILED g1.current=nobody
 	it is UNPROTECTED with "group g0 did not stop on n0"
 
-story this node is kept out
+story this node is quarantined
 	five nodes that hear nothing; for n in n1..n4: give $n reachable=yes state=PEER_REACHABLE
 	set elsewhere={n1,n2,n3,n4} n1.keeps_us_out=yes
 	it is UNPROTECTED with "node n1 keeps this node out of the cluster: it was lost \
@@ -228,7 +230,7 @@ story an arbiter
 define the arbiter is $reach for $nodes...
 	for n in $nodes: set $n.connectivity.arbiter=ARBITER_REACH_$reach
 
-story what the nodes report of the arbiter (A22)
+story arbiter reachability as the nodes report it (A22)
 	for lost,text in n0,"answers n1 but not n0" n1,"answers n0 but not n1"
 		two nodes with an arbiter; the arbiter is GOOD for n0 n1; it is HEALTHY
 		the arbiter is LOST for $lost
@@ -264,7 +266,7 @@ story a quorum disk
 	it is DEGRADED with "(/dev/sdb: No such file or directory). Groups keep running while the \
 		nodes reach"
 
-story alone with a quorum disk
+story a node without its peer, with a quorum disk
 	two nodes with a disk; n1 is out as UNREACHABLE; set n1.on_disk=yes n1.cut_off=yes g1.current=n0
 	it is UNPROTECTED with "node n1 runs, but is cut off"
 	the disk is LOST; it is UNPROTECTED with "stops its groups unless the disk answers"
@@ -290,7 +292,7 @@ define two nodes that fence
 	two nodes; set takeover_fence=yes fence_tie=yes
 	for n in n0 n1: give $n fence_check=FENCE_CHECK_NORMAL fence_executor=nobody shared_view=yes
 
-story the devices of a node do not respond
+story the fence devices of a node do not respond
 	two nodes that fence; it is HEALTHY
 	set n1.fence_check=FENCE_CHECK_DEGRADED
 	it is DEGRADED with "fencing of node n1 is degraded"
@@ -301,7 +303,7 @@ story the devices of a node do not respond
 	set votes_total=3 votes_view=3 n0.votes=2 # so that only the check matters
 	it is DEGRADED with "no fencing device of node n1 responds. Check"
 
-story the devices of a node are not verified, or not trusted
+story the fence devices of a node are not verified or not trusted
 	two nodes that fence; set n1.fence_check=FENCE_CHECK_UNKNOWN n1.fence_pending=yes
 	it is UNPROTECTED with "node n1 cannot be fenced until its fencing devices are verified"
 	set n1.fence_pending=no n1.fence_check=FENCE_CHECK_ERROR n1.fence_fault="bmc: controls node n0"
@@ -330,7 +332,7 @@ story a group waits for a node to be fenced
 	set fence_tie=no n1.fence_state=FENCE_IDLE n1.fence_check=FENCE_CHECK_NONE
 	it is DOWN with "n1 may still run it and cannot be fenced"
 
-story a tie
+story an even split that fencing must resolve
 	two nodes that fence; set n1.state=PEER_UNREACHABLE even_split=yes lease_by_even_split=yes
 	it is DOWN with "group g1 is down: node n1 may still run it"
 	set g1.current=n0
@@ -410,7 +412,7 @@ story no other node can run a group
 	it is UNPROTECTED with "no other node can run it"
 	five nodes; set g0.allowed={n0}; it is HEALTHY with "g0 can run on one node only"
 
-story an obstacle on other nodes
+story an unmet prerequisite on other nodes
 	five nodes; g0 meets MISSING on n1
 	set g0.prereq_text[n1]="10.0.0.9: there is no interface eth7"
 	it is DEGRADED with "group g0 cannot run on n1: 10.0.0.9: there is no interface eth7"
@@ -422,7 +424,7 @@ story an obstacle on other nodes
 	g0 is blocked by IN_USE
 	it is DOWN with "g0 is not started: somebody has its disk mounted on another node"
 
-story an obstacle where the group runs
+story an unmet prerequisite on the group's own node
 	five nodes; g0 meets NO_LINK on n0..n4; set g0.prereq_text[n0]="web-ip: no link on eth1"
 	it is DOWN with "clients cannot reach group g0 on n0: web-ip: no link on eth1"
 	the first line is "1 of 2 groups cannot be reached by clients (nodes 5 of 5)"
@@ -465,14 +467,14 @@ story monitors
 # ---- volumes ----
 
 define the copies are $first and $second: set v0.on[n0].replica_state=REPLICA_$first v0.on[n1].replica_state=REPLICA_$second
-# It is g0, with copies on n0 and n1.
+# The volume belongs to g0, and has replicas on n0 and n1.
 define a volume
 	five nodes; set n_volumes=1 g0.allowed={n0,n1}; the copies are CONSISTENT and CONSISTENT
 	give v0 name="db" replicas={n0,n1} desired.up_to_date={n0,n1} up_to_date={n0,n1}
 define only $n has the data
 	give v0 desired.up_to_date={$n} up_to_date={}; g0 is offline; set g0.blocked=GROUP_BLOCK_DATA
 
-story a volume that serves
+story problems of a volume that is in use
 	a volume; it is HEALTHY
 	set pool_used=93
 	it is UNPROTECTED with "the thin pool of volumes on this node is 93 % full"
@@ -490,13 +492,13 @@ story a volume that serves
 	set v0.deleted=yes; it is HEALTHY
 	a volume; set v0.frozen=yes; it is DOWN with "writes to volume db wait"
 
-story a volume with a copy at another site
+story a volume with a replica at another site
 	a volume; give v0 pair=PAIR_STATE_CUT site="osaka" pair_old_us=5min
 	it is UNPROTECTED with "volume db and its copy at another site (osaka) are not the same \
 		for 5 min"
 	set v0.pair=PAIR_STATE_SPLIT; it is UNPROTECTED with "holdfast volume heal db --keep SITE"
 
-story the other node went on alone with a volume, and is away
+story the peer wrote to a volume standalone and is now absent
 	a volume; only n1 has the data; n1 is out as UNREACHABLE; the copies are CONSISTENT and UNKNOWN
 	set v0.maybe_stale=yes; it is DOWN with "the copy on n0 may be old, n1 may have newer data"
 	give v0 maybe_stale=no stale_us=180min

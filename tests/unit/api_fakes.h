@@ -11,9 +11,9 @@
 #define ANY   NODE_NONE
 
 enum { WEB, DB, LOG, GROUPS };
-enum { FIP1, EXEC1, RESOURCES }; /* both of web */
+enum { FIP1, EXEC1, RESOURCES }; /* Both belong to the group web. */
 
-/* ---- the core ---- */
+/* ---- fake core ---- */
 
 static struct fake_core_state {
 	struct core_self_info self;
@@ -23,7 +23,7 @@ static struct fake_core_state {
 	enum resource_state resource[RESOURCES][NODES];
 	struct core_cluster_info cluster;
 	struct core_monitor_info monitor;
-	struct core_event posted; /* the newest request */
+	struct core_event posted; /* The most recently posted request. */
 	unsigned int n_posted;
 } fake_core;
 
@@ -32,7 +32,8 @@ FAKE(void, core_get_self_info)(const struct core *, ha_time, struct core_self_in
 	*ret = fake_core.self;
 }
 
-FAKE(void, core_get_peer_info)(const struct core *, uint8_t node, ha_time, struct core_peer_info *ret)
+FAKE(void, core_get_peer_info)
+(const struct core *, uint8_t node, ha_time, struct core_peer_info *ret)
 {
 	*ret = fake_core.peer[node];
 }
@@ -54,7 +55,8 @@ FAKE(void, core_get_cluster_info)(const struct core *, ha_time, struct core_clus
 	*ret = fake_core.cluster;
 }
 
-FAKE(void, core_get_monitor_info)(const struct core *, uint16_t monitor, struct core_monitor_info *ret)
+FAKE(void, core_get_monitor_info)
+(const struct core *, uint16_t monitor, struct core_monitor_info *ret)
 {
 	assert_int_equal(monitor, 0);
 	*ret = fake_core.monitor;
@@ -70,7 +72,8 @@ FAKE(void, core_get_disk_info)(const struct core *, ha_time, struct core_disk_in
 	*ret = (struct core_disk_info){};
 }
 
-FAKE(enum resource_state, core_get_resource_state)(const struct core *, uint16_t resource, uint8_t node)
+FAKE(enum resource_state, core_get_resource_state)
+(const struct core *, uint16_t resource, uint8_t node)
 {
 	return fake_core.resource[resource][node];
 }
@@ -85,7 +88,7 @@ FAKE(uint64_t, core_get_request_revision)(const struct core *, const struct requ
 	return 100U + about->kind;
 }
 
-/* Three members, and all runs on the first one. */
+/* Resets the fake core to three members, with all groups running on the first node. */
 static inline void reset_to_healthy_cluster(void)
 {
 	fake_core = (struct fake_core_state){.self = {.quorate = true, .view.members = 7}};
@@ -99,24 +102,24 @@ static inline void reset_to_healthy_cluster(void)
 	}
 	for (unsigned int g = 0; g < GROUPS; g++)
 		fake_core.group[g] = (struct core_group_info){.desired.target_state = TARGET_ONLINE,
-							  .state = GROUP_ONLINE,
-							  .may_run_on = NODE_NONE,
-							  .waits_for = UINT16_MAX};
+							      .state = GROUP_ONLINE,
+							      .may_run_on = NODE_NONE,
+							      .waits_for = UINT16_MAX};
 }
 
-/* ---- the client ---- */
+/* ---- fake client ---- */
 
 struct varlink_call {
 	char method[64];
 	bool more, oneway, viewer;
-	/* what it was told */
+	/* The remaining fields record the replies to the call. */
 	unsigned int n_more;
-	json_t *last;	   /* the parameters of the newest reply or error */
-	const char *error; /* without its interface; NULL: none */
+	json_t *last;	   /* Parameters of the latest reply or error. */
+	const char *error; /* Error name without the interface; NULL if none. */
 	bool ended, dropped;
 };
 
-static json_t *replies; /* all of a test, to be freed */
+static json_t *replies; /* Every reply of the current test, freed in the teardown. */
 
 FAKE(bool, varlink_reply_more)(struct varlink_call *call, json_t *parameters)
 {
@@ -172,15 +175,18 @@ FAKE(uid_t, varlink_call_uid)(const struct varlink_call *)
 	return 1017;
 }
 
-/* A member of what the client was told last; "": there is none. */
+/* Returns a string member of the latest reply, or "" if the reply has no such member. */
 static inline const char *last_reply_string(const struct varlink_call *call, const char *member)
 {
 	return json_string_value(json_object_get(call->last, member)) ?: "";
 }
 
-/* A new call of `method`, such as "GroupStart". `parameters`: for json_of(). */
-static inline void call_method(struct varlink_call *call, varlink_handler *handler, const char *method,
-			       const char *parameters)
+/*
+ * Starts a new call of `method`, such as "GroupStart". `parameters` is in the syntax of
+ * json_from_text().
+ */
+static inline void call_method(struct varlink_call *call, varlink_handler *handler,
+			       const char *method, const char *parameters)
 {
 	json_t *json = json_from_text(parameters);
 
@@ -190,7 +196,7 @@ static inline void call_method(struct varlink_call *call, varlink_handler *handl
 	json_decref(json);
 }
 
-/* ---- the agent, and what the manager sees of it ---- */
+/* ---- the daemon, and the manager's view of it ---- */
 
 static struct config config;
 static struct daemon_context host;
@@ -236,8 +242,10 @@ static inline int api_fixture_setup(void **)
 	};
 	for (unsigned int n = 0; n < NODES; n++)
 		config.nodes[n].votes = 1;
-	host = (struct daemon_context){
-		.config = &config, .post_event = host_post, .run_iteration = host_noop, .publish_events = host_noop};
+	host = (struct daemon_context){.config = &config,
+				       .post_event = host_post,
+				       .run_iteration = host_noop,
+				       .publish_events = host_noop};
 	init_idle_api(&host);
 	assert_int_equal(status_shm_open(&api), 0);
 	assert_int_equal(manager_new(&api, &api.manager), 0);

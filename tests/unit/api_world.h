@@ -2,8 +2,10 @@
 #ifndef HF_TESTS_UNIT_API_WORLD_H
 #define HF_TESTS_UNIT_API_WORLD_H
 
-/* For tests of agent/api and manage: an agent whose other modules have nothing to tell, and JSON
- * that is easy to write and to check. */
+/*
+ * Helpers for tests of the API and the manager: a daemon whose other modules are idle, and
+ * shorthands for writing and checking JSON.
+ */
 #include "agent/api/internal.h"
 #include "manage/question.h"
 #include "tests/unit/test.h"
@@ -19,7 +21,7 @@ static struct api api;
 static struct prereqs obstacles;
 static struct warnings warnings;
 
-/* Of a module that is all zero, board_write() learns nothing. */
+/* Points the API at zero-filled modules, for which status_shm_write() reports nothing. */
 static inline void init_idle_api(struct daemon_context *host)
 {
 	static uint64_t zero[1 << 19];
@@ -46,7 +48,7 @@ static inline void init_idle_api(struct daemon_context *host)
 
 /* ---- JSON ---- */
 
-/* `text` has ' in the place of ". */
+/* Parses JSON that is written with single quotes instead of double quotes. */
 static inline json_t *json_from_text(const char *text)
 {
 	_cleanup_free_ char *copy = strdup(text);
@@ -60,7 +62,7 @@ static inline json_t *json_from_text(const char *text)
 	return json;
 }
 
-/* By a path such as "servers.1.name"; NULL: there is none. */
+/* Returns the value at a path such as "servers.1.name", or NULL if there is none. */
 static inline const json_t *json_at(const json_t *json, const char *json_path)
 {
 	_cleanup_free_ char *words = strdup(json_path);
@@ -72,7 +74,10 @@ static inline const json_t *json_at(const json_t *json, const char *json_path)
 	return json;
 }
 
-/* `wanted` is for json_of(): an object of paths, and what stands at each. */
+/*
+ * `expected` is an object in the syntax of json_from_text() that maps paths to their expected
+ * values.
+ */
 static inline void assert_json_has(const json_t *json, const char *expected)
 {
 	json_t *all = json_from_text(expected), *value;

@@ -63,8 +63,8 @@ int fstat(int fd, struct stat *st)
 #endif
 
 /*
- * The channel switches to the user nobody if getuid() is 0. A user namespace with a single user ID
- * cannot do that, so its root is reported as the ordinary user that it really is.
+ * The node proxy switches to the user "nobody" if getuid() is 0. A user namespace with a single
+ * user ID cannot do that, so its root is reported as the ordinary user that it really is.
  */
 uid_t getuid(void)
 {

@@ -3,8 +3,8 @@
 #define HF_TESTS_CHANNEL_NODES_H
 
 /*
- * Nodes of the channel tests: for each a process with a small Varlink agent and a process that is
- * the real channel, on addresses of 127.0.0.0/8, and what they log in a file.
+ * Nodes for the tests of the node proxy. Each node has an address in 127.0.0.0/8 and consists of
+ * two processes: a small fake Varlink agent and the real proxy. All of them log to one file.
  */
 
 #include "ctl/channel/internal.h"
@@ -14,24 +14,24 @@
 #include <sys/prctl.h>
 
 #define TEST_TIMEOUT_US 30000000ULL
-#define NOBODY	    65534
-#define TEST_NODES  4
+#define NOBODY		65534
+#define TEST_NODES	4
 
 struct test_node {
 	struct proxy_settings settings;
 	pid_t agent, channel;
-	int control; /* settings go in here */
+	int control; /* Socket on which the proxy receives its settings. */
 };
 
 static struct {
 	uint16_t port;
-	int taken; /* a descriptor that no node may hold */
+	int taken; /* A descriptor that the node processes must close. */
 	struct test_node node[TEST_NODES];
 } fixture;
 
 static struct test_node *const node1 = &fixture.node[0], *const node2 = &fixture.node[1];
 
-/* ---- the agent ---- */
+/* ---- fake agent ---- */
 
 static void agent_echo(struct varlink_call *call, json_t *parameters, void *)
 {
@@ -42,9 +42,10 @@ static void agent_identify_caller(struct varlink_call *call, json_t *, void *use
 {
 	const char *origin = varlink_call_origin(call);
 
-	varlink_reply(call, json_pack("{s:s, s:s, s:i, s:i}", "me", (const char *)userdata, "origin",
-				  origin ? origin : "", "uid", (int)varlink_call_uid(call), "pid",
-				  (int)varlink_call_pid(call)));
+	varlink_reply(call,
+		      json_pack("{s:s, s:s, s:i, s:i}", "me", (const char *)userdata, "origin",
+				origin ? origin : "", "uid", (int)varlink_call_uid(call), "pid",
+				(int)varlink_call_pid(call)));
 }
 
 static void agent_count(struct varlink_call *call, json_t *parameters, void *)
@@ -57,7 +58,7 @@ static void agent_count(struct varlink_call *call, json_t *parameters, void *)
 	varlink_reply(call, json_pack("{s:I}", "i", n));
 }
 
-/* Never answered; the server frees the call when the client goes. */
+/* Never replies. The server frees the call when the client disconnects. */
 static void agent_hold(struct varlink_call *, json_t *, void *)
 {
 }
@@ -101,7 +102,10 @@ static _Noreturn void run_agent(const struct proxy_settings *s, int ready)
 
 /* ---- nodes ---- */
 
-/* In a new process: it logs to the file, and does not hold what ends the other channels. */
+/*
+ * Runs in a new child process. Redirects the log to the file and closes the control sockets,
+ * because another proxy exits only when all copies of its control socket are closed.
+ */
 static void init_node_process(void)
 {
 	int fd = open(in_scratch("log"), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
@@ -142,7 +146,7 @@ static void start_node(struct test_node *node)
 		init_node_process();
 		(void)signal(SIGPIPE, SIG_IGN);
 		(void)close(control[0]);
-		exit(node_proxy_run(control[1])); /* with exit(): leaks are looked for */
+		exit(node_proxy_run(control[1])); /* exit(), so that the leak checker runs. */
 	}
 	(void)close(control[1]);
 	node->control = control[0];
@@ -156,7 +160,7 @@ static void kill_agent(struct test_node *node)
 	node->agent = 0;
 }
 
-/* The channel ends with the socket that its settings came from, and ends well. */
+/* Closes the control socket, upon which the proxy must exit with status 0. */
 static void stop_node(struct test_node *node)
 {
 	if (node->control > 0)
@@ -177,7 +181,7 @@ static void set_secret(struct proxy_settings *s, unsigned int at, uint8_t fill)
 		s->n_secrets = (uint8_t)(at + 1);
 }
 
-/* A port that is free on the whole of 127/8 now. */
+/* Returns a port that is currently free on all of 127.0.0.0/8. */
 static uint16_t find_free_port(void)
 {
 	int fd = socket_at(SOCK_STREAM, "0.0.0.0", 0);
@@ -188,18 +192,18 @@ static uint16_t find_free_port(void)
 	return ntohs(in.sin_port);
 }
 
-/* Node i is "node<i+1>" at 127.5.0.<i+1>, and with a second link 127.5.1.<i+1>. */
+/* Node i is named "node<i+1>". Its first link is 127.5.0.<i+1> and its second 127.5.1.<i+1>. */
 static void fill_settings(int self, uint8_t n_links)
 {
 	struct proxy_settings *s = &fixture.node[self].settings;
 
 	*s = (struct proxy_settings){.size = sizeof *s,
-				       .cluster = "demo",
-				       .self = (uint8_t)self,
-				       .n_nodes = TEST_NODES,
-				       .n_links = n_links,
-				       .port = fixture.port,
-				       .group = {"", "nogroup", "root", ""}};
+				     .cluster = "demo",
+				     .self = (uint8_t)self,
+				     .n_nodes = TEST_NODES,
+				     .n_links = n_links,
+				     .port = fixture.port,
+				     .group = {"", "nogroup", "root", ""}};
 	(void)strcpy(s->agent_socket, format_text("%s/%d/agent.sock", scratch, self + 1));
 	for (int i = 0; i < TEST_NODES; i++) {
 		(void)snprintf(s->node[i].name, NAME_SIZE, "node%d", i + 1);
@@ -228,11 +232,11 @@ static int proxy_fixture_teardown(void **state)
 		stop_node(node);
 		(void)unlink(node->settings.agent_socket);
 	}
-	shell("rmdir %s/[0-9]", scratch); /* its own socket each channel has removed */
+	shell("rmdir %s/[0-9]", scratch); /* Each proxy must have removed its own socket. */
 	return scratch_remove(state);
 }
 
-/* ---- what was logged ---- */
+/* ---- log file ---- */
 
 static unsigned int count_in_log(const char *text)
 {
@@ -253,23 +257,24 @@ static void wait_for_log(const char *text)
 
 /* ---- calls ---- */
 
-static char connect_error[VARLINK_HOST_ERROR_SIZE]; /* of the newest connect_host() */
+static char connect_error[VARLINK_HOST_ERROR_SIZE]; /* Error text of the latest connect_host(). */
 
-/* Connects through the channel of `from` to `name`; waits until its channel listens. */
+/* Connects to node `name` through the proxy of `from`. Retries until that proxy is listening. */
 static int connect_host(const struct test_node *from, const char *name, struct varlink_client **ret)
 {
 	int r = -ENOENT;
 
 	UNTIL (r != -ENOENT && r != -ECONNREFUSED) {
 		connect_error[0] = '\0';
-		r = varlink_client_connect_host(from->settings.agent_socket, name, connect_error, ret);
+		r = varlink_client_connect_host(from->settings.agent_socket, name, connect_error,
+						ret);
 		if (r < 0)
 			(void)usleep(1000);
 	}
 	return r;
 }
 
-/* Until the channels of both have started, and have taken in their settings. */
+/* Retries until the proxies of both nodes have started and applied their settings. */
 static struct varlink_client *connect_when_ready(const struct test_node *from, const char *name)
 {
 	struct varlink_client *client = NULL;
@@ -293,7 +298,10 @@ static json_t *call_expect_ok(struct varlink_client *client, const char *method,
 	return reply;
 }
 
-/* A connection that node1's channel carries to `name`, for what no client would send. */
+/*
+ * Opens a raw connection to `name` through the proxy of node1, for input that no real client would
+ * send.
+ */
 static int open_proxied_socket(const char *name)
 {
 	int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);

@@ -3,8 +3,8 @@
 #define HF_TESTS_CLI_WORLD_H
 
 /*
- * The whole command but for main(), against an agent that is a child process with the real server
- * and made-up answers.
+ * Runs the whole CLI, except for main(), against a fake agent: a child process that uses the real
+ * Varlink server and returns canned replies.
  */
 #include "cli/cli.h"
 #include "tests/unit/test.h"
@@ -25,10 +25,11 @@ static char directory[] = "/tmp/test_cli.XXXXXX";
 static char path[128];
 static pid_t agent;
 
-/* ---- the agent ---- */
+/* ---- fake agent ---- */
 
-static json_t *agent_status;				    /* what GetStatus answers */
-static const json_int_t agent_events = 25, agent_page = 10; /* it gives no more at once */
+static json_t *agent_status; /* The reply to GetStatus. */
+/* Number of events; maximum per reply. */
+static const json_int_t agent_events = 25, agent_page = 10;
 
 static inline void get_status(struct varlink_call *call, json_t *parameters, void *userdata)
 {
@@ -50,7 +51,7 @@ static inline json_t *make_event(json_int_t number)
 
 	json_int_t here_us = 1732400000123456 + number * 1000000;
 
-	/* Two of beta, whose clock is an hour ahead, come late. */
+	/* Two events come from beta, whose clock is an hour ahead, and arrive late. */
 	return json_pack("{s:I, s:s, s:s, s:I, s:I, s:s}", "number", number, "origin",
 			 number / 2 == 5 ? "beta" : "alpha", "severity", severities[number % 5],
 			 "wall_us", here_us + (number / 2 == 5 ? 3600000000 : 0), "here_wall_us",
@@ -58,7 +59,10 @@ static inline json_t *make_event(json_int_t number)
 			 "something\nhappened");
 }
 
-/* Events number..agent_events, at most the newest `limit`; then three more to those who follow. */
+/*
+ * Returns a page of at most `limit` of the events 1..agent_events. A client that follows the log
+ * then receives three more.
+ */
 static inline void get_events(struct varlink_call *call, json_t *parameters, void *userdata)
 {
 	json_int_t since = json_integer_value(json_object_get(parameters, "since"));
@@ -76,9 +80,10 @@ static inline void get_events(struct varlink_call *call, json_t *parameters, voi
 	for (json_int_t i = since + 1; i <= end; i++)
 		json_array_append_new(events, make_event(i));
 	if (!json_is_true(json_object_get(parameters, "follow"))) {
-		varlink_reply(call, json_pack("{s:o, s:b}", "events", events, "left_out",
-					  json_object_get(parameters, "since") ? end < agent_events
-									       : since > 0));
+		varlink_reply(call,
+			      json_pack("{s:o, s:b}", "events", events, "left_out",
+					json_object_get(parameters, "since") ? end < agent_events
+									     : since > 0));
 		return;
 	}
 	if (json_array_size(events) > 0)
@@ -86,8 +91,8 @@ static inline void get_events(struct varlink_call *call, json_t *parameters, voi
 	else
 		json_decref(events);
 	for (json_int_t i = 1; i < 3; i++)
-		(void)varlink_reply_more(call,
-				     json_pack("{s:[o]}", "events", make_event(agent_events + i)));
+		(void)varlink_reply_more(
+			call, json_pack("{s:[o]}", "events", make_event(agent_events + i)));
 	varlink_reply(call, json_pack("{s:[o]}", "events", make_event(agent_events + 3)));
 }
 
@@ -95,11 +100,12 @@ static inline void get_failovers(struct varlink_call *call, json_t *parameters, 
 {
 	(void)parameters;
 	(void)userdata;
-	varlink_reply(call, json_pack("{s:[{s:i, s:I, s:s, s:s}, {s:i, s:I, s:s, s:s}]}", "failovers",
-				  "number", 90, "began_wall_us", (json_int_t)1732400000000000,
-				  "group", "web", "title", "group web moved", "number", 7,
-				  "began_wall_us", (json_int_t)1732300000000000, "group", "db",
-				  "title", "group db failed over"));
+	varlink_reply(call,
+		      json_pack("{s:[{s:i, s:I, s:s, s:s}, {s:i, s:I, s:s, s:s}]}", "failovers",
+				"number", 90, "began_wall_us", (json_int_t)1732400000000000,
+				"group", "web", "title", "group web moved", "number", 7,
+				"began_wall_us", (json_int_t)1732300000000000, "group", "db",
+				"title", "group db failed over"));
 }
 
 static inline void handle_explain(struct varlink_call *call, json_t *parameters, void *userdata)
@@ -110,21 +116,23 @@ static inline void handle_explain(struct varlink_call *call, json_t *parameters,
 	(void)userdata;
 	if (number && json_integer_value(number) > agent_events) {
 		varlink_reply_error(call, "io.holdfast.Agent.NoSuchEvent",
-				json_pack("{s:I}", "number", json_integer_value(number)));
+				    json_pack("{s:I}", "number", json_integer_value(number)));
 		return;
 	}
 	varlink_reply(call,
-		  json_pack("{s:s, s:[{s:f, s:f, s:s, s:s}, {s:f, s:f, s:s, s:s, s:{s:I}}],"
-			    " s:[s], s:[s]}",
-			    "title", group ? group : "the last failover", "steps", "at_ms", 0.0,
-			    "step_ms", 0.0, "origin", "alpha", "what", "last beat of beta", "at_ms",
-			    1234.5678, "step_ms", 1234.5678, "origin", "a-long-server-name", "what",
-			    "address announced", "event", "here_wall_us", 1732400001234567,
-			    "evidence", "beat 17 of beta", "waits", "waits for beta"));
+		      json_pack("{s:s, s:[{s:f, s:f, s:s, s:s}, {s:f, s:f, s:s, s:s, s:{s:I}}],"
+				" s:[s], s:[s]}",
+				"title", group ? group : "the last failover", "steps", "at_ms", 0.0,
+				"step_ms", 0.0, "origin", "alpha", "what", "last beat of beta",
+				"at_ms", 1234.5678, "step_ms", 1234.5678, "origin",
+				"a-long-server-name", "what", "address announced", "event",
+				"here_wall_us", 1732400001234567, "evidence", "beat 17 of beta",
+				"waits", "waits for beta"));
 }
 
-/* What there is not; the word for it is in the error. */
-static inline void reply_no_such_object(struct varlink_call *call, const char *kind, const char *name)
+/* Replies with the NoSuch error for the object type `kind`. */
+static inline void reply_no_such_object(struct varlink_call *call, const char *kind,
+					const char *name)
 {
 	char error[64];
 
@@ -132,8 +140,9 @@ static inline void reply_no_such_object(struct varlink_call *call, const char *k
 	varlink_reply_error(call, error, json_pack("{s:s}", kind, name));
 }
 
-/* What happens is in the name of the object. */
-static inline void handle_change_command(struct varlink_call *call, json_t *parameters, void *userdata)
+/* The name of the object selects the outcome of the command. */
+static inline void handle_change_command(struct varlink_call *call, json_t *parameters,
+					 void *userdata)
 {
 	static const char *const kinds[] = {"group", "resource", "monitor", "server"};
 	const char *kind = NULL, *name = "cluster";
@@ -150,33 +159,37 @@ static inline void handle_change_command(struct varlink_call *call, json_t *para
 		reply_no_such_object(call, kind, name);
 	} else if (strcmp(name, "refused") == 0) {
 		varlink_reply_error(call, "io.holdfast.Agent.Refused",
-				json_pack("{s:s, s:s}", "answer", "no-target", "message",
-					  "no server can take group refused"));
+				    json_pack("{s:s, s:s}", "answer", "no-target", "message",
+					      "no server can take group refused"));
 	} else if (strcmp(name, "idle") == 0) {
 		varlink_reply(call, json_pack("{s:s, s:s}", "answer", "nothing-to-do", "progress",
-					  "group idle is online on alpha"));
+					      "group idle is online on alpha"));
 	} else if (strcmp(name, "slow") == 0) {
 		if (wait)
 			(void)varlink_reply_more(call, json_pack("{s:s, s:s}", "answer", "accepted",
-							     "progress", "stopping"));
+								 "progress", "stopping"));
 	} else if (!wait) {
 		varlink_reply(call, json_pack("{s:s, s:s*}", "answer", "accepted", "on", server));
 	} else {
 		(void)varlink_reply_more(call, json_pack("{s:s}", "answer", "accepted"));
-		for (int i = 0; i < 2; i++) /* the second is no news */
+		for (int i = 0; i < 2; i++) /* The second progress message repeats the first. */
 			(void)varlink_reply_more(call, json_pack("{s:s, s:s}", "answer", "accepted",
-							     "progress", "starting fip1"));
+								 "progress", "starting fip1"));
 		if (strcmp(name, "unfinished") == 0)
 			varlink_reply(call, json_pack("{s:s}", "answer", "accepted"));
 		else
 			varlink_reply(call,
-				  json_pack("{s:s, s:b, s:b, s:s*}", "answer", "accepted", "done",
-					    1, "failed", strcmp(name, "bad") == 0, "progress",
-					    strcmp(name, "bad") ? NULL : "fip1 is broken"));
+				      json_pack("{s:s, s:b, s:b, s:s*}", "answer", "accepted",
+						"done", 1, "failed", strcmp(name, "bad") == 0,
+						"progress",
+						strcmp(name, "bad") ? NULL : "fip1 is broken"));
 	}
 }
 
-/* The answer tells what was asked: only one server, which ratio for how long. */
+/*
+ * Echoes the parameters in the reply, so that a test can check them: the node, the ratio, the
+ * duration.
+ */
 static inline void echo_parameters(struct varlink_call *call, json_t *parameters, void *userdata)
 {
 	const char *name = json_string_value(json_object_get(parameters, "monitor"));
@@ -195,10 +208,11 @@ static inline void ratio_get(struct varlink_call *call, json_t *parameters, void
 	(void)parameters;
 	(void)userdata;
 	varlink_reply(call,
-		  json_pack("{s:O, s:O, s:O, s:O}", "ratio", json_object_get(agent_status, "ratio"),
-			    "left_us", json_object_get(agent_status, "ratio_left_us"), "timeout_us",
-			    json_object_get(agent_status, "timeout_in_force_us"), "lease_us",
-			    json_object_get(agent_status, "lease_in_force_us")));
+		      json_pack("{s:O, s:O, s:O, s:O}", "ratio",
+				json_object_get(agent_status, "ratio"), "left_us",
+				json_object_get(agent_status, "ratio_left_us"), "timeout_us",
+				json_object_get(agent_status, "timeout_in_force_us"), "lease_us",
+				json_object_get(agent_status, "lease_in_force_us")));
 }
 
 static inline void get_settings(struct varlink_call *call, json_t *parameters, void *userdata)
@@ -211,8 +225,9 @@ static inline void get_settings(struct varlink_call *call, json_t *parameters, v
 		varlink_reply(call, json_pack("{s:[]}", "objects"));
 	else
 		varlink_reply(call,
-			  json_pack("{s:[{s:s, s:s}]}", "objects", "name", name ? name : "db-unit",
-				    "text", "interval = \"10s\";\nnot a setting\nretries = 3;\n"));
+			      json_pack("{s:[{s:s, s:s}]}", "objects", "name",
+					name ? name : "db-unit", "text",
+					"interval = \"10s\";\nnot a setting\nretries = 3;\n"));
 }
 
 static inline void reply_file(struct varlink_call *call, const char *name)
@@ -223,7 +238,7 @@ static inline void reply_file(struct varlink_call *call, const char *name)
 	varlink_reply(call, json_load_file(file, 0, NULL));
 }
 
-/* Of a cluster in trouble; all is well where the status is healthy. */
+/* Replies with the fence status of a cluster in trouble, unless the agent's status is healthy. */
 static inline void fence_status(struct varlink_call *call, json_t *parameters, void *userdata)
 {
 	bool healthy = json_array_size(json_object_get(json_object_get(agent_status, "verdict"),
@@ -247,8 +262,9 @@ static inline void fence_history(struct varlink_call *call, json_t *parameters, 
 		reply_file(call, "fence-history");
 }
 
-/* What happens is in the name of the server. */
-static inline void reply_fence_request(struct varlink_call *call, const char *name, const char *result)
+/* The name of the node selects the outcome of the request. */
+static inline void reply_fence_request(struct varlink_call *call, const char *name,
+				       const char *result)
 {
 	if (strcmp(name, "nope") == 0) {
 		reply_no_such_object(call, "server", name);
@@ -256,23 +272,23 @@ static inline void reply_fence_request(struct varlink_call *call, const char *na
 	}
 	if (strcmp(name, "delta") == 0) {
 		varlink_reply_error(call, "io.holdfast.Agent.Refused",
-				json_pack("{s:s, s:s}", "answer", "busy", "message",
-					  "server delta is being fenced already"));
+				    json_pack("{s:s, s:s}", "answer", "busy", "message",
+					      "server delta is being fenced already"));
 		return;
 	}
-	(void)varlink_reply_more(call, json_pack("{s:{s:i, s:s, s:s, s:b, s:i, s:s}}", "step", "level",
-					     1, "device", "bmc", "step", "off", "ok", 1, "took_us",
-					     210000, "text", "ordered \x1b"));
+	(void)varlink_reply_more(call, json_pack("{s:{s:i, s:s, s:s, s:b, s:i, s:s}}", "step",
+						 "level", 1, "device", "bmc", "step", "off", "ok",
+						 1, "took_us", 210000, "text", "ordered \x1b"));
 	if (strcmp(name, "zeta") == 0)
-		return; /* it takes for ever */
+		return; /* The request never completes. */
 	if (strcmp(name, "epsilon") == 0)
 		varlink_reply(call, NULL);
 	else if (strcmp(name, "gamma") == 0)
-		varlink_reply(call, json_pack("{s:s, s:s, s:i, s:s}", "result", "failed", "power", "on",
-					  "took_us", 20000000, "text", "bmc: reads on"));
+		varlink_reply(call, json_pack("{s:s, s:s, s:i, s:s}", "result", "failed", "power",
+					      "on", "took_us", 20000000, "text", "bmc: reads on"));
 	else
-		varlink_reply(call, json_pack("{s:s, s:s, s:i, s:s}", "result", result, "power", "off",
-					  "took_us", 3200000, "text", ""));
+		varlink_reply(call, json_pack("{s:s, s:s, s:i, s:s}", "result", result, "power",
+					      "off", "took_us", 3200000, "text", ""));
 }
 
 static inline const char *server_parameter(const json_t *parameters)
@@ -286,7 +302,8 @@ static inline void fence_off(struct varlink_call *call, json_t *parameters, void
 	reply_fence_request(call, server_parameter(parameters), "confirmed");
 }
 
-static inline void handle_other_fence_action(struct varlink_call *call, json_t *parameters, void *userdata)
+static inline void handle_other_fence_action(struct varlink_call *call, json_t *parameters,
+					     void *userdata)
 {
 	(void)userdata;
 	reply_fence_request(call, server_parameter(parameters), "done");
@@ -297,8 +314,8 @@ static inline void fence_confirm(struct varlink_call *call, json_t *parameters, 
 	(void)userdata;
 	if (strcmp(server_parameter(parameters), "gamma") == 0)
 		varlink_reply_error(call, "io.holdfast.Agent.Refused",
-				json_pack("{s:s, s:s}", "answer", "target-up", "message",
-					  "server gamma: it is heard"));
+				    json_pack("{s:s, s:s}", "answer", "target-up", "message",
+					      "server gamma: it is heard"));
 	else
 		varlink_reply(call, json_pack("{s:s}", "answer", "accepted"));
 }
@@ -339,7 +356,7 @@ static const struct varlink_method methods[] = {
 	{"io.holdfast.Agent.RatioSet", VARLINK_ACCESS_OPERATE, echo_parameters},
 	{"io.holdfast.Agent.RatioReset", VARLINK_ACCESS_OPERATE, echo_parameters},
 	{"io.holdfast.Agent.RatioGet", VARLINK_ACCESS_VIEW, ratio_get},
-	/* ServerStart is missing: MethodNotImplemented */
+	/* ServerStart is left out on purpose, to provoke MethodNotImplemented. */
 	{NULL, VARLINK_ACCESS_NONE, NULL},
 };
 
@@ -386,7 +403,7 @@ static inline void agent_start(const char *status_name)
 	varlink_client_free(client);
 }
 
-/* ---- running the command ---- */
+/* ---- running the CLI ---- */
 
 struct result {
 	enum cli_exit code;
@@ -428,8 +445,12 @@ static inline void result_free(struct result *result)
 	free(result->err);
 }
 
-/* Exit code, and parts of what is printed on both; NULL: nothing is. */
-static inline void expect_cli(const char *line, enum cli_exit code, const char *out, const char *err)
+/*
+ * Checks the exit code, and that stdout and stderr contain `out` and `err`. NULL means that the
+ * stream must be empty.
+ */
+static inline void expect_cli(const char *line, enum cli_exit code, const char *out,
+			      const char *err)
 {
 	struct result r = run_cli(line);
 

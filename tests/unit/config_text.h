@@ -2,7 +2,7 @@
 #ifndef HF_TEST_CONFIG_TEXT_H
 #define HF_TEST_CONFIG_TEXT_H
 
-/* Configurations from texts, and what was said about the last one. */
+/* Helpers that load a configuration from a string and inspect the report of the latest load. */
 #include "config/internal.h"
 #include "tests/unit/test.h"
 
@@ -11,7 +11,7 @@
 
 static struct config_report report;
 
-/* It has to be accepted. */
+/* Fails the test if the configuration is rejected. */
 static inline struct config *load_valid_config(const char *text)
 {
 	struct config *config = NULL;
@@ -32,7 +32,7 @@ static inline bool report_contains(const char *words)
 	return false;
 }
 
-/* Of a file; good until the next call. */
+/* Returns the contents of a file in a static buffer that is valid until the next call. */
 static inline char *read_file_text(const char *path)
 {
 	static char text[CONFIG_FILE_MAX + 1];

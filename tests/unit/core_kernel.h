@@ -3,8 +3,9 @@
 #define HF_TEST_CORE_KERNEL_H
 
 /*
- * The kernels of core_world.h: the state map of each node, probes that take DELAY_US each way, and
- * what the agent does to the map. hb/bpf/lease.h and writer.h decide, as in the real one.
+ * Simulates the BPF datapath for the core test fixture: the state map of each node, probes that
+ * take DELAY_US in each direction, and the daemon's writes to the map. The decisions are made by
+ * the real code in hb/bpf/lease.h and hb/bpf/writer.h.
  */
 #include <linux/types.h>
 #include <string.h>
@@ -16,7 +17,7 @@
 
 #define PACKETS_MAX 512
 
-/* A probe or an answer on its way. */
+/* A probe or a probe reply in flight. */
 struct probe_packet {
 	ha_time at;
 	uint8_t from, to;
@@ -25,21 +26,25 @@ struct probe_packet {
 
 struct kernels {
 	struct kernel_state node[NODES_MAX];
-	bool gone[NODES_MAX]; /* no agent process is there */
-	bool off[NODES_MAX];  /* answers nothing */
+	bool gone[NODES_MAX]; /* The daemon process has exited. */
+	bool off[NODES_MAX];  /* The kernel answers no probes. */
 	uint64_t number[NODES_MAX],
-		base[NODES_MAX]; /* of leases: of the last one, before this agent */
+		/* Lease numbers: the latest, and the last one before this daemon started. */
+		base[NODES_MAX];
 	struct probe_packet notes[PACKETS_MAX];
 	unsigned int n_notes;
-	bool lose[NODES_MAX][NODES_MAX]; /* probes and answers */
+	bool lose[NODES_MAX][NODES_MAX]; /* Drop both probes and replies. */
 	bool lose_probes[NODES_MAX][NODES_MAX];
 	unsigned int answers, grants;
-	/* hb/bpf/alarm.h: by node and pacer, when the timer was set and when it runs out */
+	/*
+	 * The wakeup timers of hb/bpf/alarm.h, by node and prober: when each was set and when it
+	 * expires.
+	 */
 	ha_time paced[NODES_MAX][OFFLOAD_NODES_MAX], rings[NODES_MAX][OFFLOAD_NODES_MAX];
 	bool no_timers[NODES_MAX];
 };
 
-/* Rule K10. */
+/* Takes over the state map, as a starting daemon does (K10). */
 static inline void kernel_boot(struct kernels *k, const struct core_config *config, uint8_t i)
 {
 	struct kernel_state *s = &k->node[i];
@@ -61,7 +66,7 @@ static inline void kernel_set_lease(struct kernels *k, uint8_t i, const struct c
 {
 	k->number[i] = a->lease.number;
 	lease_publish(&k->node[i], k->base[i] + a->lease.number, a->lease.until.us, a->lease.epoch,
-		       a->lease.installed);
+		      a->lease.installed);
 }
 
 static inline void kernel_send(struct kernels *k, const struct probe_packet *n)
@@ -72,8 +77,8 @@ static inline void kernel_send(struct kernels *k, const struct probe_packet *n)
 	k->notes[k->n_notes++] = *n;
 }
 
-static inline void kernel_send_probe(struct kernels *k, uint8_t from, uint8_t to, const struct bpf_probe_request *p,
-			      ha_time at)
+static inline void kernel_send_probe(struct kernels *k, uint8_t from, uint8_t to,
+				     const struct bpf_probe_request *p, ha_time at)
 {
 	struct probe_packet n = {
 		.at = at,
@@ -87,13 +92,15 @@ static inline void kernel_send_probe(struct kernels *k, uint8_t from, uint8_t to
 		kernel_send(k, &n);
 }
 
-/* A probe came in: the answer goes back. */
+/* Handles a probe that has arrived, and sends the reply. */
 static inline void kernel_answer_probe(struct kernels *k, struct probe_packet *n, uint64_t delay_us)
 {
-	struct probe_packet back = {.at = ha_time_add(n->at, delay_us), .from = n->to, .to = n->from};
+	struct probe_packet back = {
+		.at = ha_time_add(n->at, delay_us), .from = n->to, .to = n->from};
 	uint64_t alarm_us = k->no_timers[n->to] ? 0 : n->probe.progress;
 
-	if (k->off[n->to] || !lease_process_probe(&k->node[n->to], &n->probe, k->gone[n->to], n->at.us))
+	if (k->off[n->to] ||
+	    !lease_process_probe(&k->node[n->to], &n->probe, k->gone[n->to], n->at.us))
 		return;
 	if (alarm_us && n->probe.flags & KERNEL_FLAG_GRANT) {
 		k->paced[n->to][n->from] = n->at;
@@ -104,7 +111,7 @@ static inline void kernel_answer_probe(struct kernels *k, struct probe_packet *n
 	kernel_send(k, &back);
 }
 
-/* Rule K7. */
+/* Builds the event with which the daemon reports the state map to the core (K7). */
 static inline struct core_event kernel_read(const struct kernels *k, uint8_t i)
 {
 	const struct kernel_state *s = &k->node[i];
@@ -120,7 +127,10 @@ static inline struct core_event kernel_read(const struct kernels *k, uint8_t i)
 	return e;
 }
 
-/* Rule K9: the answer is to be stepped before anything else is carried out. */
+/*
+ * Writes a delegation to the map. The caller must pass the returned event to the core before it
+ * executes any other action (K9).
+ */
 static inline struct core_event kernel_delegate(struct kernels *k, uint8_t i,
 						const struct delegation *d)
 {

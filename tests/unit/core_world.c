@@ -2,8 +2,8 @@
 #include "tests/unit/core_world.h"
 
 /*
- * Blocks of one size, used again rather than freed: these are large, and there is one for each step
- * and datagram, which is what takes the time under a sanitizer.
+ * A free list of equally sized blocks. Every step and every datagram needs a large block, and under
+ * a sanitizer allocating them would dominate the run time.
  */
 struct pool {
 	void *free[64];
@@ -27,7 +27,9 @@ static void pool_release(struct pool *pool, void *block)
 		free(block);
 }
 
-/* Of what is sent now, and takes the line for so many datagrams. */
+/*
+ * Occupies the shared link for `count` datagrams that are sent now, and returns their arrival time.
+ */
 static ha_time reserve_link_time(struct world *w, unsigned int count)
 {
 	w->line_free = ha_time_add(ha_time_max(w->now, w->line_free), count * w->datagram_us);
@@ -38,7 +40,10 @@ static void send_heartbeat(struct world *w, uint8_t from)
 {
 	const struct heartbeat *v = core_build_heartbeat(w->core[from], w->now);
 
-	/* rules P4, R5 */
+	/*
+	 * A heartbeat must not announce a longer lease than is on disk, nor a timeout above the
+	 * lease (P4, R5).
+	 */
 	assert_true(v->header.lease_us <= w->disk[from].lease_max_us);
 	assert_true(v->header.timeout_us <= v->header.lease_us);
 	for (uint8_t to = 0; to < w->n; to++) {
@@ -57,7 +62,8 @@ static void send_heartbeat(struct world *w, uint8_t from)
 		       v->n_groups * sizeof *v->observed_groups);
 		memcpy(d->rows.observed_resources, v->observed_resources,
 		       v->n_resources * sizeof *v->observed_resources);
-		memcpy(d->rows.desired_nodes, v->desired_nodes, v->n_nodes * sizeof *v->desired_nodes);
+		memcpy(d->rows.desired_nodes, v->desired_nodes,
+		       v->n_nodes * sizeof *v->desired_nodes);
 		memcpy(d->rows.desired_monitors, v->desired_monitors,
 		       v->n_monitors * sizeof *v->desired_monitors);
 		memcpy(d->rows.observed_monitors, v->observed_monitors,
@@ -81,7 +87,7 @@ static void send_heartbeat(struct world *w, uint8_t from)
 	}
 }
 
-/* Rule K6: with each vector, to each peer. */
+/* Sends the probes that accompany each heartbeat, one to each peer (K6). */
 static void send_due_probes(struct world *w, uint8_t from)
 {
 	if (!w->kernels)
@@ -93,11 +99,14 @@ static void send_due_probes(struct world *w, uint8_t from)
 			continue;
 		core_build_probe(w->core[from], to, w->now, &p);
 		if (!w->cut[from][to])
-			kernel_send_probe(w->kernels, from, to, &p, reserve_link_time(w, 2)); /* and its answer */
+			/* Probe and reply. */
+			kernel_send_probe(w->kernels, from, to, &p, reserve_link_time(w, 2));
 	}
 }
 
-/* True if the agent is frozen before this. */
+/*
+ * Charges one action to the node's budget. Returns true if the daemon is frozen before that action.
+ */
 static bool freeze_if_budget_spent(struct world *w, uint8_t i)
 {
 	if (w->budget[i] == 0)
@@ -175,7 +184,7 @@ void answer(struct world *w, uint8_t i, uint16_t resource, bool ok)
 	step(w, i, &e);
 }
 
-/* An order to a monitor always changes something (rule M1). */
+/* A monitor action must always change the state of the monitor (M1). */
 static void execute_monitor_action(struct world *w, uint8_t i, const struct core_action *a)
 {
 	uint16_t m = a->monitor.monitor;
@@ -211,7 +220,7 @@ void power_off(struct world *w, uint8_t i)
 			w->fencing[i][t].busy = false;
 }
 
-/* Rule X15, as the agent does it. */
+/* If the target is off, reports it as fenced and powers it on, as the daemon does (X15). */
 static void power_on_if_found_off(struct world *w, uint8_t i, uint8_t target)
 {
 	struct core_event e = {.type = CORE_EVENT_FENCED};
@@ -226,14 +235,17 @@ static void power_on_if_found_off(struct world *w, uint8_t i, uint8_t target)
 	boot(w, target);
 }
 
-/* What the device has been told to do is done even if who told it is off by then. */
+/*
+ * Once a fence device has received a command, it completes it even if the executor has lost power
+ * in the meantime.
+ */
 static void begin_fence_action(struct world *w, uint8_t i, const struct core_action *a)
 {
 	struct fencing *f = &w->fencing[i][a->fence.target];
 	bool off = a->fence.command == FENCE_COMMAND_OFF;
 
 	assert_int_not_equal(a->fence.target, i);
-	assert_false(f->busy); /* one at a time */
+	assert_false(f->busy); /* Only one action per target at a time. */
 	if (a->fence.command == FENCE_COMMAND_ON_IF_OFF) {
 		power_on_if_found_off(w, i, a->fence.target);
 		return;
@@ -320,13 +332,13 @@ static void write_qdisk_cycle(struct world *w, uint8_t i)
 
 static void begin_qdisk_cycle(struct world *w, uint8_t i, const struct core_action *a)
 {
-	assert_true(w->round[i].at.us == UINT64_MAX); /* one at a time */
+	assert_true(w->round[i].at.us == UINT64_MAX); /* Only one cycle at a time. */
 	w->round[i].action = *a;
 	w->round[i].done = false;
 	w->round[i].at = ha_time_add(w->now, w->round_us);
 }
 
-/* One that has begun is done, even if who ordered it is dead by then. */
+/* A cycle that has started completes even if its daemon has died in the meantime. */
 static void complete_qdisk_cycle(struct world *w, uint8_t i)
 {
 	struct core_action a = w->round[i].action;
@@ -424,7 +436,8 @@ static void execute_action(struct world *w, uint8_t i, const struct core_action 
 		w->script[i] = a->script.operation;
 		w->stage[i] = a->script.step;
 		break;
-	case CORE_ACTION_RESOURCE_KILL: /* a frozen agent may have yet to begin it */
+	/* A frozen daemon may not have started the operation yet. */
+	case CORE_ACTION_RESOURCE_KILL:
 		if (w->unanswered[i][a->resource.resource])
 			answer(w, i, a->resource.resource, false);
 		break;
@@ -451,10 +464,11 @@ static void execute_action(struct world *w, uint8_t i, const struct core_action 
 	case CORE_ACTION_VOLUME:
 		w->clearance[i] = a->volume;
 		break;
-	case CORE_ACTION_MONITOR: /* has been */
+	case CORE_ACTION_MONITOR: /* Already executed in step(). */
 		break;
 	case CORE_ACTION_PING:
-	case CORE_ACTION_PROBE_ADDRESS: /* never answered: a pair in this world cannot take over */
+	/* Never answered, so the arbiter cannot give quorum to one of two nodes. */
+	case CORE_ACTION_PROBE_ADDRESS:
 		assert_true(w->config.arbiter);
 		break;
 	case CORE_ACTION_TYPE_COUNT_:
@@ -482,7 +496,10 @@ static void assert_single_owner(const struct world *w)
 static void execute_actions_from(struct world *w, uint8_t i, struct core_actions *list, size_t at)
 {
 	for (size_t k = at; k < list->n; k++) {
-		/* if it is frozen within an action, that one is over when it goes on */
+		/*
+		 * If the daemon freezes during an action, that action has completed by the time it
+		 * resumes.
+		 */
 		if (freeze_if_budget_spent(w, i)) {
 			struct deferred_work *r = add_deferred_work(w, i);
 
@@ -503,14 +520,18 @@ void step(struct world *w, uint8_t i, const struct core_event *event)
 	core_get_self_info(w->core[i], w->now, &self);
 	if (w->kernels && event->type != CORE_EVENT_BPF_STATE && self.lease_until.us &&
 	    (ha_time_reached(self.lease_until, w->now) || core_offload_probers(w->core[i]))) {
-		struct core_event e = kernel_read(w->kernels, i); /* rule K7 */
+		/* Read the state map first (K7). */
+		struct core_event e = kernel_read(w->kernels, i);
 
 		step(w, i, &e);
 	}
 	core_step(w->core[i], event, w->now, mine);
 	core_assert_invariants(w->core[i]);
 	w->most_actions = mine->n > w->most_actions ? mine->n : w->most_actions;
-	/* an order that is answered at once steps again before the rest is carried out */
+	/*
+	 * Monitor and site actions go first: an action that completes immediately steps the core
+	 * again before the rest of this list is executed.
+	 */
 	for (size_t k = 0; k < mine->n; k++)
 		if (mine->action[k].type == CORE_ACTION_MONITOR)
 			execute_monitor_action(w, i, &mine->action[k]);
@@ -567,13 +588,17 @@ static void deliver_probe_packet(struct world *w, unsigned int k)
 	}
 }
 
-/* By its core, or by the bell of its kernel (rule K21). */
+/*
+ * Returns when the node next wakes up, either at the core's deadline or by a BPF wakeup timer
+ * (K21).
+ */
 static ha_time next_wakeup_at(const struct world *w, uint8_t i)
 {
 	ha_time at = core_next_deadline(w->core[i]);
 	unsigned int n;
 
-	node_mask_for_each (n, core_is_offload_idle(w->core[i]) ? core_offload_probers(w->core[i]) : 0)
+	node_mask_for_each (n,
+			    core_is_offload_idle(w->core[i]) ? core_offload_probers(w->core[i]) : 0)
 		at = ha_time_min(at, w->kernels->rings[i][n]);
 	return at;
 }
@@ -621,7 +646,8 @@ bool run_until(struct world *w, uint64_t us, bool (*done)(const struct world *))
 		if (round >= 0)
 			complete_qdisk_cycle(w, (uint8_t)round);
 		else if (device >= 0)
-			complete_fence_action(w, (uint8_t)(device / w->n), (uint8_t)(device % w->n));
+			complete_fence_action(w, (uint8_t)(device / w->n),
+					      (uint8_t)(device % w->n));
 		else if (note >= 0)
 			deliver_probe_packet(w, (unsigned int)note);
 		else if (mail >= 0)
@@ -633,7 +659,7 @@ bool run_until(struct world *w, uint64_t us, bool (*done)(const struct world *))
 	}
 }
 
-/* From now on its kernel tells of this agent. */
+/* From now on, the node's kernel answers probes for this incarnation of the daemon. */
 static void kernel_set_incarnation(struct world *w, uint8_t i)
 {
 	struct core_self_info self;
@@ -653,7 +679,7 @@ void boot(struct world *w, uint8_t i)
 	w->ratio[i] = 0;
 	w->core[i] = core_free(w->core[i]);
 	if (w->round[i].at.us && w->round[i].at.us != UINT64_MAX && !w->round[i].done)
-		write_qdisk_cycle(w, i); /* a new life's rounds come after it */
+		write_qdisk_cycle(w, i); /* It completes before any cycle of the new incarnation. */
 	w->round[i].at = HA_TIME_NEVER;
 	if (w->kernels)
 		kernel_boot(w->kernels, &w->config, i);

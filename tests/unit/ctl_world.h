@@ -3,8 +3,9 @@
 #define HF_TESTS_CTL_WORLD_H
 
 /*
- * The control socket with real sockets and a real event loop. The server runs in this process; raw
- * clients run in the same loop, other users and the blocking client are child processes.
+ * Fixture for the control socket, with real sockets and a real event loop. The server runs in this
+ * process and raw clients share its loop. Clients of other users and the blocking client are child
+ * processes.
  */
 #include "ctl/internal.h"
 #include "tests/unit/test.h"
@@ -25,7 +26,7 @@
 #include <sys/wait.h>
 
 #define TEST_TIMEOUT_US 20000000ULL
-#define NOBODY	    65534
+#define NOBODY		65534
 
 static char directory[] = "/tmp/test_ctl.XXXXXX";
 static char path[128];
@@ -34,7 +35,7 @@ struct fixture {
 	sd_event *event;
 	struct varlink_server *server;
 	struct varlink_call *kept;
-	const void *noted; /* a client */
+	const void *noted; /* The client that last called io.test.Note. */
 	unsigned int gone, shouts;
 	json_t *big;
 };
@@ -56,7 +57,8 @@ static inline void method_keep(struct varlink_call *call, json_t *parameters, vo
 	f->kept = call;
 }
 
-static inline void method_record_client(struct varlink_call *call, json_t *parameters, void *userdata)
+static inline void method_record_client(struct varlink_call *call, json_t *parameters,
+					void *userdata)
 {
 	struct fixture *f = userdata;
 
@@ -104,17 +106,20 @@ static inline void method_big(struct varlink_call *call, json_t *parameters, voi
 	varlink_reply(call, json_incref(f->big));
 }
 
-static inline void method_identify_caller(struct varlink_call *call, json_t *parameters, void *userdata)
+static inline void method_identify_caller(struct varlink_call *call, json_t *parameters,
+					  void *userdata)
 {
 	char requester[VARLINK_REQUESTER_SIZE];
 
 	(void)parameters;
 	(void)userdata;
-	varlink_reply(call, json_pack("{s:s*, s:i, s:i, s:b, s:s*, s:s}", "access",
-				  varlink_access_to_string(varlink_call_access(call)), "uid",
-				  (int)varlink_call_uid(call), "pid", (int)varlink_call_pid(call), "more",
-				  varlink_call_wants_more(call), "origin", varlink_call_origin(call),
-				  "giver", varlink_call_format_requester(call, requester)));
+	varlink_reply(call,
+		      json_pack("{s:s*, s:i, s:i, s:b, s:s*, s:s}", "access",
+				varlink_access_to_string(varlink_call_access(call)), "uid",
+				(int)varlink_call_uid(call), "pid", (int)varlink_call_pid(call),
+				"more", varlink_call_wants_more(call), "origin",
+				varlink_call_origin(call), "giver",
+				varlink_call_format_requester(call, requester)));
 }
 
 static const struct varlink_method methods[] = {
@@ -155,20 +160,21 @@ static inline void on_client_gone(const void *client, void *userdata)
 	"# comment\n\ninterface io.test\n# method Commented() -> ()\n" \
 	"method Echo() -> ()\nmethod Planned (a: int) -> ()\n"
 
-/* Groups that exist on every Debian and that nobody is in. */
+/* Groups that exist on every Debian system and have no members. */
 #define OPERATE_GROUP "daemon"
 #define ADMIN_GROUP   "sys"
 #define VIEW_GROUP    "bin"
 
 static inline struct varlink_server_config test_config(struct fixture *f)
 {
-	return (struct varlink_server_config){.path = path,
-					  .interface_description = DESCRIPTION,
-					  .group = {NULL, VIEW_GROUP, OPERATE_GROUP, ADMIN_GROUP},
-					  .methods = methods,
-					  .userdata = f,
-					  .on_call_aborted = on_call_gone,
-					  .on_disconnect = on_client_gone};
+	return (struct varlink_server_config){
+		.path = path,
+		.interface_description = DESCRIPTION,
+		.group = {NULL, VIEW_GROUP, OPERATE_GROUP, ADMIN_GROUP},
+		.methods = methods,
+		.userdata = f,
+		.on_call_aborted = on_call_gone,
+		.on_disconnect = on_client_gone};
 }
 
 static inline int server_setup(void **state)
@@ -196,7 +202,7 @@ static inline int server_teardown(void **state)
 	return 0;
 }
 
-/* ---- a raw client ---- */
+/* ---- raw client ---- */
 
 struct raw {
 	int fd;
@@ -243,7 +249,7 @@ static inline void run_once(struct fixture *f)
 	assert_true(sd_event_run(f->event, 1000) >= 0);
 }
 
-/* Sends everything while the server runs. */
+/* Sends all of the data, running the server's loop in between. */
 static inline void raw_send(struct fixture *f, struct raw *raw, const char *data, size_t n)
 {
 	ha_time deadline = ha_time_add(clock_boottime(), TEST_TIMEOUT_US);
@@ -264,7 +270,7 @@ static inline void raw_send(struct fixture *f, struct raw *raw, const char *data
 
 #define raw_send_text(f, raw, text) raw_send(f, raw, text, strlen(text) + 1)
 
-/* The next reply, or NULL when the server closed. */
+/* Returns the next reply, or NULL if the server has closed the connection. */
 static inline json_t *raw_next_reply(struct fixture *f, struct raw *raw)
 {
 	ha_time deadline = ha_time_add(clock_boottime(), TEST_TIMEOUT_US);
@@ -315,7 +321,8 @@ static inline void run_until_clients(struct fixture *f, size_t n)
 {
 	ha_time deadline = ha_time_add(clock_boottime(), TEST_TIMEOUT_US);
 
-	while (varlink_server_client_count(f->server) != n && ha_time_before(clock_boottime(), deadline))
+	while (varlink_server_client_count(f->server) != n &&
+	       ha_time_before(clock_boottime(), deadline))
 		run_once(f);
 	assert_int_equal(varlink_server_client_count(f->server), n);
 }
@@ -333,7 +340,9 @@ static inline json_t *big_object(size_t n)
 	return json;
 }
 
-/* Runs `child` in a process of its own as `uid` with these groups, and the server meanwhile. */
+/*
+ * Runs `child` in a child process as `uid` with the groups `gids`, and serves its calls meanwhile.
+ */
 static inline int run_as(struct fixture *f, uid_t uid, const gid_t *gids, size_t n_gids,
 			 int (*child)(void))
 {
@@ -344,7 +353,7 @@ static inline int run_as(struct fixture *f, uid_t uid, const gid_t *gids, size_t
 	assert_true(pid >= 0);
 	if (pid == 0) {
 		if (uid == geteuid() && n_gids == 1 && gids[0] == getegid())
-			_exit(child()); /* setgroups() would need privileges */
+			_exit(child()); /* setgroups() would need privileges. */
 		if (setgroups(n_gids - 1, gids + 1) < 0 ||
 		    setresgid(gids[0], gids[0], gids[0]) < 0 || setresuid(uid, uid, uid) < 0)
 			_exit(99);

@@ -3,10 +3,11 @@
 #define HF_TESTS_FAULTY_DISK_H
 
 /*
- * A disk that errs, tears, lies in part and hangs: a file system (fuse(4)) with one file, `disk`,
- * whose reads and writes come through the kernel to a process of its own. The test has its bytes
- * and its faults in shared memory. Whoever waits for a call that hangs cannot be killed, as with a
- * real disk. Root, in a mount namespace of its own.
+ * A disk that can fail, tear writes, return corrupt data and hang. It is a FUSE file system
+ * (fuse(4)) with a single file, `disk`, whose reads and writes are served by a child process. The
+ * test accesses the contents and the fault settings through shared memory. As with a real disk, a
+ * process that waits for a hanging call cannot be killed. Requires root and a private mount
+ * namespace.
  */
 #include "disk/area.h"
 
@@ -24,34 +25,35 @@
 #include <sys/uio.h>
 #include <time.h>
 
-#define FAULTY_FILE    2 /* its node; 1 is the directory */
+#define FAULTY_FILE    2 /* Node ID of the file; the directory is 1. */
 #define FAULTY_REQUEST (512 * 1024)
 
 enum faulty_kind {
-	FAULTY_ERROR, /* the call fails, and has done nothing, */
-	FAULTY_TORN,  /* or a part, */
-	FAULTY_LATE,  /* or all */
-	FAULTY_SHORT, /* it does a part, and says so */
-	FAULTY_NOISE, /* a read succeeds in the middle of a write: every other block is damaged */
+	FAULTY_ERROR, /* The call fails and has no effect. */
+	FAULTY_TORN,  /* The call fails after a partial write. */
+	FAULTY_LATE,  /* The call fails after a complete write. */
+	FAULTY_SHORT, /* The call succeeds with a short count. */
+	/* A read succeeds, but every other block is corrupt, as if it raced with a write. */
+	FAULTY_NOISE,
 	FAULTY_KINDS,
 };
 
 struct faulty_disk {
 	uint8_t data[QDISK_BYTES];
 	uint64_t size;
-	unsigned int calls, writes; /* so far: reads, writes and syncs; writes alone */
-	unsigned int fail_at[2];    /* so many-th calls have the fault; 0: none */
+	unsigned int calls, writes; /* Counters: all reads, writes and syncs; writes only. */
+	unsigned int fail_at[2];    /* Numbers of the calls that get the fault; 0 if unused. */
 	enum faulty_kind fault;
-	uint64_t bad_at; /* reads of this block fail with `bad`; 0: none is bad */
+	uint64_t bad_at; /* Reads of this offset fail with errno `bad`; 0 disables this. */
 	int bad;
-	bool read_only, gone; /* it cannot be opened to write; nothing works */
-	volatile bool hangs;  /* calls wait while it is set, */
-	volatile bool waits;  /* and one does */
+	bool read_only, gone; /* Opening for writing fails; opens, reads and writes all fail. */
+	volatile bool hangs;  /* Calls block while this is set. */
+	volatile bool waits;  /* A call is currently blocked. */
 	int fuse;
 };
 
 static void faulty_reply(const struct faulty_disk *d, uint64_t unique, int error, const void *data,
-			  size_t n)
+			 size_t n)
 {
 	struct fuse_out_header header = {.unique = unique, .error = -error};
 	struct iovec part[2] = {{&header, sizeof header}, {(void *)(uintptr_t)data, error ? 0 : n}};
@@ -70,7 +72,7 @@ static struct fuse_attr faulty_attributes(const struct faulty_disk *d, uint64_t 
 				  .blksize = QDISK_BLOCK};
 }
 
-/* Counts a call, and waits if the disk hangs. True: it has the fault. */
+/* Counts a call, after blocking while the disk hangs. Returns true if the call gets the fault. */
 static bool faulty_begin_call(struct faulty_disk *d)
 {
 	const struct timespec step = {.tv_nsec = 1000 * 1000};
@@ -115,11 +117,12 @@ static void faulty_write(struct faulty_disk *d, uint64_t unique, const struct fu
 
 	d->writes++;
 	if (faulty && d->fault != FAULTY_LATE)
-		out.size = in->size > QDISK_BLOCK ? in->size / 2 + 50 : 200; /* no whole sector */
+		/* Not a multiple of the sector size. */
+		out.size = in->size > QDISK_BLOCK ? in->size / 2 + 50 : 200;
 	if (!d->gone && !(faulty && d->fault == FAULTY_ERROR))
 		memcpy(d->data + in->offset, bytes, out.size);
 	faulty_reply(d, unique, d->gone || (faulty && d->fault != FAULTY_SHORT) ? EIO : 0, &out,
-		      sizeof out);
+		     sizeof out);
 }
 
 static void faulty_open(const struct faulty_disk *d, uint64_t unique, const struct fuse_open_in *in)
@@ -145,7 +148,7 @@ static void faulty_serve(struct faulty_disk *d, const struct fuse_in_header *in,
 		break;
 	case FUSE_LOOKUP:
 		faulty_reply(d, in->unique, strcmp(body, "disk") ? ENOENT : 0, &entry,
-			      sizeof entry);
+			     sizeof entry);
 		break;
 	case FUSE_GETATTR:
 		faulty_reply(d, in->unique, 0, &attr, sizeof attr);
@@ -169,14 +172,17 @@ static void faulty_serve(struct faulty_disk *d, const struct fuse_in_header *in,
 	case FUSE_FORGET:
 	case FUSE_BATCH_FORGET:
 	case FUSE_INTERRUPT:
-		break; /* not answered */
+		break; /* These requests take no reply. */
 	default:
 		faulty_reply(d, in->unique, ENOSYS, NULL, 0);
 		break;
 	}
 }
 
-/* Mounted on `folder`, all zeros, until the caller ends. NULL: there is no FUSE here. */
+/*
+ * Mounts a zero-filled disk on `directory` until the calling process exits. Returns NULL if FUSE is
+ * not available.
+ */
 static struct faulty_disk *faulty_new(const char *directory)
 {
 	static char request[FAULTY_REQUEST] __attribute__((aligned(8)));
@@ -202,7 +208,7 @@ static struct faulty_disk *faulty_new(const char *directory)
 			faulty_serve(d, (const void *)request,
 				     request + sizeof(struct fuse_in_header));
 		else if (errno != ENOENT && errno != EINTR)
-			_exit(0); /* unmounted */
+			_exit(0); /* The file system was unmounted. */
 	}
 }
 

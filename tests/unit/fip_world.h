@@ -2,11 +2,17 @@
 #ifndef HF_TESTS_FIP_WORLD_H
 #define HF_TESTS_FIP_WORLD_H
 
-/* Floating IPs of include/net.h against the real kernel, in the namespaces of netns.h. Root. */
+/*
+ * Helpers that test the floating IPs of include/net.h against the real kernel, in the namespaces of
+ * tests/unit/netns.h. Requires root.
+ */
 
 #include "tests/unit/netns.h"
 
-/* FIP(V4, .check_ms = 100): a configuration that lasts until the end of its block. */
+/*
+ * FIP(V4, .check_ms = 100) yields a configuration that is valid until the end of the enclosing
+ * block.
+ */
 #define FIP(ip, ...) with_address(&(struct net_fip_config){__VA_ARGS__}, ip)
 
 static inline struct net_fip_config *with_address(struct net_fip_config *config, const char *ip)
@@ -23,27 +29,35 @@ static inline int setup_with_addresses(void **state)
 	return 0;
 }
 
-/* Each host has an address of each family; in a BARE_TEST none. */
-#define FIP_TEST(what)	TEST_WITH(what, struct netns_fixture *w, setup_with_addresses, netns_teardown)
+/* In a FIP_TEST each host has one address of each family. In a BARE_TEST neither host has any. */
+#define FIP_TEST(what) \
+	TEST_WITH(what, struct netns_fixture *w, setup_with_addresses, netns_teardown)
 #define BARE_TEST(what) TEST_WITH(what, struct netns_fixture *w, netns_setup, netns_teardown)
 
-/* ---- what the agent does ---- */
+/* ---- operations of the daemon ---- */
 
-/* With a proof that nobody else has the address, which is added only by add_started(). */
-static inline int try_start_fip(struct netns_fixture *w, uint16_t fip, const struct net_fip_config *config)
+/*
+ * Starts a floating IP with the confirmation that no other node has it. The address is not added
+ * until add_started_fips() runs.
+ */
+static inline int try_start_fip(struct netns_fixture *w, uint16_t fip,
+				const struct net_fip_config *config)
 {
 	return net_fip_start(w->net, fip, config, true, clock_boottime());
 }
 
-static inline void start_fip(struct netns_fixture *w, uint16_t fip, const struct net_fip_config *config)
+static inline void start_fip(struct netns_fixture *w, uint16_t fip,
+			     const struct net_fip_config *config)
 {
 	assert_int_equal(try_start_fip(w, fip, config), 0);
 	add_started_fips(w);
 }
 
-/* Without a proof: the network is asked first. */
+/*
+ * Starts a floating IP without that confirmation, so the network is probed for a duplicate first.
+ */
 static inline void start_fip_with_probe(struct netns_fixture *w, uint16_t fip,
-				  const struct net_fip_config *config)
+					const struct net_fip_config *config)
 {
 	assert_int_equal(net_fip_start(w->net, fip, config, false, clock_boottime()), 0);
 	add_started_fips(w);
@@ -54,9 +68,12 @@ static inline void stop_fip(struct netns_fixture *w, uint16_t fip)
 	assert_int_equal(net_fip_stop(w->net, fip), 0);
 }
 
-/* `text`: why the address has no place, or what its place, `left`, is called. */
-static inline void check_fip_interface(struct netns_fixture *w, const struct net_fip_config *config, int error,
-			       const char *text)
+/*
+ * `text` is the expected error message or, on success, the expected name of the interface that was
+ * created as `left`.
+ */
+static inline void check_fip_interface(struct netns_fixture *w, const struct net_fip_config *config,
+				       int error, const char *text)
 {
 	struct net_fip_location place;
 
@@ -74,21 +91,22 @@ static inline void assert_no_timer(const struct netns_fixture *w)
 #define PROBE_WAIT_US (300 * USEC_PER_MSEC)
 
 static inline int try_probe_fip(struct net *net, uint16_t fip, const struct net_fip_config *config,
-			  bool claim)
+				bool claim)
 {
 	const struct net_query probe = {.claim = claim, .wait_us = PROBE_WAIT_US};
 
 	return net_fip_start_query(net, fip, config, &probe, clock_boottime());
 }
 
-/* ---- the network ---- */
+/* ---- network setup ---- */
 
 static inline bool has_both_fips(const char *interface)
 {
-	return interface_has_address(interface, with_prefix_length(V4)) && interface_has_address(interface, with_prefix_length(V6));
+	return interface_has_address(interface, with_prefix_length(V4)) &&
+	       interface_has_address(interface, with_prefix_length(V6));
 }
 
-/* An interface that is up and has a link. */
+/* Adds an interface that is up and has carrier. */
 static inline void add_interface(const char *name)
 {
 	shell("ip link add %s type veth peer name %s-far", name, name);

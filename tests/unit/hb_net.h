@@ -3,8 +3,8 @@
 #define HF_TEST_HB_NET_H
 
 /*
- * A small cluster on loopback addresses for the tests of the LAN path: node 0 has a real hb_lan,
- * its peers are bare sockets that send what the test makes.
+ * A small cluster on loopback addresses for tests of the UDP heartbeat transport. Node 0 runs the
+ * real transport. Its peers are plain sockets that send datagrams built by the test.
  */
 
 #include "tests/unit/hb_vector.h"
@@ -13,15 +13,18 @@
 #define NET_NODES    3
 #define NET_LINKS    2
 #define NET_PORT     17405
-#define NET_INC	     7	    /* incarnation of node 0 */
-#define NET_PEER_INC 1000   /* of its peers */
-#define NET_TIMEOUT  200000 /* us */
+#define NET_INC	     7	    /* Incarnation of node 0. */
+#define NET_PEER_INC 1000   /* Incarnation of its peers. */
+#define NET_TIMEOUT  200000 /* In microseconds. */
 #define NET_WAIT_US  (10 * USEC_PER_SEC)
 
 static const struct hb_limits NET_LIMITS = {
 	.cluster_id = 77, .n_nodes = NET_NODES, .n_groups = 4, .n_resources = 8};
 
-/* 127.x.y.z, with x and y from our pid: several runs share a machine. Valid until the next call. */
+/*
+ * Returns 127.x.y.z in a static buffer. x and y are derived from the PID, so that several test runs
+ * can share a machine.
+ */
 static inline const char *net_ip(unsigned int node, unsigned int link)
 {
 	static char text[INET_ADDRSTRLEN];
@@ -50,13 +53,13 @@ static inline struct hb_udp_config net_config(uint8_t self)
 
 struct net {
 	struct hb_udp *lan;
-	int fd[NET_NODES][NET_LINKS]; /* of the peers */
+	int fd[NET_NODES][NET_LINKS]; /* Sockets of the peers. */
 	struct hb_keys keys;
-	struct heartbeat v; /* of the peers; a test changes what it likes */
+	struct heartbeat v; /* The peers' heartbeat, which a test may modify freely. */
 	struct heartbeat_records rows;
 };
 
-/* A vector of `node` that echoes the incarnation of node 0. */
+/* Prepares a heartbeat of `node` that echoes the incarnation of node 0. */
 static inline void net_prepare_heartbeat(struct net *net, uint8_t node, uint64_t sequence)
 {
 	net->v.header.node = node;
@@ -64,7 +67,7 @@ static inline void net_prepare_heartbeat(struct net *net, uint8_t node, uint64_t
 	net->v.header.sequence = sequence;
 	net->v.header.stamp = (ha_time){sequence * 1000};
 	net->v.header.peer[0].incarnation = NET_INC;
-	net->v.header.peer[node].paths = 0; /* it offers no lull */
+	net->v.header.peer[node].paths = 0; /* The peer does not offer heartbeat offload. */
 }
 
 static inline struct hb_udp *net_lan(const struct hb_udp_config *config)
@@ -88,7 +91,7 @@ static inline int net_setup_config(void **state, const struct hb_udp_config *con
 	for (unsigned int n = 1; n < NET_NODES; n++)
 		for (unsigned int k = 0; k < NET_LINKS; k++)
 			net.fd[n][k] = socket_at(SOCK_DGRAM, net_ip(n, k), NET_PORT);
-	/* its first sending makes our incarnation known */
+	/* The transport learns the local incarnation from the first heartbeat that it sends. */
 	hb_udp_send_heartbeat(net.lan, &local, ~(node_mask)0, true, clock_boottime());
 	rng_heartbeat(&rng, &config->limits, false, &net.rows, &net.v);
 	net.v.header.n_replies = 0;
@@ -115,9 +118,9 @@ static inline int net_teardown(void **state)
 	return 0;
 }
 
-/* From node's address of a link to node 0. */
-static inline void net_send_raw(struct net *net, unsigned int node, unsigned int link, const void *data,
-			   size_t n)
+/* Sends a datagram to node 0 from the address that `node` has on `link`. */
+static inline void net_send_raw(struct net *net, unsigned int node, unsigned int link,
+				const void *data, size_t n)
 {
 	assert_true(send_datagram_to(net->fd[node][link], net_ip(0, link), NET_PORT, data, n));
 }
@@ -127,7 +130,7 @@ struct datagram {
 	uint8_t data[HB_DATAGRAM_MAX];
 };
 
-/* Encodes net->v whole. Returns the number of parts. */
+/* Encodes net->v with all records. Returns the number of fragments. */
 static inline unsigned int net_encode(struct net *net, const struct hb_limits *limits,
 				      struct datagram *parts)
 {
@@ -135,14 +138,14 @@ static inline unsigned int net_encode(struct net *net, const struct hb_limits *l
 	unsigned int n = 0;
 
 	do {
-		parts[n].n =
-			hb_wire_encode_heartbeat(&net->v, limits, &net->keys, &cursor, parts[n].data);
+		parts[n].n = hb_wire_encode_heartbeat(&net->v, limits, &net->keys, &cursor,
+						      parts[n].data);
 		n++;
 	} while (cursor.part > 0);
 	return n;
 }
 
-/* net->v, which is of one part. */
+/* Encodes net->v, which must fit into one fragment. */
 static inline struct datagram net_datagram(struct net *net)
 {
 	struct datagram d;
@@ -151,7 +154,7 @@ static inline struct datagram net_datagram(struct net *net)
 	return d;
 }
 
-/* By the links of the mask `links`. */
+/* Sends the datagram on every link in the bit mask `links`. */
 static inline void net_send(struct net *net, uint8_t node, unsigned int links, struct datagram d)
 {
 	for (unsigned int k = 0; k < NET_LINKS; k++)
@@ -159,9 +162,9 @@ static inline void net_send(struct net *net, uint8_t node, unsigned int links, s
 			net_send_raw(net, node, k, d.data, d.n);
 }
 
-/* Sends vector `sequence` of `node`, and returns it. */
+/* Sends the heartbeat of `node` with the given sequence number, and returns the datagram. */
 static inline struct datagram net_send_heartbeat(struct net *net, uint8_t node, uint64_t sequence,
-				       unsigned int links)
+						 unsigned int links)
 {
 	struct datagram d;
 
@@ -171,16 +174,16 @@ static inline struct datagram net_send_heartbeat(struct net *net, uint8_t node, 
 	return d;
 }
 
-/* What hb_lan_receive() has handed out. */
+/* Summary of the messages that hb_udp_receive() has returned. */
 struct rx_summary {
 	unsigned int fresh[NET_NODES], repeated[NET_NODES], event_messages;
 	unsigned int answers[NET_NODES][NET_LINKS];
-	struct bpf_probe_reply answer;   /* the last one */
-	uint64_t sequence[NET_NODES]; /* of the last one */
+	struct bpf_probe_reply answer; /* The latest probe reply. */
+	uint64_t sequence[NET_NODES];  /* Of the latest heartbeat from each node. */
 	uint8_t links[NET_NODES];
 };
 
-/* Adds what one round of hb_lan_receive() hands out. */
+/* Calls hb_udp_receive() until it has no more messages, and adds them to the summary. */
 static inline void net_collect(struct hb_udp *lan, ha_time now, struct rx_summary *h)
 {
 	static struct hb_udp_message m;
@@ -209,7 +212,7 @@ static inline void net_collect(struct hb_udp *lan, ha_time now, struct rx_summar
 	assert_int_equal(r, 0);
 }
 
-/* Waits until datagrams are there. Loopback delivers at once, or nearly so. */
+/* Waits until a datagram is readable. Loopback delivers almost immediately. */
 static inline void net_wait(struct hb_udp *lan)
 {
 	struct pollfd p[LINKS_MAX];
@@ -224,7 +227,10 @@ static inline bool net_readable(struct hb_udp *lan)
 	return poll(p, hb_udp_get_pollfds(lan, p), 0) > 0;
 }
 
-/* One round, once datagrams are there; `at`: its time, NULL: the present. */
+/*
+ * Waits for datagrams and receives one batch. `at` is the time to pass to the transport, or NULL
+ * for the current time.
+ */
 static inline struct rx_summary net_receive(struct hb_udp *lan, const ha_time *at)
 {
 	struct rx_summary h = {};
@@ -248,8 +254,9 @@ static inline struct hb_link_stats net_stats(struct net *net, uint8_t peer, uint
 }
 
 /*
- * Receives until all that was sent before has been looked at: node 2 sends a mark by each link,
- * behind all the rest in its socket. Node 2's part of the result is thus of no interest.
+ * Receives until all datagrams sent so far have been processed. To detect that, node 2 sends a
+ * marker heartbeat on each link, which queues behind them. Node 2's counts in the result are
+ * therefore meaningless.
  */
 static inline struct rx_summary net_receive_all(struct net *net)
 {

@@ -2,7 +2,10 @@
 #ifndef HF_TEST_HB_PROBE_H
 #define HF_TEST_HB_PROBE_H
 
-/* Answers to probes as a peer's kernel makes them, byte by byte as docs/kernel.md says. */
+/*
+ * Builds probe replies as the BPF responder of a peer would, byte by byte according to
+ * docs/kernel.md.
+ */
 
 #include "hb/internal.h"
 #include "include/kernel.h"
@@ -48,7 +51,10 @@ static inline uint64_t probe_get(const uint8_t *data, enum probe_at at)
 	return be64toh(v);
 }
 
-/* Signs whatever is there, with the key whose id it names, or else the first one. */
+/*
+ * Computes the MAC of the datagram with the key whose ID it contains, or with the first key if that
+ * ID is unknown.
+ */
 static inline void probe_sign(uint8_t data[HB_PROBE_BYTES], const struct hb_probe_keys *keys)
 {
 	__u64 words[PROBE_AT_MAC / 8], mac[2];
@@ -64,7 +70,7 @@ static inline void probe_sign(uint8_t data[HB_PROBE_BYTES], const struct hb_prob
 	memcpy(data + PROBE_AT_MAC, mac, sizeof mac);
 }
 
-/* Makes of the probe in `data` the answer that `answer` says, with its keys. */
+/* Turns the probe in `data` into a signed reply with the contents of `answer`. */
 static inline void probe_make_answer(uint8_t data[HB_PROBE_BYTES],
 				     const struct bpf_probe_reply *answer,
 				     const struct hb_probe_keys *keys)
@@ -74,8 +80,9 @@ static inline void probe_make_answer(uint8_t data[HB_PROBE_BYTES],
 	data[PROBE_AT_TYPE] = 2;
 	data[PROBE_AT_FROM] = data[PROBE_AT_TO];
 	data[PROBE_AT_TO] = from;
-	data[PROBE_AT_FLAGS] = (uint8_t)((answer->grant ? 1 : 0) | (answer->daemon_gone ? 4 : 0) |
-					 (answer->lease_valid ? 8 : 0) | (answer->fips_blocked_epoch ? 16 : 0));
+	data[PROBE_AT_FLAGS] =
+		(uint8_t)((answer->grant ? 1 : 0) | (answer->daemon_gone ? 4 : 0) |
+			  (answer->lease_valid ? 8 : 0) | (answer->fips_blocked_epoch ? 16 : 0));
 	probe_put(data, PROBE_AT_TO_INCARNATION, answer->from_incarnation);
 	probe_put(data, PROBE_AT_TOKEN, answer->token);
 	probe_put(data, PROBE_AT_LEASE, answer->lease_us);

@@ -2,7 +2,10 @@
 #ifndef HF_TEST_HB_VECTOR_H
 #define HF_TEST_HB_VECTOR_H
 
-/* For the tests of hb/: keys, seeded random vectors, their comparison. Include it after cmocka. */
+/*
+ * Helpers for the heartbeat tests: keys, seeded random heartbeats, and their comparison. Include
+ * this header after cmocka.
+ */
 
 #include "include/hb.h"
 #include "tests/unit/test.h"
@@ -10,13 +13,13 @@
 #include <string.h>
 
 static const struct hb_limits SMALL_LIMITS = {.cluster_id = 7,
-				       .n_nodes = 3,
-				       .n_groups = 2,
-				       .n_resources = 5,
-				       .n_monitors = 4,
-				       .n_volumes = 2};
+					      .n_nodes = 3,
+					      .n_groups = 2,
+					      .n_resources = 5,
+					      .n_monitors = 4,
+					      .n_volumes = 2};
 
-/* Of one digit each; `second`: 0 if there is one key only. */
+/* Returns keys that each consist of one repeated hex digit. `second` is 0 for a single key. */
 static inline struct hb_keys make_test_keys(char first, char second)
 {
 	char text[130], error[HB_ERROR_SIZE];
@@ -47,7 +50,7 @@ static inline unsigned int rng_below(struct rng *rng, unsigned int n)
 	return (unsigned int)(rng_next(rng) % n);
 }
 
-/* Small, middle and largest allowed numbers alike. */
+/* Returns a number that may be tiny, of any magnitude, or close to the allowed maximum. */
 static inline uint64_t rng_number(struct rng *rng)
 {
 	uint64_t number;
@@ -75,9 +78,9 @@ static inline node_mask rng_members(struct rng *rng, const struct hb_limits *lim
 }
 
 /*
- * One statement a number here and below: the order within an initializer is the compiler's, and
- * the seeds of the fuzzer must not depend on it. Records are zero before, and are filled in place,
- * so that their padding stays zero.
+ * Here and below, each random number is drawn in a separate statement: the evaluation order within
+ * an initializer is unspecified, and the fuzzer's seeds must not depend on it. Records are zeroed
+ * first and filled in place, so that their padding stays zero.
  */
 static inline void rng_request_id(struct rng *rng, const struct hb_limits *limits,
 				  struct request_id *id)
@@ -90,9 +93,9 @@ static inline void rng_request_id(struct rng *rng, const struct hb_limits *limit
 	id->node = rng_node(rng, limits, false);
 }
 
-/* What each row of intents begins with. */
-static inline void rng_record_header(struct rng *rng, const struct hb_limits *limits, struct record_version *version,
-			   struct request_id *id)
+/* Fills the fields with which every desired-state record begins. */
+static inline void rng_record_header(struct rng *rng, const struct hb_limits *limits,
+				     struct record_version *version, struct request_id *id)
 {
 	version->epoch = rng_number(rng);
 	version->counter = (uint32_t)rng_next(rng);
@@ -106,7 +109,7 @@ static inline void rng_view(struct rng *rng, const struct hb_limits *limits, str
 		return;
 	view->epoch = 1 + rng_number(rng) % (EPOCH_MAX - 1);
 	if (rng_below(rng, 5) == 0)
-		return; /* voided */
+		return; /* A discarded view has an epoch but no members. */
 	view->coordinator = rng_node(rng, limits, false);
 	view->members = rng_members(rng, limits) | node_bit(view->coordinator);
 }
@@ -121,7 +124,8 @@ static inline void rng_cluster(struct rng *rng, const struct hb_limits *limits,
 	row->config_hash = rng_next(rng);
 }
 
-static inline void rng_peers(struct rng *rng, const struct hb_limits *limits, struct heartbeat_header *h)
+static inline void rng_peers(struct rng *rng, const struct hb_limits *limits,
+			     struct heartbeat_header *h)
 {
 	h->n_peers = limits->n_nodes;
 	for (unsigned int i = 0; i < limits->n_nodes; i++) {
@@ -137,7 +141,8 @@ static inline void rng_peers(struct rng *rng, const struct hb_limits *limits, st
 	}
 }
 
-static inline void rng_header(struct rng *rng, const struct hb_limits *limits, struct heartbeat_header *h)
+static inline void rng_header(struct rng *rng, const struct hb_limits *limits,
+			      struct heartbeat_header *h)
 {
 	memset(h, 0, sizeof *h);
 	h->incarnation = 1 + rng_number(rng) % (EPOCH_MAX - 1);
@@ -178,8 +183,10 @@ static inline void rng_header(struct rng *rng, const struct hb_limits *limits, s
 	rng_peers(rng, limits, h);
 }
 
-/* Indexes, ratio and value as its kind names them; kinds that name something that is not there
- * become another one. */
+/*
+ * Fills the operands that the kind of request uses. A request for a type of object that the
+ * configuration lacks is changed into REQUEST_NODE_STOP.
+ */
 static inline void rng_operands(struct rng *rng, const struct hb_limits *limits, struct request *r)
 {
 	bool group = r->kind >= REQUEST_GROUP_START && r->kind <= REQUEST_GROUP_MOVE;
@@ -219,7 +226,7 @@ static inline void rng_requests(struct rng *rng, const struct hb_limits *limits,
 	}
 }
 
-/* None, a few, or as many bits as there may be. */
+/* Sets no bits, a few bits, or bits across the whole range of resources. */
 static inline void rng_stopped(struct rng *rng, const struct hb_limits *limits, uint8_t *stopped)
 {
 	unsigned int n = rng_below(rng, 4) ? rng_below(rng, 3) : limits->n_resources;
@@ -229,7 +236,7 @@ static inline void rng_stopped(struct rng *rng, const struct hb_limits *limits, 
 			stopped[i / 8] |= (uint8_t)(1U << i % 8);
 }
 
-/* Most rows that nobody wrote, and monitors that are well. */
+/* Most desired-state records are left unwritten, and most monitors have no recovery counts. */
 static inline void rng_monitors(struct rng *rng, const struct hb_limits *limits,
 				struct heartbeat_records *rows)
 {
@@ -276,7 +283,7 @@ static inline void rng_groups(struct rng *rng, const struct hb_limits *limits,
 	}
 }
 
-/* Half of the vectors say nothing, as without fence devices. */
+/* Half of the heartbeats have empty fence records, as in a cluster without fence devices. */
 static inline void rng_fences(struct rng *rng, const struct hb_limits *limits,
 			      struct heartbeat_records *rows)
 {
@@ -321,7 +328,7 @@ static inline void rng_volumes(struct rng *rng, const struct hb_limits *limits,
 }
 
 static inline void rng_records(struct rng *rng, const struct hb_limits *limits,
-			    struct heartbeat_records *rows)
+			       struct heartbeat_records *rows)
 {
 	memset(rows, 0, sizeof *rows);
 	rng_groups(rng, limits, rows);
@@ -342,39 +349,43 @@ static inline void rng_records(struct rng *rng, const struct hb_limits *limits,
 	rng_volumes(rng, limits, rows);
 }
 
-/* A vector with all rows; `most`: with a request and as many answers as there can be. */
+/*
+ * Generates a heartbeat with all records. With `most`, it also has a request and the maximum number
+ * of replies.
+ */
 static inline void rng_heartbeat(struct rng *rng, const struct hb_limits *limits, bool most,
-			      struct heartbeat_records *rows, struct heartbeat *v)
+				 struct heartbeat_records *rows, struct heartbeat *v)
 {
 	*v = (struct heartbeat){.n_groups = limits->n_groups,
-			     .n_resources = limits->n_resources,
-			     .n_nodes = limits->n_nodes,
-			     .n_monitors = limits->n_monitors,
-			     .n_fences = limits->n_nodes,
-			     .n_volumes = limits->n_volumes,
-			     .desired_groups = rows->desired_groups,
-			     .observed_groups = rows->observed_groups,
-			     .observed_resources = rows->observed_resources,
-			     .desired_nodes = rows->desired_nodes,
-			     .desired_monitors = rows->desired_monitors,
-			     .observed_monitors = rows->observed_monitors,
-			     .fences = rows->fences,
-			     .desired_volumes = rows->desired_volumes,
-			     .observed_volumes = rows->observed_volumes};
+				.n_resources = limits->n_resources,
+				.n_nodes = limits->n_nodes,
+				.n_monitors = limits->n_monitors,
+				.n_fences = limits->n_nodes,
+				.n_volumes = limits->n_volumes,
+				.desired_groups = rows->desired_groups,
+				.observed_groups = rows->observed_groups,
+				.observed_resources = rows->observed_resources,
+				.desired_nodes = rows->desired_nodes,
+				.desired_monitors = rows->desired_monitors,
+				.observed_monitors = rows->observed_monitors,
+				.fences = rows->fences,
+				.desired_volumes = rows->desired_volumes,
+				.observed_volumes = rows->observed_volumes};
 	rng_header(rng, limits, &v->header);
 	rng_requests(rng, limits, most, &v->header);
 	rng_records(rng, limits, rows);
 }
 
 /*
- * Records are compared as bytes, so that no field is forgotten. A decoder gets memory full of DIRT,
- * which shows a field that it does not set; but only GCC can clear what is left of that in padding.
+ * Records are compared bytewise, so that no field is overlooked. The decoder writes into memory
+ * filled with POISON_BYTE, which exposes any field that it fails to set. This works only with GCC,
+ * because other compilers cannot clear the fill bytes that remain in the padding.
  */
 #if __has_builtin(__builtin_clear_padding)
-#define POISON_BYTE		 0xa5
+#define POISON_BYTE	 0xa5
 #define clear_padding(p) __builtin_clear_padding(p)
 #else
-#define POISON_BYTE		 0
+#define POISON_BYTE	 0
 #define clear_padding(p) (void)(p)
 #endif
 
@@ -385,7 +396,7 @@ static inline void rng_heartbeat(struct rng *rng, const struct hb_limits *limits
 		assert_memory_equal(&(a)[row], &(b)[row], sizeof *(a)); \
 	}
 
-/* But for the answers, of which a part has only some. */
+/* Compares all fields except the replies, of which a fragment carries only some. */
 static inline void assert_same_header(struct heartbeat_header *a, struct heartbeat_header *b)
 {
 	clear_padding(a);
@@ -396,7 +407,7 @@ static inline void assert_same_header(struct heartbeat_header *a, struct heartbe
 }
 
 static inline void assert_same_records(struct heartbeat_records *a, struct heartbeat_records *b,
-				    const struct hb_limits *limits)
+				       const struct hb_limits *limits)
 {
 	ASSERT_SAME(a->desired_groups, b->desired_groups, limits->n_groups);
 	ASSERT_SAME(a->observed_groups, b->observed_groups, limits->n_groups);

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What the daemon hands to a module, for tests of one alone: what it posts waits in the queue, and
- * what it says is kept. */
+/*
+ * A fake daemon context for testing one module in isolation. Events that the module posts to the
+ * core stay in the queue, and events that it logs are recorded.
+ */
 #ifndef HF_TESTS_UNIT_HOST_WORLD_H
 #define HF_TESTS_UNIT_HOST_WORLD_H
 
@@ -11,7 +13,7 @@
 #define LOGGED_EVENTS_MAX 16
 
 struct context_fixture {
-	struct daemon_context host; /* first: it is found by this */
+	struct daemon_context host; /* Must be first: the callbacks cast it to the fixture. */
 	struct event_queue queue;
 	struct event events[LOGGED_EVENTS_MAX];
 	unsigned int n_events;
@@ -32,10 +34,10 @@ static void fixture_post_event(struct daemon_context *host, const struct core_ev
 
 static void fixture_noop(struct daemon_context *host)
 {
-	(void)host; /* nothing is stepped */
+	(void)host; /* There is no core to step. */
 }
 
-/* With a loop, and the process that starts programs. */
+/* Also creates an event loop and the helper process that starts programs. */
 static void context_fixture_init(struct context_fixture *fixture, struct config *config)
 {
 	struct daemon_context *host = &fixture->host;

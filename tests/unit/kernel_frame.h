@@ -3,9 +3,10 @@
 #define HF_TESTS_KERNEL_FRAME_H
 
 /*
- * Frames for the BPF programs, made and summed here without the code under test, and a state map
- * for them: we are node 0 of four with one vote each; 1 and 2 are configured peers, 3 is not. Node
- * N has 10.1.0.N+1 on link 0 and fd00::N+1 on link 1.
+ * Builds frames for the BPF programs, including their checksums, independently of the code under
+ * test, and provides a matching state map. The local node is node 0 of four with one vote each.
+ * Nodes 1 and 2 are configured as peers and node 3 is not. Node N has the address 10.1.0.N+1 on
+ * link 0 and fd00::N+1 on link 1.
  */
 
 #include <linux/types.h>
@@ -19,8 +20,8 @@
 
 #define FRAME_PORT	  7411
 #define FRAME_CLUSTER	  0x1122334455667788ULL
-#define FRAME_INCARNATION 0x0a0b0c0d00000007ULL /* ours */
-#define FRAME_PEER	  0x0102030400000009ULL /* incarnation of each peer */
+#define FRAME_INCARNATION 0x0a0b0c0d00000007ULL /* Of the local node. */
+#define FRAME_PEER	  0x0102030400000009ULL /* Incarnation of every peer. */
 #define FRAME_BYTES	  512
 
 static const struct kernel_key frame_keys[] = {
@@ -61,7 +62,7 @@ static inline uint64_t get_be(const uint8_t *at, size_t n)
 	return v;
 }
 
-/* The address of a node on a link; IPv4 as ::ffff:a.b.c.d. */
+/* Returns the address of a node on a link. An IPv4 address is mapped to ::ffff:a.b.c.d. */
 static inline void frame_address(uint8_t ret[16], uint8_t node, uint8_t link)
 {
 	static const uint8_t v4[16] = {[10] = 0xff, [11] = 0xff, [12] = 10, [13] = 1};
@@ -93,7 +94,7 @@ static inline void init_test_state_map(struct kernel_state *s)
 	s->peer[1].configured = s->peer[2].configured = 1;
 }
 
-/* ---- sums ---- */
+/* ---- checksums ---- */
 
 static inline uint32_t sum_add(uint32_t sum, const uint8_t *at, size_t n)
 {
@@ -109,7 +110,7 @@ static inline uint16_t sum_fold(uint32_t sum)
 	return (uint16_t)~sum;
 }
 
-/* Of the pseudo header and what is behind the network header. */
+/* Returns the checksum over the pseudo header and everything after the network header. */
 static inline uint16_t frame_transport_checksum(const struct frame *f, uint8_t protocol)
 {
 	const uint8_t *ip = f->bytes + f->network;
@@ -120,7 +121,7 @@ static inline uint16_t frame_transport_checksum(const struct frame *f, uint8_t p
 	return sum_fold(sum_add(sum, f->bytes + f->transport, n));
 }
 
-/* Sums both headers anew; a UDP sum of 0 stays if `keep_zero`. */
+/* Recomputes the IP and UDP checksums. With `keep_zero`, a UDP checksum of 0 is left alone. */
 static inline void frame_update_checksums(struct frame *f, bool keep_zero)
 {
 	uint8_t *ip = f->bytes + f->network, *sum = f->bytes + f->transport + 6;
@@ -139,7 +140,10 @@ static inline void frame_update_checksums(struct frame *f, bool keep_zero)
 
 /* ---- frames ---- */
 
-/* MAC addresses (ours is that of loopback, which TEST_RUN takes) and VLAN tags. */
+/*
+ * Writes the MAC addresses and VLAN tags. The destination is the all-zero address of the loopback
+ * device, which BPF_PROG_TEST_RUN uses.
+ */
 static inline void frame_ethernet(struct frame *f, uint16_t type, unsigned int tags)
 {
 	static const uint8_t peer[6] = {2, 0, 0, 0, 0, 1};
@@ -155,7 +159,7 @@ static inline void frame_ethernet(struct frame *f, uint16_t type, unsigned int t
 	f->v6 = type == 0x86dd;
 }
 
-/* An IP header for `n` bytes of `protocol`, with 4 * `words` bytes of options (IPv4). */
+/* Writes an IP header without options for a payload of `n` bytes of `protocol`. */
 static inline void frame_ip(struct frame *f, const uint8_t source[16],
 			    const uint8_t destination[16], uint8_t protocol, size_t n)
 {
@@ -189,7 +193,7 @@ static inline uint8_t *frame_payload(struct frame *f)
 	return f->bytes + f->transport + 8;
 }
 
-/* The headers of IP and UDP for a probe; the sum of UDP is 0. */
+/* Writes the IP and UDP headers of a probe, with a UDP checksum of 0. */
 static inline void frame_udp(struct frame *f, const uint8_t source[16],
 			     const uint8_t destination[16], uint16_t port)
 {
@@ -199,7 +203,9 @@ static inline void frame_udp(struct frame *f, const uint8_t source[16],
 	put16(f->bytes + f->transport + 4, 8 + KERNEL_PROBE_BYTES);
 }
 
-/* Signs with the key that the datagram names; a MAC of zeros if there is none. */
+/*
+ * Signs the datagram with the key whose ID it contains. The MAC is all zeros if that ID is unknown.
+ */
 static inline void frame_sign(struct frame *f)
 {
 	uint8_t *p = frame_payload(f);
@@ -215,7 +221,7 @@ static inline void frame_sign(struct frame *f)
 	memcpy(p + KERNEL_SIGNED_BYTES, mac, sizeof(mac));
 }
 
-/* Where the fields are in the datagram. */
+/* Offsets of the fields in the datagram. */
 enum {
 	AT_VERSION = 4,
 	AT_TYPE,
@@ -239,7 +245,7 @@ enum {
 	AT_MAC = 104,
 };
 
-/* A signed probe of node `from` by `link`, which is IPv4 for 0 and IPv6 for 1. */
+/* Returns a signed probe from node `from` on `link`. Link 0 is IPv4 and link 1 is IPv6. */
 static inline struct frame frame_probe(uint8_t from, uint8_t link, unsigned int tags,
 				       uint64_t stamp)
 {

@@ -2,8 +2,11 @@
 #ifndef HF_TESTS_KERNEL_RIG_H
 #define HF_TESTS_KERNEL_RIG_H
 
-/* The embedded BPF object in the kernel, its state map in memory, and BPF_PROG_TEST_RUN on it.
- * In a network namespace of its own, with our addresses on loopback. */
+/*
+ * Loads the embedded BPF object into the kernel, maps its state map into memory, and runs its
+ * programs with BPF_PROG_TEST_RUN. The tests run in a private network namespace that has the local
+ * node's addresses on the loopback device.
+ */
 
 #include "hb/bpf/object.h"
 #include "tests/unit/kernel_frame.h"
@@ -20,7 +23,7 @@
 #define PASS   TC_ACT_UNSPEC
 #define DROP   TC_ACT_SHOT
 #define ANSWER TC_ACT_REDIRECT
-#define NONE   KERNEL_COUNT_COUNT_ /* nothing is counted */
+#define NONE   KERNEL_COUNT_COUNT_ /* No counter is expected to change. */
 #define SECOND 1000000ULL
 
 enum test_program { PROG_INGRESS, PROG_EGRESS, PROG_INGRESS_L3, PROG_EGRESS_L3, PROG_COUNT };
@@ -29,12 +32,13 @@ static struct {
 	struct bpf_object *object;
 	struct bpf_program *program[PROG_COUNT];
 	struct kernel_state *state;
-	int addresses; /* the map */
+	int addresses; /* Descriptor of the address map. */
 } bpf_fixture;
 
-static const char *const program_names[] = {"hf_ingress", "hf_egress", "hf_ingress_l3", "hf_egress_l3"};
+static const char *const program_names[] = {"hf_ingress", "hf_egress", "hf_ingress_l3",
+					    "hf_egress_l3"};
 
-/* 0, or -errno with a line on stderr. */
+/* Returns 0, or -errno after libbpf has printed a message to stderr. */
 static inline int load_bpf_object(void)
 {
 	LIBBPF_OPTS(bpf_object_open_opts, opts, .object_name = "holdfast");
@@ -49,7 +53,8 @@ static inline int load_bpf_object(void)
 	if (r < 0)
 		return r;
 	for (int i = 0; i < PROG_COUNT; i++) {
-		bpf_fixture.program[i] = bpf_object__find_program_by_name(bpf_fixture.object, program_names[i]);
+		bpf_fixture.program[i] =
+			bpf_object__find_program_by_name(bpf_fixture.object, program_names[i]);
 		if (!bpf_fixture.program[i])
 			return -ENOENT;
 	}
@@ -65,7 +70,7 @@ static inline int load_bpf_object(void)
 	return bpf_fixture.addresses < 0 ? -ENOENT : 0;
 }
 
-/* What the verifier said. */
+/* Prints the size, verifier statistics and load time of each program. */
 static inline void print_verifier_stats(void)
 {
 	for (int i = 0; i < PROG_COUNT; i++) {
@@ -82,8 +87,10 @@ static inline void print_verifier_stats(void)
 	}
 }
 
-/* Runs a program on the frame, which becomes what it has made of it. Returns its verdict, or
- * -errno. */
+/*
+ * Runs a program on the frame and replaces the frame with the program's output. Returns the
+ * program's verdict, or -errno.
+ */
 static inline int run_bpf_program(enum test_program program, struct frame *f)
 {
 	static uint8_t out[4096];
@@ -98,7 +105,7 @@ static inline int run_bpf_program(enum test_program program, struct frame *f)
 	return (int)opts.retval;
 }
 
-/* `how`: 1, or KERNEL_ADDRESS_MUTED. */
+/* `how` is 1 or KERNEL_ADDRESS_MUTED. */
 static inline void protect_address(const uint8_t fip[16], __u32 how)
 {
 	lease_set_hint_bit(bpf_fixture.state, fip);
@@ -115,8 +122,11 @@ static inline void swap_bytes(uint8_t *a, uint8_t *b, size_t n)
 	}
 }
 
-/* What is to come of the probe, but for the time in `token`. */
-static inline struct frame build_expected_reply(const struct frame *probe, uint64_t token, uint8_t flags)
+/*
+ * Builds the expected reply to a probe. The time cannot be predicted, so it is taken from `token`.
+ */
+static inline struct frame build_expected_reply(const struct frame *probe, uint64_t token,
+						uint8_t flags)
 {
 	struct frame f = *probe;
 	uint8_t *ip = f.bytes + f.network, *p = frame_payload(&f);
@@ -137,13 +147,14 @@ static inline struct frame build_expected_reply(const struct frame *probe, uint6
 	put64(p + AT_LEASE, flags & KERNEL_FLAG_GRANT ? bpf_fixture.state->grant_lease_us : 0);
 	put64(p + AT_TO_LEASE_EPOCH, bpf_fixture.state->lease_epoch);
 	put64(p + AT_PROGRESS, bpf_fixture.state->progress);
-	put64(p + AT_AGE, now > bpf_fixture.state->progress_at ? now - bpf_fixture.state->progress_at : 0);
+	put64(p + AT_AGE,
+	      now > bpf_fixture.state->progress_at ? now - bpf_fixture.state->progress_at : 0);
 	frame_sign(&f);
 	frame_update_checksums(&f, true);
 	return f;
 }
 
-/* ---- what the programs make of a frame, and of the state ---- */
+/* ---- checks of the output frame and the state map ---- */
 
 static inline int reset_state_map(void **)
 {
@@ -153,8 +164,12 @@ static inline int reset_state_map(void **)
 	return 0;
 }
 
-/* All counters, and all the rest of the state, but for `count` are as in `was`. */
-static inline void check_state_unchanged(const char *name, const struct kernel_state *was, unsigned int count)
+/*
+ * Checks that counter `count` has risen by one and that the rest of the state map still equals
+ * `was`.
+ */
+static inline void check_state_unchanged(const char *name, const struct kernel_state *was,
+					 unsigned int count)
 {
 	struct kernel_state is = *bpf_fixture.state;
 
@@ -167,9 +182,12 @@ static inline void check_state_unchanged(const char *name, const struct kernel_s
 		fail_msg("%s: the state has changed", name);
 }
 
-/* `got` is, byte by byte, the answer to `probe`, made after `before`. Returns its flags. */
+/*
+ * Checks byte by byte that `got` is the reply to `probe` and was made after `before`. Returns the
+ * flags of the reply.
+ */
 static inline uint8_t check_reply_bytes(const char *name, const struct frame *probe,
-				  const struct frame *got, uint64_t before)
+					const struct frame *got, uint64_t before)
 {
 	const uint8_t *payload = got->bytes + probe->transport + 8;
 	uint64_t token = get_be(payload + AT_TOKEN, 8);
@@ -185,10 +203,11 @@ static inline uint8_t check_reply_bytes(const char *name, const struct frame *pr
 	return payload[AT_FLAGS];
 }
 
-/* Runs an authentic probe, and returns the flags of its answer. */
+/* Runs a correctly signed probe and returns the flags of the reply. */
 static inline uint8_t check_probe_answered(const char *name, struct frame probe)
 {
-	uint64_t before = clock_boottime().us, answered = bpf_fixture.state->count[KERNEL_COUNT_ANSWERED];
+	uint64_t before = clock_boottime().us,
+		 answered = bpf_fixture.state->count[KERNEL_COUNT_ANSWERED];
 	struct frame got = probe;
 	int r = run_bpf_program(PROG_INGRESS, &got);
 

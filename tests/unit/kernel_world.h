@@ -3,8 +3,9 @@
 #define HF_TESTS_KERNEL_WORLD_H
 
 /*
- * The kernel path of node 0 in the namespace "here" of tests/unit/netns.h; "there" are node 1 and
- * 2, as bare sockets that send what the test makes. Link 0 is IPv4, link 1 IPv6.
+ * Runs the BPF datapath of node 0 in the namespace `here` of tests/unit/netns.h. Nodes 1 and 2 are
+ * plain sockets in the namespace `there` and send datagrams built by the test. Link 0 is IPv4 and
+ * link 1 is IPv6.
  */
 
 #include "tests/unit/netns.h"
@@ -20,20 +21,20 @@
 #define KW_PORT	   17410
 #define KW_NODES   3
 #define KW_LINKS   2
-#define KW_INC	   1000 /* incarnation of node 0 */
-#define KW_PEER	   7	/* of its peers */
+#define KW_INC	   1000 /* Incarnation of node 0. */
+#define KW_PEER	   7	/* Incarnation of its peers. */
 #define KW_CLUSTER 77
 #define LONG_US	   (600 * USEC_PER_SEC)
 
 struct bpf_net_fixture {
 	struct netns_fixture *w;
 	struct hb_bpf *kernel;
-	struct hb_bpf_config config; /* of the next agent */
+	struct hb_bpf_config config; /* Used by the next daemon that starts. */
 	char error[HB_ERROR_SIZE];
 	struct hb_keys hb_keys;
 	struct hb_probe_keys keys;
-	int ours[KW_LINKS];	      /* the sockets of an agent here */
-	int peer[KW_NODES][KW_LINKS]; /* there; of node 1 and 2 */
+	int ours[KW_LINKS];	      /* The sockets that the local daemon would have. */
+	int peer[KW_NODES][KW_LINKS]; /* Sockets of nodes 1 and 2, in the remote namespace. */
 	uint64_t stamp;
 };
 
@@ -63,7 +64,7 @@ static inline int try_attach_datapath(struct bpf_net_fixture *k)
 	return hb_bpf_attach_all(k->kernel, k->error);
 }
 
-/* A new agent: loads, attaches, begins. */
+/* Loads, attaches and activates the datapath, as a starting daemon does. */
 static inline void start_datapath(struct bpf_net_fixture *k, uint64_t incarnation)
 {
 	if (try_load_datapath(k) < 0 || try_attach_datapath(k) < 0)
@@ -71,8 +72,9 @@ static inline void start_datapath(struct bpf_net_fixture *k, uint64_t incarnatio
 	hb_bpf_set_incarnation(k->kernel, incarnation);
 }
 
-/* Addresses of all nodes on `here` and `there`. */
-static inline void add_node_addresses(struct bpf_net_fixture *k, const char *here, const char *there)
+/* Adds the addresses of all nodes to the interfaces `here` and `there`. */
+static inline void add_node_addresses(struct bpf_net_fixture *k, const char *here,
+				      const char *there)
 {
 	shell("ip addr add 10.0.0.1/24 dev %s && ip addr add fd00::1/64 dev %s nodad", here, here);
 	shell_there(k->w,
@@ -104,7 +106,7 @@ static inline void open_peer_sockets(struct bpf_net_fixture *k)
 	enter_netns(k->w->here);
 }
 
-/* Namespaces and keys; no addresses yet. */
+/* Creates the namespaces and keys, but no addresses. */
 static inline int bpf_net_setup_bare(void **state)
 {
 	static struct bpf_net_fixture world;
@@ -113,11 +115,11 @@ static inline int bpf_net_setup_bare(void **state)
 
 	*k = (struct bpf_net_fixture){.ours = {-1, -1}, .peer = {{-1, -1}, {-1, -1}, {-1, -1}}};
 	k->config = (struct hb_bpf_config){.cluster_id = KW_CLUSTER,
-					      .n_nodes = KW_NODES,
-					      .n_links = KW_LINKS,
-					      .port = KW_PORT,
-					      .votes = {1, 1, 1},
-					      .keys = &k->hb_keys};
+					   .n_nodes = KW_NODES,
+					   .n_links = KW_LINKS,
+					   .port = KW_PORT,
+					   .votes = {1, 1, 1},
+					   .keys = &k->hb_keys};
 	for (unsigned int n = 0; n < KW_NODES; n++)
 		for (unsigned int l = 0; l < KW_LINKS; l++)
 			k->config.address[n][l] = endpoint(node_link_ip(n, l), KW_PORT);
@@ -127,7 +129,7 @@ static inline int bpf_net_setup_bare(void **state)
 	return netns_setup((void **)&k->w);
 }
 
-/* All nodes are up, on these interfaces. */
+/* Configures and starts all nodes on the given interfaces. */
 static inline void bring_up_nodes(struct bpf_net_fixture *k, const char *here, const char *there)
 {
 	add_node_addresses(k, here, there);
@@ -157,8 +159,10 @@ static inline int bpf_net_teardown(void **state)
 	return netns_teardown((void **)&k->w);
 }
 
-#define KERNEL_TEST(what) TEST_WITH(what, struct bpf_net_fixture *k, bpf_net_setup, bpf_net_teardown)
-#define BARE_TEST(what)	  TEST_WITH(what, struct bpf_net_fixture *k, bpf_net_setup_bare, bpf_net_teardown)
+#define KERNEL_TEST(what) \
+	TEST_WITH(what, struct bpf_net_fixture *k, bpf_net_setup, bpf_net_teardown)
+#define BARE_TEST(what) \
+	TEST_WITH(what, struct bpf_net_fixture *k, bpf_net_setup_bare, bpf_net_teardown)
 
 static inline uint64_t datapath_counter(const struct bpf_net_fixture *k, enum kernel_count counter)
 {
@@ -175,17 +179,19 @@ static inline ha_time next_probe_stamp(struct bpf_net_fixture *k)
 	return (ha_time){k->stamp};
 }
 
-/* What node 1 or 2 asks, but for the fields that follow: PROBE(k, .outside = true). */
+/*
+ * A default probe from node 1 or 2. Further arguments override fields: PROBE(k, .outside = true).
+ */
 #pragma GCC diagnostic ignored "-Woverride-init"
-#define PROBE(k, ...)                              \
-	(&(struct bpf_probe_request){.incarnation = KW_PEER,   \
-			 .stamp = next_probe_stamp(k),     \
-			 .lease_epoch = 3,         \
-			 .installed = 3,           \
-			 .to_incarnation = KW_INC, \
-			 __VA_ARGS__})
+#define PROBE(k, ...)                                              \
+	(&(struct bpf_probe_request){.incarnation = KW_PEER,       \
+				     .stamp = next_probe_stamp(k), \
+				     .lease_epoch = 3,             \
+				     .installed = 3,               \
+				     .to_incarnation = KW_INC,     \
+				     __VA_ARGS__})
 
-/* The answer to such a probe of node 1 by link 0. */
+/* Sends such a probe from node 1 on link 0 and returns the reply. */
 #define PROBE_REPLY(k, ...) probe_and_wait(k, 1, 0, PROBE(k, __VA_ARGS__))
 
 static inline struct hb_probe_route probe_route_from(unsigned int node, unsigned int link)
@@ -194,22 +200,23 @@ static inline struct hb_probe_route probe_route_from(unsigned int node, unsigned
 		.cluster_id = KW_CLUSTER, .from = (uint8_t)node, .to = 0, .link = (uint8_t)link};
 }
 
-/* The next probe of node 1, as it goes by `link`. */
-static inline void encode_next_probe(struct bpf_net_fixture *k, unsigned int link, uint8_t ret[HB_PROBE_BYTES])
+/* Encodes the next probe of node 1 for `link`. */
+static inline void encode_next_probe(struct bpf_net_fixture *k, unsigned int link,
+				     uint8_t ret[HB_PROBE_BYTES])
 {
 	struct hb_probe_route route = probe_route_from(1, link);
 
 	hb_probe_encode(&route, PROBE(k), &k->keys, ret);
 }
 
-static inline void send_raw_from_peer(struct bpf_net_fixture *k, unsigned int node, unsigned int link,
-			  const void *data, size_t n)
+static inline void send_raw_from_peer(struct bpf_net_fixture *k, unsigned int node,
+				      unsigned int link, const void *data, size_t n)
 {
 	assert_true(send_datagram_to(k->peer[node][link], node_link_ip(0, link), KW_PORT, data, n));
 }
 
-static inline void send_probe_from_peer(struct bpf_net_fixture *k, unsigned int node, unsigned int link,
-			   const struct bpf_probe_request *probe)
+static inline void send_probe_from_peer(struct bpf_net_fixture *k, unsigned int node,
+					unsigned int link, const struct bpf_probe_request *probe)
 {
 	struct hb_probe_route route = probe_route_from(node, link);
 	uint8_t data[HB_PROBE_BYTES];
@@ -218,9 +225,9 @@ static inline void send_probe_from_peer(struct bpf_net_fixture *k, unsigned int 
 	send_raw_from_peer(k, node, link, data, sizeof data);
 }
 
-/* The next answer that `node` gets by `link` within `ms`. */
-static inline bool receive_probe_reply(struct bpf_net_fixture *k, unsigned int node, unsigned int link, int ms,
-			      struct bpf_probe_reply *ret)
+/* Receives the next reply to `node` on `link`. Returns false if none arrives within `ms`. */
+static inline bool receive_probe_reply(struct bpf_net_fixture *k, unsigned int node,
+				       unsigned int link, int ms, struct bpf_probe_reply *ret)
 {
 	struct hb_probe_route route = probe_route_from(node, link);
 	uint8_t data[HB_PROBE_BYTES + 1];
@@ -237,9 +244,10 @@ static inline bool receive_probe_reply(struct bpf_net_fixture *k, unsigned int n
 	return true;
 }
 
-/* Sends `probe`, and waits for its answer. */
+/* Sends `probe` and waits for the reply. */
 static inline struct bpf_probe_reply probe_and_wait(struct bpf_net_fixture *k, unsigned int node,
-					 unsigned int link, const struct bpf_probe_request *probe)
+						    unsigned int link,
+						    const struct bpf_probe_request *probe)
 {
 	struct bpf_probe_reply answer;
 
@@ -262,17 +270,19 @@ static inline void probe_on_both_links(struct bpf_net_fixture *k)
 		probe_and_wait(k, 1, link, PROBE(k));
 }
 
-/* Nothing came of what node 1 sent by link 0 before: what comes next is the answer to a plain
- * probe. A veth keeps the order. */
+/*
+ * Asserts that the earlier datagrams of node 1 on link 0 got no reply. A veth device preserves
+ * order, so it is enough that the next reply is the one to a new, plain probe.
+ */
 static inline void assert_no_probe_reply(struct bpf_net_fixture *k)
 {
 	PROBE_REPLY(k);
 	assert_false(readable(k->peer[1][0], 0));
 }
 
-/* ---- floating IPs under lease ---- */
+/* ---- floating IPs and the lease filter ---- */
 
-/* What the agent reads of its lease. */
+/* Reads the lease from the state map, as the daemon does. */
 static inline struct hb_bpf_lease read_datapath_lease(struct bpf_net_fixture *k)
 {
 	struct hb_bpf_lease lease;
@@ -281,9 +291,12 @@ static inline struct hb_bpf_lease read_datapath_lease(struct bpf_net_fixture *k)
 	return lease;
 }
 
-/* The kernel grants node 1 leases of `lease_us` from epoch `excluded` on; 0 us: it grants none.
- * Returns when it did so last. */
-static inline ha_time delegate_grants(struct bpf_net_fixture *k, uint64_t lease_us, uint64_t excluded)
+/*
+ * Lets the kernel grant node 1 leases of `lease_us` from epoch `excluded` on. A `lease_us` of 0
+ * revokes the delegation. Returns the time of the kernel's latest grant.
+ */
+static inline ha_time delegate_grants(struct bpf_net_fixture *k, uint64_t lease_us,
+				      uint64_t excluded)
 {
 	struct delegation d = {.lease_us = lease_us,
 			       .incarnation[1] = lease_us ? KW_PEER : 0,
@@ -299,7 +312,7 @@ static inline int protect_fip(struct hb_bpf *kernel, const char *ip)
 	return hb_bpf_protect_address(kernel, parse_test_ip(ip).family, parse_test_ip(ip).bytes);
 }
 
-/* As the agent does: protected first, then added. */
+/* Protects the address before adding it, as the daemon does. */
 static inline void add_fip(struct bpf_net_fixture *k, const char *interface, const char *ip)
 {
 	assert_int_equal(protect_fip(k->kernel, ip), 0);
@@ -312,15 +325,22 @@ static inline void add_fips(struct bpf_net_fixture *k)
 	add_fip(k, "left", V6);
 }
 
-/* Whether the host of `namespace` gets an answer. It waits for long only if one is `expected`. */
-static inline bool ping_succeeds(struct bpf_net_fixture *k, int namespace, const char *ip, bool expected)
+/*
+ * Returns whether a ping from `namespace` is answered. The timeout is long only if a reply is
+ * `expected`.
+ */
+static inline bool ping_succeeds(struct bpf_net_fixture *k, int namespace, const char *ip,
+				 bool expected)
 {
 	return succeeds_in(
 		namespace, k->w->here,
 		format_text("ping -c 1 -W %s %s >/dev/null 2>&1", expected ? "20" : "0.3", ip));
 }
 
-/* Of the other host; `known`: it need not ask for the hardware address. */
+/*
+ * Pings `ip` from the remote host. With `cached`, that host already has the MAC address in its
+ * neighbour table.
+ */
 static inline void check_ping(struct bpf_net_fixture *k, const char *ip, bool cached, bool answered)
 {
 	shell_there(k->w, "ip neigh flush dev right nud all");
@@ -332,7 +352,7 @@ static inline void check_ping(struct bpf_net_fixture *k, const char *ip, bool ca
 			 answered ? "not " : "");
 }
 
-/* Neither floating IP is answered. */
+/* Checks that neither floating IP answers a ping. */
 static inline void check_fips_blocked(struct bpf_net_fixture *k)
 {
 	for (int cached = 0; cached < 2; cached++) {
@@ -343,7 +363,8 @@ static inline void check_fips_blocked(struct bpf_net_fixture *k)
 
 static inline void set_lease_duration(struct bpf_net_fixture *k, uint64_t number, uint64_t us)
 {
-	hb_bpf_set_lease(k->kernel, number, us ? ha_time_add(clock_boottime(), us) : HA_TIME_ZERO, 3, 3);
+	hb_bpf_set_lease(k->kernel, number, us ? ha_time_add(clock_boottime(), us) : HA_TIME_ZERO,
+			 3, 3);
 }
 
 static inline void send_announcement(const char *ip)
@@ -351,12 +372,15 @@ static inline void send_announcement(const char *ip)
 	uint8_t data[PACKET_ND_SIZE];
 	int r = send_broadcast("left", data, build_announcement(data, ip, false));
 
-	assert_true(r == 0 || r == -ENOBUFS); /* what is dropped on its way out may be told so */
+	assert_true(r == 0 || r == -ENOBUFS); /* A packet dropped on egress may yield ENOBUFS. */
 }
 
-/* ---- where programs are attached ---- */
+/* ---- attach points ---- */
 
-/* Whether programs are at tcx; false: at tc, as on kernels without it. */
+/*
+ * Returns true if programs attach through tcx, and false if they use tc filters, as on kernels
+ * without tcx.
+ */
 static inline bool uses_tcx(void)
 {
 	struct hook_state seat;
@@ -364,7 +388,10 @@ static inline bool uses_tcx(void)
 	return loader_query_tcx_hook(&(struct iface_hook){.index = 1}, 0, &seat) >= 0;
 }
 
-/* Somebody takes our programs away: `what` is "ingress", "egress" or "clsact" for both. */
+/*
+ * Detaches the programs as another tool might. `hook_name` is "ingress", "egress", or "clsact" for
+ * both.
+ */
 static inline void detach_externally(const char *interface, const char *hook_name)
 {
 	struct iface_hook hook = {.index = (int)if_nametoindex(interface)};
@@ -382,14 +409,16 @@ static inline void detach_externally(const char *interface, const char *hook_nam
 		assert_int_equal(loader_detach_hook(&hook, NULL, error), 0);
 }
 
-/* The id of our program on that way of the interface; 0: none. */
+/*
+ * Returns the ID of the Holdfast program on that hook of the interface, or 0 if none is attached.
+ */
 static inline int attached_program_id(const char *interface, bool egress)
 {
 	return loader_get_hook_program_id(
 		&(struct iface_hook){.index = (int)if_nametoindex(interface), .egress = egress});
 }
 
-/* A classifier of somebody else, which returns `verdict` for everything. */
+/* Loads a third-party classifier that returns `verdict` for every packet. */
 static inline int load_foreign_program(int verdict)
 {
 	const struct bpf_insn code[] = {
@@ -402,8 +431,9 @@ static inline int load_foreign_program(int verdict)
 	return fd;
 }
 
-/* Such a one as a filter of tc on `left`. */
-static inline void attach_foreign_filter(bool egress, uint32_t handle, uint32_t priority, int verdict)
+/* Attaches such a classifier to `left` as a tc filter. */
+static inline void attach_foreign_filter(bool egress, uint32_t handle, uint32_t priority,
+					 int verdict)
 {
 	LIBBPF_OPTS(bpf_tc_hook, hook, .ifindex = (int)if_nametoindex("left"),
 		    .attach_point = egress ? BPF_TC_EGRESS : BPF_TC_INGRESS);
@@ -414,7 +444,7 @@ static inline void attach_foreign_filter(bool egress, uint32_t handle, uint32_t 
 	assert_int_equal(bpf_tc_attach(&hook, &opts), 0);
 }
 
-/* Runs all tests with tcx, if this kernel has it, and as on one without. */
+/* Runs all tests with tcx, if the kernel has it, and then again without tcx. */
 static inline int run_with_and_without_tcx(void)
 {
 	int failed = uses_tcx() ? tests_run(NULL, NULL) : 0;
@@ -435,14 +465,14 @@ static inline bool bpf_tests_allowed(void)
 	return false;
 }
 
-/* Announces both floating IPs. Returns how many such announcements the other host has seen. */
+/* Announces both floating IPs. Returns how many announcements of them the remote host has seen. */
 static inline unsigned int announce_and_count(struct bpf_net_fixture *k)
 {
 	unsigned int before = count_announcements(k->w, "10.0.0.1");
 
 	send_announcement(V4);
 	send_announcement(V6);
-	send_announcement("10.0.0.1"); /* all before this have come when it has */
+	send_announcement("10.0.0.1"); /* A marker: it arrives after the other two. */
 	(void)await_announcement(k->w, "10.0.0.1", false, before);
 	return count_announcements(k->w, V4) + count_announcements(k->w, V6);
 }

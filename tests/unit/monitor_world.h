@@ -2,7 +2,10 @@
 #ifndef HF_TESTS_MONITOR_WORLD_H
 #define HF_TESTS_MONITOR_WORLD_H
 
-/* A loop with the real monitor process, and what it said. The configuration is filled by hand. */
+/*
+ * An event loop with the real monitor process, and a log of the results that it reports. Tests fill
+ * in the configuration directly.
+ */
 
 #include "include/monitor.h"
 #include "tests/unit/test.h"
@@ -18,8 +21,9 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#define TEST_TIMEOUT_US  (60 * USEC_PER_SEC) /* for what must happen: a loaded machine may be slow */
-#define REPORTS_MAX 4096
+/* Limit for waits; long, because a loaded machine may be slow. */
+#define TEST_TIMEOUT_US (60 * USEC_PER_SEC)
+#define REPORTS_MAX	4096
 
 struct seen_report {
 	uint16_t monitor;
@@ -35,44 +39,51 @@ struct monitor_fixture {
 	struct monitors *monitors;
 	struct seen_report reports[REPORTS_MAX];
 	size_t n;
-	size_t read; /* up to there they were awaited */
+	size_t read; /* Number of reports that tests have consumed. */
 	unsigned int deaths;
 	uint64_t restart_delay_us;
 	char death[EVENT_TEXT_SIZE];
 	char directory[64];
 };
 
-/* ---- in the place of holdfast-work ---- */
+/* ---- replacement for the worker program ---- */
 
-/* A configuration that was filled by hand has no text. So the text is "0" or "1": which of these it
- * is. They must be filled when the jobs are made, for those are copies of this process. */
+/*
+ * A configuration that was filled in directly has no text to pass to the worker. The text is
+ * therefore "0" or "1", an index into this array. The entries must be complete before the job
+ * runner is created, because it forks this process.
+ */
 static const struct config *worker_configs[2];
-static volatile pid_t *worker_pid; /* the newest one, in shared memory */
+static volatile pid_t *worker_pid; /* The latest worker, in shared memory. */
 
 static inline int fake_worker_main(int, char **)
 {
 	char which;
 
 	*worker_pid = getpid();
-	return read(STDIN_FILENO, &which, 1) == 1 ? monitor_run_event_loop(worker_configs[which == '1']) : 1;
+	return read(STDIN_FILENO, &which, 1) == 1
+		       ? monitor_run_event_loop(worker_configs[which == '1'])
+		       : 1;
 }
 
 static inline struct proc_jobs *create_worker_jobs(sd_event *event, const struct config *config)
 {
-	const struct proc_fork_server resident = {.argv = {"test-work"}, .job_main = fake_worker_main};
+	const struct proc_fork_server resident = {.argv = {"test-work"},
+						  .job_main = fake_worker_main};
 	struct proc_jobs *jobs = NULL;
 
 	worker_configs[0] = config;
 	worker_pid = mmap(NULL, sizeof *worker_pid, PROT_READ | PROT_WRITE,
-			    MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+			  MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	assert_true(worker_pid != MAP_FAILED);
 	assert_int_equal(proc_jobs_new_fork_server(event, 0, &resident, &jobs), 0);
 	return jobs;
 }
 
-/* ---- the world ---- */
+/* ---- fixture ---- */
 
-static inline void on_monitor_result(uint16_t monitor, uint8_t status, const char *text, void *userdata)
+static inline void on_monitor_result(uint16_t monitor, uint8_t status, const char *text,
+				     void *userdata)
 {
 	struct monitor_fixture *w = userdata;
 	struct seen_report *s;
@@ -131,7 +142,10 @@ static inline int monitor_fixture_teardown(void **state)
 	return 0;
 }
 
-/* A monitor that checks often, to be filled in; the defaults of the file where it matters. */
+/*
+ * Adds a monitor with a short interval, for the test to complete. Settings that matter have the
+ * defaults of the configuration file.
+ */
 static inline struct monitor_config *add_monitor(struct monitor_fixture *w, enum monitor_type type)
 {
 	struct monitor_config *m = &w->config->monitors[w->config->n_monitors];
@@ -145,7 +159,7 @@ static inline struct monitor_config *add_monitor(struct monitor_fixture *w, enum
 	return m;
 }
 
-/* `script` for /bin/sh; "D" is the test's directory. */
+/* Adds a monitor that runs `script` with /bin/sh. $D is the test's directory. */
 static inline struct monitor_config *add_script(struct monitor_fixture *w, const char *script)
 {
 	struct monitor_config *m = add_monitor(w, MONITOR_SCRIPT);
@@ -189,7 +203,7 @@ static inline void enable_all_monitors(struct monitor_fixture *w)
 		monitor_set_running(w->monitors, i, true, false);
 }
 
-/* One turn of the loop, as the agent does it, of at most `us`. */
+/* Runs one iteration of the event loop as the daemon does, waiting for at most `us`. */
 static inline void run_loop_once(struct monitor_fixture *w, uint64_t us)
 {
 	uint64_t left_us = ha_time_since(monitor_deadline(w->monitors), clock_boottime());
@@ -207,7 +221,7 @@ static inline void run_loop_for(struct monitor_fixture *w, uint64_t us)
 		run_loop_once(w, 10000);
 }
 
-/* The monitor process, once there is one that lives. */
+/* Waits until a monitor process is running, and returns its PID. */
 static inline pid_t await_worker(struct monitor_fixture *w)
 {
 	ha_time until = ha_time_add(clock_boottime(), TEST_TIMEOUT_US);
@@ -219,7 +233,7 @@ static inline pid_t await_worker(struct monitor_fixture *w)
 	return *worker_pid;
 }
 
-/* The next verdict of this monitor that was not awaited yet. */
+/* Waits for the next unconsumed result of this monitor. */
 static inline const struct seen_report *await_result(struct monitor_fixture *w, uint16_t monitor)
 {
 	ha_time until = ha_time_add(clock_boottime(), TEST_TIMEOUT_US);
@@ -234,9 +248,9 @@ static inline const struct seen_report *await_result(struct monitor_fixture *w, 
 	}
 }
 
-/* Waits until it says this; others between are passed over. */
+/* Waits until the monitor reports `status`, skipping other results. */
 static inline const struct seen_report *await_status(struct monitor_fixture *w, uint16_t monitor,
-					      enum monitor_status status)
+						     enum monitor_status status)
 {
 	ha_time until = ha_time_add(clock_boottime(), TEST_TIMEOUT_US);
 
@@ -259,7 +273,7 @@ static inline void expect_healthy(struct monitor_fixture *w, uint16_t monitor)
 		fail_msg("monitor %u: %u \"%s\"", monitor, s->status, s->text);
 }
 
-/* The next verdict is an error with exactly this text. */
+/* Checks that the next result is an error with exactly this text. */
 static inline void expect_error(struct monitor_fixture *w, uint16_t monitor, const char *text)
 {
 	const struct seen_report *s = await_result(w, monitor);

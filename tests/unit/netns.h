@@ -3,9 +3,10 @@
 #define HF_TESTS_NETNS_H
 
 /*
- * A pair of network namespaces for tests of net/: "here", in which the test runs, has the link
- * `left`; "there", the other host, has its peer `right`, 02:00:00:00:00:02. They belong to
- * nobody but this process and vanish with it. Each test gets fresh ones.
+ * A pair of network namespaces for the network tests. The test runs in `here`, which has the
+ * interface `left`. The remote host is `there` and has the veth peer `right`, with the MAC address
+ * 02:00:00:00:00:02. The namespaces are private to this process and disappear with it. Each test
+ * gets a new pair.
  */
 
 #include "include/net.h"
@@ -21,7 +22,7 @@
 #define LEFT_MAC  "02:00:00:00:00:01"
 #define RIGHT_MAC "02:00:00:00:00:02"
 
-/* Addresses for floating IPs, in the subnets of give_addresses(). */
+/* Addresses for floating IPs, in the subnets of add_host_addresses(). */
 #define V4 "10.0.0.99"
 #define V6 "fd00::99"
 
@@ -31,7 +32,7 @@ static const uint8_t left_mac[6] = {2, 0, 0, 0, 0, 1}, right_mac[6] = {2, 0, 0, 
 #define TRACE_SIZE 4096
 
 struct seen_packet {
-	ha_time at; /* when the kernel of "there" received it */
+	ha_time at; /* When the kernel of the remote host received it. */
 	size_t size;
 	uint16_t protocol;
 	uint8_t source[6];
@@ -40,13 +41,13 @@ struct seen_packet {
 };
 
 struct netns_fixture {
-	int here, there; /* namespaces */
-	int sniffer;	 /* on `right` */
+	int here, there; /* Namespace descriptors. */
+	int sniffer;	 /* Packet socket on `right`. */
 	struct net *net;
-	struct net_event log[LOG_SIZE]; /* all events so far that are about an address */
+	struct net_event log[LOG_SIZE]; /* All events so far that concern a floating IP. */
 	size_t log_n;
-	unsigned int changes; /* NET_EVENT_ADDRESSES_CHANGED */
-	unsigned int links;   /* NET_EVENT_LINKS_CHANGED */
+	unsigned int changes; /* Number of NET_EVENT_ADDRESSES_CHANGED events. */
+	unsigned int links;   /* Number of NET_EVENT_LINKS_CHANGED events. */
 	struct seen_packet trace[TRACE_SIZE];
 	size_t trace_n;
 };
@@ -56,7 +57,7 @@ static inline void enter_netns(int namespace)
 	assert_int_equal(setns(namespace, CLONE_NEWNET), 0);
 }
 
-/* Runs it in `namespace`, and goes on in `back`. */
+/* Runs `command` in `namespace` and then returns to the namespace `back`. */
 static inline bool succeeds_in(int namespace, int back, const char *command)
 {
 	bool ok;
@@ -67,18 +68,21 @@ static inline bool succeeds_in(int namespace, int back, const char *command)
 	return ok;
 }
 
-/* In the shell of the other host. */
-#define shell_there(w, ...) assert_true(succeeds_in((w)->there, (w)->here, format_text(__VA_ARGS__)))
+/* Runs a shell command on the remote host and asserts that it succeeds. */
+#define shell_there(w, ...) \
+	assert_true(succeeds_in((w)->there, (w)->here, format_text(__VA_ARGS__)))
 
 static inline int namespace_new(void)
 {
 	int fd;
 
 	assert_int_equal(unshare(CLONE_NEWNET), 0);
-	fd = open("/proc/thread-self/ns/net", O_RDONLY); /* inherited by `ip` */
+	fd = open("/proc/thread-self/ns/net", O_RDONLY); /* No O_CLOEXEC: `ip` inherits it. */
 	assert_true(fd >= 0);
 	shell("ip link set lo up");
-	/* Link-local addresses of the test's links are usable at once. */
+	/*
+	 * Disable duplicate address detection, so that link-local addresses are usable immediately.
+	 */
 	shell("echo 0 >/proc/sys/net/ipv6/conf/default/accept_dad");
 	return fd;
 }
@@ -100,7 +104,7 @@ static inline int sniffer_open(const char *interface)
 	return fd;
 }
 
-/* Lays the cable, whose ends are up. */
+/* Connects the two hosts with a veth pair and brings both ends up. */
 static inline void connect_hosts(struct netns_fixture *w)
 {
 	shell("ip link add left address " LEFT_MAC " type veth peer name right");
@@ -109,7 +113,7 @@ static inline void connect_hosts(struct netns_fixture *w)
 	shell_there(w, "ip link set right up");
 }
 
-/* Links without addresses of IPv4; IPv6 has its link-local ones. */
+/* Creates the hosts. Their interfaces have only IPv6 link-local addresses. */
 static inline int netns_setup(void **state)
 {
 	struct netns_fixture *w = calloc(1, sizeof(*w));
@@ -131,7 +135,7 @@ static inline int netns_teardown(void **state)
 {
 	struct netns_fixture *w = *state;
 
-	if (!w) /* the setup failed */
+	if (!w) /* The setup failed. */
 		return 0;
 	net_free(w->net);
 	close(w->sniffer);
@@ -141,7 +145,7 @@ static inline int netns_teardown(void **state)
 	return 0;
 }
 
-/* Two lines that every test starts with: an address of its own on each side. */
+/* Gives each host one IPv4 and one IPv6 address. */
 static inline void add_host_addresses(struct netns_fixture *w)
 {
 	shell("ip addr add 10.0.0.1/24 dev left && ip addr add fd00::1/64 dev left nodad");
@@ -157,7 +161,7 @@ static inline struct net_fip_config fip_config_for(const char *ip)
 	return c;
 }
 
-/* The i-th of many in 10.0.0.0/16, from 10.0.1.0 on. */
+/* Returns the i-th address in 10.0.0.0/16, counting from 10.0.1.0. */
 static inline const char *nth_test_address(unsigned int i)
 {
 	return format_text("10.0.%u.%u", 1 + i / 256, i % 256);
@@ -168,14 +172,18 @@ static inline const char *with_prefix_length(const char *ip)
 	return format_text("%s/%d", ip, strchr(ip, ':') ? 64 : 24);
 }
 
-/* An address that can be used at once. */
+/* Adds an address that is usable immediately. */
 static inline void add_address(const char *interface, const char *ip)
 {
-	shell("ip addr add %s dev %s %s", with_prefix_length(ip), interface, strchr(ip, ':') ? "nodad" : "");
+	shell("ip addr add %s dev %s %s", with_prefix_length(ip), interface,
+	      strchr(ip, ':') ? "nodad" : "");
 }
 
-/* The other host has it, and answers for it: the kernel joins the group in which an IPv6 address
- * is asked for (RFC 4291, 2.7.1) some time after `ip` has returned. */
+/*
+ * Adds an address to the remote host and waits until that host answers for it. The kernel joins the
+ * solicited-node multicast group of an IPv6 address (RFC 4291, 2.7.1) only some time after `ip` has
+ * returned.
+ */
 static inline void add_remote_address(struct netns_fixture *w, const char *ip)
 {
 	const struct net_fip_config c = fip_config_for(ip);
@@ -196,12 +204,13 @@ static inline struct net_ip parse_test_ip(const char *ip)
 	return net_ip_from(c.family, &c.address);
 }
 
-/* CLOCK_REALTIME stamps of packets, moved to the clock that the test uses. */
+/* Converts the CLOCK_REALTIME timestamp of a packet to the boot clock, which the tests use. */
 static inline ha_time stamp_to_boot(const struct timespec *t)
 {
 	int64_t stamp = t->tv_sec * 1000000LL + t->tv_nsec / 1000;
 
-	return (ha_time){(uint64_t)(stamp - (int64_t)clock_wall_us() + (int64_t)clock_boottime().us)};
+	return (ha_time){
+		(uint64_t)(stamp - (int64_t)clock_wall_us() + (int64_t)clock_boottime().us)};
 }
 
 static inline void capture_packets(struct netns_fixture *w)
@@ -242,7 +251,7 @@ static inline void capture_packets(struct netns_fixture *w)
 	}
 }
 
-/* What was started, as the agent does it behind each step. */
+/* Adds the addresses of all started floating IPs, as the daemon does after each step. */
 static inline void add_started_fips(struct netns_fixture *w)
 {
 	while (net_add_pending_fips(w->net, clock_boottime())) {
@@ -268,7 +277,7 @@ static inline void collect_net_events(struct netns_fixture *w)
 	}
 }
 
-/* One turn of the event loop, as the agent does it, waiting at most until `until`. */
+/* Runs one iteration of the event loop as the daemon does, waiting no longer than `until`. */
 static inline void run_net_loop_once(struct netns_fixture *w, ha_time until)
 {
 	struct pollfd fds[2] = {{.fd = net_fd(w->net), .events = POLLIN},
@@ -293,7 +302,7 @@ static inline void run_for(struct netns_fixture *w, unsigned int ms)
 		run_net_loop_once(w, until);
 }
 
-/* The `nth` (from 0) event of `type` for `fip`, or NULL. */
+/* Returns the `nth` event (counted from 0) of `type` for `fip`, or NULL. */
 static inline const struct net_event *find_event(const struct netns_fixture *w, uint16_t fip,
 						 enum net_event_type type, unsigned int nth)
 {
@@ -313,9 +322,9 @@ static inline void print_log(const struct netns_fixture *w)
 			      w->log[i].error, w->log[i].text);
 }
 
-/* Waits for it. Fails the test if it does not come. */
-static inline const struct net_event *await_net_event(struct netns_fixture *w, uint16_t fip, enum net_event_type type,
-					    unsigned int nth)
+/* Like find_event(), but waits for the event and fails the test on a timeout. */
+static inline const struct net_event *await_net_event(struct netns_fixture *w, uint16_t fip,
+						      enum net_event_type type, unsigned int nth)
 {
 	ha_time until = in_ms(WAIT_LIMIT_MS);
 	const struct net_event *e;
@@ -331,9 +340,13 @@ static inline const struct net_event *await_net_event(struct netns_fixture *w, u
 	return e;
 }
 
-/* The `nth` broadcast or multicast packet from `left` with exactly these bytes, or NULL. */
-static inline const struct seen_packet *find_packet(const struct netns_fixture *w, const uint8_t *data,
-						    size_t size, unsigned int nth)
+/*
+ * Returns the `nth` broadcast or multicast packet from `left` that starts with these bytes, or
+ * NULL.
+ */
+static inline const struct seen_packet *find_packet(const struct netns_fixture *w,
+						    const uint8_t *data, size_t size,
+						    unsigned int nth)
 {
 	for (size_t i = 0; i < w->trace_n; i++) {
 		const struct seen_packet *p = &w->trace[i];
@@ -345,7 +358,10 @@ static inline const struct seen_packet *find_packet(const struct netns_fixture *
 	return NULL;
 }
 
-/* The announcement that is expected of `ip`; `reply`: of IPv4 the other form. */
+/*
+ * Builds the expected announcement of `ip`. For IPv4, `reply` selects the ARP reply instead of the
+ * request.
+ */
 static inline size_t build_announcement(uint8_t ret[PACKET_ND_SIZE], const char *ip, bool reply)
 {
 	struct net_ip address = parse_test_ip(ip);
@@ -382,14 +398,14 @@ static inline const struct seen_packet *await_announcement(struct netns_fixture 
 	return find_packet(w, want, size, nth);
 }
 
-/* ---- what the kernel has, asked with iproute2 and not with the code under test ---- */
+/* ---- kernel state, queried independently of the code under test ---- */
 
 static inline bool interface_has_address(const char *interface, const char *cidr)
 {
 	return succeeds("ip -o addr show dev %s | grep -qF ' %s '", interface, cidr);
 }
 
-/* A TCP connection from the other host to `ip`, where a listener waits. */
+/* Returns whether the remote host can open a TCP connection to a listener on `ip`. */
 static inline bool accepts_tcp(struct netns_fixture *w, const char *ip)
 {
 	struct timeval limit = {.tv_sec = 2};
@@ -405,7 +421,7 @@ static inline bool accepts_tcp(struct netns_fixture *w, const char *ip)
 	return r == 0;
 }
 
-/* Sends ARP, or with PACKET_ND_SIZE bytes IPv6, to all. Returns 0 or -errno. */
+/* Broadcasts an ARP packet, or an IPv6 packet if `n` is PACKET_ND_SIZE. Returns 0 or -errno. */
 static inline int send_broadcast(const char *interface, const uint8_t *data, size_t n)
 {
 	struct sockaddr_ll to = {.sll_family = AF_PACKET,
@@ -428,7 +444,7 @@ static inline void broadcast_from_remote(struct netns_fixture *w, const uint8_t 
 	enter_netns(w->here);
 }
 
-/* A claim as the other host sends it when it takes the address. */
+/* Sends the announcement that the remote host would send when it takes over the address. */
 static inline void announce_from_remote(struct netns_fixture *w, const char *text)
 {
 	struct net_ip ip = parse_test_ip(text);
@@ -441,7 +457,7 @@ static inline void announce_from_remote(struct netns_fixture *w, const char *tex
 	broadcast_from_remote(w, packet, ip.family == AF_INET ? PACKET_ARP_SIZE : PACKET_ND_SIZE);
 }
 
-/* Runs the group, or says why not. */
+/* Returns whether network namespaces can be used. If not, prints why the tests are skipped. */
 static inline bool netns_allowed(void)
 {
 	if (geteuid() == 0 && unshare(CLONE_NEWNET) == 0 && succeeds("ip -V >/dev/null 2>&1"))

@@ -2,7 +2,10 @@
 #ifndef HF_TESTS_PROC_WORLD_H
 #define HF_TESTS_PROC_WORLD_H
 
-/* A loop with jobs, a directory for what they leave, and shell scripts that run as jobs. */
+/*
+ * Fixture for running shell scripts as jobs: an event loop, a job runner, and a directory for the
+ * files that the scripts write.
+ */
 #include "include/proc.h"
 #include "tests/unit/test.h"
 #include "util/clock.h"
@@ -21,7 +24,7 @@ struct fixture {
 	struct proc_jobs *jobs;
 	char dir[64];
 	unsigned int completions;
-	uint32_t job; /* of the last answer */
+	uint32_t job; /* The job that completed last. */
 	struct proc_result end;
 };
 
@@ -61,7 +64,7 @@ static inline int proc_fixture_teardown(void **state)
 	return 0;
 }
 
-/* Runs the loop until `n` answers were given. */
+/* Runs the loop until `n` jobs have completed. */
 static inline void wait_for_completions(struct fixture *f, unsigned int n)
 {
 	ha_time end = ha_time_add(clock_boottime(), TEST_TIMEOUT_US);
@@ -77,8 +80,9 @@ static inline int start_job(struct fixture *f, const struct proc_program *progra
 	return proc_job_start(f->jobs, program, on_job_done, f);
 }
 
-/* `program` with a script for /bin/sh, where $D is the directory. */
-static inline int run_script_with(struct fixture *f, const char *script, struct proc_program program)
+/* Starts `program` with `script` for /bin/sh as its command. $D is the fixture's directory. */
+static inline int run_script_with(struct fixture *f, const char *script,
+				  struct proc_program program)
 {
 	char dir[80], *env[] = {dir, (char[]){"PATH=/usr/bin:/bin"}, NULL};
 	char *argv[] = {(char[]){"/bin/sh"}, (char[]){"-c"}, (char *)(uintptr_t)script, NULL};
@@ -95,7 +99,7 @@ static inline int run_script(struct fixture *f, const char *script)
 	return run_script_with(f, script, (struct proc_program){});
 }
 
-/* First line of a file that a script wrote, without its end. */
+/* Returns the first line, without the newline, of a file that a script wrote. */
 static inline const char *read_first_line(const struct fixture *f, const char *name)
 {
 	static char line[512];

@@ -3,8 +3,8 @@
 #define HF_TESTS_REST_GATEWAY_H
 
 /*
- * The whole gateway in this process, on a Unix socket; keeper and agent are played here, in the
- * loop of its first thread. One a process.
+ * Runs the whole API server in this process, on a Unix socket. Its privileged parent and the agent
+ * are faked in the event loop of its main thread. There can be only one instance per process.
  */
 
 #include "rest/certificate.h"
@@ -22,15 +22,15 @@
 #include <sys/socket.h>
 
 #define TEST_TIMEOUT_US (60 * USEC_PER_SEC)
-#define IDLE_ITERATIONS  3
+#define IDLE_ITERATIONS 3
 
 static struct gateway gateway;
-static struct sockaddr_un address; /* of the gateway */
+static struct sockaddr_un address; /* Address of the API server. */
 static int privsep_fd = -1;
-static json_t *status, *volumes; /* what the agent answers */
+static json_t *status, *volumes; /* The replies of the fake agent. */
 static char test_directory[] = "/tmp/hf-rest-XXXXXX";
 
-/* ---- the agent ---- */
+/* ---- fake agent ---- */
 
 static void get_status(struct varlink_call *call, json_t *parameters, void *userdata)
 {
@@ -39,7 +39,7 @@ static void get_status(struct varlink_call *call, json_t *parameters, void *user
 	varlink_reply(call, json_pack("{s:O}", "status", status));
 }
 
-/* That the agent has; `event_text` makes each of them long. */
+/* Number of events that the agent has. A test can set `event_text` to make them long. */
 static int n_events = 1;
 static const char *event_text = "";
 
@@ -49,7 +49,10 @@ static json_t *make_event_reply(int number)
 			 event_text);
 }
 
-/* The last one ends the answer, as an agent does that stops; the next agent has one more. */
+/*
+ * If set, the last event ends the reply stream, as when the agent stops. The next agent has one
+ * more event.
+ */
 static bool events_end;
 
 static void get_events(struct varlink_call *call, json_t *parameters, void *userdata)
@@ -75,12 +78,12 @@ static void accept_command(struct varlink_call *call, json_t *parameters, void *
 	(void)userdata;
 	if (group && strcmp(group, "none") == 0)
 		varlink_reply_error(call, "io.holdfast.Agent.NoSuchGroup",
-				json_pack("{s:s}", "group", group));
+				    json_pack("{s:s}", "group", group));
 	else
 		varlink_reply(call, json_pack("{s:s}", "answer", "accepted"));
 }
 
-/* Explanations that the agent does not give yet. */
+/* Explain calls whose reply is deferred. */
 static struct varlink_call *waiting[32];
 static size_t n_waiting;
 static bool explain_later;
@@ -99,7 +102,7 @@ static void call_gone(struct varlink_call *call, void *userdata)
 	(void)userdata;
 }
 
-/* All that can be asked about volumes has one answer: everybody finds his members in it. */
+/* All volume methods return the same object, which contains the members that each caller needs. */
 static void reply_with_volumes(struct varlink_call *call, json_t *parameters, void *userdata)
 {
 	const char *volume = json_string_value(json_object_get(parameters, "volume"));
@@ -107,17 +110,17 @@ static void reply_with_volumes(struct varlink_call *call, json_t *parameters, vo
 	(void)userdata;
 	if (volume && strcmp(volume, "99") == 0)
 		varlink_reply_error(call, "io.holdfast.Agent.NoSuchVolume",
-				json_pack("{s:s}", "volume", volume));
+				    json_pack("{s:s}", "volume", volume));
 	else
 		varlink_reply(call, json_incref(volumes));
 }
 
-/* Which site is active; NULL: it cannot be asked. */
+/* The reply to SiteStatus, which names the active site. If NULL, the call fails. */
 static json_t *roles;
 static int n_site_queries;
 static ha_time role_reported_at;
 
-/* After a switch this node still tells the old role a few times, then this one. */
+/* After a switchover the node reports the old role a few more times before it reports this one. */
 static const char *next_role;
 static int n_before_next;
 
@@ -150,7 +153,7 @@ static void site_demote(struct varlink_call *call, json_t *parameters, void *use
 	accept_command(call, parameters, userdata);
 }
 
-/* A switch that fails says why. */
+/* The switchover fails, with a reason, unless the caller accepts data loss. */
 static void site_promote(struct varlink_call *call, json_t *parameters, void *userdata)
 {
 	bool failed = !json_is_true(json_object_get(parameters, "accept_data_loss"));
@@ -160,12 +163,12 @@ static void site_promote(struct varlink_call *call, json_t *parameters, void *us
 		schedule_role_change("active");
 	assert(json_is_true(json_object_get(parameters, "wait")));
 	varlink_reply(call, json_pack("{s:s, s:b, s:s}", "answer", "accepted", "failed", failed,
-				  "progress", "site \"b\" is away"));
+				      "progress", "site \"b\" is away"));
 }
 
 #define METHOD(name) "io.holdfast.Agent." name
-#define VOLUME_METHOD(name)                                  \
-	{                                                    \
+#define VOLUME_METHOD(name)                                           \
+	{                                                             \
 		METHOD(name), VARLINK_ACCESS_NONE, reply_with_volumes \
 	}
 
@@ -176,7 +179,7 @@ static const struct varlink_method methods[] = {
 	{METHOD("GroupMove"), VARLINK_ACCESS_NONE, accept_command},
 	{METHOD("GroupStop"), VARLINK_ACCESS_NONE, accept_command},
 	{METHOD("RatioSet"), VARLINK_ACCESS_NONE, accept_command},
-	/* not VolumeRestore: it is of another version */
+	/* VolumeRestore is left out to imitate an agent of a different version. */
 	VOLUME_METHOD("VolumeList"),
 	VOLUME_METHOD("VolumeCreate"),
 	VOLUME_METHOD("VolumeModify"),
@@ -203,7 +206,7 @@ static const struct varlink_method methods[] = {
 	{NULL, VARLINK_ACCESS_NONE, NULL},
 };
 
-/* ---- the beginning ---- */
+/* ---- start-up ---- */
 
 static int listen_on(const char *path)
 {
@@ -259,25 +262,25 @@ static void start_api_server(void)
 	privsep_fd = fds[0];
 	assert(gateway_init(&gateway,
 			    &(struct gateway_params){.config = &config,
-						    .listen_fd = {listen_on(http), -1},
-						    .parent_fd = fds[1],
-						    .certificate = certificate.certificate,
-						    .key = certificate.key}) >= 0);
+						     .listen_fd = {listen_on(http), -1},
+						     .parent_fd = fds[1],
+						     .certificate = certificate.certificate,
+						     .key = certificate.key}) >= 0);
 	assert(varlink_server_new(gateway.event, &server, &ignored) >= 0);
 }
 
-/* ---- its loop ---- */
+/* ---- event loop ---- */
 
 static bool logins_wait;
 
-/* Every password is right: a wrong one would have to wait for a second. */
+/* Accepts every password, because a rejected login is delayed by a second. */
 static void answer_logins(void)
 {
 	struct login_request q;
 
 	while (!logins_wait && recv(privsep_fd, &q, sizeof q, MSG_DONTWAIT) == sizeof q) {
-		const struct login_reply a = {q.id,
-					       LOGIN_PASSWORD_OK | LOGIN_MAY_READ | LOGIN_MAY_OPERATE};
+		const struct login_reply a = {q.id, LOGIN_PASSWORD_OK | LOGIN_MAY_READ |
+							    LOGIN_MAY_OPERATE};
 
 		assert(memchr(q.user, '\0', sizeof q.user) && *q.user);
 		assert(memchr(q.password, '\0', sizeof q.password));
@@ -287,7 +290,7 @@ static void answer_logins(void)
 
 /* The stat file of a thread stays open, because opening it costs far more than reading it. */
 struct thread_stat {
-	pid_t tid; /* 0: no file is open */
+	pid_t tid; /* 0 if no file is open. */
 	int fd;
 };
 
@@ -304,7 +307,7 @@ static bool thread_sleeps(struct thread_stat *file, pid_t tid)
 		file->fd = open(text, O_RDONLY | O_CLOEXEC);
 		file->tid = file->fd < 0 ? 0 : tid;
 		if (file->fd < 0)
-			return true; /* the thread has exited */
+			return true; /* The thread has exited. */
 	}
 	n = pread(file->fd, text, sizeof text, 0);
 	if (n <= 0) {
@@ -316,7 +319,7 @@ static bool thread_sleeps(struct thread_stat *file, pid_t tid)
 	return name_end && name_end + 2 < text + n && name_end[2] == 'S';
 }
 
-/* Whether all threads except this one are blocked. */
+/* Returns whether all threads except this one are blocked. */
 static bool other_threads_sleep(void)
 {
 	static struct thread_stat files[256];
@@ -336,14 +339,14 @@ static bool other_threads_sleep(void)
 			continue;
 		assert(n < sizeof files / sizeof *files);
 		if (!thread_sleeps(&files[n++], tid)) {
-			(void)sched_yield(); /* it may be waiting for this processor */
+			(void)sched_yield(); /* The thread may be waiting for this CPU. */
 			return false;
 		}
 	}
 	return true;
 }
 
-/* True: something has happened. */
+/* Runs one loop iteration. Returns true if it processed an event. */
 static bool run_once(void)
 {
 	int r;
@@ -356,7 +359,7 @@ static bool run_once(void)
 	return r > 0;
 }
 
-/* Until nothing happens any more. */
+/* Runs the loop until all threads are idle. */
 static void run_until_idle(void)
 {
 	ha_time end = ha_time_add(clock_boottime(), TEST_TIMEOUT_US);
@@ -375,7 +378,9 @@ static int connect_client(void)
 	return fd;
 }
 
-/* The reply to a request after which the connection ends. */
+/*
+ * Sends a request and returns the response, which is read until the server closes the connection.
+ */
 static inline const char *http_exchange(const char *request)
 {
 	static char reply[65536];
@@ -395,7 +400,10 @@ static inline const char *http_exchange(const char *request)
 	return reply;
 }
 
-/* Who has gone leaves nothing behind once time has passed. */
+/*
+ * Checks that disconnected clients leave no connection, command or stream behind once their
+ * timeouts have passed.
+ */
 static void expect_no_leftovers(void)
 {
 	ha_time end = ha_time_add(clock_boottime(), TEST_TIMEOUT_US);
@@ -403,7 +411,8 @@ static void expect_no_leftovers(void)
 
 	do {
 		gateway_lock();
-		listener_expire_connections(&gateway, ha_time_add(clock_boottime(), 3600 * USEC_PER_SEC));
+		listener_expire_connections(&gateway,
+					    ha_time_add(clock_boottime(), 3600 * USEC_PER_SEC));
 		gateway_unlock();
 		run_until_idle();
 		gateway_lock();
@@ -412,7 +421,7 @@ static void expect_no_leftovers(void)
 			left += gateway.streams[i].used;
 		gateway_unlock();
 		assert(!ha_time_reached(end, clock_boottime()));
-		if (left) /* a stream's thread may be waiting for a timer */
+		if (left) /* A stream's thread may be waiting for a timer. */
 			(void)usleep(2000);
 	} while (left);
 }

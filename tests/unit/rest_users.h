@@ -3,8 +3,8 @@
 #define HF_TESTS_REST_USERS_H
 
 /*
- * Accounts for tests of logins, checked by the real PAM. The files lie over those of /etc in a
- * mount namespace that belongs to nobody but this process and what it starts.
+ * User accounts for login tests that use the real PAM. Their files are bind-mounted over those in
+ * /etc, in a mount namespace that is private to this process and its children.
  */
 
 #include "util/file.h"
@@ -30,7 +30,7 @@
 
 static char users_directory[] = "/tmp/rest-users-XXXXXX";
 
-/* A path below the folder; valid until the 8th call from now. */
+/* Returns a path in the test directory. It stays valid for the next seven calls. */
 static inline const char *users_path(const char *name)
 {
 	static char path[8][128];
@@ -72,8 +72,8 @@ static inline int users_setup(void **state)
 	write_users_file("passwd", "root:x:0:0::/root:/bin/sh\n"
 		      "nobody:x:65534:65534::/nonexistent:/bin/false\n"
 		      "holdfast-rest:x:7100:7100::/:/bin/false\n"
-		      "first:x:7001:7200::/:/bin/sh\n"	/* holdfast is the primary group */
-		      "second:x:7002:100::/:/bin/sh\n"	/* a supplementary one */
+		      "first:x:7001:7200::/:/bin/sh\n"	/* holdfast is the primary group. */
+		      "second:x:7002:100::/:/bin/sh\n"	/* holdfast is a supplementary group. */
 		      "viewer:x:7003:100::/:/bin/sh\n"
 		      "guest:x:7004:100::/:/bin/sh\n"
 		      "locked:x:7005:7200::/:/bin/sh\n"
@@ -113,7 +113,10 @@ static inline int users_teardown(void **state)
 	return system(command);
 }
 
-/* The machine's own accounts stay as they are. Says why not. */
+/*
+ * Enters a private mount namespace, so that the machine's own accounts are not affected. If that is
+ * impossible, prints why the tests are skipped and returns false.
+ */
 static inline bool users_allowed(void)
 {
 	if (geteuid() == 0 && unshare(CLONE_NEWNS) == 0 &&

@@ -3,9 +3,10 @@
 #define HF_TESTS_SCSI_TARGET_H
 
 /*
- * A disk with persistent reservations, at the boundary to libsgutils2, whose functions stand here:
- * what SPC-4 says of one LUN, and how real ones misbehave (a REGISTER that answers an error and has
- * registered, unit attentions, a target that restarts and forgets, a path that is lost).
+ * A fake SCSI disk with persistent reservations, implemented by replacing functions of libsgutils2.
+ * It models one LUN according to SPC-4, and the ways in which real targets misbehave: a REGISTER
+ * that takes effect but returns an error, unit attentions, a restart that loses all registrations,
+ * and a lost path.
  */
 
 #include <stdbool.h>
@@ -23,30 +24,30 @@
 
 enum target_fault {
 	FAULT_NONE,
-	FAULT_DONE_BUT_ERROR, /* as LIO without its directory for registrations */
-	FAULT_NOT_DONE,	      /* an error, and nothing happened */
-	FAULT_LOST,	      /* it did not arrive: of an order the library says "good" */
+	FAULT_DONE_BUT_ERROR, /* As with LIO when its directory for registrations is missing. */
+	FAULT_NOT_DONE,	      /* The command fails and has no effect. */
+	FAULT_LOST, /* The command never arrives, yet for PR OUT the library reports success. */
 	FAULT_ATTENTION,
-	FAULT_RESTARTED, /* it restarted just before */
+	FAULT_RESTARTED, /* The target restarts just before the command. */
 	FAULT_COUNT_
 };
 
 struct target {
-	uint64_t key[TARGET_HOSTS]; /* by host; 0: not registered */
-	int holder;		    /* host; -1: no reservation */
+	uint64_t key[TARGET_HOSTS]; /* By host; 0 if not registered. */
+	int holder;		    /* The host that holds the reservation, or -1. */
 	uint8_t type;
 	uint32_t generation;
-	bool unreachable;	 /* nothing reaches it */
-	bool no_aptpl;	 /* refuses APTPL */
-	bool no_preempt_abort;	 /* knows PREEMPT, but not PREEMPT AND ABORT, as tgt */
-	uint32_t length; /* that each answer says it has, whatever it has; 0: the right one */
-	/* Of the test: */
-	int host;		 /* who sends the commands */
-	unsigned int commands;	 /* so far */
-	unsigned int at;	 /* the one that goes wrong, from 1 */
-	unsigned int from;	 /* all orders from this one on do; 0: none */
-	enum target_fault fault; /* and how */
-	void (*before)(void *);	 /* called before command `at` */
+	bool unreachable;      /* No command reaches the target. */
+	bool no_aptpl;	       /* Rejects APTPL. */
+	bool no_preempt_abort; /* Supports PREEMPT but not PREEMPT AND ABORT, like tgt. */
+	uint32_t length; /* Overrides the length field of every response; 0 for the true length. */
+	/* The remaining fields control the test. */
+	int host;	       /* The host that sends the commands. */
+	unsigned int commands; /* Number of commands so far. */
+	unsigned int at;       /* Number of the command that gets the fault, counted from 1. */
+	unsigned int from; /* All PR OUT commands from this one on get it too; 0 disables this. */
+	enum target_fault fault; /* The fault to inject. */
+	void (*before)(void *);	 /* Called before command number `at`. */
 	void *userdata;
 };
 
@@ -66,7 +67,7 @@ static void target_reset(void)
 	target_clear_state();
 }
 
-/* Removes a registration, and the reservation with that of its holder. */
+/* Removes the registration of a host, and the reservation if that host holds it. */
 static void target_remove(int host)
 {
 	target.key[host] = 0;
@@ -129,7 +130,7 @@ static int target_execute_pr_out(int action, unsigned int type, const uint8_t *p
 					    : SG_LIB_CAT_INVALID_OP;
 }
 
-/* What is wrong with this command. */
+/* Counts a command and returns the fault to inject into it. */
 static enum target_fault target_next_fault(void)
 {
 	target.commands++;
@@ -161,12 +162,12 @@ int sg_ll_persistent_reserve_out(int fd, int action, int scope, unsigned int typ
 	return fault == FAULT_DONE_BUT_ERROR ? SG_LIB_CAT_NOT_READY : answer;
 }
 
-/* ---- a question: the parts of one command ---- */
+/* ---- PERSISTENT RESERVE IN, through the pass-through interface ---- */
 
 struct sg_pt_base {
 	uint8_t action;
 	uint8_t *ret;
-	int n; /* bytes of the answer; -1: there is none, -2: `category` says what is wrong */
+	int n; /* Length of the response; -1 if there is none, -2 if `category` holds an error. */
 	int category;
 };
 

@@ -2,7 +2,7 @@
 #ifndef HF_TESTS_STORE_SAMPLE_H
 #define HF_TESTS_STORE_SAMPLE_H
 
-/* States and events to store, made from a seed: the same seed gives the same one. */
+/* Generates states and events for the store tests. The same seed always gives the same result. */
 
 #include "store/internal.h"
 #include "util/hash.h"
@@ -15,7 +15,7 @@ struct sample_random {
 	uint64_t state;
 };
 
-/* xorshift64*; good enough for tests, the same everywhere. */
+/* xorshift64*, which is good enough for tests and gives the same sequence on every platform. */
 static inline uint64_t sample_next(struct sample_random *random)
 {
 	random->state ^= random->state >> 12;
@@ -34,8 +34,8 @@ static inline uint8_t sample_node(struct sample_random *random)
 	return sample_next(random) % 4 ? (uint8_t)(sample_next(random) % NODES_MAX) : NODE_NONE;
 }
 
-static inline void sample_record_header(struct sample_random *random, struct record_version *version,
-				   struct request_id *request)
+static inline void sample_record_header(struct sample_random *random,
+					struct record_version *version, struct request_id *request)
 {
 	version->epoch = sample_next(random) % (EPOCH_MAX + 1);
 	version->counter = (uint32_t)sample_next(random);
@@ -44,7 +44,7 @@ static inline void sample_record_header(struct sample_random *random, struct rec
 	request->node = sample_node(random);
 }
 
-/* The rest of sample_state(). */
+/* Fills the fields that sample_state() does not fill itself. */
 static inline void sample_remaining_state(struct sample_random *random, struct durable_state *state)
 {
 	sample_record_header(random, &state->cluster.version, &state->cluster.request);
@@ -65,7 +65,8 @@ static inline void sample_remaining_state(struct sample_random *random, struct d
 			row->stopped[k] = (uint8_t)sample_next(random);
 	}
 	for (unsigned int i = 0; i < state->n_nodes; i++) {
-		state->desired_nodes[i].power = (uint8_t)(sample_next(random) % POWER_ACTION_COUNT_);
+		state->desired_nodes[i].power =
+			(uint8_t)(sample_next(random) % POWER_ACTION_COUNT_);
 		state->last_seen[i] = sample_next(random) % (EPOCH_MAX + 1);
 		state->last_seen_stamp[i].us = sample_next(random) % (EPOCH_MAX + 1);
 		state->last_seen_never_joined[i] = sample_next(random) % 2;
@@ -84,7 +85,7 @@ static inline void sample_remaining_state(struct sample_random *random, struct d
 
 		(void)snprintf(state->monitor_names[i], NAME_SIZE, "monitor-%u", i);
 		if (i % 5)
-			continue; /* nobody wrote that row */
+			continue; /* This record was never written. */
 		sample_record_header(random, &row->version, &row->request);
 		row->suspended = (node_mask)sample_next(random);
 		row->failing = (node_mask)sample_next(random);
@@ -104,7 +105,10 @@ static inline void sample_remaining_state(struct sample_random *random, struct d
 	}
 }
 
-/* A valid state of this generation; padding bytes are zero, so that memcmp() compares. */
+/*
+ * Generates a valid state from its generation number. Padding bytes are zero, so that states can be
+ * compared with memcmp().
+ */
 static inline void sample_state(uint64_t generation, struct durable_state *state)
 {
 	struct sample_random random = sample_seed(generation);
@@ -139,7 +143,7 @@ static inline void sample_state(uint64_t generation, struct durable_state *state
 	sample_remaining_state(&random, state);
 }
 
-/* One record alone. */
+/* Encodes a single record. */
 static inline void ring_record_encode(const struct ring_record *record,
 				      uint8_t out[EVENT_RECORD_BYTES])
 {
@@ -173,7 +177,10 @@ static inline int event_record_decode(const uint8_t in[EVENT_RECORD_BYTES],
 	return r.failed ? -EBADMSG : 0;
 }
 
-/* An event; whatever its seed, store_append_event() must make it valid. */
+/*
+ * Generates an arbitrary event. store_append_event() must turn it into a valid record for every
+ * seed.
+ */
 static inline struct event sample_event(uint64_t seed)
 {
 	struct sample_random random = sample_seed(seed);
@@ -192,11 +199,11 @@ static inline struct event sample_event(uint64_t seed)
 	(void)snprintf(event.text, sizeof event.text, "event of seed %llu",
 		       (unsigned long long)seed);
 	if (seed % 7 == 0)
-		memset(event.text, 'x', sizeof event.text); /* without an end */
+		memset(event.text, 'x', sizeof event.text); /* No terminating NUL. */
 	return event;
 }
 
-/* A valid record, as the store keeps it. */
+/* Generates a valid record in the form in which the store keeps it. */
 static inline void sample_record(uint64_t number, struct event_record *record)
 {
 	memset(record, 0, sizeof *record);
@@ -212,7 +219,7 @@ static inline void sample_record(uint64_t number, struct event_record *record)
 	event_record_sanitize(record);
 }
 
-/* Field by field, as the padding of a struct may differ. */
+/* Compares the encoded forms, because the padding of the structs may differ. */
 static inline bool sample_same_record(const struct event_record *a, const struct event_record *b)
 {
 	uint8_t x[EVENT_RECORD_BYTES], y[EVENT_RECORD_BYTES];

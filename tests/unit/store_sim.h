@@ -3,9 +3,10 @@
 #define HF_TESTS_STORE_SIM_H
 
 /*
- * A disk in shared memory behind struct store_io, that can fail and be cut off: what was written
- * is in the page cache; only a sync brings it to the platter, by sectors of 512 bytes. A failed
- * sync forgets that pages were dirty, as Linux does. Used by the agent and the store process.
+ * A simulated disk behind struct store_io that can fail and lose power. Writes go to a page cache,
+ * and only a sync copies them to the platter, in sectors of 512 bytes. As on Linux, a failed sync
+ * still marks the pages clean. The disk lives in shared memory, because both the daemon and the
+ * store process use it.
  */
 
 #include "tests/unit/store_sample.h"
@@ -20,12 +21,12 @@
 #define SIM_BYTES   (SIM_SECTORS * SIM_SECTOR)
 
 enum sim_fault {
-	SIM_EIO,	  /* the call fails; a part of it may have happened */
-	SIM_ENOSPC,	  /* it fails, nothing happened */
-	SIM_SHORT,	  /* a write of half the bytes; the rest works */
-	SIM_SHORT_FULL,	  /* the same, then the disk is full */
-	SIM_CRASH_BEFORE, /* power is cut before the call */
-	SIM_CRASH_AFTER,  /* or right after it */
+	SIM_EIO,	  /* The call fails, possibly after a partial effect. */
+	SIM_ENOSPC,	  /* The call fails and has no effect. */
+	SIM_SHORT,	  /* A short write of half the bytes; later calls succeed. */
+	SIM_SHORT_FULL,	  /* A short write, after which the disk is full. */
+	SIM_CRASH_BEFORE, /* Power is lost just before the call. */
+	SIM_CRASH_AFTER,  /* Power is lost just after the call. */
 	SIM_FAULTS,
 };
 
@@ -37,25 +38,26 @@ struct sim_inode {
 
 struct sim_name {
 	char name[32];
-	int inode; /* -1: unused */
+	int inode; /* -1 if the entry is unused. */
 };
 
 struct sim {
 	struct sim_inode inode[SIM_INODES];
 	struct sim_name cache[SIM_NAMES], platter[SIM_NAMES];
-	int open; /* inode that is open, -1: none; the store opens one at a time */
+	int open; /* The open inode, or -1. The store opens one file at a time. */
 	unsigned int calls, fail_at;
-	unsigned int cut_syncs; /* power is cut before so many-th sync after the fault; 0: not */
+	unsigned int cut_syncs; /* If not 0, power is lost before the n-th sync after the fault. */
 	enum sim_fault fault;
 	bool full_next, crashed;
 	bool is_short,
-		cut_after;  /* of this call: half of the bytes; power is cut when it is done */
-	volatile bool hang; /* calls that write wait while it is set */
+		/* For the current call: transfer half the bytes; lose power afterwards. */
+		cut_after;
+	volatile bool hang; /* Calls that write block while this is set. */
 	struct sample_random random;
 	struct store_io io;
 };
 
-/* What survives of a dirty sector when power is cut. */
+/* Which dirty sectors survive a power loss. */
 enum sim_cut { SIM_CUT_NONE, SIM_CUT_ALL, SIM_CUT_PREFIX, SIM_CUT_RANDOM, SIM_CUTS };
 
 static struct sim_name *sim_find(struct sim_name names[SIM_NAMES], const char *name)
@@ -82,7 +84,7 @@ static bool sim_inode_used(const struct sim *sim, int inode)
 	return sim->open == inode;
 }
 
-/* Counts a call. 0: go on; otherwise it fails. */
+/* Counts a call. Returns 0 if it may proceed, or the -errno with which it fails. */
 static int sim_begin_call(struct sim *sim, bool writes)
 {
 	while (writes && sim->hang)
@@ -109,7 +111,7 @@ static int sim_end_call(struct sim *sim, int r)
 	if (!sim->cut_after)
 		return r;
 	sim->crashed = true;
-	return -EIO; /* nobody lives to see it */
+	return -EIO; /* A real caller would never see this result. */
 }
 
 static int sim_open(void *userdata, const char *name, int flags)
@@ -123,7 +125,7 @@ static int sim_open(void *userdata, const char *name, int flags)
 	entry = sim_find(sim->cache, name);
 	if (!entry && !(flags & O_CREAT))
 		return sim_end_call(sim, -ENOENT);
-	if (flags & O_TRUNC) { /* as a new file */
+	if (flags & O_TRUNC) { /* Modelled as a new file. */
 		for (inode = 0; sim_inode_used(sim, inode); inode++)
 			if (inode + 1 == SIM_INODES)
 				abort();
@@ -175,7 +177,7 @@ static ssize_t sim_pwrite(void *userdata, int fd, const void *buf, size_t n, uin
 	if (r == -EIO && !sim->crashed) {
 		size_t done = sample_next(&sim->random) % (n + 1);
 
-		/* the page cache takes pages, never a part of a sector */
+		/* The page cache accepts whole pages, so a write never ends within a sector. */
 		sim_write_cache(inode, buf, done - (done < n ? done % SIM_SECTOR : 0), offset);
 	}
 	if (r < 0)
@@ -203,7 +205,7 @@ static int sim_sync(void *userdata, int fd)
 		if (inode->dirty[i] && (r >= 0 || sample_next(&sim->random) % 2))
 			memcpy(inode->platter + i * SIM_SECTOR, inode->cache + i * SIM_SECTOR,
 			       SIM_SECTOR);
-		inode->dirty[i] = false; /* after an error too: the page counts as clean */
+		inode->dirty[i] = false; /* Even after an error the page counts as clean. */
 	}
 	inode->platter_size = inode->cache_size;
 	return r < 0 ? r : sim_end_call(sim, 0);
@@ -259,7 +261,7 @@ static void sim_close(void *userdata, int)
 	((struct sim *)userdata)->open = -1;
 }
 
-/* Ends the life of the machine and begins the next one. */
+/* Simulates a power loss and the following boot. */
 static inline void sim_power_cut(struct sim *sim, enum sim_cut cut, unsigned int prefix)
 {
 	for (struct sim_inode *inode = sim->inode; inode < sim->inode + SIM_INODES; inode++) {
@@ -288,7 +290,7 @@ static inline void sim_power_cut(struct sim *sim, enum sim_cut cut, unsigned int
 	sim->open = -1;
 }
 
-/* The `call`-th from now on fails. */
+/* Injects `fault` into the n-th call from now, where n is `call`. */
 static inline void sim_inject_fault(struct sim *sim, unsigned int call, enum sim_fault fault)
 {
 	sim->fail_at = sim->calls + call;

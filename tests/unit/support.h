@@ -2,7 +2,9 @@
 #ifndef HF_TESTS_SUPPORT_H
 #define HF_TESTS_SUPPORT_H
 
-/* For tests that deal with the system: waiting, commands, processes, files and sockets. */
+/*
+ * Helpers for tests that interact with the system: waiting, commands, processes, files and sockets.
+ */
 
 #include "tests/unit/test.h"
 #include "util/clock.h"
@@ -22,7 +24,10 @@
 #include <time.h>
 #include <unistd.h>
 
-/* TEST() whose body gets what the setup has made: TEST_WITH(name, struct world *w, up, down). */
+/*
+ * A TEST() whose body receives the object that the setup created: TEST_WITH(name, struct world *w,
+ * setup, teardown).
+ */
 #define TEST_WITH(what, parameter, ...)     \
 	static void body_##what(parameter); \
 	TEST(what, __VA_ARGS__)             \
@@ -33,13 +38,16 @@
 
 #define COUNT(array) (sizeof(array) / sizeof(*(array)))
 
-/* A loop in which `row` points to each element of an array. */
+/* Loops over an array, with `row` pointing to each element in turn. */
 #define EACH(row, array) \
 	for (__typeof__(&*(array)) row = (array); row < (array) + COUNT(array); row++)
 
-/* ---- texts ---- */
+/* ---- strings ---- */
 
-/* Takes memory from malloc(), which then lasts as long as the program, and is no leak. */
+/*
+ * Takes ownership of a malloc()ed string and keeps it reachable until the program exits, so that it
+ * is not reported as a leak.
+ */
 static inline char *keep_until_exit(char *text)
 {
 	static char **all;
@@ -61,8 +69,8 @@ __attribute__((format(printf, 1, 2))) static inline char *format_text(const char
 	return keep_until_exit(text);
 }
 
-static inline void check_substring(const char *text, const char *part, bool wanted, const char *file,
-			      int line)
+static inline void check_substring(const char *text, const char *part, bool wanted,
+				   const char *file, int line)
 {
 	if (text && wanted == !!strstr(text, part))
 		return;
@@ -75,7 +83,7 @@ static inline void check_substring(const char *text, const char *part, bool want
 
 /* ---- waiting ---- */
 
-#define WAIT_LIMIT_MS 60000 /* for what must happen: a loaded machine may be slow */
+#define WAIT_LIMIT_MS 60000 /* Long, because a loaded machine may be slow. */
 
 static inline ha_time in_ms(uint64_t ms)
 {
@@ -95,12 +103,12 @@ static inline void check_deadline(ha_time end, const char *condition, const char
 	_fail(file, line);
 }
 
-/* A loop that ends when `condition` holds, and fails the test if that takes too long. */
-#define UNTIL(condition)                                          \
+/* Repeats the following statement until `condition` holds. Fails the test after WAIT_LIMIT_MS. */
+#define UNTIL(condition)                                            \
 	for (ha_time patience = in_ms(WAIT_LIMIT_MS); !(condition); \
 	     check_deadline(patience, #condition, __FILE__, __LINE__))
 
-/* For what another process brings about. */
+/* Polls until another process has made `condition` true. */
 #define WAIT_FOR(condition) \
 	UNTIL (condition)   \
 	(void)usleep(5000)
@@ -109,9 +117,9 @@ static inline void check_deadline(ha_time end, const char *condition, const char
 
 #define succeeds(...) (system(format_text(__VA_ARGS__)) == 0)
 
-#define shell(...)                                                    \
-	do {                                                          \
-		if (!succeeds(__VA_ARGS__))                           \
+#define shell(...)                                                        \
+	do {                                                              \
+		if (!succeeds(__VA_ARGS__))                               \
 			fail_msg("failed: %s", format_text(__VA_ARGS__)); \
 	} while (0)
 
@@ -123,7 +131,10 @@ static inline pid_t must_fork(void)
 	return pid;
 }
 
-/* Waits for the end of a child. Returns its exit code, or minus the signal that has ended it. */
+/*
+ * Waits for a child to exit. Returns its exit code, or the negated number of the signal that killed
+ * it.
+ */
 static inline int wait_exit_code(pid_t pid)
 {
 	int status = 0;
@@ -140,7 +151,7 @@ static inline void kill_child(pid_t pid)
 
 /* ---- files ---- */
 
-/* "" if the file is empty or not there. */
+/* Returns the contents of a file, or "" if it is empty or missing. */
 static inline char *read_text_file(const char *path)
 {
 	FILE *in = fopen(path, "re");
@@ -156,7 +167,10 @@ static inline char *read_text_file(const char *path)
 	return format_text("%s", "");
 }
 
-/* The folder for a test's files, from scratch_new() to scratch_remove(). Both are fixtures, too. */
+/*
+ * The directory for a test's files. It exists from scratch_new() to scratch_remove(), which can
+ * also serve as cmocka setup and teardown functions.
+ */
 static char scratch[64];
 
 static inline int scratch_new(__attribute__((unused)) void **state)
@@ -203,7 +217,7 @@ static inline bool readable(int fd, int within_ms)
 	return poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, within_ms) == 1;
 }
 
-/* Of IPv4 or IPv6. */
+/* Builds an IPv4 or IPv6 socket address. */
 static inline struct sockaddr_storage endpoint(const char *ip, uint16_t port)
 {
 	union {
@@ -214,11 +228,11 @@ static inline struct sockaddr_storage endpoint(const char *ip, uint16_t port)
 	void *address = a.any.ss_family == AF_INET ? (void *)&a.v4.sin_addr : &a.v6.sin6_addr;
 
 	assert_int_equal(inet_pton(a.any.ss_family, ip, address), 1);
-	a.v4.sin_port = htons(port); /* where IPv6 has it, too */
+	a.v4.sin_port = htons(port); /* sin6_port has the same offset. */
 	return a.any;
 }
 
-/* `type`: SOCK_DGRAM or SOCK_STREAM. */
+/* Returns a bound socket. `type` is SOCK_DGRAM or SOCK_STREAM. */
 static inline int socket_at(int type, const char *ip, uint16_t port)
 {
 	struct sockaddr_storage at = endpoint(ip, port);
@@ -236,7 +250,7 @@ static inline int listener_at(const char *ip, uint16_t port)
 	return fd;
 }
 
-/* 0 or -errno. */
+/* Returns 0 or -errno. */
 static inline int connect_to(int fd, const char *ip, uint16_t port)
 {
 	struct sockaddr_storage to = endpoint(ip, port);
@@ -244,7 +258,8 @@ static inline int connect_to(int fd, const char *ip, uint16_t port)
 	return connect(fd, (struct sockaddr *)&to, sizeof to) < 0 ? -errno : 0;
 }
 
-static inline bool send_datagram_to(int fd, const char *ip, uint16_t port, const void *data, size_t n)
+static inline bool send_datagram_to(int fd, const char *ip, uint16_t port, const void *data,
+				    size_t n)
 {
 	struct sockaddr_storage to = endpoint(ip, port);
 

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Registers and runs the tests that TEST() defines, and provides the default main(). */
 #include "tests/unit/test.h"
 
 #include <errno.h>

@@ -2,7 +2,7 @@
 #ifndef HF_TEST_H
 #define HF_TEST_H
 
-/* cmocka, with tests that list themselves: one that is written is run. */
+/* cmocka with self-registering tests: every test that is defined is also run. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -10,8 +10,8 @@
 #include <cmocka.h>
 
 /*
- * TEST(name) { ... }, or TEST(name, setup, teardown) { ... } with what `setup` has left in
- * `*state`. Tests run in the order in which they stand.
+ * Defines a test: TEST(name) { ... } or TEST(name, setup, teardown) { ... }. In the second form the
+ * body finds the object that `setup` created in `*state`. Tests run in source order.
  */
 #define TEST(what, ...)                                                                \
 	static void test_##what(void **state);                                         \
@@ -23,12 +23,13 @@
 	}                                                                              \
 	static void test_##what(__attribute__((unused)) void **state)
 
-/* Copies `test`, which runs after those of a lower `line`. */
+/* Registers a copy of `test`. Tests run in ascending order of `line`. */
 void tests_add(const struct CMUnitTest *test, unsigned int line);
 
 /*
- * Runs all tests between `setup` and `teardown` (NULL: none), and says how many failed. For a
- * program with a main() of its own. The others have one that takes a pattern: `test_core '*bad*'`.
+ * Runs all tests between the group's `setup` and `teardown`, either of which may be NULL, and
+ * returns the number of failures. Only a program with its own main() calls this. The default main()
+ * accepts a pattern of test names: `test_core '*bad*'`.
  */
 int tests_run(CMFixtureFunction setup, CMFixtureFunction teardown);
 

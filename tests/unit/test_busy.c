@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* When an operation on a group or a node is still under way. */
+/* Tests when an operation on a group or a node counts as still in progress. */
 #include "tests/unit/api_fakes.h"
 
 static bool is_busy(enum request_kind kind, uint8_t node)
@@ -22,21 +22,26 @@ API_TEST(group_busy_by_state)
 	} table[] = {
 		{true, ON, GROUP_STARTING, 0, 0, 0, NO_GROUP},
 		{true, OFF, GROUP_STOPPING, 0, NONE, 0, NO_GROUP},
-		/* accepted, and nothing has moved yet */
+		/* The command was accepted, but the group has not changed state yet. */
 		{true, OFF, GROUP_ONLINE, 0, NONE, 0, NO_GROUP},
 		{true, ON, GROUP_ONLINE, 0, NONE, 0, NO_GROUP},
 		{true, ON, GROUP_ONLINE, 0, 1, 0, NO_GROUP},
-		/* nobody has it: it waits for a server, or a proof */
+		/* The group has no owner: it waits for a node or for a down confirmation. */
 		{false, ON, GROUP_OFFLINE, NONE, NONE, 0, NO_GROUP},
 		{false, OFF, GROUP_OFFLINE, NONE, NONE, 0, NO_GROUP},
-		/* given up, or not to be stopped, or on a node that is silent */
+		/*
+		 * The failover limit is reached, the stop has failed, or the node is unreachable.
+		 */
 		{false, ON, GROUP_OFFLINE, NONE, 0, GROUP_BLOCK_LIMIT, NO_GROUP},
 		{false, OFF, GROUP_STOP_FAILED, 0, 0, 0, NO_GROUP},
 		{false, ON, GROUP_ONLINE, 2, NONE, 0, NO_GROUP},
-		/* waits for a group that is where it should be, or that is to stop */
+		/*
+		 * The group waits for one that is already in its target state, or for one that must
+		 * stop.
+		 */
 		{false, ON, GROUP_OFFLINE, NONE, NONE, GROUP_BLOCK_WAIT, LOG},
 		{true, OFF, GROUP_ONLINE, 0, 0, 0, WEB},
-		/* is about to start */
+		/* The group is about to start. */
 		{true, ON, GROUP_OFFLINE, NONE, 1, 0, NO_GROUP},
 	};
 
@@ -55,21 +60,22 @@ API_TEST(group_busy_by_state)
 	assert_false(web_is_busy());
 }
 
-/* web is to stop after log, which is to stop after db. */
+/* web must stop after log, which must stop after db. */
 API_TEST(busy_follows_stop_dependencies)
 {
-	fake_core.group[WEB].desired.target_state = fake_core.group[DB].desired.target_state = TARGET_OFFLINE;
+	fake_core.group[WEB].desired.target_state = fake_core.group[DB].desired.target_state =
+		TARGET_OFFLINE;
 	fake_core.group[WEB].waits_for = LOG;
 	fake_core.group[LOG].waits_for = DB;
 	fake_core.group[DB].state = GROUP_STOPPING;
 	assert_true(web_is_busy());
 	fake_core.group[DB].state = GROUP_STOP_FAILED;
 	assert_false(web_is_busy());
-	fake_core.group[DB].waits_for = WEB; /* a circle ends */
+	fake_core.group[DB].waits_for = WEB; /* A cycle must not cause an endless loop. */
 	assert_false(web_is_busy());
 }
 
-/* The core refuses in its own words what is not done in such a cluster. */
+/* In a suspended or inquorate cluster the core rejects the command with a more specific reason. */
 API_TEST(not_busy_if_suspended_or_inquorate)
 {
 	fake_core.group[WEB].state = GROUP_STARTING;
@@ -81,7 +87,10 @@ API_TEST(not_busy_if_suspended_or_inquorate)
 	assert_false(web_is_busy());
 }
 
-/* It cannot leave while a group of it does not stop: only an order helps. */
+/*
+ * A node cannot leave while one of its groups fails to stop. That needs a new command, so the node
+ * is not busy.
+ */
 API_TEST(stopping_node_is_busy)
 {
 	assert_false(node_is_busy(1));

@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Real channels of several nodes with small agents: calls, rights, keys, links, slow readers. */
+/*
+ * Tests the real node proxies of several nodes with fake agents: calls, permissions, keys, links
+ * and slow readers.
+ */
 #include "tests/unit/as_root.h"
 #include "tests/unit/channel_nodes.h"
 
-#define BIG	     60000
+#define BIG		   60000
 #define BUFFERED_BYTES_MAX (64U << 20)
 
 static void expect_call_reaches(const struct test_node *from, const char *name, const char *me)
@@ -27,7 +30,7 @@ PROXY_TEST(calls_reach_remote_agent)
 	int n = 0;
 
 	json_decref(call_expect_ok(client, "io.test.Change", json_pack("{s:i}", "x", 1)));
-	/* many replies to one call */
+	/* One call with many replies. */
 	assert_int_equal(
 		varlink_client_call_more(client, "io.test.Count", json_pack("{s:i}", "n", 500)), 0);
 	while (varlink_client_next_reply(client, TEST_TIMEOUT_US, &reply) == 1) {
@@ -38,11 +41,12 @@ PROXY_TEST(calls_reach_remote_agent)
 	varlink_client_free(client);
 	expect_call_reaches(node1, "node2", "node2");
 	expect_call_reaches(node2, "node1", "node1");
-	expect_call_reaches(node2, "127.5.0.1", "node1"); /* by its address */
-	expect_call_reaches(node1, "node1", "node1"); /* to itself: no way over the network, but the same */
+	expect_call_reaches(node2, "127.5.0.1", "node1"); /* By address. */
+	/* A call to the local node bypasses the network. */
+	expect_call_reaches(node1, "node1", "node1");
 }
 
-/* ---- rights ---- */
+/* ---- permissions ---- */
 
 static int child_view(void)
 {
@@ -54,10 +58,11 @@ static int child_view(void)
 	if (varlink_client_call(client, "io.test.Echo", NULL, TEST_TIMEOUT_US, &reply) < 0)
 		return 11;
 	json_decref(reply);
-	if (varlink_client_call(client, "io.test.Change", NULL, TEST_TIMEOUT_US, &reply) != -EREMOTEIO ||
+	if (varlink_client_call(client, "io.test.Change", NULL, TEST_TIMEOUT_US, &reply) !=
+		    -EREMOTEIO ||
 	    strcmp(varlink_client_error(client), "io.holdfast.Agent.PermissionDenied") != 0)
 		return 12;
-	/* Once lowered, nothing raises it again. */
+	/* Once the access level has been lowered, the client cannot raise it again. */
 	if (varlink_client_call(
 		    client, "io.holdfast.Agent.Lower",
 		    json_pack("{s:s, s:s, s:i}", "access", "operate", "origin", "node9", "uid", 0),
@@ -91,7 +96,9 @@ static void run_as(gid_t gid, int (*child)(void))
 	assert_int_equal(wait_exit_code(pid), 0);
 }
 
-/* Readers hold as many connections to a node as they can; who may do more still has some. */
+/*
+ * Read-only clients use up their connections to a node. A more privileged client can still connect.
+ */
 static int child_readers(void)
 {
 	struct varlink_client *client;
@@ -118,7 +125,7 @@ PROXY_TEST(access_level_is_forwarded)
 	run_as(12345, child_unauthorized);
 }
 
-/* ---- no way ---- */
+/* ---- connection errors ---- */
 
 static void expect_connect_error(const char *name, const char *words)
 {
@@ -136,25 +143,29 @@ PROXY_TEST(connect_errors_are_explained)
 	expect_connect_error("no body", "this is no name or address of a node");
 	expect_connect_error("node3", "link 1 (127.5.0.3:");
 	expect_connect_error("node3", "Connection refused");
-	/* The channel is there, its agent has gone. */
+	/* The proxy is running, but its agent has exited. */
 	kill_agent(node2);
 	expect_connect_error("node2", "cannot reach holdfastd on node2");
 }
 
-/* A caller that goes away is noticed by the far agent at once, though it waits for nothing. */
+/*
+ * The remote agent notices a disconnected caller immediately, even though it is not sending any
+ * reply.
+ */
 PROXY_TEST(client_disconnect_reaches_agent)
 {
 	struct varlink_client *client = connect_when_ready(node1, "node2"), *other;
 
 	assert_int_equal(varlink_client_call_more(client, "io.test.Hold", NULL), 0);
-	other = connect_when_ready(node1, "node2"); /* node2 has taken the call in before this one */
+	/* node2 receives the Hold call before this one. */
+	other = connect_when_ready(node1, "node2");
 	json_decref(call_expect_ok(other, "io.test.Echo", NULL));
 	varlink_client_free(other);
 	varlink_client_free(client);
 	wait_for_log("a caller of node2 has gone");
 }
 
-/* An agent that ends is the end for its callers. */
+/* When the agent exits, the connections of its callers are reset. */
 PROXY_TEST(agent_exit_resets_clients)
 {
 	struct varlink_client *client = connect_when_ready(node1, "node2");
@@ -167,21 +178,25 @@ PROXY_TEST(agent_exit_resets_clients)
 	varlink_client_free(client);
 }
 
-/* ---- amounts ---- */
+/* ---- load ---- */
 
-/* Requests far beyond all queues while nothing is read, then the replies: none is lost or mixed. */
+/*
+ * Sends requests without reading until all buffers are full, and then reads the replies. No reply
+ * may be lost or interleaved with another.
+ */
 PROXY_TEST(slow_reader_loses_no_replies)
 {
 	char *out = malloc(BIG + 200), *in = malloc(4 * BIG);
 	int fd = open_proxied_socket("node2");
 	size_t sent = 0, got = 0, n = 0, length, blocked = 0;
-	size_t requests = BUFFERED_BYTES_MAX / BIG; /* the kernel decides how much it keeps */
+	/* An upper bound; the kernel decides how much it buffers. */
+	size_t requests = BUFFERED_BYTES_MAX / BIG;
 
 	length = (size_t)snprintf(out, BIG + 200,
 				  "{\"method\":\"io.test.Echo\",\"parameters\":{\"x\":\"%0*d\"}}",
 				  BIG, 7) +
 		 1;
-	/* `sent` and `got` count bytes; a reply is shorter than its request. */
+	/* `sent` counts bytes and `got` counts replies. A reply is shorter than its request. */
 	while (got < requests) {
 		struct pollfd p = {.fd = fd,
 				   .events = (short)(sent < requests * length ? POLLOUT : 0)};
@@ -192,7 +207,7 @@ PROXY_TEST(slow_reader_loses_no_replies)
 			p.events |= POLLIN;
 		r = poll(&p, 1, blocked || !p.events ? 30000 : 500);
 		assert_true(r >= 0);
-		if (r == 0) { /* all is full: from now on it reads */
+		if (r == 0) { /* All buffers are full; start reading. */
 			assert_false(blocked);
 			blocked = sent;
 			requests = sent / length + 20;
@@ -245,8 +260,10 @@ PROXY_TEST(connections_per_node_are_limited)
 
 /* ---- keys ---- */
 
-/* node1 has the new key and the former one, node2 only the former one; then node2 gets the new one
- * too while it runs, and node1 forgets the old one. */
+/*
+ * First node1 has the new and the old key, and node2 has only the old one. Then node2 receives the
+ * new key while it runs, and node1 drops the old one.
+ */
 PROXY_TEST(key_rotation_keeps_connectivity)
 {
 	set_secret(&node1->settings, 0, 2);
@@ -270,7 +287,7 @@ PROXY_TEST(wrong_key_is_rejected)
 {
 	set_secret(&node2->settings, 0, 9);
 	send_settings(node2);
-	/* The settings of node2 arrive when they arrive: until then the old key is right. */
+	/* node2 applies its settings asynchronously and accepts the old key until then. */
 	UNTIL (count_in_log("which is not in our key file") > 0) {
 		struct varlink_client *client = NULL;
 
@@ -280,7 +297,7 @@ PROXY_TEST(wrong_key_is_rejected)
 	expect_connect_error("node2", "does not accept our key");
 	wait_for_log("connection of node1 (127.5.0.1:");
 	wait_for_log("it uses the key 00000001, which is not in our key file");
-	/* the same id, another key: cannot happen by accident, but must fail too */
+	/* A different key with the same ID cannot occur by accident, but must be rejected too. */
 	node2->settings.secret[0].id = 1;
 	send_settings(node2);
 	UNTIL (count_in_log("its key of this id is another one") > 0)
@@ -292,13 +309,13 @@ PROXY_TEST(wrong_key_is_rejected)
 TEST(falls_back_to_second_link, NULL, proxy_fixture_teardown)
 {
 	proxy_fixture_init(2);
-	/* node1 knows node2's first link under an address where nobody listens */
+	/* node1 has an address for the first link of node2 on which no process listens. */
 	node1->settings.node[1].link[0] = endpoint("127.5.9.9", 1);
 	start_node(node1);
 	start_node(node2);
 	expect_call_reaches(node1, "node2", "node2");
 	stop_node(node1);
-	/* ... and where somebody accepts and says nothing */
+	/* Now a socket at that address accepts connections but never responds. */
 	fixture.taken = listener_at("127.5.9.9", fixture.port);
 	(void)unlink(node1->settings.agent_socket);
 	start_node(node1);
@@ -306,7 +323,7 @@ TEST(falls_back_to_second_link, NULL, proxy_fixture_teardown)
 	(void)close(fixture.taken);
 }
 
-/* An address that is in use when the channel starts is listened on as soon as it is free. */
+/* If an address is in use when the proxy starts, the proxy listens on it as soon as it is free. */
 TEST(listens_once_address_is_free, NULL, proxy_fixture_teardown)
 {
 	proxy_fixture_init(1);

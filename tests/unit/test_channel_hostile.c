@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What others may send to the channel's port: each gets a clear line in the log and nothing else,
- * and the members go on. */
+/*
+ * Tests hostile input on the port of the node proxy. Each attempt must result in a clear log
+ * message and nothing else, and the cluster members must still be served.
+ */
 #include "tests/unit/as_root.h"
 #include "tests/unit/channel_nodes.h"
 
-/* A TCP connection to node2's channel from this address. */
+/* Opens a TCP connection to the proxy of node2 from the address `from`. */
 static int connect_from(const char *from)
 {
 	int fd = socket_at(SOCK_STREAM, from, 0);
@@ -13,7 +15,7 @@ static int connect_from(const char *from)
 	return fd;
 }
 
-/* The other side has closed; what it sent before does not matter. */
+/* Checks that the peer closes the connection, discarding any data that it sends first. */
 static void expect_closed(int fd)
 {
 	char buf[512];
@@ -52,7 +54,7 @@ PROXY_TEST(truncated_handshake_is_rejected)
 	expect_alive();
 }
 
-/* Half a handshake and then silence: it has its time, no more. */
+/* A client that stops in the middle of the handshake is disconnected after the timeout. */
 PROXY_TEST(stalled_handshake_times_out)
 {
 	static const uint8_t head[] = {22, 3, 1, 0x02, 0x00, 1};
@@ -71,7 +73,7 @@ static struct {
 	gnutls_psk_client_credentials_t credentials;
 } tls;
 
-/* Does the handshake; its result. */
+/* Connects, performs the handshake and returns its GnuTLS result. */
 static int tls_open(const char *client, const char *server, const char *priority)
 {
 	uint8_t bytes[PROXY_SECRET_BYTES];
@@ -97,7 +99,7 @@ static int tls_open(const char *client, const char *server, const char *priority
 	return r;
 }
 
-/* Returns the reply. */
+/* Sends `text` over the TLS session and returns the reply. */
 static const char *tls_exchange(const char *text, size_t n)
 {
 	char reply[1024] = "";
@@ -123,7 +125,9 @@ PROXY_TEST(only_tls13_with_ephemeral_psk)
 	} rows[] = {
 		{"NORMAL:-VERS-ALL:+VERS-TLS1.2:+ECDHE-PSK:+DHE-PSK:+PSK", "TLS 1.3"},
 		{"NORMAL:-VERS-ALL:+VERS-TLS1.0:+VERS-TLS1.1:+ECDHE-PSK:+PSK:%COMPAT", "TLS 1.3"},
-		/* no pre-shared key at all, and one without an ephemeral exchange */
+		/*
+		 * No pre-shared key at all, and a pre-shared key without an ephemeral key exchange.
+		 */
 		{"NORMAL:-VERS-ALL:+VERS-TLS1.3", "does not offer TLS 1.3 with a pre-shared key"},
 		{"NORMAL:-VERS-ALL:+VERS-TLS1.3:-KX-ALL:+PSK", "it "},
 	};
@@ -136,22 +140,22 @@ PROXY_TEST(only_tls13_with_ephemeral_psk)
 		WAIT_FOR(count_in_log("connection of node3") > before);
 		wait_for_log(row->log);
 	}
-	/* the same with the one right way */
+	/* The one permitted combination succeeds. */
 	assert_int_equal(tls_open("node3", "node2", TLS13), 0);
 	assert_int_equal(gnutls_protocol_get_version(tls.session), GNUTLS_TLS1_3);
 	assert_int_equal(gnutls_kx_get(tls.session),
-			 GNUTLS_KX_ECDHE_PSK); /* an ephemeral exchange */
+			 GNUTLS_KX_ECDHE_PSK); /* An ephemeral key exchange. */
 	tls_done();
 	expect_alive();
 }
 
-/* The key of the cluster, but of other nodes than those that speak. */
+/* The client knows the cluster key, but derives the key for the wrong pair of nodes. */
 PROXY_TEST(key_of_other_node_pair_is_rejected)
 {
 	static const char *const pairs[][2] = {
-		{"node2", "node3"}, /* what node2 itself would use: reflected */
-		{"node1", "node2"}, /* another member's */
-		{"node3", "node1"}, /* meant for another one */
+		{"node2", "node3"}, /* The key that node2 itself would use: a reflection. */
+		{"node1", "node2"}, /* The key of another member. */
+		{"node3", "node1"}, /* The key for another server. */
 		{"node2", "node2"},
 	};
 
@@ -163,7 +167,7 @@ PROXY_TEST(key_of_other_node_pair_is_rejected)
 	expect_alive();
 }
 
-/* A member that says other things than it should. */
+/* An authenticated member sends an invalid opening line. */
 PROXY_TEST(malformed_open_line_is_rejected)
 {
 	static char long_line[2 * PROXY_LINE_MAX];
@@ -189,7 +193,7 @@ PROXY_TEST(malformed_open_line_is_rejected)
 	expect_alive();
 }
 
-/* What a view-only user of a node that is believed may do there. */
+/* A view-only user on a trusted node can neither change anything nor raise the access level. */
 PROXY_TEST(remote_viewer_cannot_escalate)
 {
 	static const char change[] = "{\"method\":\"io.test.Change\"}";
@@ -206,7 +210,10 @@ PROXY_TEST(remote_viewer_cannot_escalate)
 
 /* ---- floods ---- */
 
-/* Strangers by the hundred: closed at once, a few lines in the log, no slot taken. */
+/*
+ * Hundreds of connections from an unknown address are closed immediately. They take no slot and
+ * cause only a few log lines.
+ */
 PROXY_TEST(flood_from_unknown_address)
 {
 	int fd[200];
@@ -219,11 +226,14 @@ PROXY_TEST(flood_from_unknown_address)
 			expect_closed(fd[i]);
 	}
 	wait_for_log("connection of 127.5.0.77:");
-	/* ten in ten seconds */
+	/* The rate limit is ten lines in ten seconds. */
 	assert_true(count_in_log("connection of 127.5.0.77:") <= 60);
 }
 
-/* Handshakes that one member's address never ends: the others have theirs, and so has it. */
+/*
+ * Unfinished handshakes from the address of one member lock out neither the other members nor that
+ * member itself.
+ */
 PROXY_TEST(half_open_flood_blocks_no_member)
 {
 	int fd[100];
@@ -241,9 +251,12 @@ PROXY_TEST(half_open_flood_blocks_no_member)
 		expect_closed(fd[i]);
 }
 
-/* ---- who does not wait for an answer ---- */
+/* ---- clients that do not wait for the reply ---- */
 
-/* Carries a connection of node1 to itself, which ends within the answer to what is no call. */
+/*
+ * Opens a proxied connection from node1 to itself, sends an invalid call, and disconnects while the
+ * error reply is under way.
+ */
 static void disconnect_mid_reply(void)
 {
 	static const char more[200 * 1024];
@@ -254,13 +267,16 @@ static void disconnect_mid_reply(void)
 	(void)close(fd);
 }
 
-/* Both ends have gone, each before it could be told so by the other one: no process is left. */
+/*
+ * Both ends of a proxied connection close before either is notified of the other. No proxy process
+ * may be left behind.
+ */
 PROXY_TEST(no_process_left_after_disconnect)
 {
 	for (int i = 0; i < 50; i++)
 		disconnect_mid_reply();
-	WAIT_FOR(
-		!*read_text_file(format_text("/proc/%d/task/%d/children", node1->channel, node1->channel)));
+	WAIT_FOR(!*read_text_file(
+		format_text("/proc/%d/task/%d/children", node1->channel, node1->channel)));
 }
 
 /* ---- the settings socket ---- */

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The pure parts of the channel: lines, slots, key derivation, queues. */
+/*
+ * Tests the pure parts of the node proxy: line protocol, connection slots, key derivation and
+ * queues.
+ */
 #include "ctl/channel/internal.h"
 #include "tests/unit/test.h"
 
@@ -14,7 +17,7 @@ TEST(parse_target_line)
 {
 	static const struct {
 		const char *text;
-		const char *name; /* NULL: refused */
+		const char *name; /* NULL if the line is rejected. */
 	} rows[] = {
 		{"node2", "node2"}, {"node2\r", "node2"},     {"a", "a"},
 		{"", NULL},	    {" node2", NULL},	      {"node2 ", NULL},
@@ -92,7 +95,9 @@ TEST(reply_line_parse_and_format)
 	assert_true(n < PROXY_LINE_MAX && strlen(line) == n && line[n - 1] == '\n');
 }
 
-/* Computed with Python's hmac from RFC 5869, not with this code. */
+/*
+ * The expected values were computed independently, with Python's hmac module according to RFC 5869.
+ */
 TEST(key_derivation_vectors)
 {
 	static const uint8_t expected_secret[] = {
@@ -126,7 +131,7 @@ TEST(inbound_slot_limits)
 	uint8_t open[NODES_MAX] = {0};
 	unsigned int all = 0;
 
-	/* One that takes all it can leaves two for each of the others. */
+	/* A node that takes all the slots it can still leaves two for each other node. */
 	for (unsigned int node = 1; node < NODES_MAX; node++)
 		while (proxy_admits_node(open, NODES_MAX, 0, (uint8_t)node) && all < 1000) {
 			open[node]++;
@@ -135,7 +140,7 @@ TEST(inbound_slot_limits)
 	assert_int_equal(all, PROXY_INBOUND_MAX);
 	for (unsigned int node = 1; node < NODES_MAX; node++)
 		assert_true(open[node] >= PROXY_INBOUND_NODE_RESERVED);
-	/* In a small cluster the limit of one node is what counts. */
+	/* In a small cluster the per-node limit is reached first. */
 	memset(open, 0, sizeof open);
 	while (proxy_admits_node(open, 3, 0, 1))
 		open[1]++;
@@ -167,7 +172,7 @@ TEST(client_slot_limits)
 		assert_int_equal(proxy_admits_client(&rows[i].counts, &rows[i].peer), rows[i].ok);
 }
 
-/* Bytes come out as they went in, whatever the pieces, and never more than its size. */
+/* Bytes come out in order for any chunk sizes, and the queue never exceeds its capacity. */
 TEST(queue_preserves_bytes)
 {
 	struct relay_queue q = {0};
@@ -182,7 +187,8 @@ TEST(queue_preserves_bytes)
 			to[k] = (char)in++;
 		relay_queue_commit(&q, n);
 		assert_true(relay_queue_length(&q) <= PROXY_QUEUE_BYTES);
-		n = relay_queue_length(&q) < 501 * (i % 11 + 1) ? relay_queue_length(&q) : 501 * (i % 11 + 1);
+		n = relay_queue_length(&q) < 501 * (i % 11 + 1) ? relay_queue_length(&q)
+								: 501 * (i % 11 + 1);
 		for (size_t k = 0; k < n; k++)
 			assert_int_equal((uint8_t)q.data[q.start + k], out++);
 		relay_queue_consume(&q, n);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The command line, what completes it, and commands that need no agent. */
+/* Tests command-line parsing, shell completion, and the commands that need no agent. */
 #define AS_ROOT_SOCKETS_ONLY
 #include "tests/unit/as_root.h"
 #include "tests/unit/cli_world.h"
@@ -26,10 +26,12 @@ TEST(usage_errors_and_help)
 	expect_cli("group stop a b", CLI_USAGE, NULL, "'b' is one argument too many");
 	expect_cli("status --wacth", CLI_USAGE, NULL, "did you mean '--watch'?");
 	expect_cli("status --frobnicate", CLI_USAGE, NULL,
-	       "unknown option '--frobnicate'\nTry 'holdfast status --help'.");
+		   "unknown option '--frobnicate'\nTry 'holdfast status --help'.");
 	expect_cli("status -x", CLI_USAGE, NULL, "unknown option '-x'");
-	expect_cli("status -h other", CLI_NO_AGENT, NULL, "cannot reach other nodes through peer.sock");
-	expect_cli("-h other status", CLI_NO_AGENT, NULL, "cannot reach other nodes through peer.sock");
+	expect_cli("status -h other", CLI_NO_AGENT, NULL,
+		   "cannot reach other nodes through peer.sock");
+	expect_cli("-h other status", CLI_NO_AGENT, NULL,
+		   "cannot reach other nodes through peer.sock");
 	expect_cli("status -h", CLI_USAGE, NULL, "option '--host' needs an argument");
 	expect_cli("status --host=", CLI_USAGE, NULL, "--host needs the name or address of a node");
 	expect_cli("status -g -m", CLI_USAGE, NULL, "choose one of --groups and --monitors");
@@ -39,7 +41,8 @@ TEST(usage_errors_and_help)
 	expect_cli("status --grp --mon", CLI_USAGE, NULL, "choose one of --grp and --mon");
 	expect_cli("toratio", CLI_USAGE, NULL, "'toratio' needs one more word");
 	expect_cli("toratio set", CLI_USAGE, NULL, "needs an argument: RATIO [TIME]");
-	expect_cli("toratio set 3", CLI_USAGE, NULL, "say after how long, as in 'toratio set 3 2m'");
+	expect_cli("toratio set 3", CLI_USAGE, NULL,
+		   "say after how long, as in 'toratio set 3 2m'");
 	expect_cli("toratio set 1 2m", CLI_USAGE, NULL, "takes no time");
 	expect_cli("toratio set 0 2m", CLI_USAGE, NULL, "'0' is not a ratio from 1 to 10000");
 	expect_cli("toratio set 10001 2m", CLI_USAGE, NULL, "'10001' is not a ratio");
@@ -66,11 +69,12 @@ TEST(usage_errors_and_help)
 	expect_cli("status a b", CLI_USAGE, NULL, "'b' is one argument too many");
 	expect_cli("disk init", CLI_USAGE, NULL, "needs an argument: DEVICE");
 	expect_cli("disk init /dev/x --cluster c --name a/b", CLI_USAGE, NULL,
-	       "--name: 'a/b' is not a name");
-	expect_cli("disk wipe /dev/x --host other", CLI_USAGE, NULL, "disks are prepared on the node");
+		   "--name: 'a/b' is not a name");
+	expect_cli("disk wipe /dev/x --host other", CLI_USAGE, NULL,
+		   "disks are prepared on the node");
 }
 
-/* Every command and option is in the manual and in all completions. */
+/* Every command and option must appear in the manual page and in all completion scripts. */
 TEST(commands_are_documented)
 {
 	static const char *const files[] = {
@@ -121,7 +125,7 @@ TEST(bash_completion)
 		{"holdfast events --severity w", "warning\n"},
 		{"holdfast status -n --wat", "--watch\n"},
 		{"holdfast events -n 5 --fol", "--follow\n"},
-		/* Names come from the agent: here a function of the shell in its place. */
+		/* Object names come from the agent, for which a shell function stands in here. */
 		{"holdfast group start w", "web wiki\n"},
 		{"holdfast explain wi", "wiki\n"},
 		{"holdfast group move web ", "alpha beta\n"},
@@ -180,7 +184,7 @@ TEST(unreachable_daemon_is_reported)
 	expect_cli("status", CLI_NO_AGENT, NULL, "holdfastd not reachable at /tmp/test_cli");
 	expect_cli("status", CLI_NO_AGENT, NULL, "To start it: systemctl start holdfast");
 	expect_cli("status --socket /no/such/socket", CLI_NO_AGENT, NULL,
-	       "holdfastd not reachable at /no/such/socket: No such file");
+		   "holdfastd not reachable at /no/such/socket: No such file");
 	expect_cli("group stop web", CLI_NO_AGENT, NULL, "holdfastd not reachable");
 	expect_cli("server stop web", CLI_NO_AGENT, NULL, "holdfastd not reachable");
 	expect_cli("cluster stop", CLI_NO_AGENT, NULL, "holdfastd not reachable");
@@ -195,7 +199,10 @@ TEST(unreachable_daemon_is_reported)
 	json_decref(json);
 }
 
-/* The program itself, from a folder where a script stands in for holdfast-tool. Its exit code. */
+/*
+ * Runs the real holdfast binary from a directory in which scripts replace its helper programs.
+ * Returns its exit code.
+ */
 static int run_copied_binary(const char *line, char *out, size_t size)
 {
 	char command[512];
@@ -211,8 +218,9 @@ static int run_copied_binary(const char *line, char *out, size_t size)
 	return WEXITSTATUS(pclose(f));
 }
 
-/* `first`: what the tool says of group failover1. */
-static void check_stop_prediction(const char *tool, const char *status, const char *first, const char *expected)
+/* `first` is the fake tool's prediction for the group failover1. */
+static void check_stop_prediction(const char *tool, const char *status, const char *first,
+				  const char *expected)
 {
 	char line[200], text[512];
 	FILE *f = fopen(tool, "w");
@@ -231,20 +239,25 @@ static void check_stop_prediction(const char *tool, const char *status, const ch
 	assert_ptr_equal(strstr(text, expected), text);
 }
 
-/* Where groups go is what the tool says that decides as the agent does. */
+/*
+ * The confirmation prompt shows where groups will move, as predicted by the simulator, which
+ * decides like the daemon.
+ */
 static void check_stop_predictions(const char *tool)
 {
-	check_stop_prediction(tool, "node-down", "\"text\": \"group failover1 will probably move to gamma\"",
-		     "  group failover1 will probably move to gamma\n"
-		     "  group failover2 will stop: no other node can run it\n");
-	check_stop_prediction(tool, "healthy", "\"text\": \"group failover1 will stop on alpha, too\"",
-		     "  group failover1 will stop on alpha, too\n"
-		     "  group failover2 will stop: no other node can run it\n");
+	check_stop_prediction(tool, "node-down",
+			      "\"text\": \"group failover1 will probably move to gamma\"",
+			      "  group failover1 will probably move to gamma\n"
+			      "  group failover2 will stop: no other node can run it\n");
+	check_stop_prediction(tool, "healthy",
+			      "\"text\": \"group failover1 will stop on alpha, too\"",
+			      "  group failover1 will stop on alpha, too\n"
+			      "  group failover2 will stop: no other node can run it\n");
 	check_stop_prediction(tool, "healthy", "\"text\": \"\"",
-		     "  group failover2 will stop: no other node can run it\n");
+			      "  group failover2 will stop: no other node can run it\n");
 }
 
-/* holdfast-disk does the work, and says why not. */
+/* The disk commands are delegated to holdfast-disk, whose result or error is shown. */
 static void check_disk_commands(void)
 {
 	char program[160], text[512];
@@ -265,12 +278,13 @@ static void check_disk_commands(void)
 	fclose(f);
 	assert_int_equal(chmod(program, 0755), 0);
 	if (geteuid() == 0) {
-		assert_int_equal(run_copied_binary("disk init /dev/x --name q --cluster c --force", text,
-					    sizeof(text)),
+		assert_int_equal(run_copied_binary("disk init /dev/x --name q --cluster c --force",
+						   text, sizeof(text)),
 				 CLI_OK);
 		assert_non_null(strstr(text, "\nquorum_disk = { device = \"/dev/holdfast/q\"; "
 					     "id = \"0123456789abcdef\"; timeout = \"60s\"; };\n"));
-		assert_int_equal(run_copied_binary("disk wipe /dev/x", text, sizeof(text)), CLI_FAILED);
+		assert_int_equal(run_copied_binary("disk wipe /dev/x", text, sizeof(text)),
+				 CLI_FAILED);
 		assert_string_equal(text, "holdfast: /dev/x is mounted\n");
 	}
 	unlink(program);
@@ -306,9 +320,11 @@ TEST(helper_programs_get_arguments)
 	assert_string_equal(text, "2:--:old.conf:\n");
 	assert_int_equal(run_copied_binary("import", text, sizeof(text)), 78);
 	assert_string_equal(text, "1:--::\n");
-	assert_int_equal(run_copied_binary("import -o new.conf --json -- -x y z", text, sizeof(text)), 78);
+	assert_int_equal(
+		run_copied_binary("import -o new.conf --json -- -x y z", text, sizeof(text)), 78);
 	assert_string_equal(text, "7:--output:new.conf:--json\n");
-	assert_int_equal(run_copied_binary("beside --for 10m --run-checks", text, sizeof(text)), 78);
+	assert_int_equal(run_copied_binary("beside --for 10m --run-checks", text, sizeof(text)),
+			 78);
 	assert_string_equal(text, "5:--beside:--for:600.000\n");
 	assert_int_equal(rename(program, tool), 0);
 	snprintf(program, sizeof(program), "%s/holdfast", directory);
@@ -338,7 +354,10 @@ TEST(keygen_creates_and_rotates_key)
 	unlink(file);
 }
 
-/* A usual configuration is one message; whatever is in it, none is too long. */
+/*
+ * A typical configuration fits into one message, and no chunk exceeds the message limit, whatever
+ * characters it contains.
+ */
 TEST(config_chunks_fit_in_a_message)
 {
 	static const char *const fill[] = {"a", "\n", "\"", "\x01", "\xc3\xa4", "\xf0\x9f\x98\x80"};

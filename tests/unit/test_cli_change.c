@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Commands that change something, the questions before them, and the right to give them. */
+/*
+ * Tests the commands that change the cluster, their confirmation prompts, and their permission
+ * checks.
+ */
 #include "tests/unit/as_root.h"
 #include "tests/unit/cli_world.h"
 
@@ -15,14 +18,16 @@ TEST(group_and_node_commands)
 	agent_start("healthy");
 	expect_cli("group start web", CLI_OK, "group web: accepted by the cluster\n", NULL);
 	expect_cli("group start web beta", CLI_OK, "group web: accepted", NULL);
-	expect_cli("group stop idle", CLI_OK, "group idle is online on alpha: nothing to do\n", NULL);
+	expect_cli("group stop idle", CLI_OK, "group idle is online on alpha: nothing to do\n",
+		   NULL);
 	expect_cli("group move nope", CLI_FAILED, NULL, "there is no group 'nope'");
 	expect_cli("server stop nope", CLI_FAILED, NULL, "there is no node 'nope'");
 	expect_cli("group move refused", CLI_FAILED, NULL,
-	       "refused: no server can take group refused\n");
-	expect_cli("server start alpha", CLI_FAILED, NULL, "holdfastd does not know 'server start'");
+		   "refused: no server can take group refused\n");
+	expect_cli("server start alpha", CLI_FAILED, NULL,
+		   "holdfastd does not know 'server start'");
 	expect_cli("group stop slow --timeout 0.05", CLI_TIMEOUT, NULL,
-	       "group 'slow': not answered in time");
+		   "group 'slow': not answered in time");
 	json = run_cli_json("group start web --json", CLI_OK);
 	assert_string_equal(json_string_value(json_object_get(json, "answer")), "accepted");
 	json_decref(json);
@@ -44,14 +49,14 @@ TEST(cluster_resource_monitor_commands)
 	expect_cli("resource start fip1", CLI_OK, "resource fip1: accepted", NULL);
 	expect_cli("resource stop idle", CLI_OK, "is online on alpha: nothing to do\n", NULL);
 	expect_cli("resource start bad --wait", CLI_FAILED, "resource bad: starting fip1",
-	       "resource start failed");
+		   "resource start failed");
 	expect_cli("resource stop nope", CLI_FAILED, NULL,
-	       "there is no resource 'nope'. To list them: holdfast resource list");
+		   "there is no resource 'nope'. To list them: holdfast resource list");
 	expect_cli("resource stop slow --timeout 50ms", CLI_TIMEOUT, NULL,
-	       "resource 'slow': not answered in time");
+		   "resource 'slow': not answered in time");
 	expect_cli("monitor suspend disk", CLI_OK, "monitor disk: {\"monitor\":\"disk\"}\n", NULL);
 	expect_cli("monitor resume disk --server alpha", CLI_OK,
-	       "{\"monitor\":\"disk\",\"server\":\"alpha\"}\n", NULL);
+		   "{\"monitor\":\"disk\",\"server\":\"alpha\"}\n", NULL);
 	expect_cli("monitor fail nope", CLI_FAILED, NULL, "there is no monitor 'nope'");
 	expect_cli("monitor unfail disk", CLI_OK, "monitor disk: ", NULL);
 	json = run_cli_json("monitor fail disk --json", CLI_OK);
@@ -68,22 +73,23 @@ TEST(timeout_ratio_commands)
 
 	agent_start("healthy");
 	expect_cli("toratio show", CLI_OK,
-	       "present toratio : 1\ntimeout         : 1000 ms\nlease           : 1200 ms\n", NULL);
+		   "present toratio : 1\ntimeout         : 1000 ms\nlease           : 1200 ms\n",
+		   NULL);
 	agent_start("monitors");
 	expect_cli("toratio show", CLI_OK,
-	       "present toratio : 3\ntime left       : 2 h\ntimeout         : 3000 ms\n"
-	       "lease           : 3600 ms\n",
-	       NULL);
+		   "present toratio : 3\ntime left       : 2 h\ntimeout         : 3000 ms\n"
+		   "lease           : 3600 ms\n",
+		   NULL);
 	json = run_cli_json("toratio show --json", CLI_OK);
 	assert_int_equal(json_integer_value(json_object_get(json, "ratio")), 3);
 	json_decref(json);
-	expect_cli("toratio set 3 2m", CLI_OK, "timeout ratio: {\"ratio\":3,\"time_us\":120000000}\n",
-	       NULL);
+	expect_cli("toratio set 3 2m", CLI_OK,
+		   "timeout ratio: {\"ratio\":3,\"time_us\":120000000}\n", NULL);
 	expect_cli("toratio set 10000 30d", CLI_OK, "\"time_us\":2592000000000}", NULL);
 	expect_cli("toratio set 2 4h --wait", CLI_FAILED,
-	       "{\"ratio\":2,\"time_us\":14400000000,\"wait\":true}",
-	       "before the command "
-	       "was done");
+		   "{\"ratio\":2,\"time_us\":14400000000,\"wait\":true}",
+		   "before the command "
+		   "was done");
 	expect_cli("toratio set 1", CLI_OK, "timeout ratio: {\"ratio\":1}\n", NULL);
 	expect_cli("toratio reset", CLI_OK, "timeout ratio: {}\n", NULL);
 }
@@ -93,20 +99,21 @@ TEST(wait_reports_progress_and_result)
 	json_t *json;
 
 	agent_start("healthy");
-	expect_cli("group start web --wait", CLI_OK,
-	       "group web: accepted by the cluster\ngroup web: starting fip1\ngroup web: done\n",
-	       NULL);
+	expect_cli(
+		"group start web --wait", CLI_OK,
+		"group web: accepted by the cluster\ngroup web: starting fip1\ngroup web: done\n",
+		NULL);
 	expect_cli("group start idle --wait", CLI_OK, "group idle is online on alpha\n", NULL);
 	expect_cli("group start bad --wait", CLI_FAILED, "group bad: starting fip1\n",
-	       "group start failed: fip1 is broken\n");
+		   "group start failed: fip1 is broken\n");
 	json = run_cli_json("group start bad --wait --json", CLI_FAILED);
 	assert_string_equal(json_string_value(json_object_get(json, "reason")), "fip1 is broken");
 	json_decref(json);
 	expect_cli("group start unfinished --wait", CLI_FAILED, "starting",
-	       "stopped reporting before the command was done");
+		   "stopped reporting before the command was done");
 	expect_cli("group start nope --wait", CLI_FAILED, NULL, "there is no group 'nope'");
 	expect_cli("group start slow --wait --timeout 50ms", CLI_TIMEOUT, "group slow: stopping\n",
-	       "not finished in time");
+		   "not finished in time");
 	json = run_cli_json("group move web --wait --json", CLI_OK);
 	assert_true(json_is_true(json_object_get(json, "done")));
 	assert_true(json_is_false(json_object_get(json, "failed")));
@@ -116,34 +123,35 @@ TEST(wait_reports_progress_and_result)
 TEST(disruptive_commands_need_yes)
 {
 	agent_start("stopped");
-	expect_cli("server stop alpha", CLI_OK, "node alpha: accepted", NULL); /* it runs nothing */
+	/* alpha runs no groups. */
+	expect_cli("server stop alpha", CLI_OK, "node alpha: accepted", NULL);
 	agent_start("node-down");
 	expect_cli("server stop beta", CLI_USAGE, NULL,
-	       "  group failover1 will move, or stop if no other node can run it\n"
-	       "  group failover2 will move, or stop if no other node can run it\n"
-	       "holdfast: 'server stop' was not confirmed. To do this without a terminal: "
-	       "--yes");
+		   "  group failover1 will move, or stop if no other node can run it\n"
+		   "  group failover2 will move, or stop if no other node can run it\n"
+		   "holdfast: 'server stop' was not confirmed. To do this without a terminal: "
+		   "--yes");
 	expect_cli("server stop beta --yes", CLI_OK, "node beta: accepted", NULL);
 	expect_cli("server stop -y beta --wait", CLI_OK, "node beta: done", NULL);
 	expect_cli("server shutdown beta", CLI_USAGE, NULL,
-	       "  group failover1 will move, or stop if no other node can run it\n"
-	       "  group failover2 will move, or stop if no other node can run it\n"
-	       "  node beta will be powered off\n");
+		   "  group failover1 will move, or stop if no other node can run it\n"
+		   "  group failover2 will move, or stop if no other node can run it\n"
+		   "  node beta will be powered off\n");
 	expect_cli("server reboot gamma", CLI_USAGE, NULL, "  node gamma will be rebooted\n");
 	expect_cli("server reboot gamma --yes", CLI_OK, "node gamma: accepted", NULL);
 	expect_cli("server shutdown nope", CLI_FAILED, NULL, "there is no node 'nope'");
 	expect_cli("cluster stop", CLI_USAGE, NULL,
-	       "  group failover1 will stop\n  group failover2 will stop\n"
-	       "holdfast: 'cluster stop' was not confirmed");
+		   "  group failover1 will stop\n  group failover2 will stop\n"
+		   "holdfast: 'cluster stop' was not confirmed");
 	expect_cli("cluster shutdown", CLI_USAGE, NULL,
-	       "  node beta will be powered off\n  node gamma will be powered off\nholdfast: ");
+		   "  node beta will be powered off\n  node gamma will be powered off\nholdfast: ");
 	expect_cli("cluster reboot --yes --wait", CLI_OK, "cluster: done\n", NULL);
 	expect_cli("cluster stop -y", CLI_OK, "cluster: accepted", NULL);
 }
 
-/* On a terminal it asks. */
+/* Runs a command on a pseudo-terminal, where it prompts for confirmation, and types `answer`. */
 static void check_prompt_on_terminal(const char *line, const char *answer, enum cli_exit code,
-			       const char *out, const char *question)
+				     const char *out, const char *question)
 {
 	int master = posix_openpt(O_RDWR | O_NOCTTY | O_CLOEXEC);
 	struct result r;
@@ -165,21 +173,23 @@ static void check_prompt_on_terminal(const char *line, const char *answer, enum 
 TEST(confirmation_on_terminal)
 {
 	agent_start("node-down");
-	check_prompt_on_terminal("server stop beta", "y\n", CLI_OK,
-			   "node beta: accepted by the cluster\n",
-			   "  group failover2 will move, or stop if no other node can run it\n"
-			   "Stop node beta? [y/N] ");
+	check_prompt_on_terminal(
+		"server stop beta", "y\n", CLI_OK, "node beta: accepted by the cluster\n",
+		"  group failover2 will move, or stop if no other node can run it\n"
+		"Stop node beta? [y/N] ");
 	check_prompt_on_terminal("server stop beta", "n\n", CLI_FAILED, "", "Stop node beta? ");
 	check_prompt_on_terminal("server stop beta", "\n", CLI_FAILED, "", "Stop node beta? ");
-	check_prompt_on_terminal("server stop beta", "\x04", CLI_FAILED, "", "?"); /* end of file */
+	/* End of file. */
+	check_prompt_on_terminal("server stop beta", "\x04", CLI_FAILED, "", "?");
 	check_prompt_on_terminal("fence off beta", "y\n", CLI_OK,
-			   "beta: level 1: bmc: off: ok, ordered \\x1b (0.21 s)\n"
-			   "beta: is off, confirmed (3.20 s)\n",
-			   "Switch off node beta? [y/N] ");
+				 "beta: level 1: bmc: off: ok, ordered \\x1b (0.21 s)\n"
+				 "beta: is off, confirmed (3.20 s)\n",
+				 "Switch off node beta? [y/N] ");
 	check_prompt_on_terminal("fence off beta", "n\n", CLI_FAILED, "", "nothing was changed");
-	check_prompt_on_terminal("fence reset beta", "\n", CLI_FAILED, "", "Reset node beta? [y/N] ");
+	check_prompt_on_terminal("fence reset beta", "\n", CLI_FAILED, "",
+				 "Reset node beta? [y/N] ");
 	check_prompt_on_terminal("fence cycle beta", "\x04", CLI_FAILED, "",
-			   "Cycle the power of node beta? [y/N] ");
+				 "Cycle the power of node beta? [y/N] ");
 }
 
 /* pytest: root */
@@ -196,7 +206,8 @@ TEST(viewer_cannot_give_commands)
 	if (pid == 0) {
 		struct result r;
 
-		if (setgroups(0, NULL) < 0 || setresgid(2, 2, 2) < 0 || /* bin: may view */
+		/* The group bin has view access. */
+		if (setgroups(0, NULL) < 0 || setresgid(2, 2, 2) < 0 ||
 		    setresuid(NOBODY, NOBODY, NOBODY) < 0)
 			_exit(99);
 		r = run_cli("status");

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The commands of fencing. */
+/* Tests the `holdfast fence` commands. */
 #include "tests/unit/as_root.h"
 #include "tests/unit/cli_world.h"
 
@@ -12,11 +12,12 @@ TEST(fence_status_and_history)
 	expect_cli("fence status nope", CLI_FAILED, NULL, "there is no node 'nope'");
 	agent_start("node-down");
 	expect_cli("fence status", CLI_FAILED,
-	       "      order          : fencing by alpha failed, "
-	       "next attempt",
-	       NULL);
+		   "      order          : fencing by alpha failed, "
+		   "next attempt",
+		   NULL);
 	expect_cli("fence status alpha", CLI_OK, "   *alpha ...........: Normal  ", NULL);
-	expect_cli("fence status gamma", CLI_FAILED, "being fenced by alpha, level 2, attempt 1", NULL);
+	expect_cli("fence status gamma", CLI_FAILED, "being fenced by alpha, level 2, attempt 1",
+		   NULL);
 	expect_cli("fence status delta --long", CLI_FAILED, "to be fenced by gamma in 2.6 s", NULL);
 	expect_cli("fence status epsilon", CLI_OK, "fenced by gamma", NULL);
 	json = run_cli_json("fence status epsilon --json", CLI_OK);
@@ -25,8 +26,8 @@ TEST(fence_status_and_history)
 	json = run_cli_json("fence status --json", CLI_FAILED);
 	assert_int_equal(json_array_size(json_object_get(json, "servers")), 7);
 	json_decref(json);
-	expect_cli("fence history", CLI_OK, "beta      off     confirmed  23.4 s, level 2, cluster\n",
-	       NULL);
+	expect_cli("fence history", CLI_OK,
+		   "beta      off     confirmed  23.4 s, level 2, cluster\n", NULL);
 	expect_cli("fence history beta --detail", CLI_OK, "pdu:3 off: ok, 210 ms\n", NULL);
 	expect_cli("fence history -n 0", CLI_OK, NULL, NULL);
 	expect_cli("fence history nope", CLI_FAILED, NULL, "there is no node 'nope'");
@@ -44,16 +45,17 @@ TEST(fence_power_commands)
 	json_t *json;
 
 	agent_start("node-down");
-	/* What will happen is said, and nothing is done without a yes. */
+	/* The command describes its consequences and does nothing without confirmation. */
 	expect_cli("fence off beta", CLI_USAGE, NULL,
-	       "  node beta will be switched off at once; its programs are not stopped before\n"
-	       "  by bmc-beta, else pdu:3 + pdu:4\n"
-	       "  group failover1 will move, or stop if no other node can run it\n"
-	       "  group failover2 will move, or stop if no other node can run it\n"
-	       "holdfast: 'fence off' was not confirmed. To do this without a terminal: --yes");
+		   "  node beta will be switched off at once; its programs are not stopped before\n"
+		   "  by bmc-beta, else pdu:3 + pdu:4\n"
+		   "  group failover1 will move, or stop if no other node can run it\n"
+		   "  group failover2 will move, or stop if no other node can run it\n"
+		   "holdfast: 'fence off' was not confirmed. To do this without a terminal: --yes");
 	expect_cli("fence reset zeta", CLI_USAGE, NULL,
-	       "  To stop it cleanly instead: holdfast server shutdown zeta");
-	expect_cli("fence cycle beta", CLI_USAGE, NULL, "will be switched off and on again at once");
+		   "  To stop it cleanly instead: holdfast server shutdown zeta");
+	expect_cli("fence cycle beta", CLI_USAGE, NULL,
+		   "will be switched off and on again at once");
 	expect_cli("fence off nope", CLI_FAILED, NULL, "there is no node 'nope'");
 	expect_cli("fence off nope -y", CLI_FAILED, NULL, "there is no node 'nope'");
 	expect_cli("fence off beta --yes", CLI_OK, "beta: is off, confirmed (3.20 s)\n", NULL);
@@ -61,10 +63,11 @@ TEST(fence_power_commands)
 	expect_cli("fence cycle beta -y", CLI_OK, "beta: was switched off and on again", NULL);
 	expect_cli("fence on beta", CLI_OK, "beta: was switched on (3.20 s)\n", NULL);
 	expect_cli("fence off gamma -y", CLI_FAILED, "gamma: level 1: bmc: off: ok",
-	       "holdfast: gamma: failed: bmc: reads on\n");
+		   "holdfast: gamma: failed: bmc: reads on\n");
 	expect_cli("fence off delta -y", CLI_FAILED, NULL, "refused: server delta is being fenced");
 	expect_cli("fence off epsilon -y", CLI_FAILED, "ordered", "holdfastd stopped reporting");
-	expect_cli("fence off zeta -y --timeout 50ms", CLI_TIMEOUT, "ordered", "not finished in time");
+	expect_cli("fence off zeta -y --timeout 50ms", CLI_TIMEOUT, "ordered",
+		   "not finished in time");
 	expect_cli("fence off beta --yes --timeout soon", CLI_USAGE, NULL, "'soon' is not a time");
 	json = run_cli_json("fence off beta -y --json", CLI_OK);
 	assert_string_equal(json_string_value(json_object_get(json, "result")), "confirmed");
@@ -80,8 +83,9 @@ TEST(fence_test_command)
 
 	agent_start("healthy");
 	expect_cli("fence test beta", CLI_OK, "beta: Normal, all devices answer (3.20 s)\n", NULL);
-	expect_cli("fence test gamma", CLI_FAILED, "gamma: level 1", "gamma: failed: bmc: reads on");
-	expect_cli("fence test", CLI_OK, "beta: Normal", NULL); /* alpha is the one that is asked */
+	expect_cli("fence test gamma", CLI_FAILED, "gamma: level 1",
+		   "gamma: failed: bmc: reads on");
+	expect_cli("fence test", CLI_OK, "beta: Normal", NULL); /* alpha is the local node. */
 	json = run_cli_json("fence test --json", CLI_OK);
 	assert_int_equal(json_array_size(json_object_get(json, "tests")), 1);
 	json_decref(json);
@@ -99,16 +103,17 @@ TEST(fence_confirm_needs_long_option)
 	agent_start("healthy");
 	expect_cli("fence confirm beta", CLI_USAGE, NULL, "look at the machine, its power strip");
 	expect_cli("fence confirm beta", CLI_USAGE, NULL,
-	       "'fence confirm' needs --i-checked-that-it-is-off: holdfast fence confirm beta "
-	       "--i-checked-that-it-is-off\n");
-	/* No shorter way to say it. */
+		   "'fence confirm' needs --i-checked-that-it-is-off: holdfast fence confirm beta "
+		   "--i-checked-that-it-is-off\n");
+	/* The option has no alias and cannot be abbreviated. */
 	expect_cli("fence confirm beta --yes", CLI_USAGE, NULL, "unknown option '--yes'");
 	expect_cli("fence confirm beta --i-checked", CLI_USAGE, NULL, "unknown option");
-	expect_cli("fence confirm beta --i-checked-that-it-is-of", CLI_USAGE, NULL, "unknown option");
+	expect_cli("fence confirm beta --i-checked-that-it-is-of", CLI_USAGE, NULL,
+		   "unknown option");
 	expect_cli("fence confirm beta --i-checked-that-it-is-off", CLI_OK,
-	       "beta: confirmed off by you\n", "are lost\n");
+		   "beta: confirmed off by you\n", "are lost\n");
 	expect_cli("fence confirm gamma --i-checked-that-it-is-off", CLI_FAILED, NULL,
-	       "refused: server gamma: it is heard");
+		   "refused: server gamma: it is heard");
 	json = run_cli_json("fence confirm beta --json", CLI_USAGE);
 	assert_non_null(json_object_get(json, "error"));
 	json_decref(json);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * tests/golden/cli/NAME.json is a Status object; NAME.VIEW is what `holdfast status` prints for
- * it. After a change of layout that is meant: UPDATE_GOLDEN=1 build/test/test_cli_golden, then
- * read the difference line by line.
+ * tests/golden/cli/NAME.json is a Status object, and NAME.VIEW is the expected output of `holdfast
+ * status` for it. After a deliberate change of the layout, run UPDATE_GOLDEN=1
+ * build/test/test_cli_golden and review the diff line by line.
  */
 #include "cli/render.h"
 #include "tests/unit/test.h"
@@ -29,7 +29,7 @@ static const struct view {
 	{"info", false, render_config_list, 0, false, NULL},
 };
 
-/* Of some states only. */
+/* These views are checked only for the states in the list that follows. */
 static const struct view more_views[] = {
 	{"summary-detail", true, render_status_summary, 0, true, NULL},
 	{"monitors-detail", false, render_monitor_map, 0, true, NULL},
@@ -45,7 +45,7 @@ static const struct view more_views[] = {
 };
 static const char *const states_with_more_views[] = {"monitors", "suspended", "kernel"};
 
-/* Of replies about fencing. */
+/* Views of the replies to the fencing methods. */
 static const struct view fence_views[] = {
 	{"fence", false, render_fence_status, 0, false, NULL},
 	{"fence-beta", false, render_fence_status, 0, false, "beta"},
@@ -143,7 +143,8 @@ static void check_golden(const char *name)
 
 	for (size_t i = 0; i < sizeof(views) / sizeof(*views); i++)
 		check_golden_view(name, status, &views[i]);
-	for (size_t i = 0; i < sizeof(states_with_more_views) / sizeof(*states_with_more_views); i++)
+	for (size_t i = 0; i < sizeof(states_with_more_views) / sizeof(*states_with_more_views);
+	     i++)
 		for (size_t k = 0; k < sizeof(more_views) / sizeof(*more_views); k++)
 			if (strcmp(name, states_with_more_views[i]) == 0)
 				check_golden_view(name, status, &more_views[k]);
@@ -185,14 +186,14 @@ static void check_disk(const char *name)
 	json_decref(disk);
 }
 
-/* ---- what scripts in the wild do with this text ---- */
+/* ---- how existing user scripts parse this output ---- */
 
 #define PATTERN(group) "awk '/<" group ">/{on=1;next} /^  <|^ =/{on=0} on"
 
 static const struct {
 	const char *file, *script, *expected;
 } parsers[] = {
-	/* Rows of a section: groups after four blanks, what is in them after six. */
+	/* Rows of a section: a group is indented by four spaces and its contents by six. */
 	{"healthy.summary", PATTERN("group") " && /^    [^ ]/{print $1, $NF}'",
 	 "failover1 Online\nfailover2 Online\n"},
 	{"healthy.summary", PATTERN("group") " && /^      [^ ]/{print $1 \"=\" $3}'",
@@ -208,23 +209,26 @@ static const struct {
 	 "alpha\n"},
 	{"no-quorum.summary", "grep -A1 '^    failover1 ' | sed -n 's/^      current        : //p'",
 	 "None\n"},
-	/* The server that answers, servers that are up, broken heartbeats. */
+	/* The local node, the nodes that are online, and failed heartbeats. */
 	{"failover.summary", "sed -n 's/^   \\*\\([^ ]*\\) \\.*: \\(.*[^ ]\\) *$/\\1 \\2/p'",
 	 "beta Online\n"},
 	{"failover.summary", PATTERN("server") " && /^   [ *][^ ].*: Online *$/' | wc -l", "2\n"},
 	{"stopped.summary", "grep -c '^      lanhb[0-9]* *: Error  *LAN Heartbeat$'", "1\n"},
 	{"node-down.summary", "sed -n '/<monitor>/,/^ =*$/p' | awk '/^    [^ ]/{print $1, $3}'",
 	 "userw Caution\n"},
-	/* The block ends with a rule, and the colon is where it is cut out. */
+	/*
+	 * The block ends with a horizontal rule, and the colon is in the column that scripts
+	 * expect.
+	 */
 	{"healthy.summary", "grep -nE '^ =+$' | cut -d: -f2 | wc -c", "71\n"},
 	{"healthy.summary", "tail -n 1 | grep -cE '^ =+$'", "1\n"},
 	{"nodes-32.summary", "sed -n '/CLUSTER STATUS/,$p' | grep '^   ' | cut -c22 | sort -u",
 	 ":\n"},
 	{"healthy.summary", "grep '^    failover2 ' | cut -c24-40", "Online           \n"},
-	/* Names out of the configuration list. */
+	/* Names from the configuration listing. */
 	{"healthy.info", "grep Server | awk '{print $3}' | tr -d ']'", "alpha\nbeta\ngamma\n"},
 	{"healthy.info", "sed -n '/\\[HB0 :/,/\\[/p' | awk -F' : ' '/Type/{print $2}'", "lanhb\n"},
-	/* The maps. */
+	/* The heartbeat, group and monitor maps. */
 	{"failover.heartbeats", "grep '\\[on server' | grep -c Online", "2\n"},
 	{"failover.heartbeats", "grep '\\*server[0-9]* : ' | awk '{print $3}'", "beta\n"},
 	{"failover.heartbeats",

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Layouts against captured output of the original, the aggregation of heartbeats, safe text. */
+/*
+ * Tests the status layouts against output captured from CLUSTERPRO, the aggregation of heartbeat
+ * link states, and the escaping of untrusted text.
+ */
 #include "include/status.h"
 #include "cli/render.h"
 #include "cli/text.h"
@@ -56,7 +59,7 @@ static json_t *captured_status(const char *more_groups)
 	return parse_json(text);
 }
 
-/* As captured, with this product's heartbeat in the place of the kernel mode one. */
+/* As captured, except that Holdfast's heartbeat replaces the kernel-mode heartbeat. */
 TEST(summary_layout)
 {
 	json_t *status = captured_status("");
@@ -121,13 +124,13 @@ TEST(info_layout)
 
 TEST(heartbeat_map_layout)
 {
-	json_t *status =
-		parse_json("{\"cluster\":\"cluster\",\"servers\":["
-		      "{\"name\":\"server1\",\"self\":true,\"status\":\"Online\","
-		      "\"paths\":{\"server2\":[0]}},"
-		      "{\"name\":\"server2\",\"status\":\"Online\",\"paths\":{\"server1\":[0]},"
-		      "\"links\":["
-		      "{\"link\":0,\"status\":\"Normal\"},{\"link\":1,\"status\":\"Error\"}]}]}");
+	json_t *status = parse_json(
+		"{\"cluster\":\"cluster\",\"servers\":["
+		"{\"name\":\"server1\",\"self\":true,\"status\":\"Online\","
+		"\"paths\":{\"server2\":[0]}},"
+		"{\"name\":\"server2\",\"status\":\"Online\",\"paths\":{\"server1\":[0]},"
+		"\"links\":["
+		"{\"link\":0,\"status\":\"Normal\"},{\"link\":1,\"status\":\"Error\"}]}]}");
 	char *text = render_to_string(render_heartbeat_map, status, false, false);
 
 	assert_string_equal(
@@ -159,8 +162,8 @@ TEST(long_names_are_truncated)
 {
 	json_t *status =
 		parse_json("{\"servers\":[{\"name\":\"0123456789abcdefg\",\"status\":\"Online\"}],"
-		      "\"groups\":[{\"name\":\"container-recovery\",\"status\":\"Online\","
-		      "\"resources\":[\"0123456789abcde\"]}]}");
+			   "\"groups\":[{\"name\":\"container-recovery\",\"status\":\"Online\","
+			   "\"resources\":[\"0123456789abcde\"]}]}");
 	char *text = render_to_string(render_status_summary, status, false, false);
 
 	assert_non_null(strstr(text, "\n    container-recove : Online           \n"));
@@ -174,7 +177,7 @@ TEST(long_names_are_truncated)
 	json_decref(status);
 }
 
-/* Takes the colours away again. */
+/* Removes the colour escape sequences in place. */
 static void strip_colors(char *text)
 {
 	char *to = text;
@@ -188,11 +191,12 @@ static void strip_colors(char *text)
 	*to = '\0';
 }
 
-/* Colours change nothing else: not one column moves. */
+/* Colours must not change anything else, such as the position of a column. */
 TEST(colors_do_not_move_columns)
 {
-	static const render_function all[] = {render_health_report,	 render_status_summary,  render_group_map,
-					      render_heartbeat_map, render_monitor_map, render_config_list};
+	static const render_function all[] = {render_health_report, render_status_summary,
+					      render_group_map,	    render_heartbeat_map,
+					      render_monitor_map,   render_config_list};
 	json_t *status = captured_status("");
 
 	for (size_t i = 0; i < sizeof(all) / sizeof(*all); i++) {
@@ -223,7 +227,7 @@ TEST(unknown_status_word_is_replaced)
 	assert_string_equal(render_normalize_status(""), "Unknown");
 }
 
-/* ---- verdict ---- */
+/* ---- health line ---- */
 
 static void expect_health_line(const char *status_text, const char *expected)
 {
@@ -239,20 +243,22 @@ static void expect_health_line(const char *status_text, const char *expected)
 TEST(health_line)
 {
 	expect_health_line("{\"verdict\":{\"level\":\"healthy\",\"text\":\"all is well\"}}",
-		   "healthy: all is well");
-	expect_health_line("{\"verdict\":{\"level\":\"degraded\",\"text\":\"Degraded: one is down\"}}",
-		   "Degraded: one is down");
+			   "healthy: all is well");
+	expect_health_line(
+		"{\"verdict\":{\"level\":\"degraded\",\"text\":\"Degraded: one is down\"}}",
+		"Degraded: one is down");
 	expect_health_line("{\"verdict\":{\"level\":\"down\"}}", "down");
 	expect_health_line("{}", "unknown");
 }
 
 /* ---- heartbeats ---- */
 
-/* Statuses of links 0 and 1 of the self server and two peers, all Online unless said. */
+/* The states of the local node and two peers, and of their links 0 and 1. */
 struct heartbeat_case {
 	const char *description;
 	const char *status[3];
-	const char *pair[3][2]; /* of peers 1 and 2; "open": no status, but a socket */
+	/* As reported, by node and link. "open" means an open socket without a status. */
+	const char *pair[3][2];
 	const char *want[3][2];
 };
 
@@ -319,12 +325,12 @@ TEST(link_status_aggregation)
 		assert_int_equal(heartbeat_link_count(status), 2);
 		for (size_t i = 0; i < 3; i++)
 			for (unsigned int link = 0; link < 2; link++) {
-				const char *got =
-					heartbeat_get_status(status, json_array_get(servers, i), link);
+				const char *got = heartbeat_get_status(
+					status, json_array_get(servers, i), link);
 
 				if (strcmp(got, c->want[i][link]) != 0)
-					fail_msg("%s: server %zu link %u is %s", c->description, i, link,
-						 got);
+					fail_msg("%s: server %zu link %u is %s", c->description, i,
+						 link, got);
 			}
 		json_decref(status);
 	}
@@ -342,14 +348,14 @@ static const struct {
 	{"\x1b[2J", "\\x1b[2J", 7},
 	{"\x7f", "\\x7f", 4},
 	{"\xc3\xa4\xe2\x82\xac\xf0\x9f\x98\x80", "\xc3\xa4\xe2\x82\xac\xf0\x9f\x98\x80", 3},
-	{"\xc2\x9b", "\\u009b", 6},	/* a control sequence in one character */
-	{"\xe2\x80\xae", "\\u202e", 6}, /* text from right to left */
-	{"\xe2\x80\xa8", "\\u2028", 6}, /* line separator */
-	{"\xff\xfe", "\\xff\\xfe", 8},	/* not UTF-8 */
-	{"\xc3", "\\xc3", 4},		/* cut off */
-	{"\xc0\x9b", "\\xc0\\x9b", 8},	/* overlong form of ESC */
+	{"\xc2\x9b", "\\u009b", 6},	/* CSI, a one-character control sequence introducer. */
+	{"\xe2\x80\xae", "\\u202e", 6}, /* Right-to-left override. */
+	{"\xe2\x80\xa8", "\\u2028", 6}, /* Line separator. */
+	{"\xff\xfe", "\\xff\\xfe", 8},	/* Not UTF-8. */
+	{"\xc3", "\\xc3", 4},		/* Truncated sequence. */
+	{"\xc0\x9b", "\\xc0\\x9b", 8},	/* Overlong encoding of ESC. */
 	{"\xe0\x80\x9b", "\\xe0\\x80\\x9b", 12},
-	{"\xed\xa0\x80", "\\xed\\xa0\\x80", 12}, /* half of a surrogate pair */
+	{"\xed\xa0\x80", "\\xed\\xa0\\x80", 12}, /* Half of a surrogate pair. */
 	{"\xf4\x90\x80\x80", "\\xf4\\x90\\x80\\x80", 16},
 };
 
@@ -392,7 +398,7 @@ TEST(escaping_in_lines_and_columns)
 
 	assert_string_equal(got, "a\n\tb\\x0d\\x1b");
 	free(got);
-	/* An escape is shown whole or not at all. */
+	/* Truncation never splits an escape sequence. */
 	got = print_to_string("abc\x1bz", put_column);
 	assert_string_equal(got, "abc     ");
 	free(got);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Commands that show something: status, lists, events, explanations. */
+/* Tests the read-only commands: status, lists, events and explain. */
 #include "cli/tool.h"
 #include "tests/unit/as_root.h"
 #include "tests/unit/cli_world.h"
@@ -26,7 +26,7 @@ TEST(status_exit_code_shows_health)
 		assert_int_equal(r.code, cases[i].code);
 		assert_ptr_equal(r.out, strstr(r.out, cases[i].first));
 		assert_null(strchr(r.out, '\x1b'));
-		if (*r.err) /* without a quorum another node would be asked */
+		if (*r.err) /* Without quorum the CLI tries to query another node. */
 			assert_non_null(strstr(r.err, "no node that is can be reached"));
 		result_free(&r);
 	}
@@ -57,15 +57,16 @@ TEST(status_views)
 	agent_start("monitors");
 	expect_cli("status --mon web-http", CLI_FAILED, "   On gamma ", NULL);
 	expect_cli("status --mon db-unit --detail", CLI_FAILED,
-	       "   interval                                               : \"10s\"\n"
-	       "   retries                                                : 3\n"
-	       " ====",
-	       NULL);
+		   "   interval                                               : \"10s\"\n"
+		   "   retries                                                : 3\n"
+		   " ====",
+		   NULL);
 	expect_cli("status --grp failover2", CLI_FAILED, " [Group1 : failover2]\n", NULL);
 	expect_cli("status --sv gamma --detail", CLI_FAILED, ": disk-root web-http\n", NULL);
 	expect_cli("status --xcl", CLI_FAILED, " [Exclusion0 : apart]\n", NULL);
 	expect_cli("status --cl --detail", CLI_FAILED, ": 2 h\n", NULL);
-	expect_cli("status -m --detail", CLI_FAILED, "[o] : Error, 1 restart, test failure\n", NULL);
+	expect_cli("status -m --detail", CLI_FAILED, "[o] : Error, 1 restart, test failure\n",
+		   NULL);
 	expect_cli("status -i --detail", CLI_FAILED, " [Monitor2 : db-unit]\n", NULL);
 	expect_cli("status --mon nope", CLI_FAILED, NULL, "there is no monitor 'nope'");
 	json = run_cli_json("status --mon db-unit --json", CLI_FAILED);
@@ -73,7 +74,7 @@ TEST(status_views)
 	assert_int_equal(json_array_size(json_object_get(json, "monitors")), 1);
 	json_decref(json);
 	agent_start("healthy");
-	/* JSON is the Status object and the schema, nothing else. */
+	/* The JSON output is exactly the Status object plus the schema version. */
 	json = run_cli_json("status --json", CLI_OK);
 	want = json_load_file("tests/golden/cli/healthy.json", 0, NULL);
 	json_object_del(json, "schema");
@@ -88,18 +89,18 @@ TEST(list_commands)
 
 	agent_start("healthy");
 	expect_cli("group list", CLI_OK,
-	       "NAME       STATUS  CURRENT  WANTED  SERVERS\n"
-	       "failover1  Online  alpha    online  alpha,beta,gamma\n"
-	       "failover2  Online  beta     online  beta,gamma\n",
-	       NULL);
+		   "NAME       STATUS  CURRENT  WANTED  SERVERS\n"
+		   "failover1  Online  alpha    online  alpha,beta,gamma\n"
+		   "failover2  Online  beta     online  beta,gamma\n",
+		   NULL);
 	expect_cli("server list beta", CLI_OK,
-	       "NAME  STATUS  STATE   MODE    ROLE\n"
-	       "beta  Online  member  online  host\n",
-	       NULL);
+		   "NAME  STATUS  STATE   MODE    ROLE\n"
+		   "beta  Online  member  online  host\n",
+		   NULL);
 	expect_cli("resource list fip1", CLI_OK,
-	       "NAME  STATUS  CURRENT  TYPE  GROUP\n"
-	       "fip1  Online  alpha    fip   failover1\n",
-	       NULL);
+		   "NAME  STATUS  CURRENT  TYPE  GROUP\n"
+		   "fip1  Online  alpha    fip   failover1\n",
+		   NULL);
 	expect_cli("resource list nope", CLI_FAILED, NULL, "there is no resource 'nope'");
 	expect_cli("monitor list nope", CLI_FAILED, NULL, "there is no monitor 'nope'");
 	expect_cli("group list nope", CLI_FAILED, NULL, "there is no group 'nope'");
@@ -108,9 +109,9 @@ TEST(list_commands)
 	json_decref(json);
 	agent_start("monitors");
 	expect_cli("monitor list web-http", CLI_OK,
-	       "NAME      STATUS   TYPE  RECOVERS   SERVERS\n"
-	       "web-http  Caution  http  failover1  alpha=Caution,beta=Offline,gamma=Error\n",
-	       NULL);
+		   "NAME      STATUS   TYPE  RECOVERS   SERVERS\n"
+		   "web-http  Caution  http  failover1  alpha=Caution,beta=Offline,gamma=Error\n",
+		   NULL);
 }
 
 /* ---- events, explain, config ---- */
@@ -151,7 +152,7 @@ TEST(events_paging_and_filters)
 	expect_lines("events -n 3", 3, "    23  ");
 	expect_lines("events -n0", 0, "");
 	expect_lines("events --since 20", 5, "    21  ");
-	/* error, and what is worse: of a kind that is not known here */
+	/* Errors and worse, including a severity that this client does not know. */
 	expect_lines("events --severity error", 10, "     3  ");
 	expect_lines("events --severity warning --lines 4", 4, "    19  ");
 	expect_lines("events --follow", 13, "    16  ");
@@ -178,25 +179,25 @@ TEST(explain_prints_timeline)
 
 	agent_start("healthy");
 	expect_cli("explain", CLI_OK,
-	       "2024-11-23 22:13:20  the last failover\n  - beat 17 of beta\n\n"
-	       "Now:\n  - waits for beta\n",
-	       NULL);
+		   "2024-11-23 22:13:20  the last failover\n  - beat 17 of beta\n\n"
+		   "Now:\n  - waits for beta\n",
+		   NULL);
 	expect_cli("explain --detail", CLI_OK,
-	       "2024-11-23 22:13:20  the last failover\n  - beat 17 of beta\n\n"
-	       "       at ms    step ms  node                what\n"
-	       "       0.000     +0.000  alpha               last beat of beta\n"
-	       "    1234.568  +1234.568  a-long-server-name  address announced\n"
-	       "\nNow:\n  - waits for beta\n",
-	       NULL);
+		   "2024-11-23 22:13:20  the last failover\n  - beat 17 of beta\n\n"
+		   "       at ms    step ms  node                what\n"
+		   "       0.000     +0.000  alpha               last beat of beta\n"
+		   "    1234.568  +1234.568  a-long-server-name  address announced\n"
+		   "\nNow:\n  - waits for beta\n",
+		   NULL);
 	expect_cli("explain web", CLI_OK, "2024-11-23 22:13:20  web\n  - ", NULL);
 	expect_cli("explain --event 5", CLI_OK, "2024-11-23 22:13:20  the last failover\n", NULL);
 	expect_cli("explain --event 5000", CLI_FAILED, NULL, "there is no event 5000");
 	expect_cli("explain --list", CLI_OK,
-	       "     7  2024-11-22 18:26:40  group db failed over\n"
-	       "    90  2024-11-23 22:13:20  group web moved\n",
-	       NULL);
-	expect_cli("explain --list db", CLI_OK, "     7  2024-11-22 18:26:40  group db failed over\n",
-	       NULL);
+		   "     7  2024-11-22 18:26:40  group db failed over\n"
+		   "    90  2024-11-23 22:13:20  group web moved\n",
+		   NULL);
+	expect_cli("explain --list db", CLI_OK,
+		   "     7  2024-11-22 18:26:40  group db failed over\n", NULL);
 	expect_cli("explain --list --event 5", CLI_USAGE, NULL, "not both");
 	json = run_cli_json("explain --json", CLI_OK);
 	assert_int_equal(json_array_size(json_object_get(json, "steps")), 2);
@@ -211,7 +212,7 @@ TEST(config_show)
 
 /* ---- watch ---- */
 
-/* Reads from `fd` until `text` came. */
+/* Reads from `fd` until the output contains `text`. */
 static void read_until(int fd, const char *text)
 {
 	static char buf[262144];
@@ -270,7 +271,10 @@ static enum cli_exit signal_parent_and_pause(struct cli *, const struct cli_args
 	return (enum cli_exit)pause();
 }
 
-/* As `node remove` runs `config apply`, which catches signals; and a command that does not. */
+/*
+ * Covers a nested command that catches signals, like `config apply` within `node remove`, and one
+ * that does not.
+ */
 TEST(signal_reaches_nested_command)
 {
 	struct cli cli = {.out = stdout, .err = stderr};
@@ -281,13 +285,14 @@ TEST(signal_reaches_nested_command)
 		pid_t pid = fork();
 
 		if (pid == 0)
-			_exit((int)cli_call_in_child(&cli, signal_parent_and_pause, catches ? &args : NULL, true));
+			_exit((int)cli_call_in_child(&cli, signal_parent_and_pause,
+						     catches ? &args : NULL, true));
 		assert_int_equal(waitpid(pid, &status, 0), pid);
 		assert_int_equal(status, catches ? W_EXITCODE(CLI_TIMEOUT, 0) : SIGTERM);
 	}
 }
 
-/* It goes on over restarts of the agent. */
+/* --watch keeps running across restarts of the agent. */
 TEST(watch_survives_daemon_restart)
 {
 	pid_t pid;
@@ -310,7 +315,7 @@ TEST(watch_survives_daemon_restart)
 	end_watch(pid, fd);
 }
 
-/* An agent that takes the call and never answers is not reachable either. */
+/* An agent that accepts the call but never replies also counts as unreachable. */
 TEST(hanging_daemon_times_out)
 {
 	agent_start("healthy");
@@ -319,7 +324,7 @@ TEST(hanging_daemon_times_out)
 	assert_int_equal(kill(agent, SIGCONT), 0);
 }
 
-/* By the better link of each node, and only after a week. */
+/* The advice is based on the better link of each node, and needs a week of measurements. */
 TEST(detection_time_advice)
 {
 	static const struct {

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Loading, deriving, ordering. What is said about bad files: test_config_golden; what follows from
- * a file, and from a change of it: tests/stories/file_*.story. */
+/*
+ * Tests loading a configuration, deriving values, and ordering resources. test_config_golden covers
+ * the diagnostics for bad files. tests/stories/file_*.story covers the effects of a file and of
+ * changes to it.
+ */
 
 #include "include/resource.h"
 #include "tests/unit/config_text.h"
@@ -95,7 +98,9 @@ TEST(explicit_timing_is_kept)
 	assert_memory_equal(&t, &set, sizeof t);
 }
 
-/* Whatever the one number is, what follows from it fits together and is within the keys' ranges. */
+/*
+ * For every detection_time, the derived values are consistent and within the ranges of their keys.
+ */
 TEST(derived_timing_is_always_valid)
 {
 	struct config *config = load_valid_config(CLUSTER "nodes = ( { name = \"n1\"; } );\n");
@@ -142,7 +147,10 @@ TEST(default_values)
 	config_free(config);
 }
 
-/* The budget, by hand: what is counted twice or forgotten would show here. */
+/*
+ * The expected failover times were computed by hand, to expose a term that is omitted or counted
+ * twice.
+ */
 TEST(failover_time_estimates)
 {
 	struct config *config = load_valid_config(CLUSTER NODES GROUPS);
@@ -158,7 +166,7 @@ TEST(failover_time_estimates)
 	assert_int_equal(times.lease.best_us, 1161200);
 	assert_int_equal(times.takeover.best_us, 1161200);
 	assert_int_equal(times.takeover.worst_us, 1400000);
-	/* early (30 min), then late (3 s, up to three times); free runs beside them. */
+	/* "early" (30 min) and then "late" (3 s, up to three times); "free" starts in parallel. */
 	assert_int_equal(config_group_max_start_us(config, 0, &programs), 1809000000);
 	assert_true(programs);
 	assert_int_equal(config_group_max_start_us(config, 1, &programs), 15000000);
@@ -227,7 +235,7 @@ TEST(conversion_to_core_config)
 	assert_int_equal(core.groups[0].nodes[0], 2);
 	assert_true(core.groups[0].autostart);
 	assert_false(core.groups[1].autostart);
-	assert_int_equal(core.groups[1].n_nodes, 3); /* all but the witness */
+	assert_int_equal(core.groups[1].n_nodes, 3); /* All nodes except the witness. */
 	assert_string_equal(core.resources[1].name, "late");
 	assert_false(core.resources[1].address);
 	assert_int_equal(core.resources[1].start_retries, 2);
@@ -248,7 +256,7 @@ TEST(monitors_to_core)
 	assert_true(core.objects_hash == config->objects_hash && core.objects_hash != 0);
 	assert_int_equal(core.n_monitors, 3);
 	assert_string_equal(core.monitors[0].name, "m1");
-	assert_int_equal(core.monitors[0].nodes, 7); /* not the witness */
+	assert_int_equal(core.monitors[0].nodes, 7); /* All nodes except the witness. */
 	assert_int_equal(core.monitors[0].active_resource, 3);
 	assert_int_equal(core.monitors[0].active_group, UINT16_MAX);
 	assert_int_equal(core.monitors[0].recovery, RECOVER_RESOURCE);
@@ -278,12 +286,12 @@ TEST(monitors_to_core)
 
 TEST(only_disks_have_mount_point)
 {
-	struct config *config =
-		load_valid_config(CLUSTER NODES "groups = ( { name = \"g\"; accept_split_brain_risk = true; "
-				   "resources = ( { type = \"disk\"; name = \"d\"; "
-				   "device = \"/dev/vg/d\"; mount_point = \"/srv/d\"; },\n"
-				   "  { type = \"fip\"; name = \"ip\"; "
-				   "address = \"10.0.0.9/24\"; } ); } );");
+	struct config *config = load_valid_config(
+		CLUSTER NODES "groups = ( { name = \"g\"; accept_split_brain_risk = true; "
+			      "resources = ( { type = \"disk\"; name = \"d\"; "
+			      "device = \"/dev/vg/d\"; mount_point = \"/srv/d\"; },\n"
+			      "  { type = \"fip\"; name = \"ip\"; "
+			      "address = \"10.0.0.9/24\"; } ); } );");
 
 	assert_string_equal(
 		config_get_mount_point(&config->resources[config_find_resource(config, "d")]),
@@ -328,7 +336,7 @@ TEST(groups_to_core)
 	config_free(config);
 }
 
-/* As many as there may be: names distinct, and each its own. */
+/* The maximum number of monitors loads, and each keeps its own name and settings. */
 TEST(maximum_number_of_monitors)
 {
 	static struct core_config core;
@@ -351,7 +359,7 @@ TEST(maximum_number_of_monitors)
 	assert_int_equal(core.n_monitors, MONITORS_MAX);
 	assert_string_equal(core.monitors[MONITORS_MAX - 1].name, "m511");
 	assert_int_equal(config->monitors[MONITORS_MAX - 1].port, MONITORS_MAX);
-	assert_int_equal(core.monitors[0].nodes, 4); /* where its group may be */
+	assert_int_equal(core.monitors[0].nodes, 4); /* The nodes on which its group may run. */
 	print = config_print(config);
 	assert_non_null(print);
 	assert_true(strlen(print) < CONFIG_FILE_MAX);
@@ -360,7 +368,7 @@ TEST(maximum_number_of_monitors)
 	config_free(config);
 }
 
-/* The public check sees all parts, in a struct that no parser made. */
+/* config_validate() covers all sections, even in a struct that did not come from the parser. */
 TEST(check_works_on_modified_struct)
 {
 	struct config *config = load_valid_config(CLUSTER NODES GROUPS);
@@ -378,7 +386,10 @@ TEST(check_works_on_modified_struct)
 
 /* ---- hashes ---- */
 
-/* A key that a later version has besides has its default there: it must not show in the hash. */
+/*
+ * Default values must not affect the hash. Otherwise a later version that adds a key would compute
+ * a different hash for the same file.
+ */
 TEST(defaults_are_not_hashed)
 {
 	static const char set[] = CLUSTER NODES GROUPS MONITORS;
@@ -389,14 +400,16 @@ TEST(defaults_are_not_hashed)
 	for (int section = 0; section < CONFIG_SECTION_COUNT_; section++) {
 		for (size_t i = 0; (object = config_get_object(config, section, i)); i++) {
 			for (key = NULL; (key = config_key_next(section, object, key));) {
-				struct config_printer printer = {.config = config, .omit_defaults = true};
+				struct config_printer printer = {.config = config,
+								 .omit_defaults = true};
 				size_t size;
 
 				printer.out = open_memstream(&printer.text, &size);
 				config_print_key(&printer, key, object, 0);
 				assert_int_equal(fclose(printer.out), 0);
 				if (size && key->default_value && !strstr(set, key->name))
-					fail_msg("default %s: %s", key->default_value, printer.text);
+					fail_msg("default %s: %s", key->default_value,
+						 printer.text);
 				free(printer.text);
 			}
 		}
@@ -408,7 +421,7 @@ TEST(defaults_are_not_hashed)
 
 #define SLOW "cluster = { name = \"c\"; detection_time = \"1s\"; };\n"
 
-/* However different they are, the text stays bounded, and says how much is left out. */
+/* The list of differences is bounded and says how many were omitted. */
 TEST(long_diff_is_truncated)
 {
 	struct config *from = load_valid_config(SLOW NODES), *to;
@@ -480,7 +493,8 @@ TEST(file_size_limit)
 	memcpy(text, CLUSTER, strlen(CLUSTER));
 	text[CONFIG_FILE_MAX] = '\0';
 	assert_int_equal(config_load_text("big.conf", text, &config, &report), -EINVAL);
-	assert_true(report_contains("key \"nodes\" is missing")); /* it was read */
+	/* The file was parsed this time. */
+	assert_true(report_contains("key \"nodes\" is missing"));
 	assert_null(config);
 	free(text);
 }

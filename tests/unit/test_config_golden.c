@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Golden pairs: for every tests/golden/config/X.conf, what is said about it and what it resolves
- * to must be X.out. GOLDEN_UPDATE=1 rewrites the .out files: look at `git diff` before you commit.
+ * Golden tests: for every tests/golden/config/X.conf, the diagnostics and the resolved
+ * configuration must equal X.out. GOLDEN_UPDATE=1 rewrites the .out files; review `git diff` before
+ * you commit them.
  */
 
 #include "include/config.h"
@@ -14,7 +15,7 @@
 
 #define GOLDEN_DIR "tests/golden/config/"
 
-/* NULL if there is no such file. */
+/* Returns NULL if the file does not exist. */
 static char *read_file_or_null(const char *path)
 {
 	FILE *in = fopen(path, "r");
@@ -42,7 +43,7 @@ static void print_resolved_config(const struct config *config, FILE *out)
 	free(budget);
 }
 
-/* Text as it would be shown for the file, with its bare name. */
+/* Returns the output that a user would see for the file, which is named without its directory. */
 static char *format_load_result(const char *path)
 {
 	const char *name = strrchr(path, '/') + 1;

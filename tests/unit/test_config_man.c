@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* holdfast.conf(5) and the key table say the same: every key with its range and default, none more;
- * and the examples of the manual are accepted, those of two pages of section 7 too. */
+/*
+ * Checks that holdfast.conf(5) documents exactly the keys of the key table, with their ranges and
+ * defaults. Also checks that the examples in that page and in two section 7 pages load.
+ */
 
 #include "config/internal.h"
 #include "tests/unit/test.h"
@@ -16,7 +18,9 @@
 
 static char *page;
 
-/* A page with escapes replaced by what they show; NULL if it cannot be read. */
+/*
+ * Returns a manual page with its quote and hyphen escapes resolved, or NULL if it cannot be read.
+ */
 static char *read_page(const char *path)
 {
 	FILE *in = fopen(path, "r");
@@ -59,7 +63,7 @@ static const char *const headings[CONFIG_SECTION_COUNT_] = {
 	[CONFIG_STORAGE] = "storage",	   [CONFIG_LOCAL_SITE] = "site",
 };
 
-/* Copies from `start` to the next of the two marks. */
+/* Returns a copy of the text from `start` up to the first occurrence of either marker. */
 static char *copy_until_marker(const char *start, const char *mark, const char *other)
 {
 	const char *end = strstr(start, mark), *end2 = other ? strstr(start, other) : NULL;
@@ -69,7 +73,7 @@ static char *copy_until_marker(const char *start, const char *mark, const char *
 	return end ? strndup(start, (size_t)(end - start)) : strdup(start);
 }
 
-/* NULL: agents write that part, not people. */
+/* Returns NULL for the managed sections, which the daemons write and administrators do not. */
 static char *section_text(const struct config_keys *keys)
 {
 	char heading[80];
@@ -78,7 +82,8 @@ static char *section_text(const struct config_keys *keys)
 	if (keys->section >= CONFIG_MANAGED)
 		return NULL;
 	if (keys->type)
-		snprintf(heading, sizeof heading, "\n.SS %s of type %s\n", keys->location, keys->type);
+		snprintf(heading, sizeof heading, "\n.SS %s of type %s\n", keys->location,
+			 keys->type);
 	else
 		snprintf(heading, sizeof heading, "\n.SS %s\n", headings[keys->section]);
 	start = strstr(page, heading);
@@ -124,7 +129,8 @@ static void expect_default(const char *entry, const struct config_key *key)
 	if (!key->default_value)
 		return;
 	snprintf(text, sizeof text,
-		 key->type->kinds & KIND_STRING ? "default \"%s\"" : "default %s", key->default_value);
+		 key->type->kinds & KIND_STRING ? "default \"%s\"" : "default %s",
+		 key->default_value);
 	expect_in_entry(entry, key, text);
 }
 
@@ -190,7 +196,10 @@ TEST(no_unknown_key_is_documented)
 	}
 }
 
-/* How many examples that begin with `first` follow `p`; all of them must load. */
+/*
+ * Loads every example after `p` that begins with `first`, and returns their number. A rejected
+ * example fails the test.
+ */
 static size_t load_examples(const char *path, const char *p, const char *first)
 {
 	static struct config_report report;

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The part of the file that agents write: how it is joined with what people write, and what follows
- * from it. */
+/*
+ * Tests the managed part of the configuration file, which the daemons write: how it is joined with
+ * the administrator's part, and which objects result from it.
+ */
 
 #include "include/copies.h"
 #include "tests/unit/config_text.h"
@@ -19,8 +21,9 @@ TEST(volume_gets_implicit_group)
 	assert_int_equal(config->groups[db].nodes[0], 1);
 	assert_int_equal(config_get_volume_resource(config, 1), config_find_resource(config, "db"));
 	assert_int_equal(config_get_volume_resource(config, 2), UINT16_MAX);
-	assert_ptr_equal(config_get_resource_volume(config, (uint16_t)config_find_resource(config, "data")),
-			 &config->volumes[0]);
+	assert_ptr_equal(
+		config_get_resource_volume(config, (uint16_t)config_find_resource(config, "data")),
+		&config->volumes[0]);
 	assert_int_equal(config_find_volume(config, "2"), 1);
 	assert_int_equal(config_find_volume_by_id(config, 2), 1);
 	assert_true(config_find_volume_by_id(config, 77) < 0);
@@ -29,19 +32,27 @@ TEST(volume_gets_implicit_group)
 	config_free(config);
 }
 
-/* Rule U17: what each node has of the volume at each step, also after it was printed and read. */
+/*
+ * The role of each node's replica at each step of a move, after the file has been printed and
+ * loaded again (U17).
+ */
 TEST(replica_roles_during_move)
 {
 	static const struct {
 		const char *nodes, *from, *to;
 		enum config_move_phase move;
-		enum config_replica_role second, third; /* of n2, n3 */
+		enum config_replica_role second, third; /* Of n2 and n3. */
 	} rows[] = {
-		{"n1\", \"n2", "", "", CONFIG_MOVE_NONE, CONFIG_REPLICA_ACTIVE, CONFIG_REPLICA_NONE},
-		{"n1\", \"n2", "n2", "n3", CONFIG_MOVE_CREATING, CONFIG_REPLICA_ACTIVE, CONFIG_REPLICA_INCOMING},
-		{"n1\", \"n3", "n2", "n3", CONFIG_MOVE_SYNCING, CONFIG_REPLICA_OUTGOING, CONFIG_REPLICA_ACTIVE},
-		{"n1\", \"n3", "n2", "", CONFIG_MOVE_REMOVING, CONFIG_REPLICA_OUTGOING, CONFIG_REPLICA_ACTIVE},
-		{"n1\", \"n3", "", "", CONFIG_MOVE_NONE, CONFIG_REPLICA_NONE, CONFIG_REPLICA_ACTIVE},
+		{"n1\", \"n2", "", "", CONFIG_MOVE_NONE, CONFIG_REPLICA_ACTIVE,
+		 CONFIG_REPLICA_NONE},
+		{"n1\", \"n2", "n2", "n3", CONFIG_MOVE_CREATING, CONFIG_REPLICA_ACTIVE,
+		 CONFIG_REPLICA_INCOMING},
+		{"n1\", \"n3", "n2", "n3", CONFIG_MOVE_SYNCING, CONFIG_REPLICA_OUTGOING,
+		 CONFIG_REPLICA_ACTIVE},
+		{"n1\", \"n3", "n2", "", CONFIG_MOVE_REMOVING, CONFIG_REPLICA_OUTGOING,
+		 CONFIG_REPLICA_ACTIVE},
+		{"n1\", \"n3", "", "", CONFIG_MOVE_NONE, CONFIG_REPLICA_NONE,
+		 CONFIG_REPLICA_ACTIVE},
 	};
 
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
@@ -72,14 +83,17 @@ TEST(replica_roles_during_move)
 		config = load_valid_config(printed);
 		free(printed);
 		assert_int_equal(config_get_move_phase(config, &config->volumes[0]), rows[i].move);
-		assert_int_equal(config_get_replica_role(config, &config->volumes[0], 0), CONFIG_REPLICA_ACTIVE);
-		assert_int_equal(config_get_replica_role(config, &config->volumes[0], 1), rows[i].second);
-		assert_int_equal(config_get_replica_role(config, &config->volumes[0], 2), rows[i].third);
+		assert_int_equal(config_get_replica_role(config, &config->volumes[0], 0),
+				 CONFIG_REPLICA_ACTIVE);
+		assert_int_equal(config_get_replica_role(config, &config->volumes[0], 1),
+				 rows[i].second);
+		assert_int_equal(config_get_replica_role(config, &config->volumes[0], 2),
+				 rows[i].third);
 		config_free(config);
 	}
 }
 
-/* What is printed, as a whole or as a file, means the same. */
+/* Both printed forms, the fully resolved one and the file, load as the same configuration. */
 TEST(printed_config_has_same_hash)
 {
 	struct config *config = load_valid_config(read_file_text(FILE_PATH)), *again;
@@ -123,10 +137,11 @@ TEST(join_replaces_managed_part)
 	}
 }
 
-/* Its heading goes and comes with it. */
+/* The heading comment is added and replaced together with the managed part. */
 TEST(heading_moves_with_managed_part)
 {
-	char *text = read_file_text(FILE_PATH), *joined = config_replace_managed_part("a = 1;\n", text), *again;
+	char *text = read_file_text(FILE_PATH),
+	     *joined = config_replace_managed_part("a = 1;\n", text), *again;
 
 	assert_int_equal(strncmp(joined, "a = 1;\n# Holdfast writes what follows.", 38), 0);
 	again = config_replace_managed_part(joined, text);

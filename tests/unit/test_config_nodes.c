@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Nodes that were added to a file, and removed from it (docs/protocol.md, J8). */
+/*
+ * Tests adding nodes to the text of a configuration file and removing them (docs/protocol.md, J8).
+ */
 #include "include/config.h"
 #include "tests/unit/test.h"
 
@@ -10,7 +12,7 @@
 #define N3   "{ name = \"n3\"; links = \"10.0.0.3\"; }"
 #define GONE "{ name = \"n2\"; removed = true; }"
 
-/* Behind the last one, whatever else there is. */
+/* The new node follows the last one, regardless of comments, strings and nested lists. */
 TEST(add_node_appends_to_list)
 {
 	static const struct {
@@ -71,7 +73,8 @@ TEST(remove_node_leaves_placeholder)
 		assert_true(asprintf(&wanted, "%s%s%s", cases[i].before, GONE, cases[i].after) > 0);
 		next = config_text_remove_node(text, "n2");
 		assert_string_equal(next, wanted);
-		again = config_text_add_node(next, "n2", cases[i].entry); /* its number is free again */
+		/* The node number is reused. */
+		again = config_text_add_node(next, "n2", cases[i].entry);
 		assert_string_equal(again, text);
 	}
 	for (size_t i = 0; i < sizeof none / sizeof *none; i++)

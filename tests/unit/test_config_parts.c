@@ -1,16 +1,19 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What the configuration offers to others: its objects, pieces of its text, checks of theirs. */
+/*
+ * Tests the interfaces that the configuration library offers to other modules: object access,
+ * printing, and validation helpers.
+ */
 #include "include/config_key.h"
 #include "tests/unit/config_text.h"
 
-#define SAMPLE_CONFIG                                                                                  \
+#define SAMPLE_CONFIG                                                                          \
 	"cluster = { name = \"c\"; };\n"                                                       \
 	"nodes = ( { name = \"n1\"; links = \"10.0.0.1\"; }, { name = \"n2\"; links = "        \
 	"\"10.0.0.2\"; },\n  { name = \"n3\"; links = \"10.0.0.3\"; } );\n"                    \
 	"groups = ( { name = \"g\"; resources = ( { type = \"fip\"; name = \"ip\"; address = " \
 	"\"10.0.0.9\"; } ); }, { name = \"h\"; } );\n"
 
-/* `key` puts something into it: its text. */
+/* Calls `put` on a slot and returns the text that it printed. */
 static char *capture_slot_output(void (*put)(struct config_slot *slot), int depth)
 {
 	static const struct config_key key = {.name = "k"};
@@ -35,7 +38,7 @@ static void put_text(struct config_slot *slot)
 	config_put_text(slot, "a \"b\"\n\\");
 }
 
-/* What stands beside the field: its type may look there. */
+/* The printer of a type may read a second field next to its own. */
 static void put_adjacent_field(struct config_slot *slot)
 {
 	static struct {
@@ -148,10 +151,11 @@ TEST(string_quoting_and_validation)
 	assert_true(config_is_valid_text("a\nb", true));
 	assert_true(config_is_valid_interface("eth0.5"));
 	assert_false(config_is_valid_interface("a/b"));
-	assert_true(config_is_valid_interface("sixteen-letters-")); /* an alternative name */
+	/* Valid as an alternative interface name. */
+	assert_true(config_is_valid_interface("sixteen-letters-"));
 }
 
-/* With name and line of what it is about. */
+/* A problem is reported with the name and line of the object concerned. */
 TEST(problems_name_their_object)
 {
 	struct config *config = load_valid_config(SAMPLE_CONFIG);
@@ -167,7 +171,7 @@ TEST(problems_name_their_object)
 	(void)config_free(config);
 }
 
-/* ---- files that have keys only ---- */
+/* ---- flat files without sections ---- */
 
 struct lamp {
 	uint32_t colour;
@@ -177,7 +181,8 @@ struct lamp {
 static const struct config_type type_colour = {.expect = "a colour",
 					       .kinds = KIND_STRING,
 					       .width = 4,
-					       .choices = (const char *const[]){"red", "green", NULL},
+					       .choices =
+						       (const char *const[]){"red", "green", NULL},
 					       .parse = config_parse_keyword,
 					       .print = config_print_keyword};
 static int parse_room(const struct config_slot *slot, const char *text, struct config_errmsg *)

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Property: whatever is accepted, its print is accepted, means the same and prints the same; and
- * resources stand behind what they depend on. Random configurations from fixed seeds. */
+/*
+ * Property test with random configurations from fixed seeds. The printed form of any accepted
+ * configuration must load, have the same hashes, and print identically. Resources must be sorted
+ * after their dependencies.
+ */
 
 #include "tests/unit/config_text.h"
 
@@ -48,7 +51,8 @@ static void write_cluster(FILE *out)
 {
 	unsigned int d = 30 + random_below(5000);
 
-	fprintf(out, "cluster = { name = \"c%u\"; detection_time = \"%ums\";\n", random_below(99), d);
+	fprintf(out, "cluster = { name = \"c%u\"; detection_time = \"%ums\";\n", random_below(99),
+		d);
 	if (random_bool())
 		fprintf(out, "port = %u; flap_limit = 2; late_warning = \"%u%%\";\n",
 			1 + random_below(65535), 50 + random_below(49));
@@ -57,14 +61,15 @@ static void write_cluster(FILE *out)
 			10 + random_below(5000));
 	fputs("};\n", out);
 	if (random_bool())
-		fprintf(out, "agent = { run_directory = \"/r%u\"; realtime = %s; };\n", random_below(9),
-			random_bool() ? "true" : "FALSE");
+		fprintf(out, "agent = { run_directory = \"/r%u\"; realtime = %s; };\n",
+			random_below(9), random_bool() ? "true" : "FALSE");
 }
 
-/* Returns how many nodes host groups; those come first. */
+/* Returns the number of nodes that can host groups. They come first in the list. */
 static unsigned int write_nodes(FILE *out)
 {
-	unsigned int hosts = 3 + random_below(6), n = hosts + random_below(3), links = 1 + random_below(4);
+	unsigned int hosts = 3 + random_below(6), n = hosts + random_below(3),
+		     links = 1 + random_below(4);
 
 	fputs("nodes = (\n", out);
 	for (unsigned int i = 0; i < n; i++) {
@@ -78,7 +83,10 @@ static unsigned int write_nodes(FILE *out)
 	return hosts;
 }
 
-/* Dependencies go from a random rank to lower ones, so that there is no circle in any order. */
+/*
+ * Each resource has a random rank and depends only on lower ranks, so that there is no cycle in any
+ * file order.
+ */
 static void write_depends(FILE *out, unsigned int group, const unsigned int *rank, unsigned int n,
 			  unsigned int i)
 {
@@ -91,7 +99,7 @@ static void write_depends(FILE *out, unsigned int group, const unsigned int *ran
 	fputs(" ];\n", out);
 }
 
-/* A unit or an agent. */
+/* Writes a systemd or an OCF resource. */
 static void write_systemd_or_ocf(FILE *out, unsigned int group, unsigned int i)
 {
 	if (random_bool()) {
@@ -152,14 +160,15 @@ static void write_group(FILE *out, unsigned int group, unsigned int hosts)
 	write_string(out, "comment");
 	if (random_bool())
 		fprintf(out, "nodes = [ \"n%u\", \"n%u\" ];\n", hosts - 1, random_below(hosts - 1));
-	/* Backwards only, so that there is no circle. */
+	/* A group depends only on earlier groups, so that there is no cycle. */
 	if (group > 0 && random_bool())
 		fprintf(out,
 			"start_after = \"g%u\"; stop_after = ( \"g%u\" ); start_wait = \"%us\";\n",
 			random_below(group), random_below(group), 1 + random_below(999));
 	if (random_bool())
 		fprintf(out, "failover = \"%s\"; failback = \"%s\"; failover_limit = %u;\n",
-			random_bool() ? "auto" : "manual", random_bool() ? "auto" : "manual", random_below(101));
+			random_bool() ? "auto" : "manual", random_bool() ? "auto" : "manual",
+			random_below(101));
 	if (random_bool())
 		fputs("stop_wait_on = [ \"server\", \"cluster\" ];\n", out);
 	fputs("resources = (\n", out);
@@ -193,9 +202,10 @@ static void write_monitor(FILE *out, unsigned int i, unsigned int groups)
 			random_bool() ? "active" : "always");
 	if (random_bool())
 		fprintf(out, "recovery = \"%s\"; final_action = \"%s\";\n",
-			random_bool() ? "server" : "none", finals[random_below(sizeof finals / sizeof *finals)]);
-	fprintf(out, "interval = \"%ums\"; critical = %s; restarts = %u; }\n", 100 + random_below(9999),
-		random_bool() ? "true" : "false", random_below(101));
+			random_bool() ? "server" : "none",
+			finals[random_below(sizeof finals / sizeof *finals)]);
+	fprintf(out, "interval = \"%ums\"; critical = %s; restarts = %u; }\n",
+		100 + random_below(9999), random_bool() ? "true" : "false", random_below(101));
 }
 
 static char *random_text(void)

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Configuration files on disk: what config_load() sees of them, and `config check`. */
+/*
+ * Tests configuration files on disk: the problems that config_load() detects, and `config check`.
+ */
 
 #include "include/config_take.h"
 #include "include/deciders.h"
@@ -56,7 +58,10 @@ static void write_config_text(const char *text)
 	write_config_bytes(text, strlen(text), 0600);
 }
 
-/* holdfastd gets no advice; and an error reaches it also behind more warnings than have room. */
+/*
+ * holdfastd gets no advisory warnings. An error reaches it even if warnings have already filled the
+ * report.
+ */
 TEST(daemon_gets_errors_but_no_advice)
 {
 	static const char text[] = "cluster = { name = \"c\"; }; nodes = ( { name = \"n1\"; } );\n"
@@ -73,7 +78,8 @@ TEST(daemon_gets_errors_but_no_advice)
 	config_report_add_lines(&report, lines);
 	assert_true(report.errors == 1 && report_contains("without resources does nothing"));
 	assert_int_equal(config_load_validated_text("nodes = 1;", &config, &report), -EINVAL);
-	assert_non_null(strstr(config_report_first_error(&report, (char[CONFIG_BRIEF_SIZE]){0}), "line"));
+	assert_non_null(
+		strstr(config_report_first_error(&report, (char[CONFIG_BRIEF_SIZE]){0}), "line"));
 	(void)config_free(config);
 }
 
@@ -99,7 +105,8 @@ TEST(load_reports_file_problems)
 	write_config_text(PROGRAMS);
 	assert_int_equal(config_load(path, &config, &report), 0);
 	assert_int_equal(report.n, 1);
-	assert_true(report_contains("start = \"/nowhere/start\" cannot be executed on this machine"));
+	assert_true(
+		report_contains("start = \"/nowhere/start\" cannot be executed on this machine"));
 	config = config_free(config);
 
 	write_config_bytes(GOOD "\0", sizeof GOOD, 0600);
@@ -111,7 +118,7 @@ TEST(load_reports_file_problems)
 	assert_null(config);
 }
 
-#define MISSING_PROGRAMS                                                                               \
+#define MISSING_PROGRAMS                                                                      \
 	"agent = { power_command = \"/bin/echo\"; };\n" GOOD                                  \
 	"groups = ( { name = \"g\"; resources = (\n"                                          \
 	"  { type = \"ocf\"; name = \"x\"; agent = \"heartbeat:No-Such-Agent\"; } ); } );\n"  \
@@ -119,7 +126,7 @@ TEST(load_reports_file_problems)
 	"  before_restart = [ \"/nowhere/a\" ]; before_failover = [ \"/nowhere/b\" ];\n"      \
 	"  before_final = [ \"/bin/true\" ]; } );\n"
 
-/* What may be right on another node is a warning. */
+/* A program that is missing here may exist on another node, so this is only a warning. */
 TEST(missing_programs_are_warnings)
 {
 	struct config *config = NULL;
@@ -136,7 +143,8 @@ TEST(missing_programs_are_warnings)
 	assert_true(report_contains(
 		"/usr/lib/ocf/resource.d/heartbeat/No-Such-Agent, which cannot be executed on this "
 		"machine: No such file"));
-	assert_true(report_contains("monitor \"m\": command = \"/nowhere/check\" cannot be executed"));
+	assert_true(
+		report_contains("monitor \"m\": command = \"/nowhere/check\" cannot be executed"));
 	assert_true(report_contains("monitor \"m\": before_restart = \"/nowhere/a\""));
 	assert_true(report_contains("monitor \"m\": before_failover = \"/nowhere/b\""));
 	report.n = 0;
@@ -161,7 +169,10 @@ TEST(secret_parameter_names)
 		assert_false(config_is_secret_name(plain[i], strlen(plain[i])));
 }
 
-/* What is missing or open on this machine is said, and does not stop it. */
+/*
+ * A secret file that is missing or readable by others on this machine causes a warning, not an
+ * error.
+ */
 TEST(secret_file_problems_are_warnings)
 {
 	char file[] = "/tmp/test-secret-XXXXXX", text[512];
@@ -184,7 +195,8 @@ TEST(secret_file_problems_are_warnings)
 	assert_true(report_contains("other users can read"));
 	assert_true(report_contains("/none/such: No such file"));
 	assert_true(report_contains("not a regular file"));
-	assert_true(report_contains("agent = \"fence_none_such\" cannot be executed on this machine"));
+	assert_true(
+		report_contains("agent = \"fence_none_such\" cannot be executed on this machine"));
 	assert_int_equal(chmod(file, 0600), 0);
 	memset(&report, 0, sizeof report);
 	config_check_local_machine(config, 0600, &report);
@@ -198,7 +210,7 @@ TEST(secret_file_problems_are_warnings)
 	"\"primary\", \"r0\" ]; stop = [ \"/usr/sbin/drbdadm\", \"secondary\", \"r0\" ]; " more \
 	"}"
 
-/* DRBD as it was set up for Pacemaker freezes without that. */
+/* DRBD that still has the fence-peer handler of Pacemaker freezes I/O once Pacemaker is gone. */
 TEST(warns_of_crm_fence_peer_handler)
 {
 	static const struct {
@@ -232,35 +244,45 @@ TEST(warns_of_crm_fence_peer_handler)
 	config = config_free(config);
 }
 
-/* It refuses while it takes the other node for alive, which Holdfast has fenced by then. */
+/*
+ * DRBD refuses to promote while it still considers the peer alive, although Holdfast has fenced
+ * that node by then.
+ */
 TEST(warns_of_drbd_without_start_retries)
 {
 	struct config *config = NULL;
 
-	write_config_text(GOOD "groups = ( { name = \"g\"; resources = ( " ADM("db", "") " ); } );\n");
+	write_config_text(GOOD
+			  "groups = ( { name = \"g\"; resources = ( " ADM("db", "") " ); } );\n");
 	assert_int_equal(config_load(path, &config, &report), 0);
 	report.n = 0;
 	resource_check_drbd_config(config, "/nowhere", &report);
 	assert_int_equal(report.n, 1);
-	assert_true(report_contains("the other node has failed, and refuses to start until then. Add "
-			     "start_retries = 20"));
+	assert_true(
+		report_contains("the other node has failed, and refuses to start until then. Add "
+				"start_retries = 20"));
 	config = config_free(config);
 }
 
-/* The agent reads the configuration before udev may have found the disk, and tells of it itself. */
+/*
+ * config_load() must not check the device: the daemon may read its configuration before udev has
+ * found the disk, and reports a missing disk itself.
+ */
 TEST(quorum_device_is_checked_separately)
 {
 	struct config *config = NULL;
 
-	write_config_text("cluster = { name = \"c\"; };\n"
-		 "quorum_disk = { device = \"/nowhere/disk\"; id = \"0123456789abcdef\"; };\n"
-		 "nodes = ( { name = \"a\"; links = [ \"10.0.0.1\" ]; },\n"
-		 "  { name = \"b\"; links = [ \"10.0.0.2\" ]; } );\n");
+	write_config_text(
+		"cluster = { name = \"c\"; };\n"
+		"quorum_disk = { device = \"/nowhere/disk\"; id = \"0123456789abcdef\"; };\n"
+		"nodes = ( { name = \"a\"; links = [ \"10.0.0.1\" ]; },\n"
+		"  { name = \"b\"; links = [ \"10.0.0.2\" ]; } );\n");
 	assert_int_equal(config_load(path, &config, &report), 0);
 	assert_false(report_contains("/nowhere/disk"));
 	config_check_quorum_device(config, &report);
-	assert_true(report_contains("\"/nowhere/disk\" cannot be used on this machine: No such file"));
-	resource_check_quorum_disk(config, false, &report); /* it has no label to be read */
+	assert_true(
+		report_contains("\"/nowhere/disk\" cannot be used on this machine: No such file"));
+	resource_check_quorum_disk(config, false, &report); /* There is no label to read. */
 	assert_int_equal(report.n, 1);
 	config = config_free(config);
 }
@@ -290,7 +312,7 @@ TEST(load_too_large)
 	assert_true(report_contains("is larger than 1048576 bytes"));
 }
 
-/* Runs the command with both outputs in files. */
+/* Runs `config check` with stdout and stderr redirected to files. */
 static int run_config_check(const char *file, const char *how)
 {
 	char *argv[] = {(char *)"check", (char *)(uintptr_t)file, (char *)(uintptr_t)how, NULL};
@@ -319,7 +341,10 @@ static int run_config_check(const char *file, const char *how)
 #define DELETED "deleted = \"2026-01-01T00:00:00Z\"; "
 #define PURGED	"purged = \"2026-01-01T00:00:00Z\"; "
 
-/* What `node remove` is told of n2, which has a copy of "db"; `state`: more keys of that. */
+/*
+ * Returns the reply to `node remove` for n2, which has a replica of "db". `state` holds additional
+ * keys of that volume.
+ */
 static json_t *remove_n2(const char *state)
 {
 	static const char text[] =
@@ -379,11 +404,12 @@ TEST(volume_group_change_is_rejected)
 	assert_int_equal(config_load_text("from", groups[0], &from, &report), 0);
 	assert_int_equal(config_load_text("to", groups[1], &to, &report), 0);
 	report = (struct config_report){0};
-	config_check_storage_change(from, to, 2, &report); /* it has no copy */
+	config_check_storage_change(from, to, 2, &report); /* This node has no replica. */
 	assert_int_equal(report.errors, 0);
 	config_check_storage_change(from, to, 1, &report);
-	assert_true(report_contains("would hide the data of volume \"db\", which are in volume group "
-			     "\"nowhere0\""));
+	assert_true(
+		report_contains("would hide the data of volume \"db\", which are in volume group "
+				"\"nowhere0\""));
 	from->n_volumes = 0;
 	report = (struct config_report){0};
 	config_check_storage_change(from, to, 1, &report);
@@ -404,7 +430,7 @@ TEST(check_text_output)
 	assert_non_null(strstr(read_file_text(out_path), "detection_time = \"250ms\";"));
 
 	write_config_text(PROGRAMS);
-	assert_int_equal(run_config_check(path, NULL), 0); /* a warning is no failure */
+	assert_int_equal(run_config_check(path, NULL), 0); /* A warning does not fail the check. */
 	snprintf(expect, sizeof expect, "%s:3: warning: resource \"x\"", path);
 	assert_ptr_equal(strstr(read_file_text(err_path), expect), read_file_text(err_path));
 

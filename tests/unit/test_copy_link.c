@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Which link the copies of a volume use, and that two nodes find each other (rule U9b). */
+/*
+ * Tests which link the replicas of a volume use, and that both nodes converge on the same one
+ * (U9b).
+ */
 
 #include "agent/peers/copy_link.h"
 
@@ -20,7 +23,7 @@ struct side {
 struct pair {
 	struct side side[2];
 	ha_time now;
-	uint8_t blocked; /* links by which heartbeats pass and DRBD does not */
+	uint8_t blocked; /* Links that pass heartbeats but block DRBD. */
 	int moves;
 };
 
@@ -30,11 +33,11 @@ static struct pair make_node_pair(void)
 
 	for (int i = 0; i < 2; i++)
 		p.side[i].facts = (struct link_select_input){.links = {1, 0, 2},
-							   .n = 3,
-							   .working = 7,
-							   .receiving = 7,
-							   .should_connect = true,
-							   .is_leader = i == 0};
+							     .n = 3,
+							     .working = 7,
+							     .receiving = 7,
+							     .should_connect = true,
+							     .is_leader = i == 0};
 	return p;
 }
 
@@ -69,7 +72,10 @@ static void set_reachable_links(struct pair *p, uint8_t reachable)
 		p->side[k].facts.working = p->side[k].facts.receiving = reachable;
 }
 
-/* The best link; when it fails the next one, and back when it has worked for a while. */
+/*
+ * The nodes use the best link. When it fails they use the next one, and they return once it has
+ * worked for a while.
+ */
 TEST(link_failover_and_failback)
 {
 	struct pair p = make_node_pair();
@@ -84,12 +90,12 @@ TEST(link_failover_and_failback)
 	assert_link(&p, 0, 2);
 	run_seconds(&p, 10);
 	assert_link(&p, 1, 4);
-	set_reachable_links(&p, 0); /* the other node has gone: there is nothing better */
+	set_reachable_links(&p, 0); /* The peer is down, so no link is better. */
 	run_seconds(&p, 100);
 	assert_int_equal(p.moves, 4);
 }
 
-/* Nodes that meet hear each other on one link first. */
+/* At first contact the nodes receive heartbeats on one link before the others. */
 TEST(first_contact_causes_no_switch)
 {
 	struct pair p = make_node_pair();
@@ -103,7 +109,7 @@ TEST(first_contact_causes_no_switch)
 	assert_link(&p, 1, 0);
 }
 
-/* Another one is asked for: at once, unless it does not work. */
+/* When another link becomes preferred, the nodes switch immediately, unless that link is down. */
 TEST(switch_to_newly_preferred_link)
 {
 	struct pair p = make_node_pair();
@@ -123,7 +129,7 @@ TEST(switch_to_newly_preferred_link)
 	assert_link(&p, 0, 4);
 }
 
-/* A firewall lets heartbeats pass, and not DRBD: another link is found, and kept. */
+/* A firewall passes heartbeats but blocks DRBD. The nodes find another link and stay on it. */
 TEST(link_that_blocks_drbd_is_avoided)
 {
 	struct pair p = make_node_pair();
@@ -136,7 +142,7 @@ TEST(link_that_blocks_drbd_is_avoided)
 	assert_int_equal(p.moves, 0);
 }
 
-/* They disagree, as when one of them has just been restarted. */
+/* The nodes have chosen different links, as after a restart of one of them. */
 TEST(nodes_converge_on_one_link)
 {
 	for (int node = 0; node < 2; node++)
@@ -150,7 +156,7 @@ TEST(nodes_converge_on_one_link)
 		}
 }
 
-/* The other copy is not there yet, or it may not be connected: nothing is tried for it. */
+/* The peer replica does not exist yet or must not be connected, so no other link is tried. */
 TEST(no_switch_without_peer_replica)
 {
 	struct pair p = make_node_pair();
@@ -162,7 +168,7 @@ TEST(no_switch_without_peer_replica)
 	assert_int_equal(p.moves, 0);
 }
 
-/* ---- the order of the links ---- */
+/* ---- ranking of the links ---- */
 
 static void set_link_addresses(struct config *c, uint8_t link, const char *address)
 {
@@ -175,7 +181,7 @@ static void set_link_addresses(struct config *c, uint8_t link, const char *addre
 	}
 }
 
-/* Links by which clients come are last, but for the one that a person has chosen. */
+/* Links that carry client traffic come last, unless the administrator has chosen one of them. */
 TEST(client_links_are_ranked_last)
 {
 	static struct config config = {.n_nodes = 2, .n_links = 3, .n_resources = 2};
@@ -189,7 +195,8 @@ TEST(client_links_are_ranked_last)
 	assert_int_equal(config_rank_replica_links(&config, &volume, links), 3);
 	assert_memory_equal(links, ((uint8_t[]){0, 1, 2}), 3);
 	assert_int_equal(inet_pton(AF_INET, "192.168.1.100", &fips[0].address), 1);
-	assert_int_equal(inet_pton(AF_INET, "172.16.0.1", &fips[1].address), 1); /* of no link */
+	/* In no link's subnet. */
+	assert_int_equal(inet_pton(AF_INET, "172.16.0.1", &fips[1].address), 1);
 	config.resources[0].fip = &fips[0];
 	config.resources[1].fip = &fips[1];
 	assert_int_equal(config_rank_replica_links(&config, &volume, links), 3);
@@ -199,8 +206,10 @@ TEST(client_links_are_ranked_last)
 	assert_memory_equal(links, ((uint8_t[]){0, 1, 2}), 3);
 }
 
-/* The agent of the other node has ended or hangs, and DRBD goes on: were the connection given up,
- * writes would wait for that agent. Found by make soak-volume. */
+/*
+ * The peer's daemon has exited or hangs while DRBD keeps working. If the connection were dropped,
+ * writes would have to wait for that daemon. Found by make soak-volume.
+ */
 TEST(link_kept_while_peer_daemon_is_down)
 {
 	struct pair p = make_node_pair();
@@ -210,12 +219,14 @@ TEST(link_kept_while_peer_daemon_is_down)
 	left->facts.late = true;
 	left->facts.working = 1;
 	assert_false(link_select_update(&left->link, &left->facts, p.now));
-	left->facts.late = false; /* it was the link after all */
+	left->facts.late = false; /* The link has failed after all. */
 	assert_true(link_select_update(&left->link, &left->facts, p.now));
 }
 
-/* The next process of an agent is heard on one link first, and just then the other agent makes room
- * for its own next one (rule J7). */
+/*
+ * A restarted daemon reaches its peer on only one link at first, and just then the peer begins its
+ * own hot restart (J7).
+ */
 TEST(best_link_kept_after_hot_restart)
 {
 	struct pair p = make_node_pair();
@@ -230,8 +241,10 @@ TEST(best_link_kept_after_hot_restart)
 	}
 }
 
-/* An agent is restarted while the copies are connected by another link than the best one, which
- * works again. Found by make soak-volume. */
+/*
+ * A daemon restarts while the replicas are connected over a fallback link and the best link works
+ * again. Found by make soak-volume.
+ */
 TEST(restart_keeps_current_link)
 {
 	for (int peer_stays = 0; peer_stays < 2; peer_stays++) {
@@ -248,9 +261,11 @@ TEST(restart_keeps_current_link)
 		if (peer_stays) {
 			run_seconds(&p, 15);
 			assert_link(&p, 0, 0);
-			run_seconds(&p, 6); /* the other node goes back, and this one follows at once */
+			/* The peer returns to the best link, and this node follows immediately. */
+			run_seconds(&p, 6);
 		} else {
-			p.side[1].link.link = 1; /* it has gone back meanwhile */
+			/* The peer has returned to the best link in the meantime. */
+			p.side[1].link.link = 1;
 			run_seconds(&p, 1);
 		}
 		assert_link(&p, 1, 1 + peer_stays);

@@ -1,16 +1,16 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * What no story (tests/stories) can tell: the actions of single steps, forged vectors, two
- * worlds on one quorum disk.
+ * Core tests that the scenarios in tests/stories cannot express: the actions of single steps,
+ * forged heartbeats, and two clusters on one quorum disk.
  */
 #include "tests/stories/look.h"
 
 #define MS 1000ULL
 
-/* ---- the kernel path ---- */
+/* ---- BPF datapath ---- */
 
 static void collect_lease_actions(struct core *core, const struct core_event *event, ha_time now,
-		       struct core_action ret[], unsigned int *n)
+				  struct core_action ret[], unsigned int *n)
 {
 	struct core_actions *list = calloc(1, sizeof *list);
 
@@ -31,18 +31,20 @@ TEST(first_lease_action_clears_lease)
 	unsigned int n = 0;
 
 	assert_int_equal(core_new(&w->config, NULL, NULL, w->now, &core), 0);
-	collect_lease_actions(core, &(struct core_event){.type = CORE_EVENT_TICK}, w->now, leases, &n);
+	collect_lease_actions(core, &(struct core_event){.type = CORE_EVENT_TICK}, w->now, leases,
+			      &n);
 	assert_int_equal(n, 1);
 	assert_int_equal(leases[0].lease.until.us, 0);
 	assert_int_equal(leases[0].lease.number, 1);
 	assert_int_equal(leases[0].lease.epoch, 0);
-	collect_lease_actions(core, &(struct core_event){.type = CORE_EVENT_TICK}, w->now, leases, &n);
+	collect_lease_actions(core, &(struct core_event){.type = CORE_EVENT_TICK}, w->now, leases,
+			      &n);
 	assert_int_equal(n, 1);
 	core_free(core);
 	world_free(w);
 }
 
-/* ---- what is on disks ---- */
+/* ---- persistent state ---- */
 
 static bool all_nodes_in_view(const struct world *w)
 {
@@ -62,8 +64,9 @@ static void send_forged_echo(struct world *w, ha_time stamp)
 }
 
 /*
- * A life with the same number, on a machine that had run for just as long: who was paused knows
- * only that one, and would never hear this one.
+ * A node reuses an incarnation number on a machine with the same uptime as before. A peer that was
+ * paused knows only the earlier run and would never accept the new one, so the node itself must
+ * detect that it has lost state.
  */
 TEST(reused_incarnation_is_detected)
 {
@@ -89,7 +92,10 @@ TEST(reused_incarnation_is_detected)
 	world_free(w);
 }
 
-/* A copy of the machine that holds the quorum disk, with its state, must not take the vote. */
+/*
+ * A clone of the machine that holds the quorum disk lock, including its state, must not get the
+ * disk's vote.
+ */
 TEST(cloned_machine_gets_no_qdisk_vote)
 {
 	struct world *w = world_new(2, 0);

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* pytest, all cases: compute */
 /*
- * A replicated volume is being created (docs/volumes.md, H2) while nodes come, go, hang or lose
- * each other, at each moment of it: it ends in a volume that can be used. What DRBD and the program
- * beside the agent do until then is a few lines here.
+ * Creates a replicated volume (docs/volumes.md, H2) while nodes crash, restart, hang or are
+ * partitioned at arbitrary moments. The result must always be a usable volume. DRBD and the volume
+ * helper are modelled in a few lines.
  */
 #include "tests/stories/look.h"
 
@@ -12,20 +12,21 @@
 #define BOTH	3
 #define STEP_US MS
 
-/* How long each step takes, by node. */
+/* Duration of each step, per node. */
 struct step_delays {
-	uint64_t apply_us[N_MAX]; /* after the configuration is agreed on */
+	uint64_t apply_us[N_MAX]; /* Counted from the agreement on the configuration. */
 	uint64_t first_report_us, make_us[2], connect_us;
 };
 
 struct creation_state {
 	const struct step_delays *delays;
 	struct core_config before, after;
-	bool applied[N_MAX], killed[N_MAX]; /* only the agent */
+	bool applied[N_MAX], killed[N_MAX]; /* killed: only the daemon has died. */
 	uint64_t incarnation[N_MAX];
-	ha_time apply_at[N_MAX], helper_started_at[2]; /* the program beside the agent */
-	bool has_metadata[2], up[2], consistent[2];	   /* metadata; the resource in the kernel; data */
-	ha_time connect_at;		   /* NEVER: no link on one side */
+	ha_time apply_at[N_MAX], helper_started_at[2]; /* When the volume helper started. */
+	/* Metadata exists; the DRBD resource is up; the data is consistent. */
+	bool has_metadata[2], up[2], consistent[2];
+	ha_time connect_at; /* HA_TIME_NEVER while either side cannot connect. */
 	struct replica_report reports[2];
 };
 static struct creation_state creation;
@@ -43,7 +44,10 @@ static void apply_new_config(struct world *w, uint8_t i)
 		creation.helper_started_at[i] = w->now;
 }
 
-/* With the configuration that it had; whoever was powered off and on by others has the new one. */
+/*
+ * Starts the daemon with the configuration that it had before. A node that was power-cycled by its
+ * peers gets the new one.
+ */
 static void start_agent(struct world *w, uint8_t i)
 {
 	w->config = creation.applied[i] ? creation.after : creation.before;
@@ -88,17 +92,19 @@ static void simulate_drbd_connection(struct world *w)
 		creation.connect_at = ha_time_add(w->now, creation.delays->connect_us);
 	if (!is_connected(w))
 		return;
-	if (!creation.consistent[0] && !creation.consistent[1] && w->clearance[0].never_used && !w->frozen[0])
-		creation.consistent[0] = creation.consistent[1] = true; /* STEP_DECLARE */
+	if (!creation.consistent[0] && !creation.consistent[1] && w->clearance[0].never_used &&
+	    !w->frozen[0])
+		creation.consistent[0] = creation.consistent[1] = true; /* STEP_SKIP_INITIAL_SYNC */
 	else if (creation.consistent[0] || creation.consistent[1])
-		creation.consistent[0] = creation.consistent[1] = true; /* by a resync */
+		creation.consistent[0] = creation.consistent[1] = true; /* By a resync. */
 }
 
 static void simulate_volume_helper(struct world *w, uint8_t i)
 {
 	struct replica_report *last_report = &creation.reports[i], now = {0};
 	node_mask other = node_bit(1U - i);
-	uint64_t ago = is_node_alive(w, i) ? ha_time_since(w->now, creation.helper_started_at[i]) : 0;
+	uint64_t ago =
+		is_node_alive(w, i) ? ha_time_since(w->now, creation.helper_started_at[i]) : 0;
 
 	if (!is_node_alive(w, i)) {
 		creation.up[i] = creation.up[i] && creation.killed[i];
@@ -110,7 +116,9 @@ static void simulate_volume_helper(struct world *w, uint8_t i)
 		return;
 	if (ago >= creation.delays->make_us[i])
 		creation.has_metadata[i] = creation.up[i] = true;
-	now.state = !creation.has_metadata[i] ? REPLICA_NONE : creation.consistent[i] ? REPLICA_CONSISTENT : REPLICA_PARTIAL;
+	now.state = !creation.has_metadata[i] ? REPLICA_NONE
+		    : creation.consistent[i]  ? REPLICA_CONSISTENT
+					      : REPLICA_PARTIAL;
 	now.connected = is_connected(w) ? other : 0;
 	now.in_sync = now.connected && creation.consistent[0] ? other : 0;
 	now.promoted = w->running[i][0] ? node_bit(i) : 0;
@@ -196,7 +204,7 @@ static bool is_ready(const struct world *w)
 	return volume_at(w, 0, 0).up_to_date == BOTH && owner(w) >= 0;
 }
 
-/* ---- what happens meanwhile ---- */
+/* ---- faults during the creation ---- */
 
 enum fault { AGENT = 1, POWER, CUT, FREEZE, SLOW_DISK, ALL_AGENTS, ALL_POWER, FAULTS };
 static const char *const faults[] = {NULL,     "agent",	    "power",	  "cut",
@@ -238,7 +246,7 @@ static void end_fault(struct world *w, enum fault fault, uint8_t node)
 	}
 }
 
-/* What happens, to which node, how long after the configuration was agreed on, and for how long. */
+/* A fault, its node, its start relative to the agreement on the configuration, and its duration. */
 struct scheduled_fault {
 	enum fault fault;
 	uint8_t node;
@@ -260,8 +268,9 @@ static void print_failed_schedule(const struct world *w, const struct scheduled_
 		      info.on[1].maybe_stale, creation.consistent[0], creation.consistent[1]);
 }
 
-/* Faults in the order of their beginnings. */
-static bool volume_becomes_usable(enum cluster_kind kind, const struct step_delays *delays, const struct scheduled_fault *t, size_t n)
+/* Runs the creation with the `n` faults in `t`, and returns whether the volume becomes usable. */
+static bool volume_becomes_usable(enum cluster_kind kind, const struct step_delays *delays,
+				  const struct scheduled_fault *t, size_t n)
 {
 	struct world *w = create_cluster(kind, delays);
 	bool ready = false;
@@ -293,7 +302,7 @@ static uint64_t random_below(unsigned int *seed, uint64_t below)
 	return (uint64_t)rand_r(seed) % below;
 }
 
-/* SEED and RUNS repeat what was found, or look for more. */
+/* Set SEED and RUNS in the environment to reproduce a failure or to try more seeds. */
 TEST(creation_survives_random_faults)
 {
 	const char *runs = getenv("RUNS"), *first = getenv("SEED");
@@ -302,12 +311,13 @@ TEST(creation_survives_random_faults)
 	for (unsigned int k = from; k < from + (runs ? (unsigned int)atoi(runs) : 250); k++) {
 		unsigned int seed = k * 7919U;
 		struct step_delays delays = {.first_report_us = random_below(&seed, 30) * MS,
-				    .connect_us = random_below(&seed, 50) * MS};
+					     .connect_us = random_below(&seed, 50) * MS};
 		struct scheduled_fault t[3];
 		size_t n = 1 + random_below(&seed, 3);
 
 		for (int i = 0; i < N_MAX; i++)
-			delays.apply_us[i] = random_below(&seed, random_below(&seed, 2) ? 200 : 5) * MS;
+			delays.apply_us[i] =
+				random_below(&seed, random_below(&seed, 2) ? 200 : 5) * MS;
 		for (int i = 0; i < 2; i++)
 			delays.make_us[i] = delays.first_report_us + random_below(&seed, 200) * MS;
 		for (size_t i = 0; i < n; i++) {
@@ -316,7 +326,8 @@ TEST(creation_survives_random_faults)
 			t[i].at_us = random_below(&seed, 500) * MS;
 			t[i].us = (1 + random_below(&seed, 200)) * MS;
 		}
-		if (volume_becomes_usable((enum cluster_kind)random_below(&seed, KINDS), &delays, t, n))
+		if (volume_becomes_usable((enum cluster_kind)random_below(&seed, KINDS), &delays, t,
+					  n))
 			continue;
 		print_message("seed %u\n", k);
 		bad++;
@@ -324,7 +335,10 @@ TEST(creation_survives_random_faults)
 	assert_int_equal(bad, 0);
 }
 
-/* Two empty copies of one that was used are no new volume: its data are lost, and people decide. */
+/*
+ * If both replicas of a volume that was in use are empty, it must not be treated as a new volume.
+ * Its data is lost, and the administrator must decide.
+ */
 TEST(two_empty_replicas_are_not_new)
 {
 	static const struct step_delays delays = {.first_report_us = MS, .connect_us = MS};

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The protocol of the control socket: what is asked and answered, and what is refused. */
+/* Tests the Varlink protocol of the control socket: requests, replies and rejected input. */
 #include "tests/unit/ctl_world.h"
 
 static const struct {
@@ -13,7 +13,7 @@ static const struct {
 	 "{\"error\":\"io.test.Broken\",\"parameters\":{\"what\":\"it\"}}"},
 	{"{\"method\":\"io.test.Count\"}", "{\"error\":\"org.varlink.service.InvalidParameter\","
 					   "\"parameters\":{\"parameter\":\"n\"}}"},
-	/* Several replies only for those who can take them. */
+	/* Only a caller that sets "more" gets several replies. */
 	{"{\"method\":\"io.test.Count\",\"parameters\":{\"n\":5}}", "{\"parameters\":{\"i\":5}}"},
 	{"{\"method\":\"io.test.Echo\",\"upgrade\":true}",
 	 "{\"error\":\"org.varlink.service.InvalidParameter\","
@@ -51,7 +51,7 @@ static const struct {
 	 "\"interfaces\":[\"org.varlink.service\",\"io.test\"]}}"},
 };
 
-/* All on one connection: an error reply does not end it. */
+/* All requests share one connection, because an error reply must not close it. */
 TEST(replies_to_single_requests, server_setup, server_teardown)
 {
 	struct fixture *f = *state;
@@ -65,7 +65,7 @@ TEST(replies_to_single_requests, server_setup, server_teardown)
 	run_until_clients(f, 0);
 }
 
-/* Another process replies to a call by the client's own connection. */
+/* Another process replies to a call directly on the client's connection. */
 TEST(reply_sent_by_another_process, server_setup, server_teardown)
 {
 	static const char reply[] = "{\"parameters\":{\"by\":\"another\"}}";
@@ -73,11 +73,12 @@ TEST(reply_sent_by_another_process, server_setup, server_teardown)
 	struct raw raw = raw_connect();
 
 	raw_send_text(f, &raw, "{\"method\":\"io.test.Keep\"}");
-	raw_send_text(f, &raw, "{\"method\":\"io.test.Echo\"}"); /* has to wait for it */
+	raw_send_text(f, &raw, "{\"method\":\"io.test.Echo\"}"); /* Queued behind the first call. */
 	while (!f->kept)
 		assert_true(sd_event_run(f->event, TEST_TIMEOUT_US) > 0);
 	assert_false(varlink_call_is_oneway(f->kept));
-	assert_int_equal(send(varlink_call_get_socket(f->kept), reply, sizeof reply, 0), sizeof reply);
+	assert_int_equal(send(varlink_call_get_socket(f->kept), reply, sizeof reply, 0),
+			 sizeof reply);
 	varlink_finish_delegated_call(TAKE_PTR(f->kept), true);
 	expect_reply(f, &raw, reply);
 	expect_reply(f, &raw, "{\"parameters\":{}}");
@@ -121,7 +122,7 @@ TEST(interface_descriptions, server_setup, server_teardown)
 	json_decref(text);
 	raw_close(&raw);
 
-	/* The built-in one is the whole file. */
+	/* The built-in description is the complete interface file. */
 	f->server = varlink_server_free(f->server);
 	config.interface_description = NULL;
 	assert_int_equal(varlink_server_new(f->event, &config, &f->server), 0);
@@ -137,7 +138,7 @@ TEST(interface_descriptions, server_setup, server_teardown)
 	assert_int_equal(varlink_server_new(f->event, &config, &f->server), -EINVAL);
 }
 
-/* One letter too few would have the cluster choose a node. */
+/* If a misspelt "server" parameter were ignored, the cluster would choose the node itself. */
 TEST(unknown_parameter_is_detected)
 {
 	static const struct varlink_server_config config = {0};
@@ -149,8 +150,8 @@ TEST(unknown_parameter_is_detected)
 	for (size_t i = 0; i < 5; i++) {
 		const char *name = i < 2 ? right[i] : wrong[i - 2];
 		json_t *parameters = json_pack("{s:s}", name, "x");
-		const char *unknown =
-			varlink_find_unknown_parameter(&service, "io.holdfast.Agent.GroupMove", parameters);
+		const char *unknown = varlink_find_unknown_parameter(
+			&service, "io.holdfast.Agent.GroupMove", parameters);
 
 		assert_int_equal(unknown != NULL, i >= 2);
 		if (unknown)
@@ -167,7 +168,7 @@ TEST(partial_writes, server_setup, server_teardown)
 
 	for (size_t i = 0; i < sizeof(request); i++)
 		raw_send(f, &raw, request + i, 1);
-	/* The end of one and the beginning of the next in one write. */
+	/* One request that is split across two writes. */
 	raw_send(f, &raw, request, 20);
 	raw_send(f, &raw, request + 20, sizeof(request) - 20);
 	for (int i = 0; i < 2; i++)
@@ -195,7 +196,7 @@ TEST(pipelining, server_setup, server_teardown)
 	raw_close(&raw);
 }
 
-/* What is kept for a client lasts as long as its connection, also between its calls. */
+/* A client keeps its identity across calls, until its connection closes. */
 TEST(client_identity_lasts_per_connection, server_setup, server_teardown)
 {
 	struct fixture *f = *state;
@@ -219,7 +220,7 @@ TEST(client_identity_lasts_per_connection, server_setup, server_teardown)
 	assert_null(f->noted);
 }
 
-/* A call that is kept holds up those behind it, of its own client only. */
+/* A deferred call blocks the later calls of the same client, but not those of other clients. */
 TEST(one_call_at_a_time, server_setup, server_teardown)
 {
 	struct fixture *f = *state;
@@ -252,7 +253,7 @@ TEST(streamed_replies, server_setup, server_teardown)
 	expect_reply(f, &raw, "{\"parameters\":{\"i\":2},\"continues\":true}");
 	expect_reply(f, &raw, "{\"parameters\":{\"i\":3}}");
 
-	/* Later, one by one, as a subscription does. */
+	/* Replies that are sent later, one at a time, as for a subscription. */
 	raw_send_text(f, &raw, "{\"method\":\"io.test.Keep\",\"more\":true}");
 	while (!f->kept)
 		run_once(f);
@@ -279,7 +280,7 @@ TEST(oneway_calls_get_no_reply, server_setup, server_teardown)
 	raw_send_text(f, &raw, "{\"method\":\"io.test.Echo\",\"parameters\":{\"last\":1}}");
 	expect_reply(f, &raw, "{\"parameters\":{\"last\":1}}");
 	assert_int_equal(f->shouts, 1);
-	/* One that is sent while the client leaves is carried out, too. */
+	/* A one-way call is executed even if the client disconnects right after sending it. */
 	assert_true(send(raw.fd, "{\"method\":\"io.test.Shout\",\"oneway\":true}", 41, 0) == 41);
 	assert_true(send(raw.fd, "", 1, 0) == 1);
 	raw_close(&raw);
@@ -307,13 +308,14 @@ TEST(half_closed_client_gets_replies, server_setup, server_teardown)
 
 /* ---- bad input ---- */
 
-static void expect_invalid_message(struct fixture *f, const char *data, size_t n, const char *reason)
+static void expect_invalid_message(struct fixture *f, const char *data, size_t n,
+				   const char *reason)
 {
 	struct raw raw = raw_connect();
 	char reply[256];
 
 	raw_send(f, &raw, data, n);
-	/* What follows is not looked at any more. */
+	/* The server must ignore everything after the invalid message. */
 	raw_send_text(f, &raw, "{\"method\":\"io.test.Shout\"}");
 	snprintf(reply, sizeof(reply),
 		 "{\"error\":\"io.holdfast.Agent.InvalidMessage\","
@@ -351,7 +353,8 @@ TEST(invalid_messages_close_connection, server_setup, server_teardown)
 	struct fixture *f = *state;
 
 	for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++)
-		expect_invalid_message(f, cases[i].text, strlen(cases[i].text) + 1, cases[i].reason);
+		expect_invalid_message(f, cases[i].text, strlen(cases[i].text) + 1,
+				       cases[i].reason);
 }
 
 TEST(deep_nesting_is_rejected, server_setup, server_teardown)
@@ -366,11 +369,11 @@ TEST(deep_nesting_is_rejected, server_setup, server_teardown)
 	memset(text + strlen(text), ']', DEPTH);
 	strcat(text, "}}");
 	expect_invalid_message(*state, text, strlen(text) + 1,
-		       "the message is not JSON, or nested too deeply");
+			       "the message is not JSON, or nested too deeply");
 	free(text);
 }
 
-/* The largest message that is allowed, and one byte more. */
+/* Tests the largest permitted message, and one that is a byte longer. */
 TEST(message_size_limit, server_setup, server_teardown)
 {
 	static const char head[] = "{\"method\":\"io.test.Shout\",\"parameters\":{\"a\":\"";

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Who may do what at the control socket, and how many are served. */
+/* Tests the permissions and the connection limits of the control socket. */
 #include "tests/unit/as_root.h"
 #include "tests/unit/ctl_world.h"
 
-/* Skips a test that becomes other users. */
+/* Skips the test unless it can switch to other users. */
 static void need_root(void)
 {
 	if (geteuid() != 0)
@@ -32,7 +32,8 @@ TEST(client_limit, server_setup, server_teardown)
 	run_until_clients(f, 0);
 }
 
-static bool is_call_permitted(struct varlink_client *client, const char *method, const char *needs, const char *group)
+static bool is_call_permitted(struct varlink_client *client, const char *method, const char *needs,
+			      const char *group)
 {
 	const json_t *parameters;
 	json_t *reply;
@@ -51,7 +52,7 @@ static bool is_call_permitted(struct varlink_client *client, const char *method,
 	return false;
 }
 
-/* Exit code: 1 may view, 2 may operate, 4 may change the configuration. */
+/* The exit code is a bit mask: 1 may view, 2 may operate, 4 may change the configuration. */
 static int child_rights(void)
 {
 	struct varlink_client *client;
@@ -68,7 +69,8 @@ static int child_rights(void)
 	return rights;
 }
 
-static int lower_access(struct varlink_client *client, const char *access, const char *origin, json_int_t uid)
+static int lower_access(struct varlink_client *client, const char *access, const char *origin,
+			json_int_t uid)
 {
 	json_t *reply;
 	int r = varlink_client_call(
@@ -81,7 +83,10 @@ static int lower_access(struct varlink_client *client, const char *access, const
 	return r;
 }
 
-/* For people: by its user, or by the name that it gave. */
+/*
+ * Checks the human-readable name of the requester, which is made from its user and the name that it
+ * supplied.
+ */
 static bool has_requester_name(struct varlink_client *client, const char *requester)
 {
 	json_t *reply;
@@ -98,14 +103,14 @@ static int introduce_user(struct varlink_client *client, const char *user)
 {
 	json_t *reply;
 	int r = varlink_client_call(client, "io.test.Introduce", json_pack("{s:s}", "user", user),
-				TEST_TIMEOUT_US, &reply);
+				    TEST_TIMEOUT_US, &reply);
 
 	if (r == 0)
 		json_decref(reply);
 	return r;
 }
 
-/* Exit code: 0, or the number of the check that failed. */
+/* The exit code is 0, or the number of the check that failed. */
 static int child_lower(void)
 {
 	struct varlink_client *client;
@@ -113,13 +118,16 @@ static int child_lower(void)
 
 	if (varlink_client_connect(path, &client) < 0)
 		return 1;
-	if (lower_access(client, "root", "node2", 5) == 0 || lower_access(client, "view", "../x", 5) == 0 ||
-	    lower_access(client, "view", "", 5) == 0 || lower_access(client, "view", "node2", -1) == 0 ||
+	if (lower_access(client, "root", "node2", 5) == 0 ||
+	    lower_access(client, "view", "../x", 5) == 0 ||
+	    lower_access(client, "view", "", 5) == 0 ||
+	    lower_access(client, "view", "node2", -1) == 0 ||
 	    lower_access(client, "view", "node2", UINT32_MAX) == 0)
 		return 2;
 	if (!has_requester_name(client, "root"))
 		return 7;
-	if (!is_call_permitted(client, "io.test.Admin", "", "") || lower_access(client, "view", "node2", 5) != 0)
+	if (!is_call_permitted(client, "io.test.Admin", "", "") ||
+	    lower_access(client, "view", "node2", 5) != 0)
 		return 3;
 	if (is_call_permitted(client, "io.test.Operate", "operate", OPERATE_GROUP) ||
 	    !is_call_permitted(client, "io.test.View", "", ""))
@@ -134,14 +142,15 @@ static int child_lower(void)
 		return 6;
 	json_decref(reply);
 	if (!has_requester_name(client, "user 5 on node2") || introduce_user(client, "") == 0 ||
-	    introduce_user(client, "alice") != 0 || !has_requester_name(client, "alice (user 5 on node2)") ||
+	    introduce_user(client, "alice") != 0 ||
+	    !has_requester_name(client, "alice (user 5 on node2)") ||
 	    is_call_permitted(client, "io.test.Operate", "operate", OPERATE_GROUP))
 		return 8;
 	varlink_client_free(client);
 	return 0;
 }
 
-/* An operator who would like his orders to be another one's. */
+/* An operator tries to have commands attributed to another user. */
 static int child_impersonate(void)
 {
 	struct varlink_client *client;
@@ -156,7 +165,7 @@ static int child_impersonate(void)
 	return 0;
 }
 
-/* Whoever is not root cannot speak for others, whatever it may do itself. */
+/* Only root may act on behalf of another user, regardless of the caller's own access level. */
 static int child_cannot_lower(void)
 {
 	struct varlink_client *client;
@@ -222,7 +231,7 @@ TEST(access_level_by_group, server_setup, server_teardown)
 	assert_int_equal(run_as(f, NOBODY, many, 200, child_rights), 3);
 }
 
-/* How many connections of one process are served at the same time. */
+/* The exit code is the number of this process's connections that are served simultaneously. */
 static int child_count_connections(void)
 {
 	struct varlink_client *client[VARLINK_CLIENTS_MAX];
@@ -259,34 +268,38 @@ TEST(client_limit_per_user, server_setup, server_teardown)
 	group = getgrnam(VIEW_GROUP);
 	assert_non_null(group);
 	view = group->gr_gid;
-	assert_int_equal(run_as(f, NOBODY, (gid_t[]){view}, 1, child_count_connections), VARLINK_CLIENTS_UID_MAX);
+	assert_int_equal(run_as(f, NOBODY, (gid_t[]){view}, 1, child_count_connections),
+			 VARLINK_CLIENTS_UID_MAX);
 	run_until_clients(f, 0);
 	assert_int_equal(run_as(f, NOBODY, (gid_t[]){NOBODY}, 1, child_count_connections),
 			 VARLINK_CLIENTS_NO_ACCESS_MAX);
 	run_until_clients(f, 0);
-	assert_int_equal(run_as(f, 0, (gid_t[]){0}, 1, child_count_connections), VARLINK_CLIENTS_MAX);
+	assert_int_equal(run_as(f, 0, (gid_t[]){0}, 1, child_count_connections),
+			 VARLINK_CLIENTS_MAX);
 	run_until_clients(f, 0);
 }
 
-/* So many connections of a user, who are served and stay. */
+/* Opens `n` connections as user `uid`, checks that they are served, and leaves them open. */
 static void hold_connections(uid_t uid, int n)
 {
 	for (int i = 0; i < n; i++) {
 		struct varlink_client *client;
 		json_t *reply;
 
-		if (seteuid(uid) < 0 || varlink_client_connect(path, &client) < 0 || seteuid(0) < 0 ||
+		if (seteuid(uid) < 0 || varlink_client_connect(path, &client) < 0 ||
+		    seteuid(0) < 0 ||
 		    varlink_client_call(client, "io.test.Echo", NULL, TEST_TIMEOUT_US, &reply) < 0)
 			_exit(98);
 		json_decref(reply);
 	}
 }
 
-/* Two users take all that there is; others are served all the same. */
+/* Two users take all available slots. Other users must still be served. */
 static int child_exhaust_slots(void)
 {
 	hold_connections(5001, VARLINK_CLIENTS_UID_MAX);
-	hold_connections(5002, VARLINK_CLIENTS_MAX - VARLINK_CLIENTS_ROOT - VARLINK_CLIENTS_UID_MAX);
+	hold_connections(5002,
+			 VARLINK_CLIENTS_MAX - VARLINK_CLIENTS_ROOT - VARLINK_CLIENTS_UID_MAX);
 	for (uid_t uid = 5003; uid < 5013; uid++)
 		hold_connections(uid, 2);
 	return 0;
@@ -307,8 +320,8 @@ TEST(two_users_cannot_lock_out_others, server_setup, server_teardown)
 TEST(highest_group_access_wins, server_setup, server_teardown)
 {
 	const struct varlink_groups groups = {.by_access = {[VARLINK_ACCESS_VIEW] = {true, 20},
-						 [VARLINK_ACCESS_OPERATE] = {true, 10},
-						 [VARLINK_ACCESS_ADMIN] = {true, 30}}};
+							    [VARLINK_ACCESS_OPERATE] = {true, 10},
+							    [VARLINK_ACCESS_ADMIN] = {true, 30}}};
 	const struct varlink_groups none = {0};
 	const gid_t gids[] = {1, 20, 10, 20, 30, 10};
 
@@ -318,7 +331,7 @@ TEST(highest_group_access_wins, server_setup, server_teardown)
 	assert_int_equal(varlink_access_for_user(&groups, 5, gids, 4), VARLINK_ACCESS_OPERATE);
 	assert_int_equal(varlink_access_for_user(&groups, 5, gids, 6), VARLINK_ACCESS_ADMIN);
 	assert_int_equal(varlink_access_for_user(&groups, 0, gids, 0), VARLINK_ACCESS_ADMIN);
-	/* No group was found: gid 0 must not match by accident. */
+	/* If no group was found, GID 0 must not match by accident. */
 	assert_int_equal(varlink_access_for_user(&none, 5, (gid_t[]){0}, 1), VARLINK_ACCESS_NONE);
 }
 
@@ -331,7 +344,7 @@ TEST(access_level_names, server_setup, server_teardown)
 	assert_int_equal(varlink_access_from_string(NULL), VARLINK_ACCESS_NONE);
 }
 
-/* Groups that do not exist: it serves all the same. */
+/* The server starts even if the configured groups do not exist. */
 TEST(server_starts_with_missing_groups, server_setup, server_teardown)
 {
 	struct fixture *f = *state;
@@ -343,7 +356,8 @@ TEST(server_starts_with_missing_groups, server_setup, server_teardown)
 	config.group[VARLINK_ACCESS_VIEW] = "";
 	assert_int_equal(varlink_server_new(f->event, &config, &f->server), 0);
 	varlink_groups_load(&groups, config.group);
-	assert_false(groups.by_access[VARLINK_ACCESS_VIEW].exists || groups.by_access[VARLINK_ACCESS_OPERATE].exists);
+	assert_false(groups.by_access[VARLINK_ACCESS_VIEW].exists ||
+		     groups.by_access[VARLINK_ACCESS_OPERATE].exists);
 	assert_true(groups.by_access[VARLINK_ACCESS_ADMIN].exists);
 }
 

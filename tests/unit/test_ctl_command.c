@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Admin commands, from their entry in the agent over the core's answer to what the manager tells of
- * them: what is refused and how, what a client that waits is told, and when it is over.
+ * Tests admin commands from their arrival in the daemon, through the core's reply, to the manager's
+ * report: which commands are rejected and how, which progress a waiting client receives, and when a
+ * command is complete.
  */
 #include "manage/command.h"
 #include "tests/unit/api_fakes.h"
@@ -15,24 +16,26 @@ static const struct request_id later_request = {.incarnation = 9, .number = 6};
 
 static struct varlink_call call;
 
-FAKE(char *, varlink_call_format_requester)(const struct varlink_call *, char giver[VARLINK_REQUESTER_SIZE])
+FAKE(char *, varlink_call_format_requester)
+(const struct varlink_call *, char giver[VARLINK_REQUESTER_SIZE])
 {
 	giver[0] = '\0';
 	return giver;
 }
 
-/* ---- the manager, which answers at once and in this process ---- */
+/* ---- fake manager, which replies synchronously in this process ---- */
 
 static struct {
 	struct varlink_call *call;
 	jmp_buf end;
-	unsigned int waits;	 /* times that it has waited for the cluster */
-	void (*meanwhile)(void); /* happens during the fifth of them */
+	unsigned int waits;	 /* Number of times it has waited for the cluster. */
+	void (*meanwhile)(void); /* Called during the fifth wait. */
 	struct manager_msg checked;
 } fake_manager;
 enum { REFUSED = 1, HANDED_BACK };
 
-static void run_manager_request(struct varlink_call *caller, const struct manager_request *asking, manager_handler_fn *answer)
+static void run_manager_request(struct varlink_call *caller, const struct manager_request *asking,
+				manager_handler_fn *answer)
 {
 	fake_manager.call = caller;
 	fake_manager.waits = 0;
@@ -51,8 +54,8 @@ FAKE(void, manager_submit_request)
 }
 
 FAKE(void, manager_validate_call)
-(struct manager *, struct varlink_call *caller, const struct manager_request *asking, json_t *parameters,
- manager_validated_fn *go_on)
+(struct manager *, struct varlink_call *caller, const struct manager_request *asking,
+ json_t *parameters, manager_validated_fn *go_on)
 {
 	int end = setjmp(fake_manager.end);
 
@@ -98,7 +101,7 @@ FAKE(void, fail_exit)(const char *answer, const char *format, ...)
 	longjmp(fake_manager.end, REFUSED);
 }
 
-/* ---- entry and answers ---- */
+/* ---- submission and replies ---- */
 
 static struct command make_command(enum request_kind kind, uint8_t target)
 {
@@ -111,13 +114,15 @@ static void submit_command(struct varlink_call *by, struct command c)
 	command_submit(&api, by, c);
 }
 
-/* Of the core, to the newest request. */
+/* Delivers the core's reply to the latest request. */
 static void send_core_reply(enum reply_code code)
 {
 	command_on_core_result(&api, fake_core.posted.request.token, (uint8_t)code, &own_request);
 }
 
-/* Returns the message that the client gets. */
+/*
+ * Submits a command, lets the core reply with `code`, and returns the message that the client gets.
+ */
 static const char *message_for_reply(struct command c, enum reply_code code)
 {
 	submit_command(&call, c);
@@ -146,8 +151,10 @@ API_TEST(command_becomes_core_request)
 	assert_string_equal(last_reply_string(&call, "answer"), "accepted");
 }
 
-/* Each answer of the cluster has its word and a sentence that names the object, and the server if
- * that is the point. */
+/*
+ * Each reply code has a keyword and a message. The message names the object, and also the node
+ * where that is relevant.
+ */
 API_TEST(rejection_messages)
 {
 	static const struct {
@@ -180,25 +187,28 @@ API_TEST(rejection_messages)
 		assert_string_equal(last_reply_string(&call, "answer"), cases[i].word);
 	}
 	fake_core.self.mode = NODE_MODE_STOPPED;
-	assert_non_null(strstr(message_for_reply(c, REPLY_NO_QUORUM), "To start it: holdfast cluster start"));
+	assert_non_null(strstr(message_for_reply(c, REPLY_NO_QUORUM),
+			       "To start it: holdfast cluster start"));
 }
 
-/* Where an order cannot reach, it says what a person can do. */
+/* If a command cannot reach a node, the message tells the administrator how to proceed. */
 API_TEST(unreachable_node_message)
 {
-	assert_string_equal(message_for_reply(make_command(REQUEST_NODE_START, 1), REPLY_TARGET_DOWN),
-			    "node n2 is unreachable. If it is on, start holdfastd there: "
-			    "systemctl start holdfast");
+	assert_string_equal(
+		message_for_reply(make_command(REQUEST_NODE_START, 1), REPLY_TARGET_DOWN),
+		"node n2 is unreachable. If it is on, start holdfastd there: "
+		"systemctl start holdfast");
 }
 
-/* Rule O5: what to do instead, and how to insist. */
+/* The message suggests alternatives and explains how to force the command (O5). */
 API_TEST(message_if_node_needed_for_quorum)
 {
 	fake_core.self.view.members = 3;
-	assert_string_equal(message_for_reply(make_command(REQUEST_NODE_SHUTDOWN, 1), REPLY_NEEDED_FOR_QUORUM),
-			    "node n2 is needed: without it the other nodes lose quorum and all "
-			    "groups stop. Start n3 first. For all nodes at once: holdfast cluster "
-			    "shutdown. To accept the outage, repeat the command with --force");
+	assert_string_equal(
+		message_for_reply(make_command(REQUEST_NODE_SHUTDOWN, 1), REPLY_NEEDED_FOR_QUORUM),
+		"node n2 is needed: without it the other nodes lose quorum and all "
+		"groups stop. Start n3 first. For all nodes at once: holdfast cluster "
+		"shutdown. To accept the outage, repeat the command with --force");
 	assert_string_equal(last_reply_string(&call, "answer"), "needed");
 }
 
@@ -211,21 +221,24 @@ static void record_obstacle_event(enum event_id id, uint8_t node, const char *te
 	state_copy_refresh(&q);
 }
 
-/* With what the other node said of it, if that is known. */
+/* The rejection includes the reason that the other node reported, if it is known. */
 API_TEST(rejection_names_prerequisite)
 {
 	struct command c = make_command(REQUEST_GROUP_MOVE, 1);
 
 	c.group = DB;
-	assert_string_equal(message_for_reply(c, REPLY_UNMET_PREREQ), "group db: cannot run on node n2");
+	assert_string_equal(message_for_reply(c, REPLY_UNMET_PREREQ),
+			    "group db: cannot run on node n2");
 	assert_string_equal(last_reply_string(&call, "answer"), "obstacle");
 	record_obstacle_event(EVENT_GROUP_OBSTACLE, 1, "no eth7");
-	assert_string_equal(message_for_reply(c, REPLY_UNMET_PREREQ), "group db: cannot run on node n2: no eth7");
+	assert_string_equal(message_for_reply(c, REPLY_UNMET_PREREQ),
+			    "group db: cannot run on node n2: no eth7");
 	record_obstacle_event(EVENT_GROUP_CLEAR, 1, "no eth7");
-	assert_string_equal(message_for_reply(c, REPLY_UNMET_PREREQ), "group db: cannot run on node n2");
+	assert_string_equal(message_for_reply(c, REPLY_UNMET_PREREQ),
+			    "group db: cannot run on node n2");
 }
 
-/* Why a group failed last, wherever that was, until it is online. */
+/* The reason for a group's latest failure, on any node, is kept until the group is online. */
 API_TEST(last_failure_kept_until_online)
 {
 	record_obstacle_event(EVENT_RESOURCE_START_FAILED, 1, "10.0.0.9 is in use");
@@ -238,7 +251,7 @@ API_TEST(last_failure_kept_until_online)
 	assert_string_equal(health_input_prereq_message(&q, DB, NODE_NONE), "exit status 1");
 }
 
-/* What each kind of command is about, in words. */
+/* The message begins with the object to which each kind of command applies. */
 API_TEST(messages_name_their_object)
 {
 	static const struct {
@@ -255,11 +268,15 @@ API_TEST(messages_name_their_object)
 	};
 
 	for (size_t i = 0; i < COUNT(cases); i++)
-		assert_memory_equal(message_for_reply(make_command(cases[i].kind, 1), REPLY_SUSPENDED),
-				    cases[i].name, strlen(cases[i].name));
+		assert_memory_equal(
+			message_for_reply(make_command(cases[i].kind, 1), REPLY_SUSPENDED),
+			cases[i].name, strlen(cases[i].name));
 }
 
-/* Two at once on one object: the second is told so at once, and does not reach the core. */
+/*
+ * Of two concurrent commands for one object, the second is rejected immediately and never reaches
+ * the core.
+ */
 API_TEST(concurrent_command_is_rejected)
 {
 	struct command stop = make_command(REQUEST_GROUP_STOP, ANY), other = stop;
@@ -270,19 +287,21 @@ API_TEST(concurrent_command_is_rejected)
 	token = fake_core.posted.request.token;
 	submit_command(&call, stop);
 	assert_int_equal(fake_core.n_posted, 1);
-	assert_json_has(call.last, "{'answer': 'busy', 'message': 'group web: another command, given on "
-			    "node n1 at the same moment, came first. To replace it, repeat this "
-			    "one'}");
+	assert_json_has(call.last,
+			"{'answer': 'busy', 'message': 'group web: another command, given on "
+			"node n1 at the same moment, came first. To replace it, repeat this "
+			"one'}");
 	other.group = DB;
 	(void)message_for_reply(other, REPLY_ACCEPTED);
 	(void)message_for_reply(make_command(REQUEST_CLUSTER_SUSPEND, ANY), REPLY_ACCEPTED);
 	command_on_core_result(&api, token, REPLY_ACCEPTED, &own_request);
 	assert_string_equal(last_reply_string(&first, "answer"), "accepted");
-	(void)message_for_reply(stop, REPLY_ACCEPTED); /* answered: the way is free */
+	/* Accepted now that the first has its reply. */
+	(void)message_for_reply(stop, REPLY_ACCEPTED);
 	assert_int_equal(fake_core.n_posted, 4);
 }
 
-/* A command keeps its place until the core has answered, with or without its client. */
+/* A command occupies its slot until the core has replied, even if its client has disconnected. */
 API_TEST(command_table_full)
 {
 	struct command c = make_command(REQUEST_MONITOR_FAIL, 0);
@@ -294,11 +313,11 @@ API_TEST(command_table_full)
 	}
 	submit_command(&call, make_command(REQUEST_GROUP_START, ANY));
 	assert_string_equal(last_reply_string(&call, "answer"), "busy");
-	send_core_reply(REPLY_ACCEPTED); /* nobody is told */
+	send_core_reply(REPLY_ACCEPTED); /* No client is left to notify. */
 	(void)message_for_reply(make_command(REQUEST_GROUP_START, ANY), REPLY_ACCEPTED);
 }
 
-/* ---- the methods ---- */
+/* ---- methods ---- */
 
 static const struct request *call_command_method(const char *method, const char *parameters)
 {
@@ -346,14 +365,16 @@ API_TEST(methods_map_to_requests)
 	}
 }
 
-/* Only of an order that can cost the quorum (rule O5). */
+/* "force" applies only to commands that can cost the cluster its quorum (O5). */
 API_TEST(force_applies_only_to_node_stops)
 {
 	static const char *const methods[] = {"ServerStart", "ServerStop", "ServerShutdown",
 					      "ServerReboot"};
 
 	for (size_t i = 0; i < COUNT(methods); i++)
-		assert_int_equal(call_command_method(methods[i], "{'server':'n2','force':true}")->force, i > 0);
+		assert_int_equal(
+			call_command_method(methods[i], "{'server':'n2','force':true}")->force,
+			i > 0);
 }
 
 API_TEST(invalid_commands_are_rejected)
@@ -368,12 +389,16 @@ API_TEST(invalid_commands_are_rejected)
 		{"GroupStart", "{'group':'web','idle':1}", "InvalidParameter", ""},
 		{"ClusterStop", "{'wait':'yes'}", "InvalidParameter", ""},
 		{"GroupStop", "{'group':'web','server':'n2'}", "Refused", "elsewhere"},
-		/* it may be alone when the drill is to end */
+		/*
+		 * Only for the local node, because another node may be unreachable when the fault
+		 * injection must be undone.
+		 */
 		{"ServerStop", "{'server':'n2','while_connected':true}", "Refused", "elsewhere"},
 	};
 
 	for (size_t i = 0; i < COUNT(table); i++) {
-		assert_int_equal(call_command_method(table[i].method, table[i].parameters)->kind, REQUEST_NONE);
+		assert_int_equal(call_command_method(table[i].method, table[i].parameters)->kind,
+				 REQUEST_NONE);
 		assert_string_equal(call.error, table[i].error);
 		assert_string_equal(last_reply_string(&call, "answer"), table[i].answer);
 	}
@@ -381,23 +406,28 @@ API_TEST(invalid_commands_are_rejected)
 
 static bool is_busy(const char *method, const char *parameters)
 {
-	return !call_command_method(method, parameters)->kind && strcmp(last_reply_string(&call, "answer"), "busy") == 0;
+	return !call_command_method(method, parameters)->kind &&
+	       strcmp(last_reply_string(&call, "answer"), "busy") == 0;
 }
 
-/* With idle: refused while another operation is under way, and if one comes in between. */
+/*
+ * With "idle", a command is rejected while another operation is in progress, or if one begins
+ * before the core sees it.
+ */
 API_TEST(idle_option_rejects_when_busy)
 {
 	assert_int_equal(call_command_method("GroupMove", "{'group':'web','idle':true}")->value,
 			 100 + REQUEST_GROUP_MOVE);
-	/* of who has stopped, nobody knows */
+	/* The state of stopped nodes is unknown, so there is nothing to compare. */
 	assert_int_equal(call_command_method("ClusterStart", "{'idle':true}")->value, 0);
 	assert_int_equal(fake_core.posted.request.kind, REQUEST_CLUSTER_START);
-	web->desired.stopped[0] = 1 << EXEC1; /* it is to be stopped, and runs */
+	web->desired.stopped[0] = 1 << EXEC1; /* exec1 should be stopped, but still runs. */
 	assert_true(is_busy("ResourceStop", "{'resource':'exec1','idle':true}"));
 	assert_string_equal(last_reply_string(&call, "message"),
 			    "resource exec1: another operation is under way");
-	assert_int_equal(call_command_method("ResourceStop", "{'resource':'fip1','idle':true}")->kind,
-			 REQUEST_RESOURCE_STOP);
+	assert_int_equal(
+		call_command_method("ResourceStop", "{'resource':'fip1','idle':true}")->kind,
+		REQUEST_RESOURCE_STOP);
 	fake_core.resource[FIP1][0] = RESOURCE_STARTING;
 	assert_true(is_busy("ResourceStop", "{'resource':'fip1','idle':true}"));
 	web->desired.owner = 1;
@@ -406,7 +436,7 @@ API_TEST(idle_option_rejects_when_busy)
 	assert_true(is_busy("ClusterStop", "{'idle':true}"));
 }
 
-/* A node is stopped, or a monitor made to fail, for as long as somebody is connected. */
+/* A node stays stopped, or a monitor keeps failing, only for as long as the client is connected. */
 API_TEST(fault_is_undone_on_disconnect)
 {
 	static const struct {
@@ -420,7 +450,8 @@ API_TEST(fault_is_undone_on_disconnect)
 	};
 
 	for (size_t i = 0; i < COUNT(table); i++) {
-		assert_int_equal(call_command_method(table[i].method, table[i].parameters)->kind, table[i].made);
+		assert_int_equal(call_command_method(table[i].method, table[i].parameters)->kind,
+				 table[i].made);
 		assert_int_equal(fault_inject_has_stopped_node(&api), i == 0);
 		fault_inject_undo_abandoned(&api, q.now);
 		assert_int_equal(fake_core.posted.request.kind, table[i].made);
@@ -431,18 +462,21 @@ API_TEST(fault_is_undone_on_disconnect)
 		fault_inject_on_core_result(&api, fake_core.posted.request.token, REPLY_NO_QUORUM);
 		fake_core.posted.request.kind = REQUEST_NONE;
 		fault_inject_undo_abandoned(&api, ha_time_add(q.now, 2 * USEC_PER_SEC));
-		assert_int_equal(fake_core.posted.request.kind, table[i].ended); /* again */
+		assert_int_equal(fake_core.posted.request.kind, table[i].ended); /* Retried. */
 		fault_inject_on_core_result(&api, fake_core.posted.request.token, REPLY_ACCEPTED);
 		assert_int_equal(api.injections[0].undo, REQUEST_NONE);
 	}
 }
 
-/* ---- how far a command is ---- */
+/* ---- progress of a command ---- */
 
 static struct tracked_command followed;
 
-/* What is told of `followed` when `seconds` more have passed. */
-static void expect_progress_after(unsigned int seconds, enum command_outcome wanted, const char *part)
+/*
+ * Advances the clock by `seconds` and checks the outcome and progress text of the current command.
+ */
+static void expect_progress_after(unsigned int seconds, enum command_outcome wanted,
+				  const char *part)
 {
 	char text[COMMAND_TEXT_SIZE] = "";
 	enum command_outcome outcome;
@@ -454,13 +488,16 @@ static void expect_progress_after(unsigned int seconds, enum command_outcome wan
 			 (int)wanted, part);
 }
 
-/* What a client that waits for this command is told in the present state of the cluster. */
-#define EXPECT_PROGRESS(kind_, target_, outcome, part)                    \
+/*
+ * Checks the outcome and progress text that a client waiting for this command gets in the current
+ * cluster state.
+ */
+#define EXPECT_PROGRESS(kind_, target_, outcome, part)                \
 	(followed = (struct tracked_command){.kind = REQUEST_##kind_, \
-				      .target = target_,       \
-				      .code = REPLY_ACCEPTED, \
-				      .id = own_request,               \
-				      .ratio = 3},             \
+					     .target = target_,       \
+					     .code = REPLY_ACCEPTED,  \
+					     .id = own_request,       \
+					     .ratio = 3},             \
 	 expect_progress_after(0, OUTCOME_##outcome, part))
 
 static void set_web_state(enum group_state state, uint8_t current)
@@ -486,7 +523,8 @@ API_TEST(progress_of_online_group)
 	EXPECT_PROGRESS(GROUP_START, 1, RUNNING, "web is online on n1");
 	EXPECT_PROGRESS(GROUP_MOVE, ANY, RUNNING, "web is online on n1");
 	web->desired.target = NODE_NONE;
-	EXPECT_PROGRESS(GROUP_MOVE, ANY, FAILED, "did not start on another node and is online on n1 again");
+	EXPECT_PROGRESS(GROUP_MOVE, ANY, FAILED,
+			"did not start on another node and is online on n1 again");
 	web->failed_on = node_bit(1);
 	EXPECT_PROGRESS(GROUP_START, 1, FAILED, "web failed on n2 and is online on n1");
 	EXPECT_PROGRESS(RESOURCE_START, 1, FAILED, "fip1 is online on n1");
@@ -519,7 +557,7 @@ API_TEST(progress_of_group_not_online)
 	EXPECT_PROGRESS(GROUP_START, ANY, RUNNING, "it waits for group db");
 }
 
-/* A later command takes the place of one only if it wants something else. */
+/* A later command supersedes an earlier one only if it asks for a different state. */
 API_TEST(later_command_supersedes)
 {
 	web->desired.request = later_request;
@@ -544,7 +582,8 @@ API_TEST(progress_of_resource_commands)
 	fake_core.resource[FIP1][0] = RESOURCE_OFFLINE;
 	EXPECT_PROGRESS(RESOURCE_START, ANY, RUNNING, "fip1 is offline on n1");
 	EXPECT_PROGRESS(RESOURCE_STOP, ANY, DONE, "fip1 is offline");
-	fake_core.resource[FIP1][1] = RESOURCE_ONLINE; /* the last word of who is absent */
+	/* The last report of a node that has left the view. */
+	fake_core.resource[FIP1][1] = RESOURCE_ONLINE;
 	fake_core.self.view.members = 5;
 	EXPECT_PROGRESS(RESOURCE_STOP, ANY, DONE, "fip1 is offline");
 }
@@ -576,7 +615,7 @@ API_TEST(progress_of_node_commands)
 	EXPECT_PROGRESS(NODE_STOP, 1, DONE, "n2 is stopped, not a member");
 	EXPECT_PROGRESS(CLUSTER_START, ANY, RUNNING, "waiting for n2");
 	EXPECT_PROGRESS(CLUSTER_REBOOT, ANY, RUNNING, "waiting for n1, n3");
-	fake_core.peer[0].mode = NODE_MODE_STOPPED; /* this node still sees itself as a member */
+	fake_core.peer[0].mode = NODE_MODE_STOPPED; /* This node still sees itself as a member. */
 	fake_core.peer[2].state = PEER_UNREACHABLE;
 	EXPECT_PROGRESS(CLUSTER_STOP, ANY, DONE, "have stopped");
 }
@@ -615,7 +654,10 @@ API_TEST(progress_of_monitor_commands)
 	EXPECT_PROGRESS(MONITOR_SUSPEND, ANY, DONE, "done on every node");
 }
 
-/* Its holdfastd was killed meanwhile: the next one knows of no order, and waiting would not end. */
+/*
+ * The node's holdfastd was killed during the stop. Its successor knows nothing of the command, so
+ * the client would wait forever.
+ */
 API_TEST(node_stop_fails_if_daemon_restarts)
 {
 	n2->phase = NODE_MODE_STOPPING;
@@ -625,7 +667,7 @@ API_TEST(node_stop_fails_if_daemon_restarts)
 	expect_progress_after(4, OUTCOME_FAILED, "holdfastd on n2 restarted before it had stopped");
 }
 
-/* A failed start that nothing follows is the end; one that is repeated is not. */
+/* A failed start ends the command unless it is retried. */
 API_TEST(stuck_start_is_reported_as_failed)
 {
 	set_web_state(GROUP_STARTING, 0);
@@ -635,18 +677,20 @@ API_TEST(stuck_start_is_reported_as_failed)
 	expect_progress_after(10, OUTCOME_RUNNING, "");
 	fake_core.resource[EXEC1][0] = RESOURCE_OFFLINE;
 	expect_progress_after(0, OUTCOME_RUNNING, "");
-	fake_core.resource[FIP1][0] = RESOURCE_STARTING; /* tried again */
+	fake_core.resource[FIP1][0] = RESOURCE_STARTING; /* Retried. */
 	expect_progress_after(2, OUTCOME_RUNNING, "");
 	fake_core.resource[FIP1][0] = RESOURCE_START_FAILED;
 	expect_progress_after(2, OUTCOME_RUNNING, "");
 	expect_progress_after(4, OUTCOME_FAILED, "resource fip1 did not start on n1");
 	set_web_state(GROUP_OFFLINE, NODE_NONE);
-	web->blocked = GROUP_BLOCK_SUSPENDED; /* nothing that goes on ends this, either */
+	/* No operation in progress would end this state either. */
+	web->blocked = GROUP_BLOCK_SUSPENDED;
 	EXPECT_PROGRESS(GROUP_START, ANY, RUNNING, "");
-	expect_progress_after(4, OUTCOME_FAILED, "group web is offline: the cluster is in maintenance mode");
+	expect_progress_after(4, OUTCOME_FAILED,
+			      "group web is offline: the cluster is in maintenance mode");
 }
 
-/* ---- clients that wait ---- */
+/* ---- waiting clients ---- */
 
 static void stop_web(void)
 {
@@ -663,7 +707,7 @@ static void change_config(void)
 	api_on_config_change(&api);
 }
 
-/* The client waits for the stop of web, which does not end before `meanwhile` has happened. */
+/* Lets a client wait for web to stop. The wait must not end before `meanwhile` has run. */
 static void wait_for_web_stop(void (*meanwhile)(void))
 {
 	struct command c = make_command(REQUEST_GROUP_STOP, ANY);
@@ -674,7 +718,7 @@ static void wait_for_web_stop(void (*meanwhile)(void))
 	assert_int_equal(fake_manager.waits, 5);
 }
 
-/* Progress comes only when it is news. */
+/* Progress is sent only when it changes. */
 API_TEST(progress_sent_only_on_change)
 {
 	set_web_state(GROUP_STOPPING, 0);
@@ -684,22 +728,25 @@ API_TEST(progress_sent_only_on_change)
 	assert_json_has(call.last, "{'done': true, 'failed': false}");
 }
 
-/* Nobody who is heard runs the group; the node on which it ran does not answer. */
+/* No reachable node runs the group, but the node on which it ran is unreachable. */
 API_TEST(stop_waits_for_unreachable_node)
 {
 	stop_web();
 	set_n2_state(PEER_UNREACHABLE, NODE_MODE_STOPPING);
 	fake_core.self.view.members = 5;
 	followed = (struct tracked_command){.kind = REQUEST_GROUP_STOP, .target = ANY, .from = 1};
-	expect_progress_after(0, OUTCOME_RUNNING,
-	      "group web may still run on n2, which is unreachable and not confirmed off");
+	expect_progress_after(
+		0, OUTCOME_RUNNING,
+		"group web may still run on n2, which is unreachable and not confirmed off");
 	expect_progress_after(11, OUTCOME_FAILED, "");
-	wait_for_web_stop(fence_n2); /* also if that node was lost before the order */
+	wait_for_web_stop(fence_n2); /* The same holds if the node was lost before the command. */
 	assert_json_has(call.last, "{'done': true}");
 	expect_progress_after(0, OUTCOME_DONE, "");
 }
 
-/* Of two at the same moment the first is told if the other one takes its place. */
+/*
+ * Of two simultaneous commands, the client of the first learns that the second has superseded it.
+ */
 API_TEST(superseded_command_is_reported)
 {
 	const struct command start = make_command(REQUEST_GROUP_START, 1);
@@ -715,18 +762,22 @@ API_TEST(superseded_command_is_reported)
 
 	reset_to_healthy_cluster();
 	stop_web();
-	web->blocked = GROUP_BLOCK_SUSPENDED; /* it does not begin yet, which is said */
+	web->blocked = GROUP_BLOCK_SUSPENDED; /* The reply says that the start is blocked. */
 	(void)message_for_reply(make_command(REQUEST_GROUP_START, ANY), REPLY_ACCEPTED);
 	assert_json_has(call.last,
-		 "{'answer': 'accepted', "
-		 "'progress': 'group web is offline: the cluster is in maintenance mode'}");
+			"{'answer': 'accepted', "
+			"'progress': 'group web is offline: the cluster is in maintenance mode'}");
 
 	fake_manager.call = NULL;
 	(void)message_for_reply(make_command(REQUEST_NODE_STOP, 0), REPLY_ACCEPTED);
-	assert_null(fake_manager.call); /* not by the manager: this agent may be the one that ends */
+	/* The manager is bypassed, because this daemon may be the one that exits. */
+	assert_null(fake_manager.call);
 }
 
-/* After a change of the configuration nothing can be followed; answers still come. */
+/*
+ * After a configuration change the progress of a command cannot be tracked, but the core's replies
+ * are still delivered.
+ */
 API_TEST(config_change_ends_waiting)
 {
 	struct varlink_call open, renumbered;

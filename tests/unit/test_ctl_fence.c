@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The methods of fencing against a core and an executor that are tables here: what is shown, what
- * is ordered for whom, what a client is told and what becomes of an order whose client goes.
+ * Tests the fencing methods against a table-driven fake core and fence executor: the status that
+ * they report, the requests that they submit, the replies to the client, and the fate of a request
+ * whose client disconnects.
  */
 #include "report/names.h"
 #include "tests/unit/api_fakes.h"
@@ -9,7 +10,7 @@
 #include <errno.h>
 #include <sys/wait.h>
 
-/* ---- what is around ---- */
+/* ---- fake fence executor and watchdog ---- */
 
 static struct fence_step pdu_step = {
 	.device = "pdu", .plug = "3", .step = "off", .took_us = 2, .text = "reads on"};
@@ -17,8 +18,8 @@ static struct fence_step pdu_step = {
 static const struct fake_fencing {
 	struct watchdog_status watchdog;
 	struct fence_device devices[3];
-	struct fence_record records[3]; /* newest first */
-	int submit_error;			/* -errno of fencing_order() */
+	struct fence_record records[3]; /* Newest first. */
+	int submit_error;		/* -errno that fencing_start_manual_request() returns. */
 	struct fence_manual_request request;
 	unsigned int n_requests, n_forgotten;
 } initial_fake = {
@@ -63,7 +64,8 @@ static const struct fake_fencing {
 static struct fake_fencing fake;
 static struct varlink_call call;
 
-FAKE(void, watchdog_get_status)(const struct daemon_watchdog *, ha_time, struct watchdog_status *ret)
+FAKE(void, watchdog_get_status)
+(const struct daemon_watchdog *, ha_time, struct watchdog_status *ret)
 {
 	*ret = fake.watchdog;
 }
@@ -121,9 +123,9 @@ static int fence_api_setup(void **state)
 	return 0;
 }
 
-/* ---- what is shown ---- */
+/* ---- status ---- */
 
-/* The reply of the manager. */
+/* Returns the manager's reply to a query. */
 static const json_t *manager_reply(manager_handler_fn *answer)
 {
 	json_t *json;
@@ -146,9 +148,9 @@ TEST(device_checks_are_aggregated, fence_api_setup, api_fixture_teardown)
 	} cases[] = {
 		{{X, X, X}, 7, FENCE_CHECK_NONE},
 		{{N, X, N}, 7, FENCE_CHECK_NORMAL},
-		{{N, E, N}, 7, FENCE_CHECK_NORMAL}, /* nobody counts for itself */
+		{{N, E, N}, 7, FENCE_CHECK_NORMAL}, /* A node's check of itself is ignored. */
 		{{N, X, E}, 7, FENCE_CHECK_DEGRADED},
-		{{N, X, E}, 3, FENCE_CHECK_NORMAL}, /* nor who is not there */
+		{{N, X, E}, 3, FENCE_CHECK_NORMAL}, /* So is the check by a non-member. */
 		{{D, X, N}, 7, FENCE_CHECK_DEGRADED},
 		{{E, X, D}, 7, FENCE_CHECK_DEGRADED},
 		{{E, X, E}, 7, FENCE_CHECK_ERROR},
@@ -165,7 +167,7 @@ TEST(device_checks_are_aggregated, fence_api_setup, api_fixture_teardown)
 		fake_core.self.view.members = cases[i].members;
 		assert_int_equal(fence_combined_check(&q, 1, &info), cases[i].want);
 	}
-	config.nodes[1].n_fence_levels = 2; /* it has devices, and nobody checks them */
+	config.nodes[1].n_fence_levels = 2; /* The node has devices, but no node checks them. */
 	memset(info.check_by, X, NODES);
 	assert_int_equal(fence_combined_check(&q, 1, &info), FENCE_CHECK_UNKNOWN);
 }
@@ -181,24 +183,31 @@ TEST(fence_status_fields, fence_api_setup, api_fixture_teardown)
 	fake_core.peer[1].state = PEER_UNREACHABLE;
 	fake_core.self.even_split = true;
 	status = manager_reply(handle_fence_status);
-	assert_json_has(status, "{'takeover': 'fence', 'self': 'n1', 'action': 'reboot', 'tie': true, "
-			 "'tie_breaking': false}");
+	assert_json_has(status,
+			"{'takeover': 'fence', 'self': 'n1', 'action': 'reboot', 'tie': true, "
+			"'tie_breaking': false}");
 	assert_json_has(json_at(status, "servers.0"),
-		 "{'self': true, 'levels.0.devices.0.status': 'Unused'}"); /* its own */
-	assert_json_has(json_at(status, "servers.1"),
-		 "{'check': 'Caution', 'checks.0.server': 'n1', 'checks.0.status': 'Caution', "
-		 "'checks.1.status': 'Normal', 'state': 'running', 'executor': 'n1', 'level': 2, "
-		 "'try': 1, 'off': 6, 'member': false, "
-		 "'failure_wall_us': 200, 'failure_text': 'reads on'}"); /* not that of a test */
+			/* The local node's own device. */
+			"{'self': true, 'levels.0.devices.0.status': 'Unused'}");
+	assert_json_has(
+		json_at(status, "servers.1"),
+		"{'check': 'Caution', 'checks.0.server': 'n1', 'checks.0.status': 'Caution', "
+		"'checks.1.status': 'Normal', 'state': 'running', 'executor': 'n1', 'level': 2, "
+		"'try': 1, 'off': 6, 'member': false, "
+		/* A failed test does not count. */
+		"'failure_wall_us': 200, 'failure_text': 'reads on'}");
 	assert_json_has(json_at(status, "servers.1.levels"),
-		 "{'0.devices.0.status': 'Error', '0.devices.0.text': 'no answer', "
-		 "'0.timeout_us': 20000000, '1.devices.0.name': 'pdu:3', "
-		 "'1.devices.0.longest_off_us': 3210000, '1.timeout_us': 5000000}");
+			"{'0.devices.0.status': 'Error', '0.devices.0.text': 'no answer', "
+			"'0.timeout_us': 20000000, '1.devices.0.name': 'pdu:3', "
+			"'1.devices.0.longest_off_us': 3210000, '1.timeout_us': 5000000}");
 	assert_json_has(json_at(status, "servers.2"),
-		 "{'check': 'Unused', 'executor': null, 'level': null}");
+			"{'check': 'Unused', 'executor': null, 'level': null}");
 }
 
-/* Level and try are known of our own work only; a success forgets the failures before it. */
+/*
+ * Level and attempt are known only if the local node is the executor. A success clears the earlier
+ * failures.
+ */
 TEST(status_of_remote_executor, fence_api_setup, api_fixture_teardown)
 {
 	fake_core.fence[1].state = FENCE_RUNNING;
@@ -206,10 +215,10 @@ TEST(status_of_remote_executor, fence_api_setup, api_fixture_teardown)
 	fake.records[0].action = FENCE_OP_OFF;
 	fake.records[0].ok = true;
 	assert_json_has(manager_reply(handle_fence_status),
-		 "{'servers.1.level': null, 'servers.1.failure_text': null}");
+			"{'servers.1.level': null, 'servers.1.failure_text': null}");
 }
 
-/* An order that has failed is no news any more when its target is heard, or off. */
+/* A failed fence request is no longer shown once its target is reachable or confirmed off. */
 TEST(obsolete_failure_is_shown_as_idle, fence_api_setup, api_fixture_teardown)
 {
 	static const struct {
@@ -245,13 +254,14 @@ TEST(fencing_in_cluster_status, fence_api_setup, api_fixture_teardown)
 	fake_core.fence[1].off_incarnation = 7;
 	fake_core.fence[1].confirmed_by_admin = true;
 	rows = json_at(manager_reply(handle_get_status), "status.fencing");
-	assert_int_equal(json_array_size(rows), 2); /* nothing is to be said of n3 */
-	assert_json_has(rows, "{'0.server': 'n1', '0.check_text': null, '1.check': 'Caution', "
-		       "'1.check_text': 'bmc2: no answer', '1.off': true, '1.by_person': true}");
-	fake_core.peer[1].incarnation = 8; /* a later life */
+	assert_int_equal(json_array_size(rows), 2); /* There is nothing to report for n3. */
+	assert_json_has(rows,
+			"{'0.server': 'n1', '0.check_text': null, '1.check': 'Caution', "
+			"'1.check_text': 'bmc2: no answer', '1.off': true, '1.by_person': true}");
+	fake_core.peer[1].incarnation = 8; /* A later incarnation. */
 	fake_core.fence[2].votes_discounted = true;
 	assert_json_has(json_at(manager_reply(handle_get_status), "status.fencing"),
-		 "{'1.off': false, '2.server': 'n3'}");
+			"{'1.off': false, '2.server': 'n3'}");
 }
 
 static void expect_watchdog_status(const char *wanted)
@@ -271,7 +281,7 @@ TEST(watchdog_status, fence_api_setup, api_fixture_teardown)
 	expect_watchdog_status("{'state': 'silent', 'text': 'it cannot be disarmed (nowayout)'}");
 }
 
-/* There is one event. */
+/* The fake event ring holds one event. */
 FAKE(uint64_t, event_ring_first_position)(const struct event_ring *)
 {
 	return 0;
@@ -294,8 +304,10 @@ FAKE(bool, event_ring_read)(const struct event_ring *, uint64_t, struct event_re
 	return true;
 }
 
-/* Explain tells what holds up changes, and since when a node is being fenced. It frees nothing, as
- * its process ends. */
+/*
+ * Explain reports which conditions block changes, and since when a node is being fenced. It runs in
+ * a child here, because it relies on process exit to free its memory.
+ */
 TEST(explain_shows_fencing_in_progress, fence_api_setup, api_fixture_teardown)
 {
 	pid_t pid;
@@ -326,8 +338,8 @@ TEST(fence_history_filters, fence_api_setup, api_fixture_teardown)
 	assert_null(call_fence_history("{}"));
 	assert_int_equal(json_array_size(json_at(call.last, "orders")), 3);
 	assert_json_has(json_at(call.last, "orders"),
-		 "{'0.server': 'n2', '0.order': 'test', "
-		 "'1.steps.0.device': 'pdu:3', '1.steps.0.level': 2}");
+			"{'0.server': 'n2', '0.order': 'test', "
+			"'1.steps.0.device': 'pdu:3', '1.steps.0.level': 2}");
 	assert_null(json_at(call.last, "orders.0.verb"));
 	assert_null(call_fence_history("{'server':'n2','limit':1}"));
 	assert_int_equal(json_array_size(json_at(call.last, "orders")), 1);
@@ -336,7 +348,7 @@ TEST(fence_history_filters, fence_api_setup, api_fixture_teardown)
 	assert_string_equal(call_fence_history("{'limit':'x'}"), "InvalidParameter");
 }
 
-/* ---- orders ---- */
+/* ---- requests ---- */
 
 TEST(fence_requests_report_steps, fence_api_setup, api_fixture_teardown)
 {
@@ -346,7 +358,7 @@ TEST(fence_requests_report_steps, fence_api_setup, api_fixture_teardown)
 		const char *result;
 	} orders[] = {
 		{"FenceOff", FENCE_OP_OFF, "confirmed"}, {"FenceOn", FENCE_OP_ON, "done"},
-		{"FenceReset", FENCE_OP_RESET, "done"},  {"FenceCycle", FENCE_OP_CYCLE, "done"},
+		{"FenceReset", FENCE_OP_RESET, "done"},	 {"FenceCycle", FENCE_OP_CYCLE, "done"},
 		{"FenceTest", FENCE_OP_TEST, "done"},
 	};
 	static const struct fence_step step = {
@@ -363,8 +375,9 @@ TEST(fence_requests_report_steps, fence_api_setup, api_fixture_teardown)
 		fake.request.step(&step, fake.request.userdata);
 		assert_int_equal(call.n_more, call.more);
 		if (call.more)
-			assert_json_has(call.last,
-				 "{'step.device': 'pdu:3', 'step.level': 2, 'step.ok': true}");
+			assert_json_has(
+				call.last,
+				"{'step.device': 'pdu:3', 'step.level': 2, 'step.ok': true}");
 		end.ok = i != 1;
 		fake.request.end(&end, fake.request.userdata);
 		assert_true(call.ended);
@@ -372,7 +385,7 @@ TEST(fence_requests_report_steps, fence_api_setup, api_fixture_teardown)
 				    i == 1 ? "failed" : orders[i / 2].result);
 		assert_json_has(call.last, "{'power': 'off', 'level': 2}");
 	}
-	assert_int_equal(fake.n_requests, 10); /* places are free again */
+	assert_int_equal(fake.n_requests, 10); /* The client slots were reused. */
 }
 
 TEST(power_test_parameters, fence_api_setup, api_fixture_teardown)

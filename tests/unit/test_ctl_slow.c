@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Clients of the control socket that read slowly, go away or come in floods. */
+/* Tests clients of the control socket that read slowly, disconnect, or flood it. */
 #include "tests/unit/as_root.h"
 #include "tests/unit/ctl_world.h"
 
 #include <sys/resource.h>
 
-/* A large reply goes out in parts as the reader takes it. */
+/* A large reply is sent in parts as the client reads it. */
 TEST(large_reply_is_sent_in_parts, server_setup, server_teardown)
 {
 	struct fixture *f = *state;
@@ -23,7 +23,10 @@ TEST(large_reply_is_sent_in_parts, server_setup, server_teardown)
 	raw_close(&raw);
 }
 
-/* Requests whose replies are not read are not even started: one reply waits, not a thousand. */
+/*
+ * While a reply is unread, the client's further requests are not started. Only one reply is ever
+ * queued.
+ */
 TEST(unread_replies_stop_requests, server_setup, server_teardown)
 {
 	struct fixture *f = *state;
@@ -47,15 +50,17 @@ TEST(stalled_reader_is_dropped, server_setup, server_teardown)
 	struct raw slow, other;
 	ha_time start;
 
-	varlink_set_slow_client_timeout(f->server,
-			       USEC_PER_SEC); /* a busy machine may stand still for less */
+	varlink_set_slow_client_timeout(
+		f->server,
+		/* Long enough that a pause on a busy machine does not matter. */
+		USEC_PER_SEC);
 	f->big = big_object(1 << 20);
 	slow = raw_connect();
 	raw_send_text(f, &slow, "{\"method\":\"io.test.Big\"}");
 	start = clock_boottime();
 	other = raw_connect();
 	run_until_clients(f, 2);
-	/* Nobody else notices. */
+	/* Other clients are not affected. */
 	while (varlink_server_client_count(f->server) != 1) {
 		raw_send_text(f, &other, "{\"method\":\"io.test.Echo\"}");
 		expect_reply(f, &other, "{\"parameters\":{}}");
@@ -67,7 +72,7 @@ TEST(stalled_reader_is_dropped, server_setup, server_teardown)
 	assert_true(slow.n > 0 && slow.n < 1 << 20);
 	raw_close(&slow);
 
-	/* Slow but steady is fine: each byte that goes out starts the time again. */
+	/* A slow but steady reader is kept, because every byte sent restarts the timeout. */
 	varlink_set_slow_client_timeout(f->server, USEC_PER_SEC);
 	slow = raw_connect();
 	raw_send_text(f, &slow, "{\"method\":\"io.test.Big\"}");
@@ -106,15 +111,18 @@ TEST(reader_dropped_when_queue_is_full, server_setup, server_teardown)
 	}
 	assert_false(fits);
 	assert_true(sent >= VARLINK_QUEUE_MAX / 100100);
-	assert_true(sent <= VARLINK_QUEUE_MAX / 100000 + 10); /* and what the kernel took */
-	assert_int_equal(f->gone, 0);			  /* not in the middle of our own call */
+	assert_true(sent <= VARLINK_QUEUE_MAX / 100000 + 10); /* Plus the kernel's socket buffer. */
+	assert_int_equal(f->gone, 0); /* The callback must not run within varlink_reply_more(). */
 	assert_false(varlink_reply_more(f->kept, NULL));
 	run_until_clients(f, 0);
 	assert_int_equal(f->gone, 1);
 	raw_close(&slow);
 }
 
-/* A final reply that does not fit drops the client, and it is not told that it has gone. */
+/*
+ * A final reply that exceeds the queue drops the client. The call is complete, so the call_gone
+ * callback does not run.
+ */
 TEST(oversized_reply_drops_client, server_setup, server_teardown)
 {
 	struct fixture *f = *state;
@@ -140,7 +148,7 @@ TEST(disconnect_cancels_deferred_call, server_setup, server_teardown)
 	assert_int_equal(f->gone, 1);
 	assert_null(f->kept);
 
-	/* Also when requests wait behind it and the input is full. */
+	/* The disconnect is also noticed when further requests have filled the input buffer. */
 	raw = raw_connect();
 	raw_send_text(f, &raw, "{\"method\":\"io.test.Keep\"}");
 	while (!f->kept)
@@ -153,7 +161,7 @@ TEST(disconnect_cancels_deferred_call, server_setup, server_teardown)
 	run_until_clients(f, 0);
 	assert_int_equal(f->gone, 2);
 
-	/* And when the server ends first: checked in teardown. */
+	/* The callback also runs when the server is freed first. */
 	raw = raw_connect();
 	raw_send_text(f, &raw, "{\"method\":\"io.test.Keep\"}");
 	while (!f->kept)
@@ -175,7 +183,10 @@ static int on_tick(sd_event_source *source, uint64_t usec, void *userdata)
 	return sd_event_source_set_enabled(source, SD_EVENT_ONESHOT);
 }
 
-/* Connects, writes garbage or many requests, leaves; for a while, without reading. */
+/*
+ * For half a second, repeatedly connects, writes garbage or many requests, and disconnects without
+ * reading.
+ */
 static int child_flood(void)
 {
 	static const char request[] = "{\"method\":\"io.test.Big\"}";
@@ -199,7 +210,7 @@ static int child_flood(void)
 	return 0;
 }
 
-/* The agent's own timers go on, and nothing is left behind. */
+/* During a flood the daemon's timers keep firing, and no connection is left behind. */
 TEST(flood_does_not_starve_timers, server_setup, server_teardown)
 {
 	struct fixture *f = *state;
@@ -217,14 +228,17 @@ TEST(flood_does_not_starve_timers, server_setup, server_teardown)
 	sd_event_source_disable_unref(tick);
 	run_until_clients(f, 0);
 	while (sd_event_run(f->event, 0) > 0)
-		; /* the dead that still wait to be accepted */
+		; /* Drain the closed connections in the listen queue. */
 	raw = raw_connect();
 	raw_send_text(f, &raw, "{\"method\":\"io.test.Echo\"}");
 	expect_reply(f, &raw, "{\"parameters\":{}}");
 	raw_close(&raw);
 }
 
-/* Without descriptors clients wait; nothing spins, and it goes on when there are some again. */
+/*
+ * While no descriptors are available, clients wait and the server does not spin. It recovers
+ * afterwards.
+ */
 TEST(no_busy_loop_without_descriptors, server_setup, server_teardown)
 {
 	struct fixture *f = *state;

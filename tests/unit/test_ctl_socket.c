@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The files of sockets, and the client that blocks. */
+/* Tests the handling of socket files, and the blocking client. */
 #include "tests/unit/ctl_world.h"
 
 #include <poll.h>
@@ -20,9 +20,9 @@ TEST(only_stale_socket_is_replaced, server_setup, server_teardown)
 	assert_false(varlink_server_groups(f->server)->by_access[VARLINK_ACCESS_NONE].exists);
 	assert_int_equal(varlink_server_new(f->event, &config, &second), -EADDRINUSE);
 	assert_null(second);
-	assert_int_equal(access(path, F_OK), 0); /* the living one's is still there */
+	assert_int_equal(access(path, F_OK), 0); /* The running server's socket still exists. */
 
-	/* Of a dead one: the file stays, nobody listens. */
+	/* A dead server leaves a socket file on which no process listens. */
 	f->server = varlink_server_free(f->server);
 	fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
 	strcpy(address.sun_path, path);
@@ -33,7 +33,7 @@ TEST(only_stale_socket_is_replaced, server_setup, server_teardown)
 	assert_int_equal(access(path, F_OK), 0);
 	assert_int_equal(varlink_server_new(f->event, &config, &f->server), 0);
 
-	/* Somebody else's file that took its place is not removed at the end. */
+	/* If another file has replaced the socket, the server does not remove it on exit. */
 	assert_int_equal(unlink(path), 0);
 	fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	assert_true(fd >= 0);
@@ -67,7 +67,7 @@ TEST(bad_socket_paths_are_rejected, server_setup, server_teardown)
 	assert_int_equal(varlink_client_connect("", &client), -EINVAL);
 }
 
-/* Sockets of other programs: the same files, and the same rights for who connects. */
+/* The listeners of other programs handle socket files and peer permissions in the same way. */
 TEST(listener_helpers, server_setup, server_teardown)
 {
 	struct varlink_listener listener, second;
@@ -81,7 +81,7 @@ TEST(listener_helpers, server_setup, server_teardown)
 	assert_int_equal(strncmp(peer_address.sun_path, path, strlen(directory)), 0);
 	assert_string_equal(strrchr(peer_address.sun_path, '/'), "/" VARLINK_PEER_SOCKET);
 	hurry = varlink_close_timer_start(true);
-	assert_int_equal(poll(NULL, 0, 60000), -1); /* no wait lasts */
+	assert_int_equal(poll(NULL, 0, 60000), -1); /* Blocking calls are interrupted. */
 	varlink_close_timer_stop(&hurry);
 	assert_int_equal(poll(NULL, 0, 5), 0);
 	assert_int_equal(varlink_status_address("agent.sock", &address), 0);
@@ -94,14 +94,18 @@ TEST(listener_helpers, server_setup, server_teardown)
 	assert_int_equal(varlink_make_address(peer_address.sun_path, &address), 0);
 	fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
 	assert_int_equal(connect(fd, (struct sockaddr *)&address, sizeof address), 0);
-	/* the one above has knocked, too, to see whether somebody is there */
+	/*
+	 * The second varlink_listener_open() has also connected, to test whether the socket is in
+	 * use.
+	 */
 	for (int i = 0; i < 2; i++) {
 		other = accept(listener.fd, NULL, NULL);
 		assert_true(other >= 0);
 		assert_int_equal(varlink_read_peer_creds(other, &groups, &peer), 0);
 		assert_int_equal(peer.uid, geteuid());
 		assert_int_equal(peer.pid, getpid());
-		assert_int_equal(peer.access, geteuid() == 0 ? VARLINK_ACCESS_ADMIN : VARLINK_ACCESS_NONE);
+		assert_int_equal(peer.access,
+				 geteuid() == 0 ? VARLINK_ACCESS_ADMIN : VARLINK_ACCESS_NONE);
 		(void)close(other);
 	}
 	(void)close(fd);
@@ -134,7 +138,8 @@ static int child_client(void)
 	CHECK(get_int(reply, "uid") == geteuid() && get_int(reply, "pid") == getpid());
 	CHECK(json_is_false(json_object_get(reply, "more")));
 	json_decref(reply);
-	CHECK(varlink_client_call(client, "io.test.Fail", NULL, TEST_TIMEOUT_US, &reply) == -EREMOTEIO);
+	CHECK(varlink_client_call(client, "io.test.Fail", NULL, TEST_TIMEOUT_US, &reply) ==
+	      -EREMOTEIO);
 	CHECK(strcmp(varlink_client_error(client), "io.test.Broken") == 0);
 	CHECK(json_is_string(json_object_get(varlink_client_error_parameters(client), "what")));
 
@@ -151,13 +156,17 @@ static int child_client(void)
 	CHECK(varlink_client_next_reply(client, TEST_TIMEOUT_US, &reply) == -EREMOTEIO);
 	CHECK(varlink_client_next_reply(client, 0, &reply) == 0);
 
-	CHECK(varlink_client_call(client, "io.test.Echo", big_object(VARLINK_MESSAGE_MAX), TEST_TIMEOUT_US,
-			      &reply) == -EMSGSIZE);
+	CHECK(varlink_client_call(client, "io.test.Echo", big_object(VARLINK_MESSAGE_MAX),
+				  TEST_TIMEOUT_US, &reply) == -EMSGSIZE);
 	CHECK(varlink_client_call(client, "io.test.Big", NULL, TEST_TIMEOUT_US, &reply) == 0);
 	json_decref(reply);
-	/* After a timeout the connection is of no use: a late reply would be the next call's. */
+	/*
+	 * After a timeout the connection is unusable, because a late reply would be taken for that
+	 * of the next call.
+	 */
 	CHECK(varlink_client_call(client, "io.test.Keep", NULL, 50000, &reply) == -ETIMEDOUT);
-	CHECK(varlink_client_call(client, "io.test.Echo", NULL, TEST_TIMEOUT_US, &reply) == -ETIMEDOUT);
+	CHECK(varlink_client_call(client, "io.test.Echo", NULL, TEST_TIMEOUT_US, &reply) ==
+	      -ETIMEDOUT);
 	varlink_client_free(client);
 	CHECK(varlink_client_free(NULL) == NULL);
 	return 0;
@@ -173,7 +182,10 @@ TEST(blocking_client, server_setup, server_teardown)
 	assert_int_equal(f->gone, 1);
 }
 
-/* What a client makes of a server that does not speak Varlink, or stops in the middle. */
+/*
+ * Tests the client against a server that does not speak Varlink or that stops in the middle of a
+ * reply.
+ */
 TEST(client_handles_broken_server, server_setup, server_teardown)
 {
 	static const struct {
@@ -210,7 +222,7 @@ TEST(client_handles_broken_server, server_setup, server_teardown)
 		peer = accept(fd, NULL, NULL);
 		assert_true(peer >= 0);
 		assert_int_equal(send(peer, cases[i].bytes, cases[i].n, 0), (ssize_t)cases[i].n);
-		close(peer); /* before the call is sent: what it said must still be heard */
+		close(peer); /* The client must read the reply even though its send fails. */
 		assert_int_equal(varlink_client_call(client, "a.B", NULL, TEST_TIMEOUT_US, &reply),
 				 cases[i].result);
 		if (cases[i].result == -EREMOTEIO)

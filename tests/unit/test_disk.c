@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* pytest, all cases: root */
-/* File systems on loop devices: mounted, used by others, unmounted; taken over from a node that has
- * died. Each test has mounts of its own (root). */
+/*
+ * Tests file systems on loop devices: mounting, unmounting while other processes use them, and
+ * takeover from a dead node. Each test has a private mount namespace. Requires root.
+ */
 #include "disk/mount.h"
 
 #include <errno.h>
@@ -23,14 +25,14 @@ struct fixture {
 	struct mount_spec spec;
 };
 
-/* Runs a script in the folder; its output's first line goes to `ret`. */
+/* Runs a script in the test directory and stores the first line of its output in `ret`. */
 static int run_script(const struct fixture *f, const char *script, char *ret, size_t size)
 {
 	char command[1024];
 	FILE *out;
 
-	snprintf(command, sizeof command, "cd %s && L=%s && M=%s && { %s\n}", f->directory, f->device,
-		 f->mount_point, script);
+	snprintf(command, sizeof command, "cd %s && L=%s && M=%s && { %s\n}", f->directory,
+		 f->device, f->mount_point, script);
 	out = popen(command, "r");
 	assert_non_null(out);
 	if (ret && fgets(ret, (int)size, out))
@@ -55,19 +57,21 @@ static int setup(void **state)
 	snprintf(f->mount_point, sizeof f->mount_point, "%s/a/b", f->directory);
 	snprintf(f->state_file, sizeof f->state_file, "%s/note", f->directory);
 	assert_int_equal(
-		run_script(f,
-		      "truncate -s 16M img; mkfs.ext4 -q -F -O mmp -E mmp_update_interval=1 img; "
-		      "$ATTACH img",
-		      f->device, sizeof f->device),
+		run_script(
+			f,
+			"truncate -s 16M img; mkfs.ext4 -q -F -O mmp -E mmp_update_interval=1 img; "
+			"$ATTACH img",
+			f->device, sizeof f->device),
 		0);
-	f->spec = (struct mount_spec){.device = f->device,
-				   .mount_point = f->mount_point,
-				   .filesystem = "",
-				   .options = "noatime",
-				   .record_path = f->state_file,
-				   .quorum = "",
-				   .node = {.cluster = "", .name = "", .nodes = "", .fenced = ""},
-				   .check = true};
+	f->spec =
+		(struct mount_spec){.device = f->device,
+				    .mount_point = f->mount_point,
+				    .filesystem = "",
+				    .options = "noatime",
+				    .record_path = f->state_file,
+				    .quorum = "",
+				    .node = {.cluster = "", .name = "", .nodes = "", .fenced = ""},
+				    .check = true};
 	*state = f;
 	return 0;
 }
@@ -84,8 +88,8 @@ static int teardown(void **state)
 }
 
 #define start_mount(f) mount_start(&(f)->spec, (f)->errmsg)
-#define stop_mount(f)	 mount_stop(&(f)->spec, (f)->errmsg)
-#define probe_mount(f)	 mount_check_health(&(f)->spec, true, (f)->errmsg)
+#define stop_mount(f)  mount_stop(&(f)->spec, (f)->errmsg)
+#define probe_mount(f) mount_check_health(&(f)->spec, true, (f)->errmsg)
 
 TEST(mount_and_unmount_are_idempotent, setup, teardown)
 {
@@ -94,7 +98,7 @@ TEST(mount_and_unmount_are_idempotent, setup, teardown)
 	assert_int_equal(probe_mount(f), MOUNT_GONE);
 	assert_int_equal(start_mount(f), MOUNT_DONE);
 	assert_string_equal(f->errmsg, "");
-	assert_int_equal(start_mount(f), MOUNT_DONE); /* what is so already is no error */
+	assert_int_equal(start_mount(f), MOUNT_DONE); /* Starting again is not an error. */
 	assert_int_equal(probe_mount(f), MOUNT_DONE);
 	must_run(f, "grep -q \"$M .*noatime\" /proc/mounts");
 	assert_int_equal(stop_mount(f), MOUNT_DONE);
@@ -102,18 +106,21 @@ TEST(mount_and_unmount_are_idempotent, setup, teardown)
 	assert_int_equal(stop_mount(f), MOUNT_DONE);
 }
 
-/* A process that was started by a script. */
+/* Starts the shell command `user` in the background and returns its PID. */
 static void start_user_process(const struct fixture *f, const char *user, char pid[static 16])
 {
 	char script[160];
 
-	/* sleep is there when it has been executed: then its shell is gone */
+	/* Wait until the shell has been replaced by sleep. */
 	snprintf(script, sizeof script,
 		 "( %s ) & until grep -q ^sleep /proc/$!/comm; do :; done; echo $!", user);
 	assert_int_equal(run_script(f, script, pid, 16), 0);
 }
 
-/* Processes that use it, that are in it, or have it mounted as containers do. */
+/*
+ * A stop kills processes that have their working directory, an open file or their executable on the
+ * file system, or that have it mounted in another namespace, as containers do.
+ */
 TEST(stop_kills_processes_using_mount, setup, teardown)
 {
 	static const char *const users[] = {
@@ -135,7 +142,10 @@ TEST(stop_kills_processes_using_mount, setup, teardown)
 	}
 }
 
-/* Another file system is lent to it, as /dev is to a chroot: its users are no users of ours. */
+/*
+ * Another file system is bind-mounted into this one, like /dev into a chroot. Its users must not be
+ * killed.
+ */
 TEST(users_of_bind_mount_are_spared, setup, teardown)
 {
 	struct fixture *f = *state;
@@ -151,7 +161,10 @@ TEST(users_of_bind_mount_are_spared, setup, teardown)
 	must_run(f, script);
 }
 
-/* When a path to the disk fails udev takes its links away, and the file system is written to. */
+/*
+ * When a path to the disk fails, udev removes its symlinks while the file system is still being
+ * written to.
+ */
 TEST(device_symlink_may_disappear, setup, teardown)
 {
 	struct fixture *f = *state;
@@ -163,7 +176,7 @@ TEST(device_symlink_may_disappear, setup, teardown)
 	assert_int_equal(start_mount(f), MOUNT_DONE);
 	must_run(f, "rm link");
 	assert_int_equal(probe_mount(f), MOUNT_DONE);
-	f->spec.record_path = ""; /* as while it is online */
+	f->spec.record_path = ""; /* As in the periodic check of an online resource. */
 	assert_int_equal(probe_mount(f), MOUNT_DONE);
 	f->spec.record_path = f->state_file;
 	assert_int_equal(mount_probe(&f->spec, f->errmsg), MOUNT_DONE);
@@ -171,7 +184,7 @@ TEST(device_symlink_may_disappear, setup, teardown)
 	must_run(f, "! grep -q $PWD /proc/mounts");
 	assert_int_equal(mount_probe(&f->spec, f->errmsg), MOUNT_GONE);
 
-	/* what is mounted there without us is not ours */
+	/* A file system that Holdfast did not mount there is left alone. */
 	must_run(f, "mount -t tmpfs tmpfs $M");
 	assert_int_equal(start_mount(f), MOUNT_FAILED);
 	assert_int_equal(stop_mount(f), MOUNT_DONE);
@@ -192,7 +205,7 @@ TEST(unsafe_mounts_are_rejected, setup, teardown)
 	assert_non_null(strstr(f->errmsg, "already mounted on /var/tmp/hf-disk-"));
 	assert_int_equal(mount_check_health(&other, false, f->errmsg), MOUNT_GONE);
 	assert_int_equal(mount_probe(&other, f->errmsg), MOUNT_DONE);
-	other.record_path = ""; /* as if it were another one's */
+	other.record_path = ""; /* As if another program had mounted it. */
 	assert_int_equal(mount_stop(&other, f->errmsg), MOUNT_FAILED);
 	assert_non_null(strstr(f->errmsg, "but not by Holdfast"));
 	assert_int_equal(probe_mount(f), MOUNT_DONE);
@@ -205,13 +218,13 @@ TEST(unsafe_mounts_are_rejected, setup, teardown)
 	must_run(f, "mount -t tmpfs tmpfs $M");
 	assert_int_equal(start_mount(f), MOUNT_FAILED);
 	assert_string_equal(f->errmsg, "tmpfs is already mounted on it");
-	assert_int_equal(stop_mount(f), MOUNT_DONE); /* which is not ours */
+	assert_int_equal(stop_mount(f), MOUNT_DONE); /* Leaves the foreign tmpfs alone. */
 	must_run(f, "umount $M && wipefs -aq $L");
 	assert_int_equal(start_mount(f), MOUNT_FAILED);
 	assert_non_null(strstr(f->errmsg, "has no file system"));
 }
 
-/* Mounted within it, and over it. */
+/* Other file systems are mounted inside it and on top of it. */
 TEST(stop_removes_nested_mounts, setup, teardown)
 {
 	struct fixture *f = *state;
@@ -221,7 +234,8 @@ TEST(stop_removes_nested_mounts, setup, teardown)
 	assert_int_equal(probe_mount(f), MOUNT_GONE);
 	assert_int_equal(stop_mount(f), MOUNT_DONE);
 	assert_int_equal(start_mount(f), MOUNT_DONE);
-	f->spec.device = "UUID=00000000-0000-0000-0000-000000000001"; /* which udev has removed */
+	/* As if udev had removed the link. */
+	f->spec.device = "UUID=00000000-0000-0000-0000-000000000001";
 	assert_int_equal(stop_mount(f), MOUNT_DONE);
 	must_run(f, "! grep -q $PWD /proc/mounts");
 
@@ -233,7 +247,7 @@ TEST(stop_removes_nested_mounts, setup, teardown)
 	assert_int_equal(stop_mount(f), MOUNT_DONE);
 }
 
-/* ext4 makes itself read-only when the disk errs, and remembers that it must be checked. */
+/* ext4 remounts itself read-only after a disk error and records that it needs a check. */
 TEST(filesystem_errors_are_detected, setup, teardown)
 {
 	struct fixture *f = *state;
@@ -249,11 +263,14 @@ TEST(filesystem_errors_are_detected, setup, teardown)
 	assert_int_equal(start_mount(f), MOUNT_DONE);
 	assert_false(ext_needs_fsck(f->device));
 	must_run(f, "mount -o remount,errors=remount-ro $M && "
-	       "echo test >/sys/fs/ext4/${L##*/}/trigger_fs_error");
+		    "echo test >/sys/fs/ext4/${L##*/}/trigger_fs_error");
 	assert_int_equal(probe_mount(f), MOUNT_GONE);
 }
 
-/* The image of a node that lost its power: only if just that one is off the wait is not needed. */
+/*
+ * Uses the disk image of a node that lost power. The wait for ext4's multi-mount protection is
+ * skipped only if that very node is confirmed off.
+ */
 TEST(mmp_released_only_for_dead_node, setup, teardown)
 {
 	struct fixture *f = *state;
@@ -263,24 +280,28 @@ TEST(mmp_released_only_for_dead_node, setup, teardown)
 	assert_int_equal(run_script(f, "sync; cp img dead; $ATTACH dead", dead, sizeof dead), 0);
 	assert_int_equal(run_script(f, "uname -n", host, sizeof host), 0);
 	assert_int_equal(stop_mount(f), MOUNT_DONE);
-	assert_int_equal(ext_clear_mmp_if_safe(f->device, ""), 0); /* it was unmounted */
+	assert_int_equal(ext_clear_mmp_if_safe(f->device, ""), 0); /* It was unmounted cleanly. */
 	assert_int_equal(ext_clear_mmp_if_safe(dead, ""), -EBUSY);
 	snprintf(off, sizeof off, "%s1,x%s", host, host);
 	assert_int_equal(ext_clear_mmp_if_safe(dead, off), -EBUSY);
 	snprintf(off, sizeof off, "another,%s", host);
 	assert_int_equal(start_mount(f), MOUNT_DONE);
-	assert_int_equal(ext_clear_mmp_if_safe(f->device, off), -EBUSY); /* it was off, and has it again */
+	/* The node was off, but has mounted it again. */
+	assert_int_equal(ext_clear_mmp_if_safe(f->device, off), -EBUSY);
 	assert_int_equal(stop_mount(f), MOUNT_DONE);
 	must_run(f, "cp dead dead2");
 	assert_int_equal(ext_clear_mmp_if_safe(dead, off), 0);
-	assert_int_equal(ext_clear_mmp_if_safe(dead, ""), 0); /* it is told so now */
+	assert_int_equal(ext_clear_mmp_if_safe(dead, ""), 0); /* It is marked as released now. */
 	must_run(f, "cat dead2 >dead");
-	assert_int_equal(ext_clear_mmp_if_safe(dead, NULL), 0); /* nobody else can write to it */
+	assert_int_equal(ext_clear_mmp_if_safe(dead, NULL), 0); /* No other node can write to it. */
 	snprintf(off, sizeof off, "losetup -d %s", dead);
 	must_run(f, off);
 }
 
-/* By the disk's word: who has lost it finds out, ends what uses it, and does not take it back. */
+/*
+ * The disk's reservation decides: a node that has lost it detects that, kills the users of the file
+ * system, and does not take the reservation back.
+ */
 TEST(lost_reservation_is_not_retaken, setup, teardown)
 {
 	struct fixture *f = *state;
@@ -295,7 +316,7 @@ TEST(lost_reservation_is_not_retaken, setup, teardown)
 	assert_int_equal(start_mount(f), MOUNT_DONE);
 	assert_int_equal(target.key[0], scsi_pr_make_key("c", "n1", 7));
 	assert_int_equal(target.holder, 0);
-	v->node.cluster = v->node.name = ""; /* the note knows, for a look */
+	v->node.cluster = v->node.name = ""; /* A probe takes these from the state file. */
 	assert_int_equal(probe_mount(f), MOUNT_DONE);
 	start_user_process(f, "trap '' TERM; cd $M && exec sleep 1000 >&- 2>&-", pid);
 
@@ -322,7 +343,10 @@ TEST(lost_reservation_is_not_retaken, setup, teardown)
 	assert_int_equal(start_mount(f), MOUNT_DONE);
 	assert_int_equal(target.holder, 0);
 
-	/* taken again: what is left of it is ended by the next start, unless that fails */
+	/*
+	 * The reservation is lost again. The next start must first clean up the old mount, and
+	 * fails if it cannot.
+	 */
 	target.key[0] = 0;
 	target.key[1] = other;
 	target.holder = 1;
@@ -339,7 +363,9 @@ TEST(lost_reservation_is_not_retaken, setup, teardown)
 	assert_int_equal(target.key[0], 0);
 }
 
-/* Rule E8: a former owner that is unreachable may still have writes queued. */
+/*
+ * The reservation is kept, because an unreachable previous owner may still have writes queued (E8).
+ */
 TEST(reservation_kept_if_owner_unconfirmed, setup, teardown)
 {
 	struct fixture *f = *state;
@@ -358,7 +384,7 @@ TEST(reservation_kept_if_owner_unconfirmed, setup, teardown)
 	assert_int_equal(target.key[0], 0);
 }
 
-/* After `umount -l` the file system is in no list of mounts, and its users still write to it. */
+/* After `umount -l` the file system is in no mount table, but its users can still write to it. */
 TEST(stop_kills_users_after_lazy_unmount, setup, teardown)
 {
 	struct fixture *f = *state;
@@ -377,7 +403,8 @@ TEST(xfs_shutdown, setup, teardown)
 	struct fixture *f = *state;
 	char pid[16];
 
-	if (run_script(f, "grep -qw xfs /proc/filesystems && command -v mkfs.xfs >/dev/null", NULL, 0))
+	if (run_script(f, "grep -qw xfs /proc/filesystems && command -v mkfs.xfs >/dev/null", NULL,
+		       0))
 		skip();
 	must_run(f, "truncate -s 320M img; losetup -c $L; mkfs.xfs -q -f $L");
 	assert_int_equal(start_mount(f), MOUNT_DONE);
@@ -395,15 +422,16 @@ TEST(xfs_shutdown, setup, teardown)
 	must_run(f, "touch $M/file");
 }
 
-/* One of several devices of btrfs: not all could be reserved. */
+/* A btrfs with several devices is rejected, because not all of them would be reserved. */
 TEST(multi_device_btrfs_is_rejected, setup, teardown)
 {
 	struct fixture *f = *state;
 
 	assert_false(btrfs_is_multi_device(f->device));
-	must_run(f,
-	    "wipefs -aq $L; printf _BHRfS_M | dd of=img bs=1 seek=65600 conv=notrunc status=none; "
-	    "printf '\\2' | dd of=img bs=1 seek=65672 conv=notrunc status=none");
+	must_run(
+		f,
+		"wipefs -aq $L; printf _BHRfS_M | dd of=img bs=1 seek=65600 conv=notrunc status=none; "
+		"printf '\\2' | dd of=img bs=1 seek=65672 conv=notrunc status=none");
 	assert_true(btrfs_is_multi_device(f->device));
 	f->spec.node = (struct scsi_pr_node){
 		.cluster = "c", .name = "n1", .nodes = "n1", .fenced = "", .epoch = 7};
@@ -411,7 +439,7 @@ TEST(multi_device_btrfs_is_rejected, setup, teardown)
 	assert_non_null(strstr(f->errmsg, "btrfs has several devices"));
 }
 
-/* What was mounted before a reboot is not ours because of it. */
+/* A state file from before a reboot does not make a mount count as Holdfast's. */
 TEST(state_file_of_old_boot_is_ignored, setup, teardown)
 {
 	struct fixture *f = *state;
@@ -423,7 +451,10 @@ TEST(state_file_of_old_boot_is_ignored, setup, teardown)
 	assert_non_null(strstr(f->errmsg, "but not by Holdfast"));
 }
 
-/* A volume group is reserved before it is activated, and what stands on a disk by that disk. */
+/*
+ * A volume group is reserved before it is activated, and a device is reserved through the disks
+ * that back it.
+ */
 TEST(reservation_finds_backing_disks, setup, teardown)
 {
 	struct fixture *f = *state;
@@ -436,18 +467,20 @@ TEST(reservation_finds_backing_disks, setup, teardown)
 	assert_true(disk_list_add_backing(&disks, f->directory, f->errmsg) < 0);
 	assert_non_null(strstr(f->errmsg, " is no disk"));
 
-	must_run(f, "{ echo '#!/bin/sh'; echo \"echo \\$4 \\$5 >>$PWD/asked; echo '  '$L\"; } >vgs && "
-	       "chmod +x vgs");
+	must_run(f,
+		 "{ echo '#!/bin/sh'; echo \"echo \\$4 \\$5 >>$PWD/asked; echo '  '$L\"; } >vgs && "
+		 "chmod +x vgs");
 	snprintf(path, sizeof path, "%s:%s", f->directory, getenv("PATH"));
 	assert_int_equal(setenv("PATH", path, 1), 0);
 	assert_int_equal(disk_list_add_volume_group(&group, "/dev/my-vg/data", f->errmsg), 0);
-	assert_int_equal(disk_list_add_volume_group(&group, "/dev/mapper/my--vg-da--ta", f->errmsg), 0);
+	assert_int_equal(disk_list_add_volume_group(&group, "/dev/mapper/my--vg-da--ta", f->errmsg),
+			 0);
 	assert_int_equal(group.n, 1);
 	assert_string_equal(group.name[0], disks.name[0]);
 	must_run(f, "test \"$(cat asked)\" = \"$(printf 'my-vg --config\\nmy-vg --config')\"");
 }
 
-/* The administrator's filter stays, in the form that lvmconfig 2.03.16 prints. */
+/* The administrator's filter is preserved. The input is in the format of lvmconfig 2.03.16. */
 TEST(admin_lvm_filter_is_preserved, setup, teardown)
 {
 	static const struct {
@@ -462,7 +495,9 @@ TEST(admin_lvm_filter_is_preserved, setup, teardown)
 	struct fixture *f = *state;
 	char path[512], filter[LVM_FILTER_SIZE];
 
-	must_run(f, "printf '#!/bin/sh\\necho \"$FILTERS\"; exit 5\\n' >lvmconfig; chmod +x lvmconfig");
+	must_run(
+		f,
+		"printf '#!/bin/sh\\necho \"$FILTERS\"; exit 5\\n' >lvmconfig; chmod +x lvmconfig");
 	snprintf(path, sizeof path, "%s:%s", f->directory, getenv("PATH"));
 	assert_int_equal(setenv("PATH", path, 1), 0);
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
@@ -473,17 +508,21 @@ TEST(admin_lvm_filter_is_preserved, setup, teardown)
 	}
 }
 
-/* A logical volume appears when it is activated. This machine may have none: a script does it. */
+/*
+ * A logical volume appears when it is activated. Scripts imitate LVM, which this machine may lack.
+ */
 TEST(logical_volume_activation, setup, teardown)
 {
 	struct fixture *f = *state;
 	char path[512], volume[80];
 
-	must_run(f,
-	    "echo 'case $1 in -ay) ln -s '$L' $2;; *) test ! -e $2.lost && rm -f $2;; esac' >lv");
+	must_run(
+		f,
+		"echo 'case $1 in -ay) ln -s '$L' $2;; *) test ! -e $2.lost && rm -f $2;; esac' >lv");
 	must_run(f, "echo 'echo $4 >>$2.hidden; test \"$4\" -a -e $2.on-volume && exit 5' >first");
 	must_run(f, "{ echo '#!/bin/sh'; cat first lv; } >lvchange");
-	must_run(f, "printf '#!/bin/sh\\nrm %s/volume\\n' $PWD >dmsetup; chmod +x lvchange dmsetup");
+	must_run(f,
+		 "printf '#!/bin/sh\\nrm %s/volume\\n' $PWD >dmsetup; chmod +x lvchange dmsetup");
 	snprintf(path, sizeof path, "%s:%s", f->directory, getenv("PATH"));
 	assert_int_equal(setenv("PATH", path, 1), 0);
 	snprintf(volume, sizeof volume, "%s/volume", f->directory);
@@ -495,11 +534,11 @@ TEST(logical_volume_activation, setup, teardown)
 	assert_int_equal(stop_mount(f), MOUNT_DONE);
 	assert_int_equal(access(volume, F_OK), -1);
 	assert_int_equal(stop_mount(f), MOUNT_DONE);
-	/* LVM never reads replicated volumes (rule U9c), unless the volume group is on one */
+	/* LVM never scans replicated volumes, unless the volume group is on one (U9c). */
 	must_run(f, "test -s volume.hidden && ! grep -v /dev/drbd volume.hidden");
 	must_run(f, "touch volume.on-volume");
 	assert_int_equal(start_mount(f), MOUNT_DONE);
-	must_run(f, "touch volume.lost"); /* its disk: LVM knows it no more */
+	must_run(f, "touch volume.lost"); /* The disk is lost, so LVM no longer knows the volume. */
 	assert_int_equal(stop_mount(f), MOUNT_DONE);
 	assert_int_equal(access(volume, F_OK), -1);
 	assert_int_equal(stop_mount(f), MOUNT_DONE);

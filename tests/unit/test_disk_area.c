@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What stands on a quorum disk, byte for byte (docs/disk.md, "On the disk"). */
+/* Tests the on-disk format of the quorum disk byte by byte (docs/disk.md). */
 #include "disk/area.h"
 #include "tests/unit/test.h"
 #include "util/codec.h"
@@ -23,7 +23,7 @@ static void expect_bytes(const uint8_t *at, const char *hex)
 	}
 }
 
-/* Puts the checksum right that ends a record. */
+/* Recomputes the checksum at the end of a record. */
 static void fix_checksum(uint8_t *block)
 {
 	struct codec c = codec_writer(block, 512);
@@ -52,7 +52,7 @@ TEST(label_encoding)
 		assert_int_equal(qdisk_decode_label(block, &got), i < 8 ? -ENOENT : -EBADMSG);
 		block[i] ^= 0x40;
 	}
-	block[11] = 2; /* of a later version */
+	block[11] = 2; /* A later format version. */
 	fix_checksum(block);
 	assert_int_equal(qdisk_decode_label(block, &got), -EBADMSG);
 }
@@ -78,7 +78,7 @@ TEST(id_parse_and_format)
 	assert_true(id == ID);
 }
 
-/* None lies over another one, nor over the label. */
+/* No region overlaps another region or the label. */
 TEST(regions_do_not_overlap)
 {
 	static bool used[QDISK_BYTES / QDISK_BLOCK] = {true};
@@ -107,15 +107,15 @@ static const struct qdisk_record slot = {
 	.timeout_us = 0x0506,
 	.writer = "alpha",
 	.heartbeat = {.incarnation = 0x10,
-		 .number = 0x11,
-		 .claim = 0x12,
-		 .lock_us = 0x13,
-		 .renewal = 0x14,
-		 .epoch = 0x15,
-		 .installed = 0x16,
-		 .reachable = 0x17,
-		 .mode = NODE_MODE_ONLINE,
-		 .eligible = true},
+		      .number = 0x11,
+		      .claim = 0x12,
+		      .lock_us = 0x13,
+		      .renewal = 0x14,
+		      .epoch = 0x15,
+		      .installed = 0x16,
+		      .reachable = 0x17,
+		      .mode = NODE_MODE_ONLINE,
+		      .eligible = true},
 };
 
 TEST(slot_encoding)
@@ -146,21 +146,28 @@ TEST(slot_encoding)
 	assert_int_equal(qdisk_decode_record(ID, QDISK_KIND_SLOT, block, &got), QDISK_RECORD_VALID);
 	assert_memory_equal(&got, &slot, sizeof got);
 
-	assert_int_equal(qdisk_decode_record(ID + 1, QDISK_KIND_SLOT, block, &got), QDISK_RECORD_DAMAGED);
-	assert_int_equal(qdisk_decode_record(ID, QDISK_KIND_PILL, block, &got), QDISK_RECORD_DAMAGED);
+	assert_int_equal(qdisk_decode_record(ID + 1, QDISK_KIND_SLOT, block, &got),
+			 QDISK_RECORD_DAMAGED);
+	assert_int_equal(qdisk_decode_record(ID, QDISK_KIND_PILL, block, &got),
+			 QDISK_RECORD_DAMAGED);
 	assert_int_equal(qdisk_decode_record(ID, QDISK_KIND_SLOT, none, &got), QDISK_RECORD_EMPTY);
 	for (size_t i = 0; i < 512; i++) {
 		block[i] ^= 1;
-		assert_int_equal(qdisk_decode_record(ID, QDISK_KIND_SLOT, block, &got), QDISK_RECORD_DAMAGED);
+		assert_int_equal(qdisk_decode_record(ID, QDISK_KIND_SLOT, block, &got),
+				 QDISK_RECORD_DAMAGED);
 		block[i] ^= 1;
 	}
 	assert_memory_equal(&got, &slot, sizeof got);
 }
 
-/* Whoever made the checksum right: nothing of it makes the core go round to 0. */
+/*
+ * Even with a valid checksum, a record is rejected if its values could make a counter in the core
+ * wrap around.
+ */
 TEST(out_of_range_values_are_rejected)
 {
-	static const size_t high[] = {24, 32, 72, 88, 96, 112, 120}; /* numbers with a limit */
+	/* Offsets of bounded numbers. */
+	static const size_t high[] = {24, 32, 72, 88, 96, 112, 120};
 	uint8_t block[QDISK_BLOCK];
 	struct qdisk_record got;
 
@@ -168,12 +175,14 @@ TEST(out_of_range_values_are_rejected)
 		qdisk_encode_record(ID, QDISK_KIND_SLOT, &slot, block);
 		block[high[i]] = 0x80;
 		fix_checksum(block);
-		assert_int_equal(qdisk_decode_record(ID, QDISK_KIND_SLOT, block, &got), QDISK_RECORD_DAMAGED);
+		assert_int_equal(qdisk_decode_record(ID, QDISK_KIND_SLOT, block, &got),
+				 QDISK_RECORD_DAMAGED);
 	}
 	qdisk_encode_record(ID, QDISK_KIND_SLOT, &slot, block);
-	block[40] = '\n'; /* the name of a node */
+	block[40] = '\n'; /* The node name. */
 	fix_checksum(block);
-	assert_int_equal(qdisk_decode_record(ID, QDISK_KIND_SLOT, block, &got), QDISK_RECORD_DAMAGED);
+	assert_int_equal(qdisk_decode_record(ID, QDISK_KIND_SLOT, block, &got),
+			 QDISK_RECORD_DAMAGED);
 }
 
 TEST(command_and_state_encoding)
@@ -191,8 +200,10 @@ TEST(command_and_state_encoding)
 	memset(place + QDISK_BLOCK, 7, STATE_SLOT_BYTES);
 	qdisk_encode_record(ID, QDISK_KIND_STATE, &slot, place);
 	expect_bytes(place, "48467174");
-	assert_int_equal(qdisk_decode_record(ID, QDISK_KIND_STATE, place, &got), QDISK_RECORD_VALID);
+	assert_int_equal(qdisk_decode_record(ID, QDISK_KIND_STATE, place, &got),
+			 QDISK_RECORD_VALID);
 	assert_int_equal(got.serial, slot.serial);
 	place[QDISK_BANK_MAX - 1]++;
-	assert_int_equal(qdisk_decode_record(ID, QDISK_KIND_STATE, place, &got), QDISK_RECORD_DAMAGED);
+	assert_int_equal(qdisk_decode_record(ID, QDISK_KIND_STATE, place, &got),
+			 QDISK_RECORD_DAMAGED);
 }

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Audits of the storage stack, against a fake sysfs tree and fake tools. The output of the tools is
- * that of multipath-tools 0.9.4 and LVM 2.03.16. */
+/*
+ * Tests the audit of the storage stack against a fake sysfs tree and fake tools. The output of the
+ * tools is that of multipath-tools 0.9.4 and LVM 2.03.16.
+ */
 #include "disk/audit.h"
 #include "disk/sysfs.h"
 #include "include/disk_audit.h"
@@ -78,7 +80,8 @@ static void collect_finding(enum disk_finding kind, const char *text, void *)
 {
 	size_t n = strlen(findings);
 
-	assert_in_range(strlen(text), 1, 325); /* a problem has 400 bytes, with its prefixes */
+	/* With its prefixes it must fit a problem text of 400 bytes. */
+	assert_in_range(strlen(text), 1, 325);
 	(void)snprintf(findings + n, sizeof findings - n, "%c %s\n", (char)kind, text);
 }
 
@@ -93,7 +96,7 @@ static void run_audit(struct audit a)
 
 #define AUDIT(...) run_audit((struct audit){.device = __VA_ARGS__})
 
-/* There is exactly one finding, which has this kind and contains both texts. */
+/* Checks that there is exactly one finding, and that it has this kind and contains both texts. */
 static void expect_single_finding(enum disk_finding kind, const char *problem, const char *fix)
 {
 	if (findings[0] != (char)kind || !strstr(findings, problem) || !strstr(findings, fix) ||
@@ -113,7 +116,8 @@ TEST(device_name_findings, setup, teardown)
 	expect_single_finding(DISK_FINDING_UNUSABLE, "only one path", "Use /dev/mapper/lun");
 	run_script("ln -s sdb1 dev/by-path");
 	AUDIT("/dev/by-path");
-	expect_single_finding(DISK_FINDING_UNUSABLE, "/dev/by-path uses sdb", "Use /dev/mapper/lun");
+	expect_single_finding(DISK_FINDING_UNUSABLE, "/dev/by-path uses sdb",
+			      "Use /dev/mapper/lun");
 	AUDIT("/dev/sdc", .quorum = true);
 	expect_single_finding(DISK_FINDING_UNUSABLE, "only one path", "Use /dev/mapper/fc");
 	AUDIT("/dev/sdz");
@@ -124,7 +128,8 @@ TEST(device_name_findings, setup, teardown)
 	expect_single_finding(DISK_FINDING_ADVICE, "different LUN", "dm-uuid-mpath-36001");
 	run_script("rm sys/class/block/dm-0/slaves/sdb sys/class/block/sdb/holders/dm-0");
 	AUDIT("/dev/mapper/lun");
-	expect_single_finding(DISK_FINDING_ADVICE, "map lun has only one path", "multipath -ll lun");
+	expect_single_finding(DISK_FINDING_ADVICE, "map lun has only one path",
+			      "multipath -ll lun");
 	AUDIT("/dev/sdb");
 	expect_single_finding(DISK_FINDING_ADVICE, "one of 2 paths", "multipath -a /dev/sdb");
 }
@@ -141,8 +146,9 @@ TEST(path_timeout_findings, setup, teardown)
 
 	run_script("echo off >sys/class/fc_remote_ports/rport-2:0-2/fast_io_fail_tmo");
 	AUDIT("/dev/mapper/fc");
-	expect_single_finding(DISK_FINDING_ADVICE, "Fibre Channel path sdd of map fc fails, I/O stalls for 600 s",
-	       "fast_io_fail_tmo 5");
+	expect_single_finding(DISK_FINDING_ADVICE,
+			      "Fibre Channel path sdd of map fc fails, I/O stalls for 600 s",
+			      "fast_io_fail_tmo 5");
 	run_script("echo 2147483647 >sys/class/fc_remote_ports/rport-2:0-2/dev_loss_tmo");
 	AUDIT("/dev/mapper/fc", .quorum = true, .timeout_us = 600 * SECOND);
 	assert_non_null(strstr(findings, "indefinitely, and a node that runs alone"));
@@ -150,35 +156,42 @@ TEST(path_timeout_findings, setup, teardown)
 
 	run_script("echo 120 >sys/class/iscsi_session/session1/recovery_tmo");
 	AUDIT("/dev/mapper/lun");
-	expect_single_finding(DISK_FINDING_ADVICE, "iSCSI path sda of map lun fails, I/O stalls for 130 s",
-	       "fast_io_fail_tmo 5");
+	expect_single_finding(DISK_FINDING_ADVICE,
+			      "iSCSI path sda of map lun fails, I/O stalls for 130 s",
+			      "fast_io_fail_tmo 5");
 	run_script("echo 5 >sys/class/iscsi_session/session1/recovery_tmo\n"
-	      "echo 0 >sys/class/iscsi_connection/connection2:0/recv_tmo");
+		   "echo 0 >sys/class/iscsi_connection/connection2:0/recv_tmo");
 	AUDIT("/dev/mapper/lun");
 	expect_single_finding(DISK_FINDING_ADVICE, "path sdb of map lun fails, I/O stalls for 35 s",
-	       "noop_out_interval");
+			      "noop_out_interval");
 }
 
 TEST(multipath_settings, setup, teardown)
 {
 	run_script("printf 'dm-10|off\\ndm-0|on\\ndm-1|off\\n' >multipathd.maps");
 	AUDIT("/dev/mapper/lun");
-	expect_single_finding(DISK_FINDING_ADVICE, "map lun queues I/O without limit", "no_path_retry 12");
+	expect_single_finding(DISK_FINDING_ADVICE, "map lun queues I/O without limit",
+			      "no_path_retry 12");
 	AUDIT("/dev/mapper/fc");
-	expect_single_finding(DISK_FINDING_ADVICE, "map fc fails I/O as soon as", "no_path_retry 12");
+	expect_single_finding(DISK_FINDING_ADVICE, "map fc fails I/O as soon as",
+			      "no_path_retry 12");
 	run_script("echo 'dm-0|12 chk' >multipathd.maps");
 	AUDIT("/dev/mapper/lun", .timeout_us = 30 * SECOND);
-	expect_single_finding(DISK_FINDING_ADVICE, "for 60 s when it has no path", "no_path_retry 3");
+	expect_single_finding(DISK_FINDING_ADVICE, "for 60 s when it has no path",
+			      "no_path_retry 3");
 	AUDIT("/dev/mapper/fc", .reservation = true);
-	expect_single_finding(DISK_FINDING_NOT_READY, "does not manage map fc", "multipath -a 36002");
+	expect_single_finding(DISK_FINDING_NOT_READY, "does not manage map fc",
+			      "multipath -a 36002");
 
-	run_script("printf 'multipaths {\\n multipath {\\n reservation_key 0x1\\n wwid \"36002\"\\n }\\n"
-	      "}\\n' >>files");
+	run_script(
+		"printf 'multipaths {\\n multipath {\\n reservation_key 0x1\\n wwid \"36002\"\\n }\\n"
+		"}\\n' >>files");
 	AUDIT("/dev/mapper/lun", .reservation = true);
 	assert_string_equal(findings, "");
 	run_script("sed -i s/36002/36001/ files");
 	AUDIT("/dev/mapper/lun", .reservation = true);
-	expect_single_finding(DISK_FINDING_NOT_READY, "a fixed reservation_key", "section multipaths");
+	expect_single_finding(DISK_FINDING_NOT_READY, "a fixed reservation_key",
+			      "section multipaths");
 	run_script("cp multipathd.config files; sed -i 's/reservation_key/# &/' multipathd.config");
 	AUDIT("/dev/mapper/lun", .reservation = true);
 	expect_single_finding(DISK_FINDING_NOT_READY, "has not loaded", "multipathd reconfigure");
@@ -205,12 +218,13 @@ TEST(logical_volumes, setup, teardown)
 	expect_single_finding(DISK_FINDING_MISSING, "no logical volume dat", "lvs san");
 	run_script("printf '  a-b|enabled|enabled\\n  data|enabled|enabled\\n' >" LVS);
 	AUDIT("/dev/mapper/my--san-a--b", .lvm = true);
-	expect_single_finding(DISK_FINDING_ADVICE, "autoactivation", "vgchange --setautoactivation n my-san");
+	expect_single_finding(DISK_FINDING_ADVICE, "autoactivation",
+			      "vgchange --setautoactivation n my-san");
 	run_script("echo 'auto_activation_volume_list=[\"root\",\"san2\"]' >list");
 	AUDIT("/dev/san/data", .lvm = true);
 	assert_string_equal(findings, "");
 	run_script("echo 'auto_activation_volume_list=\"san/data\"' >list; rm " LVS
-	      "; echo '  data' >lvs.lv_name");
+		   "; echo '  data' >lvs.lv_name");
 	AUDIT("/dev/san/data", .lvm = true);
 	expect_single_finding(DISK_FINDING_ADVICE, "autoactivation", "lvm.conf");
 
@@ -225,7 +239,7 @@ TEST(logical_volumes, setup, teardown)
 	expect_single_finding(DISK_FINDING_MISSING, "volume group san", "vgs");
 }
 
-/* A tool that never answers, as LVM does when it reads a map that queues. */
+/* The tools never return, like LVM when it reads a multipath map that queues I/O. */
 TEST(hanging_tools_time_out, setup, teardown)
 {
 	run_script("rm vgs multipathd.maps; mkfifo vgs multipathd.maps");
@@ -284,8 +298,10 @@ TEST(apply_checks_only_changed_disks)
 	(void)config_free(from);
 }
 
-/* The auditor is looked for beside the running program, so a copy of this test runs beside a fake
- * one, which reports one finding of each kind. */
+/*
+ * The auditor is looked up next to the running program. This test therefore runs a copy of itself
+ * next to a fake auditor, which reports one finding of each kind.
+ */
 TEST(severities, setup, teardown)
 {
 	static struct config_report report;
@@ -313,7 +329,7 @@ TEST(severities, setup, teardown)
 	assert_true(report.problem[0].warning);
 
 	report = (struct config_report){0};
-	disk_audit_all(config, true, &report); /* this machine is no node */
+	disk_audit_all(config, true, &report); /* This machine is not a node. */
 	assert_int_equal(report.n, 5);
 	assert_int_equal(report.errors, 0);
 

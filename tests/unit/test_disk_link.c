@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The agent's side of the quorum disk. Its program is this one, which does as the name of the
- * device says. */
+/*
+ * Tests the daemon's client of the quorum disk helper. This program also acts as the helper, whose
+ * behaviour is selected by the device name.
+ */
 
 #include "agent/peers/disk_link.h"
 #include "include/store.h"
@@ -17,7 +19,7 @@
 
 #define TEST_TIMEOUT_US (20 * USEC_PER_SEC)
 
-/* In the place of util/program.c. */
+/* Replaces the function in util/program.c. */
 int program_find_executable(const char *name, char ret[PATH_MAX])
 {
 	ssize_t n = readlink("/proc/self/exe", ret, PATH_MAX - 1);
@@ -27,7 +29,7 @@ int program_find_executable(const char *name, char ret[PATH_MAX])
 	return 0;
 }
 
-/* ---- the program ---- */
+/* ---- fake helper ---- */
 
 static struct {
 	struct qdisk_task task;
@@ -44,13 +46,14 @@ static void send_reply(const struct qdisk_reply *reply, const uint8_t *state)
 		_exit(2);
 }
 
-/* What came with the task is what node 1 has written. */
+/* Echoes the state that came with the task as the state that node 1 has written. */
 static int fake_helper_main(const char *device)
 {
 	while (recv(STDIN_FILENO, &received, sizeof received, 0) > 0) {
 		struct qdisk_reply reply = {.cycle = received.task.cycle, .kind = QDISK_REPLY_DONE};
 		struct qdisk_reply rows = {.cycle = received.task.cycle, .node = 1};
-		struct qdisk_reply old = {.cycle = received.task.cycle - 1, .kind = QDISK_REPLY_DONE};
+		struct qdisk_reply old = {.cycle = received.task.cycle - 1,
+					  .kind = QDISK_REPLY_DONE};
 
 		if (strstr(device, "dies"))
 			return 3;
@@ -70,7 +73,7 @@ static int fake_helper_main(const char *device)
 	return 0;
 }
 
-/* ---- the agent's side ---- */
+/* ---- daemon side ---- */
 
 struct fixture {
 	struct context_fixture w;
@@ -195,7 +198,7 @@ TEST(helper_error_is_reported, setup, teardown)
 	expect_failure(f, 1, "cannot read it");
 }
 
-/* It is answered for, and another one takes its place. */
+/* When the helper dies, the client fails the pending cycle and starts a new helper. */
 TEST(dead_helper_is_restarted, setup, teardown)
 {
 	struct fixture *f = *state;
@@ -204,10 +207,13 @@ TEST(dead_helper_is_restarted, setup, teardown)
 	for (uint32_t round = 1; round < 7; round++) {
 		request_cycle(f, round);
 		expect_failure(f, round, "its process ended: exit status 3");
-		/* meanwhile each is answered at once */
+		/* Until the restart, every cycle fails immediately. */
 		request_cycle(f, 100 + round);
 		expect_failure(f, 100 + round, "its process ended: exit status 3");
-		/* a node that runs alone has groups only for as long as its vote lasts */
+		/*
+		 * The restart must be prompt: a node that runs alone keeps its groups only while
+		 * the disk's vote is valid.
+		 */
 		assert_true(ha_time_since(qdisk_client_deadline(f->link), clock_boottime()) <=
 			    USEC_PER_SEC);
 		while (!ha_time_reached(qdisk_client_deadline(f->link), clock_boottime()))
@@ -215,7 +221,7 @@ TEST(dead_helper_is_restarted, setup, teardown)
 	}
 }
 
-/* What another node has decided must not be passed over. */
+/* Unreadable state must not be skipped, because it may hold another node's decisions. */
 TEST(unreadable_state_fails_cycle, setup, teardown)
 {
 	struct fixture *f = *state;

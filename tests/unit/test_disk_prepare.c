@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* pytest, all cases: root */
-/* A quorum disk is made, shown and unmade, on loop devices (root). What is refused stays as it
- * is. */
+/*
+ * Tests initializing, showing and wiping a quorum disk on loop devices. A rejected operation must
+ * leave the disk unchanged. Requires root.
+ */
 #include "disk/quorum.h"
 
 #include "tests/unit/loop_device.h"
@@ -22,18 +24,23 @@
 #include <sys/wait.h>
 
 struct fixture {
-	char directory[64], device[2][64]; /* both are the same file, as on two nodes */
+	/* Both map the same file, like a disk shared by two nodes. */
+	char directory[64], device[2][64];
 	struct qdisk_device medium;
 	struct qdisk_label label;
 };
 
-/* Runs a script in the folder; $L is the first device. Its output's first line goes to `ret`. */
+/*
+ * Runs a script in the test directory, with the first device in $L. Stores the first line of its
+ * output in `ret`.
+ */
 static int run_script(const struct fixture *f, const char *script, char *ret, size_t size)
 {
 	char command[1024];
 	FILE *out;
 
-	snprintf(command, sizeof command, "cd %s && L=%s && { %s\n}", f->directory, f->device[0], script);
+	snprintf(command, sizeof command, "cd %s && L=%s && { %s\n}", f->directory, f->device[0],
+		 script);
 	out = popen(command, "r");
 	assert_non_null(out);
 	if (ret && fgets(ret, (int)size, out))
@@ -57,8 +64,9 @@ static int setup(void **state)
 	strcpy(f->directory, "/var/tmp/hf-prepare-XXXXXX");
 	assert_non_null(mkdtemp(f->directory));
 	for (unsigned int i = 0; i < 2; i++)
-		assert_int_equal(run_script(f, "truncate -s 20M img && $ATTACH img | tee -a devices",
-				       f->device[i], sizeof f->device[i]),
+		assert_int_equal(run_script(f,
+					    "truncate -s 20M img && $ATTACH img | tee -a devices",
+					    f->device[i], sizeof f->device[i]),
 				 0);
 	f->medium.device = f->device[0];
 	f->label = (struct qdisk_label){.cluster = "demo", .name = "q"};
@@ -119,8 +127,10 @@ TEST(init_and_wipe, setup, teardown)
 	assert_int_equal(init_qdisk(f, true), 0);
 	assert_true(f->label.id != id);
 
-	/* Damages the label. Without fsync the other device sees that only at the last close of
-	 * this one. */
+	/*
+	 * Corrupt the label. Without fsync, the other device would see the change only after the
+	 * last close of this one.
+	 */
 	must_run(f, "printf x | dd of=$L bs=1 seek=40 conv=notrunc,fsync status=none");
 	assert_int_equal(init_qdisk(f, false), -EEXIST);
 	assert_non_null(strstr(f->medium.errmsg, "damaged or of another version"));
@@ -130,7 +140,7 @@ TEST(init_and_wipe, setup, teardown)
 	assert_int_equal(qdisk_wipe_label(&f->medium), 0);
 	assert_int_equal(qdisk_wipe_label(&f->medium), -ENOENT);
 	assert_int_equal(image_checksum(f, QDISK_BLOCK), rest);
-	assert_int_equal(init_qdisk(f, false), 0); /* what is left is ours */
+	assert_int_equal(init_qdisk(f, false), 0); /* The remaining data is Holdfast's own. */
 }
 
 TEST(init_rejects_unsuitable_disks, setup, teardown)
@@ -160,7 +170,7 @@ TEST(init_rejects_unsuitable_disks, setup, teardown)
 		int r;
 
 		must_run(f, "umount mnt 2>&-; blockdev --setrw $L; truncate -s 0 img; "
-		       "truncate -s 20M img; losetup -c $L");
+			    "truncate -s 20M img; losetup -c $L");
 		assert_int_equal(run_script(f, cases[i].script, NULL, 0), 0);
 		must_run(f, "sync $L");
 		before = image_checksum(f, 0);
@@ -179,18 +189,18 @@ TEST(init_rejects_unsuitable_disks, setup, teardown)
 	assert_non_null(strstr(f->medium.errmsg, "/dev/no-such-disk: No such file"));
 }
 
-/* ---- beside nodes ---- */
+/* ---- with running nodes ---- */
 
-/* Node 0 has the second device, node 1 the first one. */
+/* Node 0 uses the second device and node 1 the first. */
 static pid_t start_node(const struct fixture *f, uint8_t node, int *ret_socket)
 {
 	const struct qdisk_settings quorum = {.device = f->device[!node],
-				      .cluster = "demo",
-				      .name = node ? "beta" : "alpha",
-				      .lock = f->device[!node],
-				      .id = f->label.id,
-				      .node = node,
-				      .n_nodes = 2};
+					      .cluster = "demo",
+					      .name = node ? "beta" : "alpha",
+					      .lock = f->device[!node],
+					      .id = f->label.id,
+					      .node = node,
+					      .n_nodes = 2};
 	int pair[2];
 	pid_t pid;
 
@@ -205,19 +215,19 @@ static pid_t start_node(const struct fixture *f, uint8_t node, int *ret_socket)
 	return pid;
 }
 
-/* Returns the number that the other node has written. */
+/* Runs one I/O cycle and returns the heartbeat number that the other node has written. */
 static uint64_t run_cycle(int socket, uint8_t node, uint64_t number)
 {
 	struct qdisk_task task = {.cycle = (uint32_t)number,
-				 .write = true,
-				 .pill_target = number == 3 ? 1 : NODE_NONE,
-				 .pill = {.incarnation = 5},
-				 .timeout_us = 1000000,
-				 .heartbeat = {.incarnation = 7,
-					  .number = number,
-					  .lock_us = 60000000,
-					  .reachable = 3,
-					  .mode = NODE_MODE_ONLINE}};
+				  .write = true,
+				  .pill_target = number == 3 ? 1 : NODE_NONE,
+				  .pill = {.incarnation = 5},
+				  .timeout_us = 1000000,
+				  .heartbeat = {.incarnation = 7,
+						.number = number,
+						.lock_us = 60000000,
+						.reachable = 3,
+						.mode = NODE_MODE_ONLINE}};
 	struct qdisk_reply reply;
 
 	assert_int_equal(send(socket, &task, sizeof task, 0), sizeof task);
@@ -236,7 +246,7 @@ TEST(disk_in_use_is_not_overwritten, setup, teardown)
 	assert_int_equal(init_qdisk(f, false), 0);
 	pid = start_node(f, 0, &socket);
 	run_cycle(socket, 0, 1);
-	assert_int_equal(qdisk_wipe_label(&second), -EBUSY); /* on the same machine */
+	assert_int_equal(qdisk_wipe_label(&second), -EBUSY); /* On the same machine. */
 	assert_non_null(strstr(second.errmsg, "is in use by another program, such as holdfastd"));
 
 	writer = fork();
@@ -254,7 +264,10 @@ TEST(disk_in_use_is_not_overwritten, setup, teardown)
 	assert_int_equal(qdisk_wipe_label(&f->medium), 0);
 }
 
-/* Both write and read at once: what the other one had finished before a round is seen by it. */
+/*
+ * Both nodes write and read concurrently. A cycle must see every write that the other node
+ * completed before that cycle began.
+ */
 static void run_concurrent_cycles(int socket, uint8_t node, volatile uint64_t finished[2])
 {
 	uint64_t last = 0;
@@ -335,6 +348,7 @@ TEST(status_and_dump, setup, teardown)
 	assert_int_equal(waitpid(pid, &status, 0), pid);
 	must_run(f, "dd if=/dev/urandom of=$L seek=16 bs=4k count=2 conv=notrunc status=none");
 	assert_int_equal(qdisk_dump_json(&f->medium, false, &shown), 0);
-	assert_string_equal(list_string_at(json_object_get(shown, "nodes"), 0, "condition"), "damaged");
+	assert_string_equal(list_string_at(json_object_get(shown, "nodes"), 0, "condition"),
+			    "damaged");
 	json_decref(shown);
 }

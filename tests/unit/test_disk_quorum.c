@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* pytest, all cases: root */
 /*
- * The program that works on the quorum disk, two of them as on two nodes, on a disk that fails in
- * every way at every call (root). A round that says "done" is done.
+ * Tests the quorum disk helper, with two instances that stand for two nodes, on a disk that can
+ * fail in every way at every call. A cycle that reports success must have taken effect. Requires
+ * root.
  */
 #include "disk/quorum.h"
 #include "tests/unit/faulty_disk.h"
@@ -15,10 +16,10 @@
 #include <sys/socket.h>
 #include <sys/wait.h>
 
-#define ID	    0x0123456789abcdefULL
-#define REPLY_TIMEOUT_S	    20
-#define N_HELPERS    4 /* of which some have the same node */
-#define INCARNATION 7
+#define ID		0x0123456789abcdefULL
+#define REPLY_TIMEOUT_S 20
+#define N_HELPERS	4 /* Several helpers may belong to the same node. */
+#define INCARNATION	7
 
 struct fixture {
 	struct faulty_disk *disk;
@@ -26,7 +27,8 @@ struct fixture {
 	struct qdisk_settings quorum[N_HELPERS];
 	int socket[N_HELPERS];
 	pid_t pid[N_HELPERS];
-	uint64_t last_written; /* the number of the last beat of node 0 that was written for sure */
+	/* Number of node 0's latest heartbeat that is known to be written. */
+	uint64_t last_written;
 	uint32_t round;
 };
 
@@ -57,12 +59,12 @@ static int setup(void **state)
 	for (unsigned int i = 0; i < N_HELPERS; i++) {
 		snprintf(r->lock[i], sizeof r->lock[i], "%s.%u", r->directory, i);
 		r->quorum[i] = (struct qdisk_settings){.device = r->path,
-					       .cluster = "demo",
-					       .name = i ? "beta" : "alpha",
-					       .lock = r->lock[i],
-					       .id = ID,
-					       .node = (uint8_t)i,
-					       .n_nodes = N_HELPERS};
+						       .cluster = "demo",
+						       .name = i ? "beta" : "alpha",
+						       .lock = r->lock[i],
+						       .id = ID,
+						       .node = (uint8_t)i,
+						       .n_nodes = N_HELPERS};
 	}
 	*state = r;
 	return 0;
@@ -88,7 +90,7 @@ static void start_helper(struct fixture *r, unsigned int i)
 	r->socket[i] = pair[0];
 }
 
-/* It ends by itself. */
+/* Closes the helper's socket, upon which it must exit by itself. */
 static void stop_helper(struct fixture *r, unsigned int i)
 {
 	int status = -1;
@@ -119,7 +121,7 @@ static int teardown(void **state)
 	return 0;
 }
 
-/* ---- rounds ---- */
+/* ---- I/O cycles ---- */
 
 static uint8_t local_state[STATE_SLOT_BYTES], received_state[STATE_SLOT_BYTES];
 
@@ -133,7 +135,10 @@ static void send_task(struct fixture *r, unsigned int i, const struct qdisk_task
 	assert_true(sendmsg(r->socket[i], &message, MSG_NOSIGNAL) > 0);
 }
 
-/* Returns the nodes whose state was told; the last one is in told_state. */
+/*
+ * Waits for the end of the cycle. Returns the nodes whose state was received; the last of these
+ * states is in received_state.
+ */
 static node_mask await_reply(const struct fixture *r, unsigned int i, struct qdisk_reply *ret)
 {
 	struct iovec part[2] = {{ret, sizeof *ret}, {received_state, sizeof received_state}};
@@ -154,7 +159,8 @@ static node_mask await_reply(const struct fixture *r, unsigned int i, struct qdi
 	}
 }
 
-static int run_cycle(struct fixture *r, unsigned int i, const struct qdisk_task *task, struct qdisk_reply *ret)
+static int run_cycle(struct fixture *r, unsigned int i, const struct qdisk_task *task,
+		     struct qdisk_reply *ret)
 {
 	send_task(r, i, task);
 	(void)await_reply(r, i, ret);
@@ -164,14 +170,14 @@ static int run_cycle(struct fixture *r, unsigned int i, const struct qdisk_task 
 static struct qdisk_task make_write_task(uint64_t number)
 {
 	return (struct qdisk_task){.write = true,
-				  .pill_target = NODE_NONE,
-				  .timeout_us = 5000000,
-				  .heartbeat = {.incarnation = INCARNATION,
-					   .number = number,
-					   .claim = 32 * number,
-					   .lock_us = 5000000,
-					   .mode = NODE_MODE_ONLINE,
-					   .eligible = true}};
+				   .pill_target = NODE_NONE,
+				   .timeout_us = 5000000,
+				   .heartbeat = {.incarnation = INCARNATION,
+						 .number = number,
+						 .claim = 32 * number,
+						 .lock_us = 5000000,
+						 .mode = NODE_MODE_ONLINE,
+						 .eligible = true}};
 }
 
 static const struct qdisk_task read_only_task = {.pill_target = NODE_NONE, .timeout_us = 5000000};
@@ -206,7 +212,8 @@ TEST(cycles_exchange_heartbeats, setup, teardown)
 TEST(state_reaches_other_node, setup, teardown)
 {
 	struct fixture *r = *state;
-	struct qdisk_task task = make_write_task(1), read_states = {.read_records = true, .pill_target = NODE_NONE};
+	struct qdisk_task task = make_write_task(1),
+			  read_states = {.read_records = true, .pill_target = NODE_NONE};
 	struct qdisk_reply reply;
 
 	start_helper(r, 0);
@@ -222,13 +229,15 @@ TEST(state_reaches_other_node, setup, teardown)
 		assert_int_equal(reply.result, 0);
 		assert_memory_equal(local_state, received_state, sizeof local_state);
 		send_task(r, 0, &read_states);
-		assert_int_equal(await_reply(r, 0, &reply), 0); /* not its own */
+		/* A node does not receive its own state. */
+		assert_int_equal(await_reply(r, 0, &reply), 0);
 	}
 }
 
 /* ---- the k-th call fails, for every k ---- */
 
-static struct qdisk_newest newest_record_on_disk(const struct fixture *r, enum qdisk_record_kind kind)
+static struct qdisk_newest newest_record_on_disk(const struct fixture *r,
+						 enum qdisk_record_kind kind)
 {
 	struct qdisk_newest newest = {.status = QDISK_RECORD_EMPTY};
 
@@ -243,10 +252,12 @@ static struct qdisk_newest newest_record_on_disk(const struct fixture *r, enum q
 	return newest;
 }
 
-/* Whatever has failed, what was written for sure is there, or what came after it. */
-static void check_cycle_durability(struct fixture *r, const struct qdisk_task *task, const struct qdisk_reply *reply)
+/* Regardless of faults, the disk holds the last confirmed write or a later one. */
+static void check_cycle_durability(struct fixture *r, const struct qdisk_task *task,
+				   const struct qdisk_reply *reply)
 {
-	const struct qdisk_heartbeat newest = newest_record_on_disk(r, QDISK_KIND_SLOT).record.heartbeat;
+	const struct qdisk_heartbeat newest =
+		newest_record_on_disk(r, QDISK_KIND_SLOT).record.heartbeat;
 
 	if (reply->result == 0) {
 		r->last_written = task->heartbeat.number;
@@ -257,18 +268,20 @@ static void check_cycle_durability(struct fixture *r, const struct qdisk_task *t
 		const struct qdisk_newest last = newest_record_on_disk(r, QDISK_KIND_STATE);
 
 		assert_int_equal(last.status, QDISK_RECORD_VALID);
-		assert_memory_equal(r->disk->data + qdisk_bank_offset(QDISK_KIND_STATE, 0, last.bank) +
+		assert_memory_equal(r->disk->data +
+					    qdisk_bank_offset(QDISK_KIND_STATE, 0, last.bank) +
 					    QDISK_BLOCK,
 				    local_state, sizeof local_state);
 	}
 }
 
-/* A life of rounds on an empty disk. Returns how many failed. */
+/* Runs a new helper for six cycles on an empty disk. Returns the number of cycles that failed. */
 static unsigned int run_helper_lifetime(struct fixture *r)
 {
 	unsigned int failed = 0;
 
-	memset(r->disk->data + QDISK_BLOCK, 0, qdisk_bank_offset(QDISK_KIND_STATE, N_HELPERS, 0) - QDISK_BLOCK);
+	memset(r->disk->data + QDISK_BLOCK, 0,
+	       qdisk_bank_offset(QDISK_KIND_STATE, N_HELPERS, 0) - QDISK_BLOCK);
 	r->last_written = 0;
 	r->disk->calls = 0;
 	start_helper(r, 0);
@@ -288,7 +301,7 @@ static unsigned int run_helper_lifetime(struct fixture *r)
 	return failed;
 }
 
-/* The calls of a life without a fault. */
+/* Returns the number of I/O calls in a run without faults. */
 static unsigned int count_calls(struct fixture *r)
 {
 	memset(r->disk->fail_at, 0, sizeof r->disk->fail_at);
@@ -303,14 +316,15 @@ TEST(fault_in_every_call, setup, teardown)
 
 	assert_true(n > 30);
 	for (r->disk->fault = 0; r->disk->fault < FAULTY_KINDS; r->disk->fault++) {
-		/* noise is read again, unless it hits the label */
+		/* A corrupt read is retried, unless it affects the label. */
 		least = r->disk->fault != FAULTY_NOISE;
 		for (r->disk->fail_at[0] = 1; r->disk->fail_at[0] <= n; r->disk->fail_at[0]++)
-			assert_in_range(run_helper_lifetime(r), least, 1); /* and the next one works */
+			/* Only one cycle may fail. */
+			assert_in_range(run_helper_lifetime(r), least, 1);
 	}
 }
 
-/* One that fails, and another one soon after, when the disk has just been opened anew. */
+/* A second fault follows soon after the first, when the disk has just been reopened. */
 TEST(two_faults_in_succession, setup, teardown)
 {
 	struct fixture *r = *state;
@@ -325,7 +339,7 @@ TEST(two_faults_in_succession, setup, teardown)
 		}
 }
 
-/* ---- damage (rule B2a) ---- */
+/* ---- corruption (B2a) ---- */
 
 TEST(corrupt_slot_falls_back_to_older, setup, teardown)
 {
@@ -342,7 +356,7 @@ TEST(corrupt_slot_falls_back_to_older, setup, teardown)
 	newest = newest_record_on_disk(r, QDISK_KIND_SLOT);
 	at = qdisk_bank_offset(QDISK_KIND_SLOT, 0, newest.bank);
 
-	/* a write that node 0 did not finish: what it had finished before counts */
+	/* After a torn write of node 0, its previous complete write counts. */
 	r->disk->data[at + 300] ^= 1;
 	assert_int_equal(run_cycle(r, 1, &read_only_task, &reply), 0);
 	assert_beat(reply.heartbeats[0], one.heartbeat);
@@ -351,7 +365,7 @@ TEST(corrupt_slot_falls_back_to_older, setup, teardown)
 	r->disk->bad = ENODATA;
 	assert_int_equal(run_cycle(r, 1, &read_only_task, &reply), 0);
 	assert_beat(reply.heartbeats[0], one.heartbeat);
-	/* any other error may hide the newest one */
+	/* Any other read error may hide the newest record, so the cycle fails. */
 	r->disk->bad = EIO;
 	assert_int_equal(run_cycle(r, 1, &read_only_task, &reply), -EIO);
 	r->disk->bad_at = 0;
@@ -362,15 +376,16 @@ TEST(corrupt_slot_falls_back_to_older, setup, teardown)
 	assert_non_null(strstr(reply.text, "the slot of node 1 on /tmp/"));
 	assert_int_equal(run_cycle(r, 0, &read_only_task, &reply), 0);
 	assert_int_equal(reply.heartbeats[0].incarnation, 0);
-	assert_int_equal(reply.heartbeats[0].lock_us, 5000000); /* it may have had one */
-	assert_int_equal(run_cycle(r, 0, &one, &reply), 0);	   /* which mends it */
+	/* The node may have held the lock. */
+	assert_int_equal(reply.heartbeats[0].lock_us, 5000000);
+	assert_int_equal(run_cycle(r, 0, &one, &reply), 0); /* This repairs the slot. */
 	assert_int_equal(run_cycle(r, 1, &read_only_task, &reply), 0);
 	assert_beat(reply.heartbeats[0], one.heartbeat);
 }
 
-/* ---- older content (rule B3b) ---- */
+/* ---- stale contents (B3b) ---- */
 
-/* Set back to a snapshot, at once or while it is away. */
+/* Rolls the disk back to a snapshot, either while it is in use or while it is unavailable. */
 static void check_snapshot_rollback(struct fixture *r, uint64_t number, bool unavailable)
 {
 	static uint8_t snapshot[QDISK_BYTES];
@@ -420,11 +435,12 @@ TEST(hanging_helper_blocks_successor, setup, teardown)
 	while (!r->disk->waits)
 		(void)nanosleep(&step, NULL);
 
-	r->quorum[2] = r->quorum[0]; /* the next one of this node */
+	r->quorum[2] = r->quorum[0]; /* The next helper of the same node. */
 	start_helper(r, 2);
 	assert_int_equal(run_cycle(r, 2, &new, &reply), -EBUSY);
 	assert_non_null(strstr(reply.text, "an earlier access to /tmp/"));
-	assert_int_equal(kill(r->pid[0], SIGKILL), 0); /* which the kernel holds back */
+	/* The process cannot die while its I/O hangs. */
+	assert_int_equal(kill(r->pid[0], SIGKILL), 0);
 	assert_int_equal(run_cycle(r, 2, &new, &reply), -EBUSY);
 	assert_int_equal(r->disk->writes, writes);
 
@@ -450,7 +466,7 @@ TEST(recovers_when_disk_returns, setup, teardown)
 	assert_int_equal(run_cycle(r, 0, &task, &reply), 0);
 }
 
-/* ---- disks that are not to be written ---- */
+/* ---- disks that must not be written ---- */
 
 static void expect_rejected(struct fixture *r, int result, const char *text)
 {
@@ -476,7 +492,7 @@ TEST(wrong_disk_is_never_written, setup, teardown)
 	r->disk->read_only = false;
 	assert_int_equal(run_cycle(r, 0, &task, &reply), 0);
 
-	/* while it is in use */
+	/* The label changes while the disk is in use. */
 	write_label(r, ID + 1, "demo");
 	expect_rejected(r, -EPERM, "is another quorum disk: its id is 0123456789abcdf0");
 	write_label(r, ID, "other");

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* How long a disk waits when it has gone, as a tree like /sys has it. */
+/* Tests how long I/O blocks on a disk that has disappeared, as derived from a fake sysfs tree. */
 #include "resource/disk_waits.h"
 #include "tests/unit/test.h"
 
@@ -11,8 +11,10 @@
 
 static char sys[] = "/tmp/hf-waits-XXXXXX";
 
-/* Folders, links and limits of an iSCSI disk with a partition, of a plain one, and of a logical
- * volume on both. */
+/*
+ * Creates the directories, symlinks and timeouts of an iSCSI disk with a partition, a plain disk,
+ * and a logical volume on both.
+ */
 static int setup(void **state)
 {
 	char command[1024];
@@ -60,7 +62,7 @@ TEST(longest_timeout_of_device_stack)
 	static const struct {
 		const char *session, *name;
 		uint64_t s;
-		const char *setting; /* its end */
+		const char *setting; /* Expected suffix of the path. */
 	} cases[] = {
 		{"120", "sda", 180, "/sda/device/timeout"},
 		{"120", "sdb1", 180, "/sdb/device/timeout"},

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* pytest, all cases: netns */
 /*
- * The process that asks etcd, with a real one on loopback: it goes on when logins are switched on,
- * when the password changes, and when nobody knows names any more; it leaves no history behind.
- * Root, for its own /etc/hosts and network.
+ * Tests the etcd helper against a real etcd on loopback. The helper must keep working when
+ * authentication is enabled, when the password changes, and when name resolution fails. It must
+ * also compact etcd's history. Requires root for a private /etc/hosts and network namespace.
  */
 
 #include "agent/peers/etcd.h"
@@ -28,9 +28,9 @@
 #include <time.h>
 #include <unistd.h>
 
-#define ETCD  "/usr/local/lib/holdfast-test/etcd" /* packaging/install-deps */
-#define CALL  "curl -s -f -m 60 -H \"Authorization: $(cat token 2>/dev/null)\" " URL "/v3/"
-#define URL   "http://127.0.0.1:23979"
+#define ETCD	    "/usr/local/lib/holdfast-test/etcd" /* From packaging/install-deps. */
+#define CALL	    "curl -s -f -m 60 -H \"Authorization: $(cat token 2>/dev/null)\" " URL "/v3/"
+#define URL	    "http://127.0.0.1:23979"
 #define LOCAL_SITE  "00000000-0000-4000-8000-000000000001"
 #define REMOTE_SITE "00000000-0000-4000-8000-000000000002"
 
@@ -41,7 +41,7 @@ static struct {
 	uint32_t round;
 	struct site_record record;
 	char errmsg[ETCD_TEXT_SIZE];
-	uint64_t *skipped_us; /* shared with the process */
+	uint64_t *skipped_us; /* Clock offset, shared with the helper. */
 } fixture;
 
 static uint64_t read_us(clockid_t id)
@@ -49,10 +49,11 @@ static uint64_t read_us(clockid_t id)
 	struct timespec now;
 
 	assert_int_equal(clock_gettime(id, &now), 0);
-	return (uint64_t)now.tv_sec * USEC_PER_SEC + (uint64_t)now.tv_nsec / 1000 + *fixture.skipped_us;
+	return (uint64_t)now.tv_sec * USEC_PER_SEC + (uint64_t)now.tv_nsec / 1000 +
+	       *fixture.skipped_us;
 }
 
-/* These two stand in for util/clock.c, so that hours can pass. */
+/* These two functions replace util/clock.c, so that a test can skip hours. */
 ha_time clock_boottime(void)
 {
 	return (ha_time){read_us(CLOCK_BOOTTIME)};
@@ -145,7 +146,7 @@ static void start_helper(const char *url, const char *user)
 	send_settings(url, user);
 }
 
-/* Renews the record, as the active site does. */
+/* Renews the site lease record, as the active site does. */
 static int try_renew_lease(void)
 {
 	struct etcd_round round = {.kind = ETCD_ROUND, .round = ++fixture.round, .write = true};
@@ -169,7 +170,7 @@ static void assert_renewal_succeeds(void)
 {
 	int r = try_renew_lease();
 
-	if (r == -EAGAIN) /* it did not know the revision */
+	if (r == -EAGAIN) /* The first attempt had a stale revision. */
 		r = try_renew_lease();
 	if (r < 0)
 		fail_msg("%s: %s", strerror(-r), fixture.errmsg);
@@ -178,18 +179,18 @@ static void assert_renewal_succeeds(void)
 static int setup(void **)
 {
 	fixture.skipped_us = mmap(NULL, sizeof *fixture.skipped_us, PROT_READ | PROT_WRITE,
-			    MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+				  MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	assert_true(fixture.skipped_us != MAP_FAILED);
 	(void)strcpy(fixture.dir, "/tmp/hf-XXXXXX");
 	assert_non_null(mkdtemp(fixture.dir));
 	assert_int_equal(chdir(fixture.dir), 0);
-	assert_int_equal(unshare(CLONE_NEWNS | CLONE_NEWNET), 0); /* the ports are its own */
+	assert_int_equal(unshare(CLONE_NEWNS | CLONE_NEWNET), 0); /* Avoids port conflicts. */
 	run_shell("ip link set lo up");
 	assert_int_equal(mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL), 0);
 	write_file("hosts", "127.0.0.1 etcd.example\n");
 	assert_int_equal(mount("hosts", "/etc/hosts", NULL, MS_BIND, NULL), 0);
 	write_file("resolv", "nameserver 127.0.0.1\noptions timeout:30 attempts:2\n");
-	/* without that file it is the same server */
+	/* Without that file the resolver defaults to the same server. */
 	assert_true(mount("resolv", "/etc/resolv.conf", NULL, MS_BIND, NULL) == 0 ||
 		    errno == ENOENT);
 	start_etcd();
@@ -207,7 +208,7 @@ static int teardown(void **)
 	return system(command);
 }
 
-/* Asked of etcd itself. */
+/* Asks etcd directly whether the revision has survived compaction. */
 static bool is_revision_retained(uint64_t revision)
 {
 	char command[256];
@@ -223,12 +224,13 @@ static bool is_revision_retained(uint64_t revision)
 	return true;
 }
 
-/* What a new configuration names is asked before it is put in force (rule C8 of operations.md). */
+/* The etcd endpoints of a new configuration are probed before it is applied (operations.md, C8). */
 TEST(new_endpoints_are_probed)
 {
 	char *good[] = {(char[]){URL}, NULL}, *wrong[] = {(char[]){"http://127.0.0.1:9"}, NULL};
 	struct config *config = calloc(1, sizeof *config);
-	char here[] = LOCAL_SITE, there[] = REMOTE_SITE, pair[] = LOCAL_SITE, errmsg[ETCD_TEXT_SIZE];
+	char here[] = LOCAL_SITE, there[] = REMOTE_SITE, pair[] = LOCAL_SITE,
+	     errmsg[ETCD_TEXT_SIZE];
 
 	assert_non_null(config);
 	config->managed.uuid = here;
@@ -245,7 +247,10 @@ TEST(new_endpoints_are_probed)
 	free(config);
 }
 
-/* What is older than an hour goes, and what is newer stays: others may watch it. */
+/*
+ * History older than an hour is compacted. Newer history is kept, because other clients may be
+ * watching it.
+ */
 TEST(old_history_is_compacted)
 {
 	uint64_t old, newer;
@@ -259,42 +264,49 @@ TEST(old_history_is_compacted)
 		newer = fixture.record.revision;
 		advance_clock_s(3600);
 		assert_renewal_succeeds();
-		assert_renewal_succeeds(); /* it compacts after it has answered */
+		assert_renewal_succeeds(); /* The helper compacts after it has replied. */
 	}
 	assert_false(is_revision_retained(old));
 	assert_true(is_revision_retained(newer));
 }
 
-/* With the alarm that etcd raises when it has no room. */
+/* Raises the alarm that etcd raises when it runs out of space. */
 TEST(nospace_alarm_is_explained)
 {
 	start_helper(URL, "");
 	assert_renewal_succeeds();
-	run_shell(CALL
-	    "maintenance/alarm -d '{\"action\":\"ACTIVATE\",\"alarm\":\"NOSPACE\"}' >/dev/null");
+	run_shell(
+		CALL
+		"maintenance/alarm -d '{\"action\":\"ACTIVATE\",\"alarm\":\"NOSPACE\"}' >/dev/null");
 	assert_true(try_renew_lease() < 0);
-	run_shell(CALL
-	    "maintenance/alarm -d '{\"action\":\"DEACTIVATE\",\"alarm\":\"NOSPACE\"}' >/dev/null");
-	assert_string_equal(fixture.errmsg, "it is full. Run there: etcdctl defrag; etcdctl alarm disarm");
+	run_shell(
+		CALL
+		"maintenance/alarm -d '{\"action\":\"DEACTIVATE\",\"alarm\":\"NOSPACE\"}' >/dev/null");
+	assert_string_equal(fixture.errmsg,
+			    "it is full. Run there: etcdctl defrag; etcdctl alarm disarm");
 	assert_renewal_succeeds();
 }
 
-/* In this order nothing stops: the user in our configuration, then logins in etcd; the new password
- * above the old one in the file, then in etcd. */
+/*
+ * Renewals continue if changes are made in this order. First configure the user in Holdfast, then
+ * enable authentication in etcd. First add the new password above the old one in the file, then
+ * change it in etcd.
+ */
 TEST(auth_changes_do_not_interrupt)
 {
 	write_file("password", "one\n");
 	start_helper(URL, "hf");
 	assert_renewal_succeeds();
-	run_shell(CALL "auth/user/add -d '{\"name\":\"root\",\"password\":\"r\"}' >/dev/null &&" CALL
-		 "auth/user/add -d '{\"name\":\"hf\",\"password\":\"one\"}' >/dev/null &&" CALL
-		 "auth/role/add -d '{\"name\":\"root\"}' >/dev/null &&" CALL
-		 "auth/user/grant -d '{\"user\":\"root\",\"role\":\"root\"}' >/dev/null &&" CALL
-		 "auth/user/grant -d '{\"user\":\"hf\",\"role\":\"root\"}' >/dev/null &&" CALL
-		 "auth/enable -d '{}' >/dev/null");
+	run_shell(CALL
+		  "auth/user/add -d '{\"name\":\"root\",\"password\":\"r\"}' >/dev/null &&" CALL
+		  "auth/user/add -d '{\"name\":\"hf\",\"password\":\"one\"}' >/dev/null &&" CALL
+		  "auth/role/add -d '{\"name\":\"root\"}' >/dev/null &&" CALL
+		  "auth/user/grant -d '{\"user\":\"root\",\"role\":\"root\"}' >/dev/null &&" CALL
+		  "auth/user/grant -d '{\"user\":\"hf\",\"role\":\"root\"}' >/dev/null &&" CALL
+		  "auth/enable -d '{}' >/dev/null");
 	assert_renewal_succeeds();
 	run_shell(CALL "auth/authenticate -d '{\"name\":\"root\",\"password\":\"r\"}' |"
-		 "sed 's/.*\"token\":\"\\([^\"]*\\).*/\\1/' >token");
+		       "sed 's/.*\"token\":\"\\([^\"]*\\).*/\\1/' >token");
 	write_file("password", "two\none\n");
 	assert_renewal_succeeds();
 	run_shell(CALL "auth/user/changepw -d '{\"name\":\"hf\",\"password\":\"two\"}' >/dev/null");
@@ -302,7 +314,7 @@ TEST(auth_changes_do_not_interrupt)
 	write_file("password", "two\n");
 	start_helper(URL, "hf");
 	assert_renewal_succeeds();
-	/* who has no user is told what to do */
+	/* Without a user, the error names the key to set. */
 	start_helper(URL, "");
 	assert_true(try_renew_lease() < 0);
 	assert_non_null(strstr(fixture.errmsg, "Set etcd_user"));
@@ -312,7 +324,7 @@ TEST(auth_changes_do_not_interrupt)
 	assert_renewal_succeeds();
 }
 
-/* Its member restarts while no name server answers, and another configuration is applied. */
+/* The etcd member restarts and a new configuration is applied while its name cannot be resolved. */
 TEST(cached_address_survives_dns_loss)
 {
 	start_helper("http://etcd.example:23979", "");
@@ -328,7 +340,7 @@ TEST(cached_address_survives_dns_loss)
 	assert_string_equal(fixture.errmsg, "no address is known of etcd.example");
 }
 
-/* The name server takes questions and answers none, for a week. */
+/* The name server accepts queries but answers none for a week. */
 TEST(silent_name_server_does_not_block)
 {
 	const struct sockaddr_in address = {AF_INET, htons(53), {htonl(INADDR_LOOPBACK)}, {0}};
@@ -343,22 +355,23 @@ TEST(silent_name_server_does_not_block)
 	write_file("hosts", "\n");
 	for (int i = 0; poll(&server, 1, 100) == 0; i++) {
 		assert_true(i < 300);
-		advance_clock_s(i % 100 == 2 ? 60 : 0); /* it looks once a minute */
+		/* The helper resolves the name once a minute. */
+		advance_clock_s(i % 100 == 2 ? 60 : 0);
 		assert_renewal_succeeds();
 	}
 	begin = clock_boottime();
 	assert_renewal_succeeds();
 	assert_renewal_succeeds();
-	/* each would wait for half of its 20 s */
+	/* If they waited for the lookup, each would take half of its 20 s timeout. */
 	assert_true(ha_time_since(clock_boottime(), begin) < 10 * USEC_PER_SEC);
 	advance_clock_s(7 * 24 * 3600);
-	assert_renewal_succeeds(); /* it ends the look-up that hangs */
+	assert_renewal_succeeds(); /* The helper abandons the hanging lookup. */
 	assert_int_equal(close(server.fd), 0);
 }
 
 int main(void)
 {
 	if (access(ETCD, X_OK) < 0 && system("command -v etcd >/dev/null") != 0)
-		return 77; /* packaging/install-deps takes it out of its package */
+		return 77; /* Skip. packaging/install-deps extracts etcd from its package. */
 	return tests_run(setup, teardown);
 }

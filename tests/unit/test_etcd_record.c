@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The record that two sites share, as etcd's JSON interface carries it (docs/sites.md, Z2). */
+/*
+ * Tests the record that two sites share, in the form in which etcd's JSON interface carries it
+ * (docs/sites.md, Z2).
+ */
 
 #include "include/etcd.h"
 #include "tests/unit/test.h"
@@ -14,7 +17,7 @@
 
 #define LOCAL_SITE  "11111111-1111-4111-8111-111111111111"
 #define REMOTE_SITE "22222222-2222-4222-8222-222222222222"
-#define PAIR  "33333333-3333-4333-8333-333333333333"
+#define PAIR	    "33333333-3333-4333-8333-333333333333"
 
 static const struct etcd_settings settings = {
 	.pair = PAIR,
@@ -26,7 +29,10 @@ static const struct etcd_settings settings = {
 	.secret = "that both have",
 };
 
-/* As the record stands before it is written, and `off`: see answer(). */
+/*
+ * The etcd counters of the record before the write, and those of the `off` key. They must match
+ * parse_fake_reply().
+ */
 #define PREVIOUS_VERSIONS .version = {16, 3, 3}, .off_version = {4, 1, 4}
 
 static const char *encode_base64(const char *text)
@@ -39,10 +45,13 @@ static const char *encode_base64(const char *text)
 	return coded;
 }
 
-/* What etcd has counted. */
+/* etcd's version counter and creation revision of the record. */
 static unsigned int writes = 4, created = 3;
 
-/* As etcd 3.4 answers. `value` NULL: there is no record. */
+/*
+ * Builds a reply in the format of etcd 3.4 and parses it. A `value` of NULL means that there is no
+ * record.
+ */
 static int parse_fake_reply(const char *value, bool written, bool off, struct etcd_state *ret)
 {
 	char text[8192], record[4096] = "", other[256] = "";
@@ -56,7 +65,7 @@ static int parse_fake_reply(const char *value, bool written, bool off, struct et
 	if (off)
 		(void)snprintf(other, sizeof other,
 			       ",\"kvs\":[{\"mod_revision\":\"4\",\"value\":\"%s\"}]",
-			       encode_base64("{\"off\":false}")); /* by a stranger */
+			       encode_base64("{\"off\":false}")); /* Not signed by either site. */
 	(void)snprintf(text, sizeof text,
 		       "{\"header\":{\"revision\":\"17\",\"raft_term\":\"2\"},%s\"responses\":[%s"
 		       "{\"response_range\":{\"header\":{\"revision\":\"17\"}%s}},"
@@ -97,12 +106,12 @@ TEST(record_round_trip_and_tampering)
 	assert_int_equal(back.record.term, 7);
 	assert_int_equal(back.record.revision, 17);
 	assert_true(back.record.wait_us >= 20000000);
-	assert_int_equal(back.since_s, 1000); /* of the same switch */
+	assert_int_equal(back.since_s, 1000); /* Still the same switchover. */
 	assert_int_equal(back.automatic, 1);
 	assert_true(back.record.written_locally);
 	json_decref(json);
 	free(text);
-	for (size_t i = 0; value[i]; i++) { /* edited by hand */
+	for (size_t i = 0; value[i]; i++) { /* Any edited byte invalidates the record. */
 		value[i] ^= 1;
 		assert_int_equal(parse_fake_reply(value, false, false, &back), 0);
 		assert_int_equal(back.record.term, 0);
@@ -111,9 +120,9 @@ TEST(record_round_trip_and_tampering)
 	}
 }
 
-/* What this site reads of a record that `by` has written. */
-static void read_record_written_by(const struct etcd_settings *by, const struct site_record *record, bool off,
-		    struct etcd_state *ret)
+/* Returns how this site reads a record that the site with the settings `by` has written. */
+static void read_record_written_by(const struct etcd_settings *by, const struct site_record *record,
+				   bool off, struct etcd_state *ret)
 {
 	const struct etcd_round round = {.kind = ETCD_ROUND, .write = true, .record = *record};
 	char *text = etcd_format_txn(by, &round, &(struct etcd_state){PREVIOUS_VERSIONS}, 1000);
@@ -135,8 +144,10 @@ static void read_record_written_by(const struct etcd_settings *by, const struct 
 
 TEST(record_of_other_site_is_read)
 {
-	const struct etcd_settings other = {
-		.pair = PAIR, .site = {REMOTE_SITE, LOCAL_SITE}, .writer = 6, .secret = "that both have"};
+	const struct etcd_settings other = {.pair = PAIR,
+					    .site = {REMOTE_SITE, LOCAL_SITE},
+					    .writer = 6,
+					    .secret = "that both have"};
 	const struct site_record record = {.term = 3, .ours = true, .held = true, .wait_us = 8000};
 	struct etcd_state s;
 
@@ -148,8 +159,11 @@ TEST(record_of_other_site_is_read)
 	assert_int_equal(s.record.wait_us, 9000);
 }
 
-/* Who may write to etcd has what both sites have written, and not what they share: he can put old
- * records back, and make new ones as a third site would. */
+/*
+ * An attacker with write access to etcd can see all records of both sites, but not their shared
+ * secret. The attacker can replay old records and create new ones as a third site would. Neither
+ * must be accepted.
+ */
 TEST(replayed_or_forged_record_is_invalid)
 {
 	struct etcd_settings other = settings;
@@ -158,7 +172,8 @@ TEST(replayed_or_forged_record_is_invalid)
 
 	read_record_written_by(&settings, &record, false, &s);
 	assert_int_equal(s.record.term, 3);
-	for (int again = 0; again < 2; again++) { /* over the present one, or after removing it */
+	/* Replay by overwriting, then by deleting first. */
+	for (int again = 0; again < 2; again++) {
 		writes += !again;
 		created += (unsigned int)again;
 		read_record_written_by(&settings, &record, false, &s);
@@ -171,7 +186,10 @@ TEST(replayed_or_forged_record_is_invalid)
 	assert_true(s.record.term == 0 && *s.errmsg);
 }
 
-/* Somebody has edited it, or it belongs to others: it says nothing, and why is told. */
+/*
+ * A record that was edited or belongs to another application is ignored, and the reason is
+ * reported.
+ */
 TEST(malformed_record_is_reported)
 {
 	static const char *const bad[] = {"",
@@ -211,21 +229,23 @@ TEST(automatic_failover_conditions)
 	assert_false(etcd_may_fail_over(&settings, &s, 9999));
 }
 
-/* Of what was renewed for hours etcd keeps one. */
+/* After hours of renewals, etcd retains one hour of history. */
 TEST(compaction_keeps_one_hour)
 {
 	struct etcd_history h = {.revision = 0};
 	ha_time now = {USEC_PER_SEC};
 
 	assert_int_equal(etcd_next_compact_revision(&h, 10, now), 0);
-	assert_int_equal(etcd_next_compact_revision(&h, 20, ha_time_add(now, 3599 * USEC_PER_SEC)), 0);
+	assert_int_equal(etcd_next_compact_revision(&h, 20, ha_time_add(now, 3599 * USEC_PER_SEC)),
+			 0);
 	now = ha_time_add(now, 3600 * USEC_PER_SEC);
 	assert_int_equal(etcd_next_compact_revision(&h, 30, now), 10);
 	assert_int_equal(etcd_next_compact_revision(&h, 40, now), 0);
-	assert_int_equal(etcd_next_compact_revision(&h, 50, ha_time_add(now, 3600 * USEC_PER_SEC)), 30);
+	assert_int_equal(etcd_next_compact_revision(&h, 50, ha_time_add(now, 3600 * USEC_PER_SEC)),
+			 30);
 }
 
-/* Long before it is full. */
+/* The warning comes long before etcd is full. */
 TEST(warns_before_quota_is_reached)
 {
 	char text[ETCD_TEXT_SIZE];
@@ -236,13 +256,14 @@ TEST(warns_before_quota_is_reached)
 	assert_string_equal(text,
 			    "it has 1811 MB of data, and stops at 2048 MB. Run there: etcdctl "
 			    "defrag");
-	etcd_format_quota_warning("{\"dbSize\":\"1900000000\",\"dbSizeQuota\":\"8589934592\"}", text);
+	etcd_format_quota_warning("{\"dbSize\":\"1900000000\",\"dbSizeQuota\":\"8589934592\"}",
+				  text);
 	assert_string_equal(text, "");
 	etcd_format_quota_warning("[", text);
 	assert_string_equal(text, "");
 }
 
-/* It ends with the agent. */
+/* The helper exits when the daemon closes the socket. */
 TEST(helper_exits_when_socket_closes)
 {
 	int fds[2];

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Tests the event catalogue, the formatting of event messages, and the names of enum values. */
 #include "include/core.h"
 #include "include/event.h"
 #include "tests/unit/test.h"
@@ -11,7 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* `userdata`: the only resource. */
+/* `userdata` is the name of the only resource. */
 static const char *lookup_test_name(void *userdata, enum event_name_kind kind, uint16_t index)
 {
 	const char *const names[][3] = {[NAMED_NODE] = {"n1", "n2", "n3"},
@@ -33,7 +34,10 @@ static struct event make_blank_event(uint16_t id)
 			      .node = NODE_NONE};
 }
 
-/* The ids of the header itself: "\tEVENT_NODE_HEARD = 200," gives name and number. */
+/*
+ * Reads the event IDs from the header itself. A line such as "\tEVENT_NODE_HEARD = 200," gives a
+ * name and a number.
+ */
 static size_t read_header_ids(struct event_info ids[], size_t max)
 {
 	FILE *f = fopen("include/event.h", "re");
@@ -80,7 +84,10 @@ TEST(every_id_has_catalogue_entry)
 	assert_null(event_lookup_info(UINT16_MAX));
 }
 
-/* Each {0...} is a documented argument, and each documented argument has no gap before it. */
+/*
+ * Every numbered placeholder must be a documented argument, and the documented arguments must have
+ * no gaps.
+ */
 static void check_catalogue_entry(const struct event_info *row)
 {
 	assert_true(row->severity < EVENT_SEVERITY_COUNT_);
@@ -93,7 +100,7 @@ static void check_catalogue_entry(const struct event_info *row)
 			assert_non_null(row->arg[s[1] - '0']);
 		}
 	}
-	/* once, and at the end of a sentence, so that it may be left out */
+	/* {text} must occur once, at the end of a sentence, so that it can be omitted. */
 	const char *text = strstr(row->message, "{text}");
 
 	if (!text) {
@@ -117,7 +124,7 @@ TEST(catalogue_entries_are_well_formed)
 		memset(event.arg, 0xff, sizeof event.arg);
 		event.epoch = UINT64_MAX;
 		event.group = event.resource = event.node = 0;
-		memset(event.text, 'x', sizeof event.text); /* not terminated */
+		memset(event.text, 'x', sizeof event.text); /* No terminating NUL. */
 		assert_null(strpbrk(event_format_message(&event, &names, buf, sizeof buf), "{}"));
 		assert_true(strlen(buf) < sizeof buf - 1);
 	}
@@ -156,7 +163,10 @@ static const struct format_case text_cases[] = {
 	{{.id = EVENT_STARTUP_WAIT, .arg = {10000000, 6}},
 	 "groups start when all nodes are reachable, or after 10 s. Missing: n2, n3",
 	 "groups start when all nodes are reachable, or after 10 s. Missing: #1, #2"},
-	{{.id = EVENT_PROOF, .node = 2, .epoch = 17, .arg = {DOWN_LEASE_EXPIRED, 12003, 3, UINT64_MAX}},
+	{{.id = EVENT_PROOF,
+	  .node = 2,
+	  .epoch = 17,
+	  .arg = {DOWN_LEASE_EXPIRED, 12003, 3, UINT64_MAX}},
 	 "the groups of node n3 fail over now, unless they are set not to: it was unreachable for "
 	 "so long that it has stopped them",
 	 "the groups of node #2 fail over now, unless they are set not to: it was unreachable for "
@@ -313,7 +323,10 @@ static const struct format_case text_cases[] = {
 	{{.id = EVENT_VIEW_INSTALLED, .arg = {6, 3}},
 	 "n1 is no longer part of the cluster, n3 has joined it, and it now consists of n2, n3",
 	 NULL},
-	{{.id = EVENT_GROUP_OBSTACLE, .node = 1, .arg = {PREREQ_NO_LINK, 0}, .text = "eth0 is down"},
+	{{.id = EVENT_GROUP_OBSTACLE,
+	  .node = 1,
+	  .arg = {PREREQ_NO_LINK, 0},
+	  .text = "eth0 is down"},
 	 "clients could not reach group web if it ran on n2: eth0 is down",
 	 NULL},
 	{{.id = EVENT_GROUP_OBSTACLE,
@@ -332,8 +345,9 @@ TEST(formatted_messages)
 	char buf[512];
 
 	for (size_t i = 0; i < sizeof text_cases / sizeof text_cases[0]; i++) {
-		assert_string_equal(event_format_message(&text_cases[i].event, &names, buf, sizeof buf),
-				    text_cases[i].named);
+		assert_string_equal(
+			event_format_message(&text_cases[i].event, &names, buf, sizeof buf),
+			text_cases[i].named);
 		if (text_cases[i].bare)
 			assert_string_equal(
 				event_format_message(&text_cases[i].event, NULL, buf, sizeof buf),
@@ -341,7 +355,10 @@ TEST(formatted_messages)
 	}
 }
 
-/* One that was added to an enum and not to the words of the events is told as "unknown". */
+/*
+ * Catches a value that was added to an enum but not to the event texts, and would be shown as
+ * "unknown".
+ */
 TEST(every_enum_value_has_a_text)
 {
 	static const struct {
@@ -359,12 +376,12 @@ TEST(every_enum_value_has_a_text)
 
 			event.arg[0] = REQUEST_GROUP_MOVE;
 			event.arg[lists[i].arg] = value;
-			assert_null(
-				strstr(event_format_message(&event, &names, buf, sizeof buf), "unknown"));
+			assert_null(strstr(event_format_message(&event, &names, buf, sizeof buf),
+					   "unknown"));
 		}
 }
 
-/* A group that stays down is an error, a wait that ends by itself is none. */
+/* A group that stays down is an error, whereas a wait that ends by itself is not. */
 TEST(severity_of_an_event)
 {
 	static const struct {
@@ -418,7 +435,10 @@ TEST(untrusted_text_is_sanitized)
 			    "a?[31m?\xc3\xa9??{0}. No groups run there now");
 }
 
-/* Whatever the size: terminated, nothing written behind it, a prefix of the whole. */
+/*
+ * For every buffer size, the result is a NUL-terminated prefix of the full message, and nothing is
+ * written beyond the buffer.
+ */
 TEST(truncation_at_every_buffer_size)
 {
 	struct event event = make_blank_event(EVENT_AGENT_STOPPED);
@@ -525,7 +545,7 @@ TEST(volume_of_an_event)
 	assert_false(event_is_about_volume(&other));
 }
 
-/* No value is without a name, no name is used twice. */
+/* Every enum value has a name, and the names are unique. */
 TEST(names_are_complete)
 {
 	CHECK_NAMES(down_confirmation_to_string, down_confirmation, DOWN_COUNT_);

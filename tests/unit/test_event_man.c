@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * docs/man/holdfast-events.7 says what each event means. All else in it is printed from here and
- * from the catalogue; this fails when the two differ, or an event has no meaning there. To mend it:
- *   build/test/test_event_man --write
+ * Only the meaning of each event is written by hand in docs/man/holdfast-events.7. The rest of the
+ * page is generated from this file and the event catalogue. The test fails if the page is out of
+ * date or an event lacks its meaning. To regenerate the page, run:
+ *     build/test/test_event_man --write
  */
 #include "include/event.h"
 #include "tests/unit/test.h"
@@ -16,7 +17,7 @@
 #define PAGE	 "docs/man/holdfast-events.7"
 #define PAGE_MAX (1024 * 1024)
 
-static char *page; /* as it is */
+static char *page; /* The current contents of the page. */
 
 static const char *const head =
 	".\\\" SPDX-License-Identifier: GPL-3.0-or-later\n"
@@ -69,7 +70,7 @@ static const char *const tail = ".Sh SEE ALSO\n"
 				".Xr holdfast 8 ,\n"
 				".Xr holdfastd 8\n";
 
-/* One character, with what roff would take for an escape protected. */
+/* Prints one character, escaping those that are special to roff. */
 static size_t print_char(FILE *f, char c)
 {
 	if (c == '\\')
@@ -81,7 +82,7 @@ static size_t print_char(FILE *f, char c)
 	return c == '\\' || c == '\'' ? 4 : 1;
 }
 
-/* Lines of at most 79 bytes, each sentence on a new one, as mdoc likes it. */
+/* Prints text in mdoc style: lines of at most 79 bytes, with each sentence on a new line. */
 static void print_text(FILE *f, const char *s)
 {
 	size_t column = 0;
@@ -109,7 +110,10 @@ static void print_text(FILE *f, const char *s)
 	(void)fputc('\n', f);
 }
 
-/* The lines between the head of its entry and its message; their length, 0: there is no entry. */
+/*
+ * Finds the lines between the heading of an event's entry and its message. Returns their length, or
+ * 0 if there is no entry.
+ */
 static int find_meaning(const struct event_info *row, const char **ret)
 {
 	char mark[32];

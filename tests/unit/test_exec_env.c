@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The environment of programs that are resources. */
+/* Tests the environment that the programs of exec resources receive. */
 #include "resource/env.h"
 #include "tests/unit/test.h"
 
@@ -32,7 +32,7 @@ TEST(clusterpro_variables)
 	assert_string_equal(find_variable(env, "CLP_VERSION_FULL"), HOLDFAST_VERSION);
 	assert_string_equal(find_variable(env, "CLP_VERSION_MAJOR"), "0");
 	assert_non_null(find_variable(env, "PATH"));
-	assert_null(find_variable(env, "CLP_FACTOR")); /* of stops only */
+	assert_null(find_variable(env, "CLP_FACTOR")); /* Set only for stops. */
 	exec_env_free(env);
 	context.stop = true;
 	context.priority = 1;

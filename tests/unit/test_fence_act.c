@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Orders and readings against devices that lie, hang, flip and fail, on a virtual clock. */
+/*
+ * Tests power commands and readings on a virtual clock, against devices that report false success,
+ * hang, switch back on, or fail.
+ */
 #include "fence/agents/act.h"
 #include "tests/unit/test.h"
 
@@ -11,24 +14,24 @@
 #define SEC	USEC_PER_SEC
 #define FOREVER (3600 * SEC)
 
-/* A machine and its controller. */
+/* A simulated machine and its power controller. */
 struct machine {
 	ha_time now;
 	bool on;
-	bool obeys;		 /* does what it is ordered */
-	bool rejects;		 /* answers an order with an error that is not final */
-	bool no_password;	 /* answers everything with a final error */
-	uint64_t off_after;	 /* an order of off takes this long */
-	uint64_t on_again_after; /* and it is on again after this; 0: never */
+	bool obeys;		 /* Executes the commands that it accepts. */
+	bool rejects;		 /* Rejects commands with a transient error. */
+	bool no_password;	 /* Rejects everything with a permanent error. */
+	uint64_t off_after;	 /* Delay of a power-off, in microseconds. */
+	uint64_t on_again_after; /* Power returns after this delay; 0 means never. */
 	ha_time off_at, on_at;
-	uint64_t session_us;   /* each session takes this */
-	uint64_t silent_until; /* no answers before */
-	unsigned int unknown;  /* readings that say neither */
+	uint64_t session_us;   /* Duration of each session. */
+	uint64_t silent_until; /* The device does not respond before this time. */
+	unsigned int unknown;  /* Number of readings that return neither on nor off. */
 	unsigned int commands, readings, fail_readings;
-	unsigned int fail_at; /* this reading is lost */
-	bool no_privilege;    /* may read, may not order */
+	unsigned int fail_at; /* Number of the reading that is lost. */
+	bool no_privilege;    /* Readings are permitted, but commands are not. */
 	enum fence_power_command last;
-	bool reads_off_once; /* the first reading is wrong */
+	bool reads_off_once; /* The first reading wrongly reports off. */
 };
 
 static void apply_due_power_changes(struct machine *m)
@@ -56,7 +59,8 @@ static int simulate_session(struct machine *m, ha_time until, struct fence_error
 	return m->no_password ? fence_set_error(error, true, "wrong password") : 0;
 }
 
-static int fake_send_command(void *device, enum fence_power_command order, ha_time until, struct fence_error *error)
+static int fake_send_command(void *device, enum fence_power_command order, ha_time until,
+			     struct fence_error *error)
 {
 	struct machine *m = device;
 	int r = simulate_session(m, until, error);
@@ -79,7 +83,8 @@ static int fake_send_command(void *device, enum fence_power_command order, ha_ti
 	return 0;
 }
 
-static int fake_read_power(void *device, ha_time until, enum fence_power *ret, struct fence_error *error)
+static int fake_read_power(void *device, ha_time until, enum fence_power *ret,
+			   struct fence_error *error)
 {
 	struct machine *m = device;
 	int r = simulate_session(m, until, error);
@@ -97,7 +102,8 @@ static int fake_read_power(void *device, ha_time until, enum fence_power *ret, s
 	return 0;
 }
 
-static const struct fence_driver driver = {.name = "machine", .read = fake_read_power, .send_command = fake_send_command};
+static const struct fence_driver driver = {
+	.name = "machine", .read = fake_read_power, .send_command = fake_send_command};
 
 static ha_time machine_now(void *userdata)
 {
@@ -148,7 +154,8 @@ TEST(healthy_device_confirms_off_and_on)
 	struct fence_sequence act = make_power_sequence(&m);
 	struct fence_error error;
 
-	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_OFF, &error), FENCE_CONFIRMED_OFF);
+	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_OFF, &error),
+			 FENCE_CONFIRMED_OFF);
 	assert_int_equal(m.commands, 1);
 	assert_int_equal(m.readings, 2);
 	assert_true(m.now.us < 1001 * SEC);
@@ -163,7 +170,8 @@ TEST(delayed_off_is_confirmed)
 	struct fence_error error;
 
 	m.off_after = 4 * SEC;
-	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_OFF, &error), FENCE_CONFIRMED_OFF);
+	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_OFF, &error),
+			 FENCE_CONFIRMED_OFF);
 	assert_true(m.now.us >= 1004 * SEC && m.now.us < 1006 * SEC && m.commands == 1);
 }
 
@@ -176,7 +184,8 @@ TEST(slow_device_gets_one_off)
 
 	act.timing.power_timeout_us = 40 * SEC;
 	m.off_after = 25 * SEC;
-	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_OFF, &error), FENCE_CONFIRMED_OFF);
+	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_OFF, &error),
+			 FENCE_CONFIRMED_OFF);
 	assert_int_equal(m.commands, 1);
 }
 
@@ -188,7 +197,10 @@ static void sleep_until_obedient(void *userdata, uint64_t us)
 	m->obeys = m->now.us >= 1010 * SEC;
 }
 
-/* It must succeed within the first attempt: the daemon ends the agent after that time. */
+/*
+ * The retry must succeed within the first attempt, because the daemon kills the fence agent after
+ * that time.
+ */
 TEST(ignored_on_is_repeated)
 {
 	struct machine m = healthy_machine();
@@ -201,7 +213,10 @@ TEST(ignored_on_is_repeated)
 	assert_true(m.on && m.now.us < 1016 * SEC);
 }
 
-/* Says ok and stays on: ordered once, never confirmed, over in time. */
+/*
+ * The device reports success but stays on. It gets one command, and the attempt ends unconfirmed at
+ * the timeout.
+ */
 TEST(ignored_off_is_not_confirmed)
 {
 	struct machine m = healthy_machine();
@@ -209,13 +224,14 @@ TEST(ignored_off_is_not_confirmed)
 	struct fence_error error;
 
 	m.obeys = false;
-	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_OFF, &error), FENCE_NOT_CONFIRMED);
+	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_OFF, &error),
+			 FENCE_NOT_CONFIRMED);
 	assert_non_null(strstr(error.text, "accepted, but power is on"));
 	assert_int_equal(m.commands, 1);
 	assert_true(m.now.us >= 1020 * SEC && m.now.us < 1021 * SEC);
 }
 
-/* Off for less than the time between two readings: each time it comes back. */
+/* After every command the power returns sooner than the interval between two readings. */
 TEST(brief_off_is_not_confirmed)
 {
 	struct machine m = healthy_machine();
@@ -223,12 +239,13 @@ TEST(brief_off_is_not_confirmed)
 	struct fence_error error;
 
 	m.on_again_after = SEC / 4;
-	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_OFF, &error), FENCE_NOT_CONFIRMED);
+	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_OFF, &error),
+			 FENCE_NOT_CONFIRMED);
 	assert_non_null(strstr(error.text, "then on again"));
 	assert_true(m.commands > 10);
 }
 
-/* One reading is not enough, whoever made it wrong. */
+/* A single "off" reading is not enough, because it may be wrong. */
 TEST(one_off_reading_is_not_enough)
 {
 	struct machine m = healthy_machine();
@@ -237,10 +254,11 @@ TEST(one_off_reading_is_not_enough)
 
 	m.obeys = false;
 	m.reads_off_once = true;
-	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_OFF, &error), FENCE_NOT_CONFIRMED);
+	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_OFF, &error),
+			 FENCE_NOT_CONFIRMED);
 }
 
-/* Off, no answer, off: the two readings are not in a row. */
+/* The sequence off, no reply, off does not count as two consecutive readings. */
 TEST(off_readings_must_be_consecutive)
 {
 	struct machine m = healthy_machine();
@@ -248,13 +266,16 @@ TEST(off_readings_must_be_consecutive)
 	struct fence_error error;
 	enum fence_power power = FENCE_POWER_UNKNOWN;
 
-	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_OFF, &error), FENCE_CONFIRMED_OFF);
+	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_OFF, &error),
+			 FENCE_CONFIRMED_OFF);
 	m.readings = 0;
 	m.fail_at = 2;
-	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_OFF, &error), FENCE_CONFIRMED_OFF);
+	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_OFF, &error),
+			 FENCE_CONFIRMED_OFF);
 	assert_int_equal(m.readings, 4);
 	m.fail_readings = 1;
-	assert_true(fence_sequence_read_power(&act, &power, &error) < 0 && power == FENCE_POWER_UNKNOWN);
+	assert_true(fence_sequence_read_power(&act, &power, &error) < 0 &&
+		    power == FENCE_POWER_UNKNOWN);
 }
 
 TEST(unresponsive_device_is_retried)
@@ -264,13 +285,15 @@ TEST(unresponsive_device_is_retried)
 	struct fence_error error;
 
 	m.silent_until = FOREVER;
-	m.on = false; /* it is off, but nobody can know */
-	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_OFF, &error), FENCE_NOT_CONFIRMED);
+	m.on = false; /* The machine is off, but that cannot be confirmed. */
+	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_OFF, &error),
+			 FENCE_NOT_CONFIRMED);
 	assert_non_null(strstr(error.text, "timed out"));
 	assert_true(m.now.us >= 1020 * SEC && m.now.us <= 1022 * SEC);
 	m = healthy_machine();
-	m.silent_until = 1008 * SEC; /* it was only starting */
-	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_OFF, &error), FENCE_CONFIRMED_OFF);
+	m.silent_until = 1008 * SEC; /* The device was only booting. */
+	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_OFF, &error),
+			 FENCE_CONFIRMED_OFF);
 }
 
 TEST(permanent_errors_are_not_retried)
@@ -280,19 +303,21 @@ TEST(permanent_errors_are_not_retried)
 	struct fence_error error;
 
 	m.no_password = true;
-	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_OFF, &error), FENCE_NOT_CONFIRMED);
+	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_OFF, &error),
+			 FENCE_NOT_CONFIRMED);
 	assert_string_equal(error.text, "wrong password");
 	assert_true(m.now.us < 1001 * SEC);
 	assert_true(fence_sequence_power_on(&act, &error) < 0);
 	assert_true(m.now.us < 1001 * SEC);
 	m = healthy_machine();
 	m.no_privilege = true;
-	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_OFF, &error), FENCE_NOT_CONFIRMED);
+	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_OFF, &error),
+			 FENCE_NOT_CONFIRMED);
 	assert_string_equal(error.text, "no privilege");
 	assert_true(m.now.us < 1001 * SEC);
 }
 
-/* A BMC refuses off when it is off: the readings decide. */
+/* A BMC rejects "off" if the machine is already off, so the readings decide. */
 TEST(readings_decide_if_off_is_rejected)
 {
 	struct machine m = healthy_machine();
@@ -301,13 +326,15 @@ TEST(readings_decide_if_off_is_rejected)
 
 	m.rejects = true;
 	m.on = false;
-	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_OFF, &error), FENCE_CONFIRMED_OFF);
+	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_OFF, &error),
+			 FENCE_CONFIRMED_OFF);
 	m.on = true;
-	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_OFF, &error), FENCE_NOT_CONFIRMED);
+	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_OFF, &error),
+			 FENCE_NOT_CONFIRMED);
 	assert_non_null(strstr(error.text, "not confirmed off after 20 s: refused"));
 }
 
-/* A reading that succeeds without a state is none. */
+/* A successful reading without a power state does not count. */
 TEST(unknown_state_is_not_confirmed)
 {
 	struct machine m = healthy_machine();
@@ -315,7 +342,8 @@ TEST(unknown_state_is_not_confirmed)
 	struct fence_error error;
 
 	m.unknown = 1000;
-	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_OFF, &error), FENCE_NOT_CONFIRMED);
+	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_OFF, &error),
+			 FENCE_NOT_CONFIRMED);
 	assert_non_null(strstr(error.text, "neither on nor off"));
 }
 
@@ -326,18 +354,23 @@ TEST(soft_off_and_power_cycle)
 	struct fence_error error;
 
 	m.off_after = 12 * SEC;
-	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_SOFT, &error), FENCE_CONFIRMED_OFF);
-	assert_true(m.commands == 1 && m.last == FENCE_CMD_SOFT); /* pressed once */
+	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_SOFT, &error),
+			 FENCE_CONFIRMED_OFF);
+	/* The button is pressed only once. */
+	assert_true(m.commands == 1 && m.last == FENCE_CMD_SOFT);
 	m = healthy_machine();
 	m.on_again_after = SEC;
-	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_CYCLE, &error), FENCE_CONFIRMED_OFF);
+	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_CYCLE, &error),
+			 FENCE_CONFIRMED_OFF);
 	assert_int_equal(m.commands, 1);
 	m = healthy_machine();
-	m.on_again_after = SEC / 3; /* off and on: two readings that show it lost power */
-	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_CYCLE, &error), FENCE_CONFIRMED_OFF);
+	m.on_again_after = SEC / 3; /* Reading off and then on shows that it lost power. */
+	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_CYCLE, &error),
+			 FENCE_CONFIRMED_OFF);
 	m = healthy_machine();
 	m.obeys = false;
-	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_CYCLE, &error), FENCE_NOT_CONFIRMED);
+	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_CYCLE, &error),
+			 FENCE_NOT_CONFIRMED);
 	assert_non_null(strstr(error.text, "never read as off"));
 }
 
@@ -352,7 +385,7 @@ TEST(reset_and_on)
 	m.rejects = true;
 	assert_true(fence_sequence_send_unconfirmed(&act, FENCE_CMD_DIAG, &error) < 0);
 	m = healthy_machine();
-	m.on = m.obeys = false; /* accepted, stays off: two attempts of power_timeout each */
+	m.on = m.obeys = false; /* "On" is ignored: two attempts of power_timeout each. */
 	assert_true(fence_sequence_power_on(&act, &error) < 0);
 	assert_true(m.now.us >= 1040 * SEC && m.now.us < 1042 * SEC && m.commands >= 8);
 	assert_non_null(strstr(error.text, "power is off"));

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Fencing in the agent, with the real way of running programs. The agent runs itself as
- * `--fence`, which is this program then: what it does is a shell script, given in the place of the
- * configuration. Its arguments are: this node, the target, the level, the order.
+ * Tests the fence executor in the daemon, with the real job runner. The daemon runs its own binary
+ * with `--fence`, which here is this test program. It then executes a shell script that is passed
+ * instead of the configuration. The script's arguments are the local node, the target, the level
+ * and the action.
  */
 #include "agent/fence/internal.h"
 
@@ -18,7 +19,7 @@
 #define CONFIRMED	   STEP("true", "off") END("confirmed", "off") "exit 0\n"
 #define FAILED		   STEP("false", "off") END("failed", "unknown") "exit 1\n"
 #define HANGS		   "touch $D/up; exec sleep 1000\n"
-#define AT_LEVEL_2(script) "[ $3 = 2 ] || {\n" FAILED "}\n" script /* level 1 fails */
+#define AT_LEVEL_2(script) "[ $3 = 2 ] || {\n" FAILED "}\n" script /* Level 1 fails. */
 
 struct fixture {
 	struct context_fixture w;
@@ -28,7 +29,7 @@ struct fixture {
 	struct fence_end end;
 };
 
-/* ---- a world of two nodes ---- */
+/* ---- two-node fixture ---- */
 
 static void make_core(struct daemon_context *host)
 {
@@ -53,7 +54,10 @@ static void set_verification(struct fixture *f, enum fence_verification verifica
 	}
 }
 
-/* Level 1 of each node is the device d1, level 2 is d2; at first only n2 uses its levels. */
+/*
+ * Level 1 of each node is the device d1 and level 2 is d2. Initially only n2 has its levels
+ * enabled.
+ */
 static int setup(void **state)
 {
 	static struct fixture fixture;
@@ -90,16 +94,16 @@ static int teardown(void **state)
 
 #define EXECUTOR_TEST(what) TEST_WITH(what, struct fixture *f, setup, teardown)
 
-/* The arguments of all scripts so far. */
+/* Checks the arguments of all script runs so far. */
 #define assert_log(lines) assert_string_equal(scratch_read("log"), lines)
 
-/* "D" is the folder of the test. */
+/* Sets the script that the next fence process runs. $D is the test's directory. */
 static void set_fence_script(struct fixture *f, const char *text)
 {
 	f->w.host.config_text = format_text("D=%s\necho \"$*\" >>$D/log\n%s", scratch, text);
 }
 
-/* Of the devices of n2. */
+/* Returns the longest recorded power-off time among the devices of n2. */
 static uint64_t longest_off_us(const struct fixture *f)
 {
 	const struct fence_device *d;
@@ -122,7 +126,7 @@ static bool has_pending_timer(const struct fixture *f)
 	return fencing_deadline(f->fencing).us != HA_TIME_NEVER.us;
 }
 
-/* Runs the loop, as loop.c does it, until something is posted. */
+/* Runs the loop as the daemon does until an event is posted to the core, and returns that event. */
 static const struct pending_event *await_core_event(struct fixture *f, enum core_event_type type)
 {
 	UNTIL (f->w.queue.n > 0)
@@ -151,10 +155,11 @@ static void await_end(struct fixture *f)
 	f->n_ends = 0;
 }
 
-/* ---- the core's orders ---- */
+/* ---- requests from the core ---- */
 
-/* To the node that is not this one. */
-static void request_fence_action(struct fixture *f, uint32_t operation, uint8_t level, enum core_fence_command action_type)
+/* Requests a fence action against the other node. */
+static void request_fence_action(struct fixture *f, uint32_t operation, uint8_t level,
+				 enum core_fence_command action_type)
 {
 	struct core_action action = {.type = CORE_ACTION_FENCE,
 				     .fence = {.operation = operation,
@@ -165,13 +170,14 @@ static void request_fence_action(struct fixture *f, uint32_t operation, uint8_t 
 	fencing_execute_action(f->fencing, &action);
 }
 
-static void request_power_off(struct fixture *f, uint32_t operation, uint8_t level, const char *text)
+static void request_power_off(struct fixture *f, uint32_t operation, uint8_t level,
+			      const char *text)
 {
 	set_fence_script(f, text);
 	request_fence_action(f, operation, level, FENCE_COMMAND_OFF);
 }
 
-/* Returns its text. */
+/* Waits for the result of an operation and returns its text. */
 static const char *await_done(struct fixture *f, uint32_t operation, uint8_t result)
 {
 	const struct pending_event *e = await_core_event(f, CORE_EVENT_FENCE_DONE);
@@ -197,7 +203,7 @@ EXECUTOR_TEST(core_requests_are_run_and_recorded)
 	request_fence_action(f, 6, 0, FENCE_COMMAND_ON);
 	assert_done(f, 6, RESOURCE_RESULT_OK, "why");
 	assert_log("n1 n2 2 off\nn1 n2 1 on\n");
-	/* the device of level 2 has another name: of d2 no step is known */
+	/* The script reported a step for d1, but level 2 uses d2, so no time was recorded. */
 	assert_int_equal(longest_off_us(f), 0);
 	request_power_off(f, 7, 0, CONFIRMED);
 	assert_done(f, 7, RESOURCE_RESULT_OK, "why");
@@ -211,7 +217,10 @@ EXECUTOR_TEST(core_requests_are_run_and_recorded)
 	assert_int_equal(newest->n_steps, 1);
 }
 
-/* Only the whole of it counts: the last line says confirmed and off, and the exit code is 0. */
+/*
+ * A power-off is confirmed only if the last line says both "confirmed" and "off", and the exit code
+ * is 0.
+ */
 EXECUTOR_TEST(partial_result_is_not_confirmed)
 {
 	static const struct {
@@ -240,13 +249,14 @@ EXECUTOR_TEST(cancel_kills_fence_process)
 {
 	request_power_off(f, 5, 0, HANGS);
 	await_file(f, "up");
-	fencing_execute_action(f->fencing, &(struct core_action){.type = CORE_ACTION_FENCE_CANCEL,
-							 .fence = {.operation = 5, .target = 1}});
+	fencing_execute_action(f->fencing,
+			       &(struct core_action){.type = CORE_ACTION_FENCE_CANCEL,
+						     .fence = {.operation = 5, .target = 1}});
 	assert_done(f, 5, RESOURCE_RESULT_TIMEOUT, "was stopped");
 	assert_int_equal(proc_jobs_count_running(f->w.host.jobs), 0);
 }
 
-/* The process is given a little more than the level's time. */
+/* The process gets slightly more time than the timeout of the level. */
 EXECUTOR_TEST(fence_process_times_out)
 {
 	ha_time begin = clock_boottime();
@@ -257,12 +267,13 @@ EXECUTOR_TEST(fence_process_times_out)
 	assert_true(us_since(begin) >= 2 * USEC_PER_SEC);
 }
 
-/* Two targets at once, and the answers to whom they belong. */
+/* Several operations run concurrently, and each result is matched to its operation. */
 EXECUTOR_TEST(concurrent_results_are_matched)
 {
 	f->config.nodes[0].n_fence_levels = 1;
-	f->w.host.self = 1; /* of two nodes there is one other: so the same one twice */
-	request_power_off(f, 8, 0, "touch $D/up; while [ ! -e $D/go ]; do sleep 0.01; done\n" CONFIRMED);
+	f->w.host.self = 1; /* With two nodes, all of them have the same target. */
+	request_power_off(f, 8, 0,
+			  "touch $D/up; while [ ! -e $D/go ]; do sleep 0.01; done\n" CONFIRMED);
 	await_file(f, "up");
 	request_power_off(f, 9, 0, FAILED);
 	await_done(f, 9, RESOURCE_RESULT_FAILED);
@@ -276,7 +287,7 @@ EXECUTOR_TEST(concurrent_results_are_matched)
 	}
 }
 
-/* ---- checks ---- */
+/* ---- device checks ---- */
 
 static void start_device_check(struct fixture *f, const char *text)
 {
@@ -315,13 +326,14 @@ EXECUTOR_TEST(periodic_device_check)
 		assert_has(e->text, row->text);
 		assert_true(*row->text || !*e->text);
 	}
-	/* the next one in an interval, more or less */
+	/* The next check is due after roughly one interval. */
 	next = fencing_deadline(f->fencing);
-	assert_in_range(ha_time_since(next, clock_boottime()), 50 * USEC_PER_SEC, 66 * USEC_PER_SEC);
+	assert_in_range(ha_time_since(next, clock_boottime()), 50 * USEC_PER_SEC,
+			66 * USEC_PER_SEC);
 	assert_null(fencing_get_history_record(f->fencing, 0));
 }
 
-/* None while an order is carried out; one that is under way is ended, without a result. */
+/* No check starts during a fence action, and a check in progress is aborted without a result. */
 EXECUTOR_TEST(fence_action_preempts_check)
 {
 	start_device_check(f, HANGS);
@@ -331,14 +343,15 @@ EXECUTOR_TEST(fence_action_preempts_check)
 	await_jobs(f);
 	assert_int_equal(f->w.queue.n, 0);
 	assert_int_equal(f->fencing->devices[0].state, FENCE_DEVICE_UNKNOWN);
-	assert_true(has_pending_timer(f)); /* it is made again */
-	request_power_off(f, 6, 0, "touch $D/up2; while [ ! -e $D/go ]; do sleep 0.01; done\n" CONFIRMED);
+	assert_true(has_pending_timer(f)); /* The check is rescheduled. */
+	request_power_off(f, 6, 0,
+			  "touch $D/up2; while [ ! -e $D/go ]; do sleep 0.01; done\n" CONFIRMED);
 	await_file(f, "up2");
 	start_device_check(f, HANGS);
 	assert_null(f->fencing->jobs->next);
 }
 
-/* Until no job of this node's own is left. */
+/* Runs the jobs that target the local node until none is left. */
 static void run_local_node_jobs(struct fixture *f)
 {
 	f->fencing->check_at[0] = clock_boottime();
@@ -346,10 +359,13 @@ static void run_local_node_jobs(struct fixture *f)
 	await_jobs(f);
 }
 
-/* X14: it takes its storage back, by every level; only what is news is said. */
+/*
+ * A returning node restores its storage access on every level, and logs only changes of the outcome
+ * (X14).
+ */
 EXECUTOR_TEST(node_restores_its_storage_access)
 {
-	fencing_on_lease_regained(f->fencing); /* there is none to take back */
+	fencing_on_lease_regained(f->fencing); /* No device cuts storage yet. */
 	assert_false(has_pending_timer(f));
 	f->config.fencing.devices[0].cuts = f->config.fencing.devices[1].cuts = FENCE_CUTS_STORAGE;
 	f->config.nodes[0].n_fence_levels = 2;
@@ -377,7 +393,7 @@ EXECUTOR_TEST(reload_keeps_device_state)
 
 	start_device_check(f, CHECK("true", "true"));
 	await_core_event(f, CORE_EVENT_FENCE_CHECK);
-	/* the levels change places, and there is a third device */
+	/* Swap the levels and add a third device. */
 	f->config.nodes[1].fence[0].devices[0].device = 1;
 	f->config.nodes[1].fence[1].devices[0].device = 0;
 	f->config.nodes[1].fence[1].n_devices = 2;
@@ -393,11 +409,14 @@ EXECUTOR_TEST(reload_keeps_device_state)
 	assert_true(fencing->check_at[0].us == HA_TIME_NEVER.us);
 	assert_string_equal(fencing_get_device(f->fencing, 2)->target_name, "n2");
 	assert_null(fencing_get_device(f->fencing, 3));
-	/* X20: the level that only moved is still verified, and the core is told so */
-	assert_int_equal(await_core_event(f, CORE_EVENT_FENCE_CHECK)->event.fence_check.unverified, 2);
+	/*
+	 * The level that has only moved is still verified, and the core is notified of that (X20).
+	 */
+	assert_int_equal(await_core_event(f, CORE_EVENT_FENCE_CHECK)->event.fence_check.unverified,
+			 2);
 }
 
-/* ---- by hand ---- */
+/* ---- manual requests ---- */
 
 static void on_step(const struct fence_step *step, void *userdata)
 {
@@ -419,11 +438,11 @@ static void on_end(const struct fence_end *end, void *userdata)
 static int submit_manual_request(struct fixture *f, enum fence_op verb, uint8_t target)
 {
 	struct fence_manual_request request = {.action = verb,
-					   .target = target,
-					   .uid = 4,
-					   .step = on_step,
-					   .end = on_end,
-					   .userdata = f};
+					       .target = target,
+					       .uid = 4,
+					       .step = on_step,
+					       .end = on_end,
+					       .userdata = f};
 	char errmsg[FENCE_ERRMSG_SIZE] = "";
 	int r = fencing_start_manual_request(f->fencing, &request, errmsg);
 
@@ -431,7 +450,7 @@ static int submit_manual_request(struct fixture *f, enum fence_op verb, uint8_t 
 	return r;
 }
 
-/* Returns whether it went well. */
+/* Runs a manual request to completion and returns whether it succeeded. */
 static bool run_manual_request(struct fixture *f, enum fence_op verb, const char *text)
 {
 	set_fence_script(f, text);
@@ -459,15 +478,21 @@ EXECUTOR_TEST(manual_off_falls_back_to_level_2)
 	assert_int_equal(f->w.events[0].id, EVENT_FENCE_COMMAND);
 	assert_int_equal(f->w.events[0].arg[1], 0);
 	assert_int_equal(f->w.events[1].arg[0], FENCE_OP_OFF);
-	assert_int_equal(f->w.events[1].arg[1], 2); /* confirmed */
+	assert_int_equal(f->w.events[1].arg[1], 2); /* Confirmed. */
 	assert_log("n1 n2 1 off\nn1 n2 2 off\n");
 	assert_true(e->fenced.since.us > 0 && e->fenced.since.us <= clock_boottime().us);
-	/* no life of it is known: it was off then, and that is all */
+	/*
+	 * No incarnation of the target is known, so the event says only that it was off at that
+	 * time.
+	 */
 	run_manual_request(f, FENCE_OP_OFF, CONFIRMED);
 	assert_int_equal(await_core_event(f, CORE_EVENT_FENCED)->event.fenced.incarnation, 0);
 }
 
-/* X16: an unverified level may be used by hand, but proves nothing. A faulty one is not used. */
+/*
+ * An administrator may use an unverified level, but it confirms nothing. A faulty level is not used
+ * at all (X16).
+ */
 EXECUTOR_TEST(unverified_level_confirms_nothing)
 {
 	set_verification(f, FENCE_UNVERIFIED);
@@ -520,13 +545,18 @@ EXECUTOR_TEST(off_counts_in_a_failed_check)
 	assert_int_equal(verify_local_level(f, READS("0", "off") FAILED), FENCE_READS_OFF);
 }
 
-/* The owner of a disk has reserved it, so the other nodes cannot write to it. */
+/*
+ * The owner of a disk has reserved it, so a node that reads "off" for its own access is no sign of
+ * a fault.
+ */
 EXECUTOR_TEST(reserved_disk_may_read_off)
 {
 	f->config.fencing.devices[0].cuts = FENCE_CUTS_STORAGE;
-	assert_int_equal(verify_local_level(f, READS("0", "off") END("done", "off")), FENCE_UNVERIFIED);
+	assert_int_equal(verify_local_level(f, READS("0", "off") END("done", "off")),
+			 FENCE_UNVERIFIED);
 	f->config.fencing.devices[0].agent = format_text("fence_holdfast_scsi");
-	assert_int_equal(verify_local_level(f, READS("0", "off") END("done", "off")), FENCE_SEEN_ON);
+	assert_int_equal(verify_local_level(f, READS("0", "off") END("done", "off")),
+			 FENCE_SEEN_ON);
 }
 
 EXECUTOR_TEST(storage_is_no_power_supply)
@@ -536,8 +566,9 @@ EXECUTOR_TEST(storage_is_no_power_supply)
 		(struct fence_level_config){.n_devices = 2, .devices = {{0}, {1}}};
 	assert_int_equal(verify_local_level(f, READS("0", "on") READS("1", "on") END("done", "on")),
 			 FENCE_SEEN_ON);
-	assert_int_equal(verify_local_level(f, READS("0", "off") READS("1", "on") END("done", "on")),
-			 FENCE_READS_OFF);
+	assert_int_equal(
+		verify_local_level(f, READS("0", "off") READS("1", "on") END("done", "on")),
+		FENCE_READS_OFF);
 }
 
 EXECUTOR_TEST(invalid_manual_request_is_rejected)
@@ -551,7 +582,7 @@ EXECUTOR_TEST(invalid_manual_request_is_rejected)
 	assert_int_equal(f->w.n_events, 0);
 }
 
-/* All levels are looked at, and all count. */
+/* "status" and "test" use all levels, and every level affects the result. */
 EXECUTOR_TEST(status_and_test_use_all_levels)
 {
 	assert_true(run_manual_request(
@@ -560,7 +591,7 @@ EXECUTOR_TEST(status_and_test_use_all_levels)
 	assert_int_equal(f->end.power, FENCE_READ_ON);
 	assert_int_equal(f->w.n_events, 0);
 	assert_false(run_manual_request(f, FENCE_OP_TEST, AT_LEVEL_2(END("done", "on"))));
-	assert_int_equal(f->w.n_events, 1); /* only how it ended */
+	assert_int_equal(f->w.n_events, 1); /* Only the outcome is logged. */
 	assert_log("n1 n2 1 status\nn1 n2 2 status\nn1 n2 1 test\nn1 n2 2 test\n");
 }
 
@@ -572,10 +603,10 @@ EXECUTOR_TEST(detached_request_still_completes)
 	assert_false(fencing_detach_client(f->fencing, f));
 	await_jobs(f);
 	assert_int_equal(f->n_ends + f->n_steps, 0);
-	assert_int_equal(f->w.events[1].arg[1], 1); /* done */
+	assert_int_equal(f->w.events[1].arg[1], 1); /* Done. */
 }
 
-/* The cluster's own order goes first. */
+/* A request from the core preempts a manual one. */
 EXECUTOR_TEST(core_request_preempts_manual_one)
 {
 	set_fence_script(f, HANGS);
@@ -585,13 +616,13 @@ EXECUTOR_TEST(core_request_preempts_manual_one)
 	await_done(f, 5, RESOURCE_RESULT_OK);
 	await_end(f);
 	assert_false(f->end.ok);
-	assert_int_equal(f->w.events[1].arg[1], 3);   /* failed */
-	assert_log("n1 n2 1 cycle\nn1 n2 1 off\n"); /* no second level */
+	assert_int_equal(f->w.events[1].arg[1], 3); /* Failed. */
+	assert_log("n1 n2 1 cycle\nn1 n2 1 off\n"); /* The manual request did not try level 2. */
 	request_fence_action(f, 6, 0, FENCE_COMMAND_OFF);
 	assert_int_equal(submit_manual_request(f, FENCE_OP_ON, 1), -EBUSY);
 }
 
-/* ---- while an order waits ---- */
+/* ---- power readings while a fence request is delayed ---- */
 
 static void configure_even_split(struct fixture *f)
 {
@@ -600,16 +631,20 @@ static void configure_even_split(struct fixture *f)
 	f->config.nodes[0].n_fence_levels = 1;
 }
 
-/* It is read once, before it counts as unreachable, and switched on a while later. */
+/*
+ * The power state of a late peer is read once, before the peer counts as unreachable. If it is off,
+ * it is powered on a little later.
+ */
 EXECUTOR_TEST(late_peer_is_read_early)
 {
 	configure_even_split(f);
 	set_fence_script(f, END("done", "off"));
 	fencing_on_peer_late(f->fencing, 1);
 	await_jobs(f);
-	fencing_on_peer_late(f->fencing, 1); /* again and again */
+	fencing_on_peer_late(f->fencing, 1); /* A repeated call starts no job. */
 	assert_null(f->fencing->jobs);
-	assert_int_equal(f->w.queue.n, 0); /* it is no proof before an order needs one */
+	/* The reading is not reported until a fence request needs it. */
+	assert_int_equal(f->w.queue.n, 0);
 	assert_false(has_pending_timer(f));
 	fencing_on_fence_delayed(f->fencing, 1);
 	assert_int_equal(await_core_event(f, CORE_EVENT_FENCED)->event.fenced.node, 1);
@@ -623,16 +658,20 @@ EXECUTOR_TEST(late_peer_is_read_early)
 	assert_int_equal(f->w.events[1].id, EVENT_FENCE_ON);
 	assert_false(has_pending_timer(f));
 	set_fence_script(f, END("done", "on"));
-	fencing_on_fence_delayed(f->fencing, 1); /* it has power by now */
+	fencing_on_fence_delayed(f->fencing, 1); /* The peer has power by now. */
 	await_jobs(f);
 	assert_int_equal(f->w.queue.n, 0);
 	assert_false(has_pending_timer(f));
 }
 
-/* What has begun counts when it ends; and one that was on then is read again. */
+/*
+ * A reading in progress counts when it completes. A peer that was on at the early reading is read
+ * again.
+ */
 EXECUTOR_TEST(early_reading_counts_or_is_repeated)
 {
-	fencing_on_peer_late(f->fencing, 1); /* nobody would wait */
+	/* Without an even split no request would be delayed. */
+	fencing_on_peer_late(f->fencing, 1);
 	assert_null(f->fencing->jobs);
 	configure_even_split(f);
 	set_fence_script(f, END("done", "on"));
@@ -649,7 +688,7 @@ EXECUTOR_TEST(early_reading_counts_or_is_repeated)
 	assert_log("n1 n2 1 status\nn1 n2 1 status\nn1 n2 1 status\n");
 }
 
-/* X16: "off" from an unverified device does not mean that the node is already off. */
+/* "Off" from an unverified device does not mean that the node is already off (X16). */
 EXECUTOR_TEST(unverified_is_not_read)
 {
 	configure_even_split(f);
@@ -659,7 +698,7 @@ EXECUTOR_TEST(unverified_is_not_read)
 	assert_null(f->fencing->jobs);
 }
 
-/* ---- switching on again ---- */
+/* ---- powering on again ---- */
 
 static const char *power_on_failure_text(const struct fixture *f)
 {
@@ -706,7 +745,7 @@ EXECUTOR_TEST(on_waits_for_repeated_off)
 	assert_log("n1 n2 1 off\nn1 n2 1 off\nn1 n2 1 on\n");
 }
 
-/* ---- this server itself ---- */
+/* ---- self-fencing ---- */
 
 EXECUTOR_TEST(self_fencing_tries_each_level)
 {

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Parameters of fence agents: the standard input, the command line, checks with names. */
+/*
+ * Tests the parameters of fence agents: parsing of standard input and of the command line, and
+ * validation errors that name the parameter.
+ */
 #include "fence/agents/api_internal.h"
 #include "tests/unit/test.h"
 
@@ -34,7 +37,10 @@ static const struct fence_driver driver = {
 	.actions = FENCE_ACTION_BIT(FENCE_ACTION_OFF) | FENCE_ACTION_BIT(FENCE_ACTION_STATUS),
 };
 
-/* Input and check; the complaint, or "". The buffer stays, as the values point into it. */
+/*
+ * Parses and validates the input. Returns the error message, or "". The buffer is static because
+ * the values point into it.
+ */
 static const char *parse_stdin_text(struct fence_args *args, const char *text)
 {
 	static char buffer[4096];
@@ -55,25 +61,27 @@ TEST(valid_input_is_parsed)
 {
 	struct fence_args a;
 
-	assert_string_equal(parse_stdin_text(&a, "# a comment\n\n  action=OFF\nip=10.0.0.1\nip=10.0.0.2\n"
+	assert_string_equal(
+		parse_stdin_text(&a, "# a comment\n\n  action=OFF\nip=10.0.0.1\nip=10.0.0.2\n"
 				     "password=a=b #c \nnodename=n1\nplus=yes\npower_timeout=1.5\n"
 				     "pcmk_host_map=x\nport=\n"),
-			    "");
+		"");
 	assert_int_equal(fence_args_get_action(&a), FENCE_ACTION_OFF);
-	assert_string_equal(fence_args_get_string(&a, "ip"), "10.0.0.2");      /* the last one counts */
-	assert_string_equal(fence_args_get_string(&a, "password"), "a=b #c "); /* as it is */
-	assert_int_equal(fence_args_get_integer(&a, "port"), 623);	      /* empty: not given */
+	assert_string_equal(fence_args_get_string(&a, "ip"), "10.0.0.2"); /* The last value wins. */
+	assert_string_equal(fence_args_get_string(&a, "password"), "a=b #c "); /* Taken verbatim. */
+	/* An empty value counts as unset. */
+	assert_int_equal(fence_args_get_integer(&a, "port"), 623);
 	assert_true(fence_args_get_bool(&a, "plus"));
 	assert_int_equal(fence_args_get_duration_us(&a, "power_timeout"), 1500000);
 	assert_int_equal(fence_args_get_duration_us(&a, "login_timeout"), 5000000);
 	assert_null(a.unknown);
-	/* Old names, no newline at the end, an empty password. */
+	/* Deprecated names, no final newline, and an empty password. */
 	assert_string_equal(parse_stdin_text(&a, "option=status\nipaddr=::1\npasswd="), "");
 	assert_string_equal(fence_args_get_string(&a, "ip"), "::1");
 	assert_string_equal(fence_args_get_string(&a, "password"), "");
 	assert_int_equal(fence_args_get_action(&a), FENCE_ACTION_STATUS);
 	assert_string_equal(parse_stdin_text(&a, "action=off\nfrob=1\n"), "");
-	assert_string_equal(a.unknown, "frob"); /* ignored, as the interface says, but told */
+	assert_string_equal(a.unknown, "frob"); /* Ignored, as the API requires, but reported. */
 }
 
 TEST(invalid_input_is_rejected)
@@ -83,7 +91,7 @@ TEST(invalid_input_is_rejected)
 	} rows[] = {
 		{"", "action is missing"},
 		{"action=frob\n", "action=frob is not known to fence_test"},
-		{"action=on\n", "action=on is not known"}, /* this driver has none */
+		{"action=on\n", "action=on is not known"}, /* This driver lacks "on". */
 		{"action=\n", "action is missing"},
 		{"action=off\nport=0\n", "port=0 is not a number from 1 to 65535"},
 		{"action=off\nport=65536\n", "port=65536"},
@@ -109,7 +117,7 @@ TEST(invalid_input_is_rejected)
 
 		if (!strstr(message, rows[i].complaint))
 			fail_msg("%s: said \"%s\"", rows[i].text, message);
-		assert_null(strstr(message, "secretword")); /* it may be a password */
+		assert_null(strstr(message, "secretword")); /* The line may be a password. */
 	}
 }
 
@@ -164,7 +172,7 @@ TEST(command_line_options)
 	assert_true(fence_args_get_bool(&args, "verbose"));
 	assert_string_equal(parse_command_line(&args, 2, olds), "");
 	assert_string_equal(fence_args_get_string(&args, "ip"), "::1");
-	/* an empty value is not the next word */
+	/* An empty value must not consume the next argument. */
 	assert_string_equal(parse_command_line(&args, 3, none), "");
 	assert_null(fence_args_get_string(&args, "ip"));
 	assert_string_equal(fence_args_get_string(&args, "action"), "off");
@@ -175,11 +183,12 @@ TEST(command_line_options)
 		assert_null(strstr(message, "hunter2"));
 		assert_null(fence_args_get_string(&args, "password"));
 	}
-	/* What was there already is wiped: ps shows it no longer. */
+	/* The password is wiped from argv, so that ps no longer shows it. */
 	assert_true(secret[0] == '\0' && joined[2] == '\0' && with[strlen("--password=")] == '\0');
 	assert_non_null(strstr(parse_command_line(&args, 2, bad4), "argument 1 is no option"));
 	assert_non_null(strstr(parse_command_line(&args, 2, bad5), "option -o needs a value"));
-	assert_string_equal(parse_command_line(&args, 2, bad6), "argument 1 is no option, see --help");
+	assert_string_equal(parse_command_line(&args, 2, bad6),
+			    "argument 1 is no option, see --help");
 }
 
 TEST(metadata_xml)

@@ -20,7 +20,7 @@ static struct fence_args args;
 static struct redfish_settings settings;
 static struct redfish_system parsed_system;
 
-/* The error, or "". */
+/* Returns the error message, or "". */
 static const char *parse_settings(const char *text)
 {
 	static const struct fence_driver driver = {.name = "redfish",
@@ -50,12 +50,14 @@ static const json_t *parse_quoted_json(const char *text)
 	return json;
 }
 
-/* The error, or "". */
+/* Returns the error message, or "". */
 static const char *parse_system(const char *text)
 {
 	parsed_system = (struct redfish_system){0};
-	return redfish_system_parse(parse_quoted_json(text), HOST, SYSTEM, &parsed_system, &error) < 0 ? error.text
-										   : "";
+	return redfish_system_parse(parse_quoted_json(text), HOST, SYSTEM, &parsed_system, &error) <
+			       0
+		       ? error.text
+		       : "";
 }
 
 static enum redfish_state parse_power_state(const char *properties)
@@ -91,7 +93,8 @@ TEST(host_address_forms)
 TEST(settings_are_validated)
 {
 	assert_string_equal(parse_settings(LOGIN "ip=b\nssl_pin=" PIN ";" PIN), "");
-	assert_int_equal(settings.reply_us, 10 * USEC_PER_SEC); /* not the common default */
+	/* Differs from the common default. */
+	assert_int_equal(settings.reply_us, 10 * USEC_PER_SEC);
 	assert_contains(parse_settings(LOGIN "ip=b\nssl_pin=/etc/key.pem"), "not of the form");
 	assert_contains(parse_settings(LOGIN "ip=b\nssl_pin=" PIN ";"), "not of the form");
 	assert_contains(parse_settings(LOGIN "ip=b\nssl_insecure=1\nssl_pin=" PIN), "contradicts");
@@ -145,7 +148,8 @@ TEST(only_exact_off_counts_as_off)
 
 	for (size_t i = 0; i < FENCE_LENGTH(unknown); i++)
 		assert_int_equal(parse_power_state(unknown[i]), REDFISH_STATE_UNKNOWN);
-	assert_int_equal(parse_power_state("'PowerState':'PoweringOff'"), REDFISH_STATE_POWERING_OFF);
+	assert_int_equal(parse_power_state("'PowerState':'PoweringOff'"),
+			 REDFISH_STATE_POWERING_OFF);
 	assert_int_equal(parse_power_state("'PowerState':'Off','Status':{'State':'Disabled'}"),
 			 REDFISH_STATE_OFF);
 	/* Defects elsewhere in the resource do not prevent fencing. */
@@ -168,14 +172,15 @@ TEST(reset_action_is_parsed)
 	assert_string_equal(parsed_system.reset, SYSTEM "/R");
 	assert_true(parsed_system.resets & 1U << REDFISH_RESET_FORCE_OFF);
 	parse_power_state("'Actions':{'#ComputerSystem.Reset':{'target':'" SYSTEM "2/R',"
-		 "'ResetType@Redfish.AllowableValues':[7,'Nmi','PushPowerButton']}}");
+			  "'ResetType@Redfish.AllowableValues':[7,'Nmi','PushPowerButton']}}");
 	assert_string_equal(parsed_system.reset, "");
 	assert_int_equal(parsed_system.resets, 1U << REDFISH_RESET_NMI);
 }
 
 TEST(identity_is_parsed)
 {
-	parse_power_state("'UUID':null,'SerialNumber':'S1\\u0000\\u0000','SKU':'K','HostName':'a\\nuuid=1'");
+	parse_power_state(
+		"'UUID':null,'SerialNumber':'S1\\u0000\\u0000','SKU':'K','HostName':'a\\nuuid=1'");
 	assert_string_equal(parsed_system.uuid, "");
 	assert_string_equal(parsed_system.serial, "S1");
 	assert_string_equal(parsed_system.name, "a?uuid=1");
@@ -196,25 +201,29 @@ TEST(collection_needs_exactly_one_member)
 	char path[REDFISH_PATH_SIZE] = "";
 
 	for (size_t i = 0; i < FENCE_LENGTH(refused); i++) {
-		assert_true(redfish_get_only_system(parse_quoted_json(refused[i]), HOST, path, &error) < 0);
+		assert_true(redfish_get_only_system(parse_quoted_json(refused[i]), HOST, path,
+						    &error) < 0);
 		assert_string_equal(path, "");
 	}
 	assert_int_equal(
-		redfish_get_only_system(parse_quoted_json("{'Members':[{'@odata.id':'/a'}]}"), HOST, path, &error),
+		redfish_get_only_system(parse_quoted_json("{'Members':[{'@odata.id':'/a'}]}"), HOST,
+					path, &error),
 		0);
 	assert_string_equal(path, "/a");
 }
 
 TEST(errors_and_tasks)
 {
-	const json_t *json = parse_quoted_json("{'error':{'message':'general','@Message.ExtendedInfo':"
-				   "[{'MessageId':'IDRAC.2.4.RAC0218'}]}}");
+	const json_t *json =
+		parse_quoted_json("{'error':{'message':'general','@Message.ExtendedInfo':"
+				  "[{'MessageId':'IDRAC.2.4.RAC0218'}]}}");
 	char text[REDFISH_TEXT_SIZE];
 
 	redfish_extract_message(json, text);
 	assert_string_equal(text, "IDRAC.2.4.RAC0218");
 	assert_true(redfish_is_session_limit(json));
-	json = parse_quoted_json("{'TaskState':'Exception','Messages':[{'Message':'a'},{'Message':'b'}]}");
+	json = parse_quoted_json(
+		"{'TaskState':'Exception','Messages':[{'Message':'a'},{'Message':'b'}]}");
 	redfish_extract_message(json, text);
 	assert_string_equal(text, "b");
 	assert_false(redfish_is_session_limit(json));

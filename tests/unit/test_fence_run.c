@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Programs that fence agents run, the deadline, root-only files. Needs root, as what it tests. */
+/*
+ * Tests how fence agents run programs, their overall deadline, and their checks that files belong
+ * to root. Like the code under test, it relies on files that count as root's.
+ */
 #include "fence/agents/api_internal.h"
 #include "fence/agents/run.h"
 
@@ -36,7 +39,7 @@ static const char *write_test_file(const char *name, mode_t mode, const char *te
 static int setup(void **state)
 {
 	(void)state;
-	strcpy(dir, "/tmp/holdfast-fence-XXXXXX"); /* /tmp is sticky, which is allowed */
+	strcpy(dir, "/tmp/holdfast-fence-XXXXXX"); /* /tmp is sticky, which is allowed. */
 	return mkdtemp(dir) ? 0 : -1;
 }
 
@@ -49,10 +52,11 @@ static int teardown(void **state)
 	return system(command);
 }
 
-/* Its text says how it ended. */
+/* Runs a program. The `text` of the result describes how it ended. */
 static struct proc_result run_program(const char *path, char *out, size_t size, uint64_t us)
 {
-	struct proc_output output = {.inherit_stderr = true, .data = out, .size = size, .max_total = size};
+	struct proc_output output = {
+		.inherit_stderr = true, .data = out, .size = size, .max_total = size};
 	const struct proc_program program = {.argv = (char *[]){(char *)(uintptr_t)path, NULL},
 					     .timeout_us = us};
 	struct proc_result end;
@@ -70,22 +74,23 @@ TEST(output_and_exit_status)
 		{"a", "#!/bin/sh\necho hello; echo no >&2; exit 3\n", "exit status 3", 0700},
 		{"b", "#!/bin/sh\nkill -9 $$\n", "killed by signal 9", 0700},
 		{"c", "no program\n", "cannot execute the program: Permission denied", 0600},
-		/* Whoever holds the output open in the background does not hold us. */
+		/* A background process that keeps the output open must not block the caller. */
 		{"d", "#!/bin/sh\nsleep 60 & echo hello\n", "", 0700},
 	};
 
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
 		char out[16] = "";
 
-		assert_string_equal(run_program(write_test_file(rows[i].name, rows[i].mode, rows[i].text), out,
-					sizeof out, 10000000)
-					    .text,
-				    rows[i].says);
+		assert_string_equal(
+			run_program(write_test_file(rows[i].name, rows[i].mode, rows[i].text), out,
+				    sizeof out, 10000000)
+				.text,
+			rows[i].says);
 		assert_string_equal(out, strstr(rows[i].text, "hello") ? "hello\n" : "");
 	}
 }
 
-/* The group is killed as one, the script and what it started. */
+/* The whole process group is killed: the script and its children. */
 TEST(timeout_kills_process_group)
 {
 	char text[256], out[16], path[128];
@@ -102,7 +107,7 @@ TEST(timeout_kills_process_group)
 	assert_non_null(f);
 	assert_int_equal(fscanf(f, "%d", &pid), 1);
 	fclose(f);
-	for (int i = 0; i < 500 && kill(pid, 0) == 0; i++) { /* until init has reaped it */
+	for (int i = 0; i < 500 && kill(pid, 0) == 0; i++) { /* Wait until init has reaped it. */
 		char stat_path[64], line[128] = "";
 
 		snprintf(stat_path, sizeof stat_path, "/proc/%d/stat", pid);
@@ -118,7 +123,7 @@ TEST(timeout_kills_process_group)
 	assert_int_equal(kill(pid, 0), -1);
 }
 
-/* The exit code of `body` in a process of its own, and what it wrote to standard error. */
+/* Runs `body` in a child process. Returns its exit code and stores its standard error output. */
 static int run_in_child(void (*body)(void), char *stderr_text, size_t size)
 {
 	int ends[2], status;
@@ -167,10 +172,13 @@ TEST(deadline_ends_hanging_agent)
 	char stderr_text[256];
 	ha_time begin = clock_boottime();
 
-	assert_int_equal(run_in_child(hang_past_deadline, stderr_text, sizeof stderr_text), FENCE_EXIT_FAILED);
+	assert_int_equal(run_in_child(hang_past_deadline, stderr_text, sizeof stderr_text),
+			 FENCE_EXIT_FAILED);
 	assert_string_equal(stderr_text, "fence_test: deadline of 0.3 s reached\n");
-	assert_int_equal(run_in_child(hang_after_confirmation, stderr_text, sizeof stderr_text), FENCE_EXIT_OK);
-	assert_int_equal(run_in_child(hang_in_script, stderr_text, sizeof stderr_text), FENCE_EXIT_FAILED);
+	assert_int_equal(run_in_child(hang_after_confirmation, stderr_text, sizeof stderr_text),
+			 FENCE_EXIT_OK);
+	assert_int_equal(run_in_child(hang_in_script, stderr_text, sizeof stderr_text),
+			 FENCE_EXIT_FAILED);
 	assert_true(ha_time_since(clock_boottime(), begin) < 20000000);
 }
 
@@ -181,7 +189,8 @@ TEST(file_of_another_user_is_rejected)
 	struct fence_error error;
 
 	assert_int_equal(chown(write_test_file("s", 0600, "x"), 65534, 65534), 0);
-	assert_true(fence_check_path_permissions(write_test_file("s", 0600, "x"), true, real, &error) < 0);
+	assert_true(fence_check_path_permissions(write_test_file("s", 0600, "x"), true, real,
+						 &error) < 0);
 	assert_non_null(strstr(error.text, "does not belong to root"));
 	assert_int_equal(unlink(write_test_file("s", 0600, "x")), 0);
 }
@@ -191,16 +200,25 @@ TEST(path_permission_checks)
 	char real[FENCE_PATH_SIZE], link_path[128], inner[128], path[160];
 	struct fence_error error;
 
-	assert_int_equal(fence_check_path_permissions(write_test_file("s", 0600, "x"), true, real, &error), 0);
-	assert_int_equal(fence_check_path_permissions(write_test_file("s", 0640, "x"), false, real, &error), 0);
-	assert_true(fence_check_path_permissions(write_test_file("s", 0640, "x"), true, real, &error) < 0);
+	assert_int_equal(
+		fence_check_path_permissions(write_test_file("s", 0600, "x"), true, real, &error),
+		0);
+	assert_int_equal(
+		fence_check_path_permissions(write_test_file("s", 0640, "x"), false, real, &error),
+		0);
+	assert_true(fence_check_path_permissions(write_test_file("s", 0640, "x"), true, real,
+						 &error) < 0);
 	assert_non_null(strstr(error.text, "can be read by users other"));
-	assert_true(fence_check_path_permissions(write_test_file("s", 0620, "x"), false, real, &error) < 0);
+	assert_true(fence_check_path_permissions(write_test_file("s", 0620, "x"), false, real,
+						 &error) < 0);
 	assert_non_null(strstr(error.text, "can be written by users other"));
 	assert_true(fence_check_path_permissions("relative", true, real, &error) < 0);
 	assert_true(fence_check_path_permissions(dir, true, real, &error) < 0);
 	assert_true(fence_check_path_permissions("/nowhere/at/all", true, real, &error) < 0);
-	/* What a link leads to is checked; a folder of others is not trusted. */
+	/*
+	 * The target of a symlink is checked, and a directory that other users can write is not
+	 * trusted.
+	 */
 	snprintf(link_path, sizeof link_path, "%s/link", dir);
 	assert_int_equal(symlink(write_test_file("t", 0600, "x"), link_path), 0);
 	assert_int_equal(fence_check_path_permissions(link_path, true, real, &error), 0);
@@ -233,37 +251,48 @@ static const char *load_secret_from(const char *param, const char *path, const c
 	assert_int_equal(fence_args_init(&args, &driver, &error), 0);
 	assert_int_equal(fence_args_set(&args, param, path), 0);
 	assert_int_equal(fence_args_set(&args, "login_timeout", timeout), 0);
-	return fence_secrets_load(&args, &arena, &error) < 0 ? error.text
-							     : fence_args_get_string(&args, "password");
+	return fence_secrets_load(&args, &arena, &error) < 0
+		       ? error.text
+		       : fence_args_get_string(&args, "password");
 }
 
 TEST(secrets_from_file_and_script)
 {
 	char big[700];
 
-	assert_string_equal(load_secret_from("password_file", write_test_file("p", 0600, "two words\n"), "5"),
-			    "two words");
-	assert_string_equal(load_secret_from("password_file", write_test_file("p", 0600, "bare"), "5"), "bare");
-	assert_string_equal(load_secret_from("password_file", write_test_file("p", 0600, ""), "5"), "");
-	assert_non_null(strstr(load_secret_from("password_file", write_test_file("p", 0600, "a\nb\n"), "5"),
-			       "more than one line"));
+	assert_string_equal(
+		load_secret_from("password_file", write_test_file("p", 0600, "two words\n"), "5"),
+		"two words");
+	assert_string_equal(
+		load_secret_from("password_file", write_test_file("p", 0600, "bare"), "5"), "bare");
+	assert_string_equal(load_secret_from("password_file", write_test_file("p", 0600, ""), "5"),
+			    "");
+	assert_non_null(
+		strstr(load_secret_from("password_file", write_test_file("p", 0600, "a\nb\n"), "5"),
+		       "more than one line"));
 	memset(big, 'x', sizeof big - 1);
 	big[sizeof big - 1] = '\0';
 	assert_non_null(
-		strstr(load_secret_from("password_file", write_test_file("p", 0600, big), "5"), "longer than"));
-	assert_non_null(strstr(load_secret_from("password_file", write_test_file("p", 0644, "x"), "5"),
-			       "read by users other"));
-	assert_string_equal(
-		load_secret_from("password_script", write_test_file("q", 0700, "#!/bin/sh\necho s3cret\n"), "5"),
-		"s3cret");
+		strstr(load_secret_from("password_file", write_test_file("p", 0600, big), "5"),
+		       "longer than"));
 	assert_non_null(
-		strstr(load_secret_from("password_script", write_test_file("q", 0700, "#!/bin/sh\nexit 4\n"), "5"),
+		strstr(load_secret_from("password_file", write_test_file("p", 0644, "x"), "5"),
+		       "read by users other"));
+	assert_string_equal(load_secret_from("password_script",
+					     write_test_file("q", 0700, "#!/bin/sh\necho s3cret\n"),
+					     "5"),
+			    "s3cret");
+	assert_non_null(
+		strstr(load_secret_from("password_script",
+					write_test_file("q", 0700, "#!/bin/sh\nexit 4\n"), "5"),
 		       "exit status 4"));
-	assert_non_null(strstr(
-		load_secret_from("password_script", write_test_file("q", 0700, "#!/bin/sh\nsleep 60\n"), "0.3"),
-		"took longer than 0.3 s"));
 	assert_non_null(
-		strstr(load_secret_from("password_script", write_test_file("q", 0777, "#!/bin/sh\necho x\n"), "5"),
+		strstr(load_secret_from("password_script",
+					write_test_file("q", 0700, "#!/bin/sh\nsleep 60\n"), "0.3"),
+		       "took longer than 0.3 s"));
+	assert_non_null(
+		strstr(load_secret_from("password_script",
+					write_test_file("q", 0777, "#!/bin/sh\necho x\n"), "5"),
 		       "written by users other"));
 }
 

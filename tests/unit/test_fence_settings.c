@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What parameters mean to the IPMI and the Modbus driver. */
+/* Tests how the IPMI and Modbus drivers interpret their parameters. */
 #include "fence/agents/api_internal.h"
 #include "fence/agents/ipmi.h"
 #include "fence/agents/modbus.h"
@@ -10,7 +10,7 @@
 #include <stddef.h>
 #include <string.h>
 
-/* The tables without the drivers, which would want their libraries. */
+/* Only the parameter tables are used, because the real drivers would need their libraries. */
 static const struct fence_driver ipmi = {
 	.name = "ipmi",
 	.params = fence_ipmi_params,
@@ -29,7 +29,7 @@ static struct fence_args args;
 static char buffer[4096];
 static struct fence_error error;
 
-/* False: refused already by the common checks. */
+/* Returns false if the common validation already rejects the input. */
 static bool parse_driver_input(const struct fence_driver *driver, const char *text)
 {
 	error.text[0] = '\0';
@@ -41,13 +41,17 @@ static bool parse_driver_input(const struct fence_driver *driver, const char *te
 
 static const char *ipmi_settings_error(const char *text, struct fence_ipmi_settings *s)
 {
-	return parse_driver_input(&ipmi, text) && fence_ipmi_parse_settings(&args, s, &error) == 0 ? "" : error.text;
+	return parse_driver_input(&ipmi, text) && fence_ipmi_parse_settings(&args, s, &error) == 0
+		       ? ""
+		       : error.text;
 }
 
 static const char *modbus_settings_error(const char *text, struct fence_modbus_settings *s)
 {
-	return parse_driver_input(&modbus, text) && fence_modbus_parse_settings(&args, s, &error) == 0 ? ""
-										   : error.text;
+	return parse_driver_input(&modbus, text) &&
+			       fence_modbus_parse_settings(&args, s, &error) == 0
+		       ? ""
+		       : error.text;
 }
 
 TEST(valid_ipmi_settings)
@@ -59,26 +63,31 @@ TEST(valid_ipmi_settings)
 	assert_true(s.interface == FENCE_IPMI_LAN_2_0 && s.cipher == -1 && s.privilege == 4);
 	assert_true(!s.username && !s.password && s.kg_bytes == 0);
 	assert_string_equal(
-		ipmi_settings_error("action=off\nip=fe80::1%eth0\nipport=6230\ncipher=17\n"
-			  "username=u\npassword=p\nprivlvl=operator\n"
-			  "hexadecimal_kg=0x00fF10\nworkaround_flags=opensesspriv,authcap\n",
-			  &s),
+		ipmi_settings_error(
+			"action=off\nip=fe80::1%eth0\nipport=6230\ncipher=17\n"
+			"username=u\npassword=p\nprivlvl=operator\n"
+			"hexadecimal_kg=0x00fF10\nworkaround_flags=opensesspriv,authcap\n",
+			&s),
 		"");
 	assert_string_equal(s.host, "[fe80::1%eth0]:6230");
 	assert_true(s.cipher == 17 && s.privilege == 3 && s.kg_bytes == 3);
-	assert_memory_equal(s.kg, "\x00\xff\x10", 3); /* a zero byte is a byte of the key */
+	assert_memory_equal(s.kg, "\x00\xff\x10", 3); /* A zero byte is part of the key. */
 	assert_true(s.workarounds == (0x10 | 0x01));
 	assert_string_equal(ipmi_settings_error("action=off\nip=[::1]\n", &s), "");
 	assert_string_equal(s.host, "[::1]:623");
 	assert_string_equal(
-		ipmi_settings_error("action=off\nip=b\nlanplus=0\nauth=md2\nworkaround_flags=idzero\n", &s),
+		ipmi_settings_error(
+			"action=off\nip=b\nlanplus=0\nauth=md2\nworkaround_flags=idzero\n", &s),
 		"");
-	assert_true(s.interface == FENCE_IPMI_LAN_1_5 && s.authentication == 1 && s.workarounds == 2);
+	assert_true(s.interface == FENCE_IPMI_LAN_1_5 && s.authentication == 1 &&
+		    s.workarounds == 2);
 	assert_string_equal(ipmi_settings_error("action=off\ninband=1\n", &s), "");
 	assert_true(s.interface == FENCE_IPMI_IN_BAND);
 	assert_string_equal(s.host, "/dev/ipmi0");
 	assert_string_equal(
-		ipmi_settings_error("action=status\nip=b\nprivlvl=user\nworkaround_flags=none\n", &s), "");
+		ipmi_settings_error("action=status\nip=b\nprivlvl=user\nworkaround_flags=none\n",
+				    &s),
+		"");
 	assert_true(s.privilege == 2 && s.workarounds == 0);
 }
 
@@ -129,13 +138,15 @@ TEST(valid_modbus_settings)
 	const char *names;
 	char line[64];
 
-	assert_string_equal(
-		modbus_settings_error("action=off\nip=10.0.0.1\nplug=0,7/107\nread_offset=100\n", &s), "");
+	assert_string_equal(modbus_settings_error(
+				    "action=off\nip=10.0.0.1\nplug=0,7/107\nread_offset=100\n", &s),
+			    "");
 	assert_true(s.n == 2 && s.outlets[0].write == 0 && s.outlets[0].read == 100 &&
 		    s.outlets[1].write == 7 && s.outlets[1].read == 107);
 	assert_true(s.unit == 1 && s.write_on == 1 && s.write_off == 0 && s.read_on == 1);
 	assert_string_equal(
-		modbus_settings_error("action=off\nip=b\nport=n2\noutlets=n1:0+1,n2:2+3/103,n22:4\n", &s),
+		modbus_settings_error(
+			"action=off\nip=b\nport=n2\noutlets=n1:0+1,n2:2+3/103,n22:4\n", &s),
 		"");
 	assert_true(s.n == 2 && s.outlets[0].write == 2 && s.outlets[1].write == 3 &&
 		    s.outlets[1].read == 103);
@@ -147,10 +158,11 @@ TEST(valid_modbus_settings)
 	assert_string_equal(line, "n22,4");
 	assert_false(fence_modbus_next_outlet_name(&names, line, sizeof line));
 	assert_string_equal(
-		modbus_settings_error("action=off\ndevice=/dev/ttyS0\nbaud=9600\nparity=none\nunit=9\n"
-			    "table=holding\non_value=2\noff_value=1\nread_table=input\n"
-			    "read_on_value=512\nread_off_value=0\nread_mask=512\nplug=5\n",
-			    &s),
+		modbus_settings_error(
+			"action=off\ndevice=/dev/ttyS0\nbaud=9600\nparity=none\nunit=9\n"
+			"table=holding\non_value=2\noff_value=1\nread_table=input\n"
+			"read_on_value=512\nread_off_value=0\nread_mask=512\nplug=5\n",
+			&s),
 		"");
 	assert_true(s.serial && s.baud == 9600 && s.parity == 'N' && s.unit == 9);
 	assert_true(s.write_table == FENCE_MODBUS_HOLDING && s.read_table == FENCE_MODBUS_INPUT);

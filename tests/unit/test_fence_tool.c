@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The process that runs the fence agents of a level, against scripts that play agents. Needs root,
- * for agents and secrets are files of root. */
+/*
+ * Tests the process that runs the fence agents of one level, with scripts as fake agents. Fence
+ * agents and secrets must be files that count as root's.
+ */
 #include "fence/tool.h"
 #include "include/fence.h"
 #include "tests/unit/as_root.h"
@@ -10,7 +12,10 @@
 
 #define SECRET "s3cr3t-w0rd"
 
-/* Plays a fence agent: how is its parameter `mode`, its device's state is a file. */
+/*
+ * A fake fence agent. Its parameter `mode` selects its behaviour, and a file holds the power state
+ * of its device.
+ */
 static const char fake_agent_script[] =
 	"#!/bin/sh\n"
 	"cd \"${0%/*}\" || exit 1\n"
@@ -54,14 +59,14 @@ static const char fake_agent_script[] =
 	"esac\n";
 
 #define UNFENCE_ON_TARGET "<action name='on' on_target='1' automatic='1'/>"
-#define DEVICES		3
+#define DEVICES		  3
 
 struct fixture {
 	char *agent;
 	char *parameters[DEVICES][3], *secrets[2];
 	struct config config;
-	uint8_t self; /* the node that runs it; the target is always n2 */
-	/* of the newest run */
+	uint8_t self; /* The executing node. The target is always n2. */
+	/* The remaining fields describe the latest run. */
 	pid_t pid;
 	int fd;
 	char output[64 * 1024];
@@ -102,7 +107,7 @@ static void set_timeouts(struct fixture *w, uint64_t ms)
 		w->config.fencing.devices[i].timeout_us = ms * USEC_PER_MSEC;
 }
 
-/* One more use of a device in level 1 of n2. */
+/* Adds a device, with an optional plug, to level 1 of n2. */
 static void add_plug(struct fixture *w, uint8_t device, const char *plug)
 {
 	struct fence_level_config *level = &w->config.nodes[1].fence[0];
@@ -112,7 +117,7 @@ static void add_plug(struct fixture *w, uint8_t device, const char *plug)
 	w->config.nodes[1].n_fence_levels = 1;
 }
 
-/* The next device, d1 at first, and its use. */
+/* Defines the next device, starting with d1, and adds it to level 1 of n2. */
 static void add_device(struct fixture *w, const char *mode, const char *plug)
 {
 	uint8_t i = w->config.fencing.n_devices++;
@@ -149,7 +154,7 @@ static int setup(void **state)
 
 #define LEVEL_TEST(what) TEST_WITH(what, struct fixture *w, setup, scratch_remove)
 
-/* ---- runs ---- */
+/* ---- running a level ---- */
 
 static void start_level(struct fixture *w, enum fence_op verb)
 {
@@ -169,7 +174,10 @@ static void start_level(struct fixture *w, enum fence_op verb)
 	w->fd = fds[0];
 }
 
-/* Returns whether it went well, which its last line and its exit code say alike. */
+/*
+ * Reads the output of the run and returns whether it succeeded. The last line and the exit code
+ * must agree.
+ */
 static bool collect_level_result(struct fixture *w)
 {
 	size_t n = 0;
@@ -199,7 +207,7 @@ static bool run_level(struct fixture *w, enum fence_op verb)
 	start_level(w, verb);
 	collect_level_result(w);
 	w->took_us = us_since(begin);
-	assert_true(w->took_us < 20 * USEC_PER_SEC); /* no timeout is as long */
+	assert_true(w->took_us < 20 * USEC_PER_SEC); /* Longer than any timeout. */
 	return w->end.end.ok;
 }
 
@@ -214,7 +222,7 @@ static void assert_action_fails(struct fixture *w, enum fence_op verb, const cha
 	assert_has(w->output, expected);
 }
 
-/* What agents were asked in the newest run. */
+/* Checks the calls that the fake agents received in the latest run. */
 #define assert_calls(lines) assert_string_equal(scratch_read("log"), lines)
 
 /* ---- off ---- */
@@ -234,7 +242,7 @@ LEVEL_TEST(off_is_confirmed_by_status)
 	assert_int_equal(w->end.end.power, FENCE_READ_ON);
 }
 
-/* Whatever an agent does wrong: not confirmed, and why. */
+/* For every kind of agent misbehaviour, the power-off is unconfirmed and the reason is reported. */
 LEVEL_TEST(faulty_agent_is_never_confirmed)
 {
 	static const struct {
@@ -262,7 +270,10 @@ LEVEL_TEST(faulty_agent_is_never_confirmed)
 	}
 }
 
-/* Exit code 2 of `status` without a word, and a state that comes a while after the order. */
+/*
+ * Covers `status` exiting with 2 without any output, and a state that changes only some time after
+ * the command.
+ */
 LEVEL_TEST(confirmed_by_reading)
 {
 	add_device(w, "mute", "");
@@ -273,7 +284,10 @@ LEVEL_TEST(confirmed_by_reading)
 	assert_has(w->output, "Status: ON");
 }
 
-/* Ours have read it by themselves; but of two, each is read when all have been ordered. */
+/*
+ * Holdfast's own agents confirm the power-off themselves. With two devices, however, each is read
+ * again after both have been switched.
+ */
 LEVEL_TEST(builtin_agent_confirms_itself)
 {
 	use_agent(w, "fence_holdfast_player");
@@ -285,7 +299,7 @@ LEVEL_TEST(builtin_agent_confirms_itself)
 	assert_action_fails(w, FENCE_OP_OFF, "d1: told to switch off, but still on");
 }
 
-/* Not both: not off. */
+/* The node is not off unless both devices are off. */
 LEVEL_TEST(all_devices_must_be_off)
 {
 	add_device(w, "ok", "1");
@@ -299,7 +313,7 @@ LEVEL_TEST(all_devices_must_be_off)
 	assert_action_fails(w, FENCE_OP_OFF, "");
 }
 
-/* Plugs of one device come one after the other. */
+/* The plugs of one device are switched sequentially. */
 LEVEL_TEST(plugs_are_switched_in_sequence)
 {
 	add_device(w, "ok", "3");
@@ -311,7 +325,7 @@ LEVEL_TEST(plugs_are_switched_in_sequence)
 	assert_int_equal(config_fence_level_timeout_us(&w->config, 0, 0), 0);
 }
 
-/* Many agents switch and read only one entry of a list. */
+/* A list of plugs is split, because many agents switch and read only one entry of a list. */
 LEVEL_TEST(plug_list_is_split)
 {
 	static const char calls[] = "ok 1 off\nok 2 off\nok 1 status\nok 2 status\n";
@@ -351,7 +365,7 @@ LEVEL_TEST(secret_file_checks)
 	static const struct {
 		const char *text;
 		mode_t mode;
-		const char *says; /* NULL: it is taken */
+		const char *says; /* NULL if the file is accepted. */
 	} table[] = {
 		{SECRET "\n", 0600, NULL},
 		{SECRET, 0400, NULL},
@@ -363,7 +377,7 @@ LEVEL_TEST(secret_file_checks)
 
 	add_device(w, "secret", "");
 	EACH (row, table) {
-		(void)unlink(in_scratch("secret")); /* it may be read-only */
+		(void)unlink(in_scratch("secret")); /* The file may be read-only. */
 		scratch_write("secret", row->text, row->mode);
 		if (row->says) {
 			assert_action_fails(w, FENCE_OP_OFF, row->says);
@@ -385,7 +399,9 @@ LEVEL_TEST(secret_of_another_user)
 	assert_action_fails(w, FENCE_OP_OFF, "does not belong to root");
 }
 
-/* Nor is an agent run that somebody else could have written, or that is not there. */
+/*
+ * A fence agent is not run if a user other than root could have modified it, or if it is missing.
+ */
 LEVEL_TEST(unsafe_or_missing_agent_is_not_run)
 {
 	add_device(w, "ok", "");
@@ -403,16 +419,16 @@ LEVEL_TEST(unsafe_or_missing_agent_is_not_run)
 	assert_calls("");
 }
 
-/* ---- ends ---- */
+/* ---- termination ---- */
 
-/* A number that an agent writes to a file. */
+/* Waits until an agent has written a PID to the file, and returns it. */
 static pid_t read_pid_file(const char *name)
 {
 	WAIT_FOR(atoi(scratch_read(name)) > 1);
 	return atoi(scratch_read(name));
 }
 
-/* Returns the process of an agent that hangs, with no timeout in sight. */
+/* Starts a level whose agent hangs and has a very long timeout. Returns the PID of the agent. */
 static pid_t start_hanging_agent(struct fixture *w)
 {
 	add_device(w, "hang", "");
@@ -421,7 +437,7 @@ static pid_t start_hanging_agent(struct fixture *w)
 	return read_pid_file("pid");
 }
 
-/* What it started ends with it, even in a session of its own. */
+/* SIGTERM kills all descendants, even those in another session. */
 LEVEL_TEST(sigterm_kills_all_descendants)
 {
 	pid_t agent = start_hanging_agent(w), stray = read_pid_file("stray");
@@ -441,21 +457,24 @@ LEVEL_TEST(closed_output_stops_agents)
 	WAIT_FOR(kill(agent, 0) < 0);
 }
 
-/* Killed as nothing can be caught: its agents are killed by the kernel. */
+/* SIGKILL cannot be caught, so the kernel kills the fence agents. */
 LEVEL_TEST(sigkill_also_kills_agents)
 {
 	pid_t agent = start_hanging_agent(w);
 
 	kill_child(w->pid);
 	WAIT_FOR(kill(agent, 0) < 0);
-	(void)kill(-agent, SIGKILL);	      /* what the agent itself had started is left, */
-	(void)kill(read_pid_file("stray"), SIGKILL); /* and this one has a session of its own */
+	(void)kill(-agent, SIGKILL);		     /* The agent's own children survive. */
+	(void)kill(read_pid_file("stray"), SIGKILL); /* This one is in a separate session. */
 	(void)close(w->fd);
 }
 
-/* ---- the other orders ---- */
+/* ---- other actions ---- */
 
-/* An order that only looks: it says this, or with NULL goes well, and switches nothing off. */
+/*
+ * Runs a read-only action, which must not switch anything off. It must fail with the text
+ * `expected`, or succeed if that is NULL.
+ */
 static void check_read_only_action(struct fixture *w, enum fence_op verb, const char *expected)
 {
 	if (expected)
@@ -474,7 +493,7 @@ LEVEL_TEST(check_runs_monitor_and_status)
 	check_read_only_action(w, FENCE_OP_CHECK, "d2:2: monitor: ERROR: Failed: no plug");
 }
 
-/* Only its "monitor" notices a BMC that does not offer ForceOff. */
+/* Only the "monitor" action of the Redfish agent notices a BMC that does not offer ForceOff. */
 LEVEL_TEST(check_of_redfish)
 {
 	use_agent(w, "fence_holdfast_redfish");
@@ -486,7 +505,7 @@ LEVEL_TEST(check_of_redfish)
 LEVEL_TEST(parameters_are_checked_by_metadata)
 {
 	add_device(w, "ok", "1");
-	set_timeouts(w, 60000); /* a loaded machine must not fail the test of the timeout */
+	set_timeouts(w, 60000); /* A loaded machine must not fail the check of the timeout. */
 	check_read_only_action(w, FENCE_OP_TEST, NULL);
 	w->parameters[0][1] = format_text("ipport=many");
 	check_read_only_action(w, FENCE_OP_TEST, "ipport must be a number, not");
@@ -537,11 +556,11 @@ LEVEL_TEST(actions_follow_agent_metadata)
 	run_level(w, FENCE_OP_RESET);
 	assert_calls("ok 1 reboot-cycle\n");
 	assert_has(w->output, "which was not confirmed");
-	/* fence_pve reports a refused cycle as a success */
+	/* A cycle uses off and on, because fence_pve reports a rejected cycle as a success. */
 	run_level(w, FENCE_OP_CYCLE);
 	assert_calls("ok 1 off\nok 1 status\nok 1 on\n");
 	assert_action_fails(w, FENCE_OP_DIAG, "has no action diag");
-	/* off and on by us, but never of this server itself */
+	/* Without a reset action, Holdfast uses off and on, but never for the local node. */
 	write_metadata("");
 	run_level(w, FENCE_OP_RESET);
 	assert_calls("ok 1 off\nok 1 status\nok 1 on\n");
@@ -550,7 +569,7 @@ LEVEL_TEST(actions_follow_agent_metadata)
 	assert_calls("");
 }
 
-/* All of a level are read off before anything is switched on. */
+/* All devices of a level must read off before any is switched on. */
 LEVEL_TEST(cycle_needs_all_devices_off)
 {
 	add_device(w, "ok", "1");
@@ -560,9 +579,9 @@ LEVEL_TEST(cycle_needs_all_devices_off)
 	assert_lacks(scratch_read("log"), " on\n");
 }
 
-/* ---- of the whole configuration ---- */
+/* ---- configuration check ---- */
 
-/* The last problem of it, or "". */
+/* Checks the configuration and returns its last problem, or "". */
 static const char *last_config_problem(const struct fixture *w)
 {
 	struct config_report report = {0};
@@ -585,23 +604,24 @@ LEVEL_TEST(config_check_finds_missing_parameter)
 			    "7: device \"d1\": the fence agent needs the parameter mode");
 }
 
-/* As fence_redfish, whose plug is only another name for its address. */
+/* Models fence_redfish, for which the plug is only another name for the address. */
 LEVEL_TEST(agent_that_ignores_plug_is_rejected)
 {
 	add_device(w, "ok", "1");
-	write_metadata("</actions><parameters><parameter name='port_as_ip'/></parameters><actions>");
+	write_metadata(
+		"</actions><parameters><parameter name='port_as_ip'/></parameters><actions>");
 	assert_has(last_config_problem(w), "refused: device \"d1\": the fence agent ignores plugs");
 	assert_action_fails(w, FENCE_OP_CHECK, "ignores plugs");
 	assert_action_fails(w, FENCE_OP_OFF, "ignores plugs");
 	w->parameters[0][1] = format_text("port_as_ip=1");
 	assert_off_confirmed(w);
 	w->parameters[0][1] = NULL;
-	use_agent(w, "fence_powerman"); /* it has the same metadata, but does use the plug */
+	use_agent(w, "fence_powerman"); /* Same metadata, but it does use the plug. */
 	w->config.fencing.devices[0].agent = w->agent;
 	assert_off_confirmed(w);
 }
 
-/* It would take the name of the target for that of the Proxmox host. */
+/* fence_pve would mistake the name of the target for that of the Proxmox host. */
 LEVEL_TEST(proxmox_gets_no_nodename)
 {
 	use_agent(w, "fence_pve");
@@ -609,8 +629,10 @@ LEVEL_TEST(proxmox_gets_no_nodename)
 	assert_action_fails(w, FENCE_OP_STATUS, "no node");
 }
 
-/* One that takes its parameters from standard input only, and would else reboot a node; and whose
- * interpreter has something to say after the end. */
+/*
+ * This agent reads its parameters only from standard input and would otherwise reboot a node. Its
+ * interpreter also prints warnings around the metadata.
+ */
 LEVEL_TEST(metadata_is_also_requested_on_stdin)
 {
 	static const char script[] =
@@ -627,7 +649,7 @@ LEVEL_TEST(metadata_is_also_requested_on_stdin)
 	assert_calls("metadata ignore\n");
 }
 
-/* As fence_scsi and fence_brocade: off, and read off, but the node runs on. */
+/* Models fence_scsi and fence_brocade: the device reads off, but the node keeps running. */
 LEVEL_TEST(fabric_agent_is_not_power_fencing)
 {
 	static const char errmsg[] = "cuts off storage or network, not power";
@@ -638,19 +660,23 @@ LEVEL_TEST(fabric_agent_is_not_power_fencing)
 	assert_calls("ok 1 off\nok 1 status\n");
 	assert_int_equal(w->end.end.power, FENCE_READ_UNKNOWN);
 	assert_action_fails(w, FENCE_OP_TEST, errmsg);
-	assert_action_fails(w, FENCE_OP_CHECK, errmsg); /* which tells it before a node dies */
+	/* The periodic check reports this before a node fails. */
+	assert_action_fails(w, FENCE_OP_CHECK, errmsg);
 	assert_has(last_config_problem(w), "0 refused: device \"d1\": the fence agent cuts off");
-	/* nor is its word taken if nobody can tell what it does */
+	/* An agent whose metadata is unreadable is not trusted either. */
 	scratch_write("metadata", "<resource-agent><nonsense>", 0600);
 	assert_action_fails(w, FENCE_OP_OFF, "is not XML");
 	assert_action_fails(w, FENCE_OP_CHECK, "is not XML");
 	assert_has(last_config_problem(w), "0 refused: device \"d1\": cannot read the metadata");
-	/* one that is not on this machine may be on others */
+	/* An agent that is missing on this machine may exist on others. */
 	(void)unlink(w->agent);
 	assert_string_equal(last_config_problem(w), "");
 }
 
-/* X13, X14: said to be so; its own node alone gives it back. */
+/*
+ * The device is declared to cut off storage, and only the fenced node itself restores its access
+ * (X13, X14).
+ */
 LEVEL_TEST(storage_fencing_and_unfencing)
 {
 	add_device(w, "ok", "1");
@@ -672,8 +698,7 @@ LEVEL_TEST(action_names_and_time_limits)
 	uint64_t off_us;
 
 	for (int i = 0; i < FENCE_OP_COUNT_; i++)
-		assert_int_equal(fence_op_from_string(fence_op_to_string((enum fence_op)i)),
-				 i);
+		assert_int_equal(fence_op_from_string(fence_op_to_string((enum fence_op)i)), i);
 	assert_int_equal(fence_op_from_string("explode"), -EINVAL);
 	assert_string_equal(fence_power_state_to_string(FENCE_READ_OFF), "off");
 	add_device(w, "ok", "1");
@@ -685,11 +710,11 @@ TEST(missing_arguments_are_usage_error)
 {
 	char *argv[] = {(char[]){"--fence"}, (char[]){"n2"}, (char[]){"1"}, (char[]){"off"}, NULL};
 
-	assert_int_equal(fence_level_main(4, argv), EX_USAGE); /* for whom? */
+	assert_int_equal(fence_level_main(4, argv), EX_USAGE); /* The local node is not named. */
 	assert_int_equal(fence_test_main(4, argv), EX_USAGE);
 }
 
-/* ---- what is printed ---- */
+/* ---- output ---- */
 
 static const char *sanitize_output(const char *printed, const char *secret)
 {
@@ -710,17 +735,21 @@ TEST(output_is_sanitized_and_redacted)
 	assert_string_equal(sanitize_output("", NULL), "");
 	assert_string_equal(sanitize_output("\n \n", NULL), "");
 	assert_string_equal(sanitize_output("a\nb c\r\n\n", NULL), "b c");
-	assert_string_equal(sanitize_output("tab\there \x01\xff \xc3\xa4", NULL), "tab?here ?? \xc3\xa4");
-	assert_string_equal(sanitize_output("user x, password hunter2!", "hunter2"), "user x, password ***!");
+	assert_string_equal(sanitize_output("tab\there \x01\xff \xc3\xa4", NULL),
+			    "tab?here ?? \xc3\xa4");
+	assert_string_equal(sanitize_output("user x, password hunter2!", "hunter2"),
+			    "user x, password ***!");
 	assert_string_equal(sanitize_output("aaaa", "a"), "************");
-	/* agents drop what stands behind it in its file */
+	/* Agents strip the trailing whitespace of a secret. */
 	assert_string_equal(sanitize_output("password hunter2!", "hunter2 \r"), "password ***!");
 	assert_string_equal(sanitize_output("a b", " "), "a b");
-	/* cut in the middle of a secret: all of that line is left out */
+	/* If truncation may have split a secret, the whole line is omitted. */
 	assert_string_equal(
-		sanitize_output("hunter2 0123456789012345678901234567890123456789\nend", "hunter2"), "end");
+		sanitize_output("hunter2 0123456789012345678901234567890123456789\nend", "hunter2"),
+		"end");
 	assert_string_equal(
-		sanitize_output("hunter2 01234567890123456789012345678901234567890123", "hunter2"), "");
+		sanitize_output("hunter2 01234567890123456789012345678901234567890123", "hunter2"),
+		"");
 	fence_redact_last_line("password", 8, &two, text, sizeof text);
 	assert_string_equal(text, "***");
 	fence_redact_last_line("0123456789", 10, &two, text, sizeof text);

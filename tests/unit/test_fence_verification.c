@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The pure parts of fence verification (docs/fencing.md, rules X16 to X20). */
+/* Tests the pure parts of fence verification (docs/fencing.md, X16 to X20). */
 #include "agent/fence/ledger.h"
 #include "tests/unit/support.h"
 
@@ -17,7 +17,7 @@
 	}
 
 /* Adds one check, and returns the grade of the level. */
-#define add_check_and_grade(evidence, alive, ...)                                                  \
+#define add_check_and_grade(evidence, alive, ...)                                          \
 	(fence_evidence_add_check(evidence, (struct fence_reading[]){__VA_ARGS__}, alive), \
 	 fence_evidence_grade(evidence))
 
@@ -42,7 +42,8 @@ TEST(two_power_supplies)
 {
 	struct fence_evidence e = {.n_devices = 2};
 
-	assert_int_equal(add_check_and_grade(&e, true, ON, OFF), FENCE_READS_OFF); /* may be an unused outlet */
+	/* May be an unused outlet. */
+	assert_int_equal(add_check_and_grade(&e, true, ON, OFF), FENCE_READS_OFF);
 	assert_int_equal(add_check_and_grade(&e, true, OFF, ON), FENCE_SEEN_ON);
 	assert_int_equal(add_check_and_grade(&e, true, ON, OFF), FENCE_SEEN_ON);
 	assert_int_equal(add_check_and_grade(&e, true, OFF, OFF), FENCE_READS_OFF);
@@ -50,7 +51,8 @@ TEST(two_power_supplies)
 	assert_true(fence_evidence_add_test(&e, 1, FENCE_TEST_PASSED));
 	assert_int_equal(add_check_and_grade(&e, true, ON, OFF), FENCE_POWER_CYCLED);
 	assert_int_equal(add_check_and_grade(&e, true, OFF, OFF), FENCE_READS_OFF);
-	assert_false(fence_evidence_add_test(&e, 1, FENCE_TEST_PASSED)); /* a peer's old news */
+	/* A peer's stale report. */
+	assert_false(fence_evidence_add_test(&e, 1, FENCE_TEST_PASSED));
 	assert_int_equal(add_check_and_grade(&e, true, ON, OFF), FENCE_READS_OFF);
 }
 
@@ -70,7 +72,8 @@ TEST(failed_power_test_needs_new_pass)
 	struct fence_evidence e = {.n_devices = 1};
 
 	assert_true(fence_evidence_add_test(&e, 1, FENCE_TEST_PASSED));
-	assert_int_equal(fence_evidence_grade(&e), FENCE_UNVERIFIED); /* not yet read from here */
+	/* Not yet read by this node. */
+	assert_int_equal(fence_evidence_grade(&e), FENCE_UNVERIFIED);
 	assert_true(fence_evidence_add_test(&e, 1, FENCE_TEST_NOT_PASSED));
 	assert_false(fence_evidence_add_test(&e, 1, FENCE_TEST_PASSED));
 	assert_int_equal(add_check_and_grade(&e, true, ON_AS(YES)), FENCE_TEST_FAILED);
@@ -83,7 +86,8 @@ TEST(script_device_grade)
 	struct fence_evidence e = {.n_devices = 1};
 
 	assert_int_equal(add_check_and_grade(&e, false, {FENCE_READ_UNKNOWN}), FENCE_UNVERIFIED);
-	assert_int_equal(add_check_and_grade(&e, true, {FENCE_READ_UNKNOWN}), FENCE_SCRIPT_ANSWERED);
+	assert_int_equal(add_check_and_grade(&e, true, {FENCE_READ_UNKNOWN}),
+			 FENCE_SCRIPT_ANSWERED);
 }
 
 /* ---- identities ---- */
@@ -95,7 +99,7 @@ TEST(script_device_grade)
 static struct fence_identity nodes[NODES_MAX];
 static uint8_t controlled_node;
 
-/* Of a device of node 0. */
+/* Matches the identity that a device of node 0 reports against those of the nodes. */
 static enum fence_match match_device_identity(const char *uuid, const char *serial)
 {
 	struct fence_identity device = fence_identity_parse(uuid, serial, "");
@@ -117,7 +121,8 @@ TEST(uuid_matches_in_any_byte_order)
 	nodes[1] = fence_identity_parse(UUID1, "S-1", "B-1");
 	EACH (uuid, same)
 		assert_int_equal(match_device_identity(*uuid, ""), FENCE_MATCH_YES);
-	assert_int_equal(match_device_identity("a3a2a1a0b1b0c1c0d0d1e0e1e2e3e4e5", "S-0"), FENCE_MATCH_NO);
+	assert_int_equal(match_device_identity("a3a2a1a0b1b0c1c0d0d1e0e1e2e3e4e5", "S-0"),
+			 FENCE_MATCH_NO);
 	assert_int_equal(controlled_node, 1);
 	assert_int_equal(match_device_identity(OTHER, "S-0"), FENCE_MATCH_NO);
 	assert_int_equal(controlled_node, NODE_NONE);
@@ -148,16 +153,17 @@ TEST(placeholder_identities_are_ignored)
 
 	nodes[0] = fence_identity_parse(UUID0, "S-0", "");
 	EACH (row, none)
-		assert_int_equal(match_device_identity((*row)[0], (*row)[1]), FENCE_MATCH_NOT_REPORTED);
+		assert_int_equal(match_device_identity((*row)[0], (*row)[1]),
+				 FENCE_MATCH_NOT_REPORTED);
 }
 
-/* Containers and cloned virtual machines. */
+/* Containers and cloned virtual machines share an identity or have none. */
 TEST(shared_or_missing_identity)
 {
 	nodes[0] = nodes[1] = fence_identity_parse(UUID0, "S-0", "");
 	assert_int_equal(match_device_identity(UUID0, "S-0"), FENCE_MATCH_UNKNOWN);
 	assert_int_equal(match_device_identity(OTHER, "S-7"), FENCE_MATCH_UNKNOWN);
-	nodes[0] = (struct fence_identity){0}; /* an older version */
+	nodes[0] = (struct fence_identity){0}; /* An older version reports none. */
 	assert_int_equal(match_device_identity(OTHER, ""), FENCE_MATCH_UNKNOWN);
 	assert_int_equal(match_device_identity(UUID0, ""), FENCE_MATCH_NO);
 }
@@ -175,7 +181,7 @@ TEST(identity_is_read_from_dmi, scratch_new, scratch_remove)
 	assert_int_equal(match_device_identity("", "B-0"), FENCE_MATCH_YES);
 }
 
-/* ---- what is stored and sent ---- */
+/* ---- stored and transmitted data ---- */
 
 TEST(level_fingerprint)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The process that works on the files of the configuration: each verb as the agent runs it. */
+/* Tests the worker jobs that handle the configuration files, invoking each as the daemon does. */
 #include "agent/files/files.h"
 #include "include/cluster.h"
 #include "tests/unit/test.h"
@@ -49,7 +49,10 @@ static int teardown(void **state)
 	return 0;
 }
 
-/* Runs it in a child as files.c does; its exit code, and what it answered. */
+/*
+ * Runs a job in a child process, as agent/files/files.c does. Returns its exit code and stores its
+ * output in the fixture.
+ */
 static int run_file_job(struct fixture *f, const char *text, const char *const *args)
 {
 	int memory = memfd_create("test", MFD_CLOEXEC), argc = 1, status;
@@ -120,7 +123,7 @@ TEST(pending_config_is_saved_and_removed, setup, teardown)
 
 	assert_int_equal(RUN(f, TEXT, "keep", f->dir, "0"), 0);
 	expect_file(f, CONFIG_PENDING, TEXT, 0600);
-	/* what is missing on this machine is told, with its line */
+	/* A program that is missing on this machine is reported with its line. */
 	assert_non_null(strstr(f->output, "w 5 "));
 	assert_non_null(strstr(f->output, "/no/such/program"));
 	assert_int_equal(RUN(f, "no configuration", "keep", f->dir, "0"), 1);
@@ -152,14 +155,14 @@ TEST(install_keeps_previous_file, setup, teardown)
 	assert_int_equal(applied.generation, 7);
 	assert_int_equal(applied.hash, 0xdeadbeef);
 	assert_int_equal(applied.wall_us, 123);
-	/* the first file of a node: nothing was there before */
+	/* The first configuration of a node has no predecessor. */
 	(void)fixture_path(f, "fresh", conf);
 	assert_int_equal(RUN(f, TEXT, "install", f->dir, conf, "8", "00000000deadbeef", "123"), 0);
 	expect_file(f, "fresh", TEXT, 0600);
 	assert_false(file_exists(f, "fresh.previous"));
 }
 
-/* Behind a symbolic link the file is replaced, not the link. */
+/* If the path is a symlink, its target is replaced and the link is kept. */
 TEST(install_follows_symlink, setup, teardown)
 {
 	struct fixture *f = *state;
@@ -167,7 +170,8 @@ TEST(install_follows_symlink, setup, teardown)
 	struct stat st;
 
 	write_file(f, "real", "old\n", 0600);
-	assert_int_equal(symlink(fixture_path(f, "real", target), fixture_path(f, "conf", conf)), 0);
+	assert_int_equal(symlink(fixture_path(f, "real", target), fixture_path(f, "conf", conf)),
+			 0);
 	assert_int_equal(RUN(f, TEXT, "install", f->dir, conf, "1", "0000000000000001", "1"), 0);
 	assert_int_equal(lstat(conf, &st), 0);
 	assert_true(S_ISLNK(st.st_mode));
@@ -182,9 +186,10 @@ TEST(failed_job_changes_nothing, setup, teardown)
 
 	assert_int_equal(RUN(f, TEXT, "keep", "/no/such/directory", "0"), 1);
 	assert_non_null(strstr(f->output, "cannot write config.pending in /no/such/directory: "));
-	assert_int_equal(RUN(f, "", "install", f->dir, fixture_path(f, "conf", conf), "1", "1", "1"), 1);
+	assert_int_equal(
+		RUN(f, "", "install", f->dir, fixture_path(f, "conf", conf), "1", "1", "1"), 1);
 	assert_string_equal(f->output, "there is no text");
-	/* nothing is half done: the file is as it was, and no other one is left */
+	/* A failed install leaves the existing file unchanged. */
 	write_file(f, "conf", "old\n", 0600);
 	assert_int_equal(RUN(f, TEXT, "install", f->dir, "/no/such/directory/conf", "1", "1", "1"),
 			 1);
@@ -192,7 +197,7 @@ TEST(failed_job_changes_nothing, setup, teardown)
 	expect_file(f, "conf", "old\n", 0600);
 	assert_int_equal(RUN(f, TEXT, "fetch", fixture_path(f, "agent.sock", conf), "n2", "1"), 1);
 	assert_string_equal(f->output, "No such file or directory");
-	/* the command line is not for people */
+	/* The command line is internal, so a mistake only yields EX_USAGE. */
 	assert_int_equal(RUN(f, TEXT, "keep"), 64);
 	assert_int_equal(RUN(f, TEXT, "frobnicate", f->dir), 64);
 }
@@ -215,7 +220,8 @@ TEST(applied_file_parsing, setup, teardown)
 	struct config_applied applied;
 
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
-		assert_int_equal(worker_parse_applied_marker(rows[i].text, &applied), rows[i].result);
+		assert_int_equal(worker_parse_applied_marker(rows[i].text, &applied),
+				 rows[i].result);
 	assert_int_equal(worker_read_applied_marker(f->dir, &applied), -ENOENT);
 	write_file(f, CONFIG_APPLIED, "rubbish", 0600);
 	assert_int_equal(worker_read_applied_marker(f->dir, &applied), -EBADMSG);

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* pytest, all cases: root */
-/* The footprint of a resource against the real kernel, in namespaces of its own. */
+/*
+ * Tests the footprint of a resource (its mounts and addresses) against the real kernel, in private
+ * namespaces.
+ */
 #include "include/net.h"
 #include "resource/footprint.h"
 #include "tests/unit/loop_device.h"
@@ -11,7 +14,9 @@
 
 static char *evidence;
 
-/* Runs an action for a resource; the name of its group is the first letter of its own. */
+/*
+ * Runs an action for a resource. The resource's group is named after the first letter of its name.
+ */
 static int run_action(const char *action, const char *resource, const char *const *options)
 {
 	const char *argv[16] = {action, scratch, resource, format_text("%.1s", resource),
@@ -33,13 +38,13 @@ static int run_action(const char *action, const char *resource, const char *cons
 #define run_footprint(action, resource, ...) \
 	run_action(action, resource, (const char *const[]){__VA_ARGS__ __VA_OPT__(, ) NULL})
 #define assert_no_footprint(...) assert_int_equal(run_footprint(__VA_ARGS__), 0)
-#define assert_footprint_found(text, ...)                                               \
-	do {                                                           \
+#define assert_footprint_found(text, ...)                                        \
+	do {                                                                     \
 		assert_int_equal(run_footprint(__VA_ARGS__), FOOTPRINT_PRESENT); \
-		assert_has(evidence, text);                            \
+		assert_has(evidence, text);                                      \
 	} while (0)
 
-/* The retries of a failed verification need not take their time here. */
+/* Replaces usleep(), so that the retries of a failed verification take no time. */
 int usleep(useconds_t)
 {
 	return 0;
@@ -79,7 +84,8 @@ TEST(declared_mount, setup, teardown)
 
 	assert_no_footprint("probe", "fs", declared);
 	shell("mount -t tmpfs data 'my data'");
-	assert_footprint_found("reported as stopped, but data is mounted on", "probe", "fs", declared);
+	assert_footprint_found("reported as stopped, but data is mounted on", "probe", "fs",
+			       declared);
 	assert_footprint_found("/my data\n", "verify", "fs", declared, "device=server:/export");
 	shell("umount 'my data'");
 	assert_no_footprint("verify", "fs", declared);
@@ -101,14 +107,15 @@ TEST(declared_address, setup, teardown)
 	struct net_local_address *list = NULL;
 
 	shell("ip addr add fd00::9/64 dev eth0 nodad && ip addr add 10.0.0.9/32 dev lo");
-	assert_footprint_found("the node has the address fd00::9", "verify", "ip", "address=FD00:0::0009/64");
+	assert_footprint_found("the node has the address fd00::9", "verify", "ip",
+			       "address=FD00:0::0009/64");
 	assert_no_footprint("verify", "ip", "address=10.0.0.9");
 	assert_footprint_found("the address 10.0.0.9", "probe", "ip", "address=10.0.0.9", "nic=lo");
 	assert_true(net_list_addresses(&list) >= 4);
 	free(list);
 }
 
-/* The file system counts wherever it is mounted, and also when it is in no mount table. */
+/* The file system counts wherever it is mounted, and even when it is in no mount table. */
 TEST(observed_disk, setup, teardown)
 {
 	int user;
@@ -128,7 +135,7 @@ TEST(observed_disk, setup, teardown)
 	assert_int_equal(access("footprint-app", F_OK), -1);
 }
 
-/* A start that failed, or whose daemon was killed, has no "after". */
+/* The "after" action does not run for a start that failed or whose daemon was killed. */
 TEST(unfinished_start, setup, teardown)
 {
 	assert_no_footprint("before", "app");
@@ -166,7 +173,8 @@ TEST(unrelated_changes_are_ignored, setup, teardown)
 	shell("mount -t tmpfs session 'my data' && ip addr add 10.88.0.1/16 dev eth1 && "
 	      "ip addr add 10.0.0.50/24 dev eth0 valid_lft 600 preferred_lft 600 && "
 	      "ip addr add 10.0.0.99/24 dev eth0");
-	assert_no_footprint("after", "app", format_text("word=%s/my datas", scratch), "word=10.0.0.500");
+	assert_no_footprint("after", "app", format_text("word=%s/my datas", scratch),
+			    "word=10.0.0.500");
 	shell("ip addr add 10.0.0.51/24 dev eth0");
 	assert_no_footprint("verify", "app", format_text("others=10.0.0.99\n%s/a\n", scratch));
 	shell("[ ! -e /etc/fstab ] || umount /etc/fstab");

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The methods for other sites look a site up again after they have stepped the core. holdfastd
- * reloads only between handlers (agent/host.h); this fake host does so within the step.
+ * Tests that the methods for peer sites look up the site again after they have stepped the core.
+ * holdfastd reloads its configuration only between handlers (agent/host.h), but this fake context
+ * reloads within the step.
  */
 #include "agent/api/internal.h"
 #include "ctl/internal.h"
@@ -16,7 +17,7 @@
 
 #define SITE 3
 
-/* ---- who asks ---- */
+/* ---- caller ---- */
 
 static const struct varlink_method methods[] = {
 	{VARLINK_INTERFACE "PeerHello", VARLINK_ACCESS_NONE, method_peer_hello},
@@ -24,8 +25,9 @@ static const struct varlink_method methods[] = {
 	{NULL, VARLINK_ACCESS_NONE, NULL},
 };
 
-/* The reply, as the process that connects sites gets it. */
-static json_t *call_as_peer(struct api *api, const char *origin, const char *method, json_t *parameters)
+/* Calls a method and returns the reply as the site proxy would receive it. */
+static json_t *call_as_peer(struct api *api, const char *origin, const char *method,
+			    json_t *parameters)
 {
 	const struct varlink_server_config config = {.methods = methods, .userdata = api};
 	json_t *call = json_pack("{s:s, s:o}", "method", method, "parameters", parameters), *reply;
@@ -47,7 +49,7 @@ static json_t *call_as_peer(struct api *api, const char *origin, const char *met
 	return reply;
 }
 
-/* ---- the agent ---- */
+/* ---- fake daemon context ---- */
 
 static void ignore_posted_event(struct daemon_context *, const struct core_event *)
 {
@@ -70,7 +72,7 @@ static struct config *new_config(const char *name, bool with_site)
 	return config;
 }
 
-/* `site remove` was agreed on meanwhile. */
+/* Simulates a `site remove` that was agreed on in the meantime. */
 static void reload_without_site(struct daemon_context *host)
 {
 	(void)config_free(host->config);
@@ -94,7 +96,9 @@ static struct api *new_api(struct daemon_context *host)
 				     .drift_ppm = 1000,
 				     .startup_wait_us = 1000000,
 				     .request_timeout_us = 2000000};
-	*host = (struct daemon_context){.config = new_config("with", true), .post_event = ignore_posted_event, .run_iteration = reload_without_site};
+	*host = (struct daemon_context){.config = new_config("with", true),
+					.post_event = ignore_posted_event,
+					.run_iteration = reload_without_site};
 	assert_int_equal(core_new(core, NULL, NULL, clock_boottime(), &host->core), 0);
 	free(core);
 	api->ctx = host;
@@ -114,12 +118,13 @@ static json_t *make_hello_parameters(void)
 			 "addresses", "port", 0);
 }
 
-/* A site that was removed by that is not greeted. */
+/* A site that the reload has removed gets no greeting. */
 TEST(hello_of_removed_site_is_denied)
 {
 	struct daemon_context host;
 	struct api *api = new_api(&host);
-	json_t *reply = call_as_peer(api, "site-3", VARLINK_INTERFACE "PeerHello", make_hello_parameters());
+	json_t *reply =
+		call_as_peer(api, "site-3", VARLINK_INTERFACE "PeerHello", make_hello_parameters());
 
 	assert_string_equal(host.config->cluster_name, "without");
 	assert_string_equal(json_string_value(json_object_get(reply, "error")),
@@ -128,14 +133,15 @@ TEST(hello_of_removed_site_is_denied)
 	free_api(api);
 }
 
-/* Nor is anything more said to it. */
+/* A site that the reload has removed is sent no further calls. */
 TEST(nothing_is_sent_to_removed_site)
 {
-	json_t *parameters =
-		json_pack("{s:i, s:{s:o}}", "site", SITE, "heard", "parameters", make_hello_parameters());
+	json_t *parameters = json_pack("{s:i, s:{s:o}}", "site", SITE, "heard", "parameters",
+				       make_hello_parameters());
 	struct daemon_context host;
 	struct api *api = new_api(&host);
-	json_t *reply = call_as_peer(api, SITE_SYNC_ORIGIN, VARLINK_INTERFACE "PeerTalk", parameters);
+	json_t *reply =
+		call_as_peer(api, SITE_SYNC_ORIGIN, VARLINK_INTERFACE "PeerTalk", parameters);
 
 	assert_string_equal(host.config->cluster_name, "without");
 	assert_null(json_object_get(reply, "error"));
@@ -146,6 +152,6 @@ TEST(nothing_is_sent_to_removed_site)
 
 int main(void)
 {
-	(void)mallopt(M_PERTURB, 0xa5); /* what was freed reads as nothing that is expected */
+	(void)mallopt(M_PERTURB, 0xa5); /* Poison freed memory to expose a use after free. */
 	return tests_run(NULL, NULL);
 }

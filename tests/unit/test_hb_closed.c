@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What kernels of peers say by ICMP when nobody takes our heartbeats. */
+/*
+ * Tests the parsing of the ICMP errors that a peer's kernel sends when no process receives the
+ * heartbeats.
+ */
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -17,17 +20,17 @@
 #define V6_AT_TO   (8 + 24)
 #define V6_AT_PORT (8 + 40 + 2)
 
-/* From 10.0.0.2: nobody listens on port 7410. */
+/* ICMP "port unreachable" from 10.0.0.2 for port 7410. */
 static const uint8_t v4[] = {
 	0x45, 0,    0,	  56,	0, 0,  0,  0, 64, 1,
 	0,    0,    10,	  0,	0, 2,  10, 0, 0,  1, /* IP */
 	3,    3,    0,	  0,	0, 0,  0,  0,	     /* ICMP */
 	0x45, 0,    0,	  99,	0, 0,  0,  0, 64, 17,
-	0,    0,    10,	  0,	0, 1,  10, 0, 0,  2, /* what we sent */
+	0,    0,    10,	  0,	0, 1,  10, 0, 0,  2, /* The original datagram. */
 	0x1c, 0xf2, 0x1c, 0xf2, 0, 79, 0,  0,
 };
 
-/* The same from fd00::2. */
+/* The same error from fd00::2. */
 static const uint8_t v6[] = {
 	1, 4, 0, 0, 0, 0, 0, 0, 0x60, 0, 0,    0,    0,	   79,	 17, 64, 0xfd, 0, 0,
 	0, 0, 0, 0, 0, 0, 0, 0, 0,    0, 0,    0,    1,	   0xfd, 0,  0,	 0,    0, 0,
@@ -46,11 +49,14 @@ static union udp_address parse_address(const char *text)
 	return a;
 }
 
-/* With one byte changed, or none. 0: it is nothing for us; 1: closed; 2: a firewall. */
+/*
+ * Parses the packet with the byte at offset `at` replaced, unless that is NO_CHANGE. Returns 0 if
+ * it is irrelevant, 1 for a closed port, and 2 for a firewall.
+ */
 static int classify_icmp(const uint8_t *data, size_t n, size_t at, uint8_t value)
 {
 	union udp_address host = parse_address(data == v4 ? "10.0.0.2" : "fd00::2");
-	uint8_t *copy = malloc(n + 1); /* so that a sanitizer sees a read beyond */
+	uint8_t *copy = malloc(n + 1); /* On the heap, so that a sanitizer sees an overread. */
 	struct udp_port_rejection closed = {0};
 	bool is;
 
@@ -72,13 +78,16 @@ TEST(icmpv4_classification)
 	assert_int_equal(classify_icmp(v4, sizeof v4, NO_CHANGE, 0), 1);
 	assert_int_equal(classify_icmp(v4, sizeof v4, V4_AT_TYPE + 1, 13), 2);
 	assert_int_equal(classify_icmp(v4, sizeof v4, V4_AT_TYPE + 1, 10), 2);
-	assert_int_equal(classify_icmp(v4, sizeof v4, V4_AT_TYPE + 1, 1), 0); /* a router knows no way */
+	/* Host unreachable. */
+	assert_int_equal(classify_icmp(v4, sizeof v4, V4_AT_TYPE + 1, 1), 0);
 	assert_int_equal(classify_icmp(v4, sizeof v4, V4_AT_TYPE, 11), 0);
-	assert_int_equal(classify_icmp(v4, sizeof v4, V4_AT_TO + 3, 9), 0);	  /* a router's firewall */
+	/* A router's firewall. */
+	assert_int_equal(classify_icmp(v4, sizeof v4, V4_AT_TO + 3, 9), 0);
 	assert_int_equal(classify_icmp(v4, sizeof v4, V4_AT_TYPE + 8 + 9, 6), 0); /* TCP */
 	for (size_t n = 0; n < V4_AT_PORT + 2; n++)
 		assert_int_equal(classify_icmp(v4, n, NO_CHANGE, 0), 0);
-	assert_int_equal(classify_icmp(v4, sizeof v4, 28, 0x4f), 0); /* a header longer than the rest */
+	/* The inner header is longer than the packet. */
+	assert_int_equal(classify_icmp(v4, sizeof v4, 28, 0x4f), 0);
 }
 
 TEST(icmpv6_classification)

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Tests the heartbeat key file: parsing, permission checks, and key generation and rotation. */
 
 #include "include/hb.h"
 #include "tests/unit/test.h"
@@ -16,8 +17,8 @@
 
 struct parse_case {
 	const char *text;
-	int n_keys;	     /* or the error */
-	const char *message; /* part of it */
+	int n_keys;	     /* Expected number of keys, or -errno. */
+	const char *message; /* Expected substring of the error message. */
 };
 
 static const struct parse_case PARSE[] = {
@@ -48,7 +49,7 @@ TEST(key_file_parsing)
 		struct hb_keys keys = {.n = 9};
 		char error[HB_ERROR_SIZE] = "";
 		size_t n = strlen(c->text);
-		char *exact = malloc(n + 1); /* not terminated: a sanitizer sees a read beyond */
+		char *exact = malloc(n + 1); /* Not terminated, so that an overread is noticed. */
 		int r;
 
 		assert_non_null(exact);
@@ -70,7 +71,10 @@ TEST(key_file_parsing)
 	}
 }
 
-/* Known answer: the id is the start of SHA-256 of 32 bytes of 0x11 (from sha256sum). */
+/*
+ * Known-answer test: the ID is the start of the SHA-256 of 32 bytes of 0x11, computed with
+ * sha256sum.
+ */
 TEST(key_id_and_wipe)
 {
 	struct hb_keys keys;
@@ -101,7 +105,10 @@ static int make_directory(void **state)
 	return 0;
 }
 
-/* Removes the key; a temporary file that was left over makes the rmdir, and so the test, fail. */
+/*
+ * Removes the key and its directory. A leftover temporary file makes rmdir(), and thus the test,
+ * fail.
+ */
 static int remove_directory(void **state)
 {
 	struct key_directory *f = *state;
@@ -129,7 +136,7 @@ TEST(group_or_world_access_is_rejected, make_directory, remove_directory)
 		char error[HB_ERROR_SIZE] = "";
 		int r;
 
-		if (!(mode & 0400)) /* root could read it nevertheless */
+		if (!(mode & 0400)) /* Only root could read the file. */
 			continue;
 		write_file(f->key, K1, mode);
 		r = hb_keys_load(f->key, &keys, error);
@@ -171,7 +178,7 @@ TEST(unloadable_files_are_reported, make_directory, remove_directory)
 	assert_int_equal(hb_keys_load(f->path, &keys, error), -EINVAL);
 	assert_non_null(strstr(error, "not a regular file"));
 	assert_int_equal(mkfifo(f->key, 0600), 0);
-	assert_int_equal(hb_keys_load(f->key, &keys, error), -EINVAL); /* and does not block */
+	assert_int_equal(hb_keys_load(f->key, &keys, error), -EINVAL); /* Must not block. */
 	assert_int_equal(unlink(f->key), 0);
 	memset(large, '\n', sizeof large - 1);
 	write_file(f->key, large, 0600);
@@ -226,6 +233,6 @@ TEST(generate_errors, make_directory, remove_directory)
 
 	assert_int_equal(hb_keys_generate("/nonexistent/folder/key", false, error), -ENOENT);
 	assert_non_null(strstr(error, "/nonexistent/folder/key"));
-	write_file(f->key, K1, 0644); /* do not carry a key on that others may have read */
+	write_file(f->key, K1, 0644); /* A key that others may have read must not be kept. */
 	assert_int_equal(hb_keys_generate(f->key, true, error), -EPERM);
 }

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What the LAN path takes in and what it refuses; bare sockets play the peers. */
+/*
+ * Tests which datagrams the UDP heartbeat transport accepts and which it drops. Plain sockets act
+ * as the peers.
+ */
 
 #include "tests/unit/hb_net.h"
 #include "tests/unit/hb_probe.h"
@@ -8,10 +11,13 @@
 
 #define assert_dropped(why, n) assert_int_equal(hb_udp_get_drop_count(net->lan, HB_DROP_##why), n)
 
-/* Of all that was sent, so many vectors of node 1 are news. */
+/* Receives everything that was sent, and checks the number of new heartbeats from node 1. */
 #define assert_new_heartbeats(n) assert_int_equal(net_receive_all(net).fresh[1], n)
 
-/* Nothing of what node 1 has sent is handed out, not even as a sign of life. */
+/*
+ * Checks that nothing from node 1 is delivered, not even as a duplicate that shows that a link
+ * works.
+ */
 static void assert_nothing_received(struct net *net)
 {
 	struct rx_summary h = net_receive_all(net);
@@ -19,9 +25,12 @@ static void assert_nothing_received(struct net *net)
 	assert_int_equal(h.fresh[1] + h.repeated[1], 0);
 }
 
-/* Of node 1, by the mask of `links`, up to `sequence`. */
-static void assert_received(struct rx_summary h, unsigned int fresh, unsigned int repeated, uint8_t links,
-			 uint64_t sequence)
+/*
+ * Checks the heartbeats received from node 1: their counts, the mask of their links, and the latest
+ * sequence number.
+ */
+static void assert_received(struct rx_summary h, unsigned int fresh, unsigned int repeated,
+			    uint8_t links, uint64_t sequence)
 {
 	assert_int_equal(h.fresh[1], fresh);
 	assert_int_equal(h.repeated[1], repeated);
@@ -44,7 +53,7 @@ UDP_TEST(single_heartbeat_is_received)
 	assert_int_equal(net_stats(net, 1, 1).received, 0);
 }
 
-/* Every path must show its life, but each vector is news only once. */
+/* A heartbeat shows that each of its links works, but counts as new only once. */
 UDP_TEST(second_link_delivers_duplicate)
 {
 	for (uint64_t sequence = 1; sequence <= 50; sequence++) {
@@ -59,7 +68,10 @@ UDP_TEST(second_link_delivers_duplicate)
 	assert_dropped(REPLAY, 0);
 }
 
-/* A slower link lags some beats: it is alive, and what it brings late is never handed out. */
+/*
+ * A slower link lags by a few heartbeats. It counts as working, but its outdated contents are never
+ * delivered.
+ */
 UDP_TEST(lagging_link_counts_as_alive)
 {
 	net_send_heartbeat(net, 1, 100, 1);
@@ -67,7 +79,8 @@ UDP_TEST(lagging_link_counts_as_alive)
 	net_receive_all(net);
 	net_send_heartbeat(net, 1, 100, 2);
 	assert_received(net_receive_all(net), 0, 1, 2, 103);
-	net_send_heartbeat(net, 1, 500, 1); /* the stamps are 1 ms apart, the timeout is 200 ms */
+	/* Timestamps are 1 ms apart, and the timeout is 200 ms. */
+	net_send_heartbeat(net, 1, 500, 1);
 	net_receive_all(net);
 	net_send_heartbeat(net, 1, 103, 2);
 	assert_nothing_received(net);
@@ -83,12 +96,12 @@ UDP_TEST(replayed_heartbeats_are_dropped)
 		net_send(net, 1, 3, old);
 	assert_nothing_received(net);
 	assert_dropped(REPLAY, 20);
-	/* the newest one again and again shows no life either */
+	/* Replaying the newest heartbeat does not show that a link works either. */
 	for (unsigned int i = 0; i < 10; i++)
 		net_send(net, 1, 3, newest);
 	assert_nothing_received(net);
 	assert_int_equal(net_stats(net, 1, 0).duplicate + net_stats(net, 1, 1).duplicate, 22);
-	/* a restarted peer, and then its former life */
+	/* The peer restarts, and then a heartbeat of its previous incarnation arrives. */
 	net_prepare_heartbeat(net, 1, 1);
 	net->v.header.incarnation++;
 	net_send(net, 1, 1, net_datagram(net));
@@ -98,7 +111,10 @@ UDP_TEST(replayed_heartbeats_are_dropped)
 	assert_dropped(REPLAY, 22);
 }
 
-/* The largest vector: all of its parts come through, once, by whichever link is first. */
+/*
+ * Every fragment of the largest heartbeat is delivered exactly once, from the link on which it
+ * arrives first.
+ */
 TEST(each_fragment_is_delivered_once, NULL, net_teardown)
 {
 	struct hb_udp_config config = net_config(0);
@@ -123,7 +139,7 @@ TEST(each_fragment_is_delivered_once, NULL, net_teardown)
 	UNTIL (h.fresh[1] >= n)
 		net_collect(net->lan, clock_boottime(), &h);
 	assert_int_equal(h.fresh[1], n);
-	/* then one part a beat, in turn */
+	/* Then each heartbeat carries one fragment, in rotation. */
 	for (unsigned int i = 0; i < n; i++) {
 		net_prepare_heartbeat(net, 1, 6 + i);
 		net_encode(net, &config.limits, parts);
@@ -134,7 +150,10 @@ TEST(each_fragment_is_delivered_once, NULL, net_teardown)
 	}
 }
 
-/* After a stall the backlog of both links is one vector, and the sign of life of both. */
+/*
+ * After a stall, the backlog of both links is reduced to one heartbeat, and both links count as
+ * working.
+ */
 /* pytest: root */
 /* Only CAP_NET_ADMIN allows a receive buffer beyond net.core.rmem_max. */
 UDP_TEST(backlog_yields_newest_heartbeat)
@@ -154,7 +173,10 @@ static void wait_past_timeout(void)
 	WAIT_FOR(us_since(start) > NET_TIMEOUT + 1000);
 }
 
-/* What waited for longer than the timeout is no news, but it is not new later on either. */
+/*
+ * A heartbeat that has waited for longer than the timeout is dropped. It must not be accepted as
+ * new later either.
+ */
 UDP_TEST(stale_heartbeats_are_dropped)
 {
 	struct datagram first = net_send_heartbeat(net, 1, 1, 3);
@@ -175,16 +197,20 @@ static void send_unverified_heartbeat(struct net *net, uint64_t incarnation, uin
 {
 	net_prepare_heartbeat(net, 1, sequence);
 	net->v.header.incarnation = incarnation;
-	net->v.header.peer[0].incarnation = NET_INC - 1; /* it knows our former life only */
+	/* Echoes an earlier incarnation of node 0. */
+	net->v.header.peer[0].incarnation = NET_INC - 1;
 	net_send(net, 1, 1, net_datagram(net));
 }
 
-/* Recorded before our start: does not stand in the way of what the peer says now. */
+/*
+ * A heartbeat that was recorded before this daemon started must not block the peer's current ones.
+ */
 UDP_TEST(old_recording_cannot_block_peer)
 {
 	send_unverified_heartbeat(net, NET_PEER_INC - 2, 100);
 	assert_new_heartbeats(1);
-	send_unverified_heartbeat(net, NET_PEER_INC + 5, 100); /* a peer whose state was lost meanwhile */
+	/* From before the peer lost its state. */
+	send_unverified_heartbeat(net, NET_PEER_INC + 5, 100);
 	net_send_heartbeat(net, 1, 1, 1);
 	assert_true(net_receive_all(net).fresh[1] >= 1);
 	assert_int_equal(net_stats(net, 1, 0).received, 3);
@@ -192,7 +218,7 @@ UDP_TEST(old_recording_cannot_block_peer)
 	net_send_heartbeat(net, 1, 2, 1);
 	assert_true(net_receive_all(net).fresh[1] >= 1);
 	assert_dropped(REPLAY, 0);
-	/* but what is older than what the peer verifiably said is refused */
+	/* An unverified heartbeat that is not newer than the latest verified one is dropped. */
 	send_unverified_heartbeat(net, NET_PEER_INC, 2);
 	send_unverified_heartbeat(net, NET_PEER_INC - 1, 9999);
 	net_receive_all(net);
@@ -200,7 +226,10 @@ UDP_TEST(old_recording_cannot_block_peer)
 	assert_int_equal(net_stats(net, 1, 0).drop_reason, HB_DROP_REPLAY);
 }
 
-/* However many of them come, the core sees few; and the newest, which is the peer's own. */
+/*
+ * Unverified heartbeats reach the core at a limited rate. The newest is chosen, which is the peer's
+ * genuine one.
+ */
 UDP_TEST(unverified_heartbeats_are_limited)
 {
 	ha_time start = clock_boottime();
@@ -225,14 +254,18 @@ UDP_TEST(unverified_heartbeats_are_limited)
 	assert_true(delivered <= 1 + taken_us / (NET_TIMEOUT / 32));
 }
 
-/* Our own datagrams, or another node's, sent to us from a peer's address; strangers. */
+/*
+ * The node's own datagrams, or another node's, arrive from a peer's address. Others arrive from an
+ * unknown address.
+ */
 UDP_TEST(wrong_sender_is_dropped)
 {
 	int unknown_peer = socket_at(SOCK_DGRAM, net_ip(50, 0), NET_PORT);
 	struct datagram d;
 
 	for (unsigned int k = 0; k < NET_LINKS; k++) {
-		ssize_t n = recv(net->fd[1][k], d.data, sizeof d.data, 0); /* of net_setup() */
+		/* Sent by net_setup(). */
+		ssize_t n = recv(net->fd[1][k], d.data, sizeof d.data, 0);
 
 		assert_true(n > 0);
 		net_send_raw(net, 1, k, d.data, (size_t)n);
@@ -241,17 +274,18 @@ UDP_TEST(wrong_sender_is_dropped)
 	assert_dropped(SENDER, 2);
 	net_prepare_heartbeat(net, 1, 1);
 	d = net_datagram(net);
-	net_send(net, 2, 1, d); /* node 1's from node 2's address */
+	net_send(net, 2, 1, d); /* Node 1's datagram from node 2's address. */
 	assert_new_heartbeats(0);
 	assert_dropped(SENDER, 3);
-	for (int i = 0; i < 2; i++) /* one a second is looked at, to tell who has another address */
+	/* One datagram a second is decoded, to report a peer with a wrong address. */
+	for (int i = 0; i < 2; i++)
 		assert_true(send_datagram_to(unknown_peer, net_ip(0, 0), NET_PORT, d.data, d.n));
 	assert_int_equal(close(unknown_peer), 0);
 	assert_new_heartbeats(0);
 	assert_dropped(SENDER, 4);
 	assert_dropped(ADDRESS, 1);
 	assert_int_equal(net_stats(net, 1, 0).drop_reason, HB_DROP_ADDRESS);
-	net_send(net, 1, 1, d); /* it was good all the same */
+	net_send(net, 1, 1, d); /* The datagram itself was valid. */
 	assert_new_heartbeats(1);
 }
 
@@ -294,22 +328,29 @@ UDP_TEST(drop_reasons_are_counted)
 	assert_dropped(FORMAT, 1);
 	assert_int_equal(net_stats(net, 1, 0).received, 0);
 	assert_int_equal(net_stats(net, 1, 1).received, 0);
-	/* the newest of them is remembered until something good comes after it */
+	/*
+	 * The latest drop reason is kept, and its time shows whether a valid heartbeat has
+	 * followed.
+	 */
 	assert_int_equal(net_stats(net, 1, 0).drop_reason, HB_DROP_SIZE);
 	assert_int_equal(net_stats(net, 1, 1).drop_reason, HB_DROP_FORMAT);
 	assert_true(net_stats(net, 1, 1).dropped_at.us > 0);
 	assert_int_equal(net_stats(net, 2, 1).drop_reason, HB_OK);
 	net_send_heartbeat(net, 1, 1, 3);
 	assert_new_heartbeats(1);
-	assert_true(
-		ha_time_before(net_stats(net, 1, 1).dropped_at, net_stats(net, 1, 1).last_received));
+	assert_true(ha_time_before(net_stats(net, 1, 1).dropped_at,
+				   net_stats(net, 1, 1).last_received));
 }
 
-/* A copy of a state directory that is one start old: a second life has the number of the last one,
- * and is not taken for it when its sequence has grown enough. */
+/*
+ * A peer restarts from a copy of its state directory that is one start old, and so reuses its last
+ * incarnation. The new run must not be mistaken for the old one once its sequence number has caught
+ * up.
+ */
 UDP_TEST(duplicate_incarnation_is_dropped)
 {
-	for (unsigned int later = 0; later < 2; later++) { /* on the same boot, or after another */
+	/* On the same boot, then after a reboot. */
+	for (unsigned int later = 0; later < 2; later++) {
 		uint64_t incarnation = NET_PEER_INC + later;
 
 		for (uint64_t sequence = 1; sequence < 40; sequence++) {
@@ -325,15 +366,18 @@ UDP_TEST(duplicate_incarnation_is_dropped)
 		assert_int_equal(net_stats(net, 1, 0).drop_reason, HB_DROP_REPLAY);
 	}
 	net_prepare_heartbeat(net, 1, 1);
-	net->v.header.incarnation = NET_PEER_INC + 2; /* it has learned it */
+	net->v.header.incarnation = NET_PEER_INC + 2; /* The peer has detected the reuse. */
 	net_send(net, 1, 1, net_datagram(net));
 	assert_int_equal(net_receive_all(net).fresh[1], 1);
 }
 
-/* It is heard, and does not know of us; or takes us for somebody else. */
+/*
+ * The peer's heartbeats arrive but do not echo this node. Either the peer does not receive this
+ * node's heartbeats, or it mistakes it for another node.
+ */
 UDP_TEST(peer_that_does_not_receive_us)
 {
-	net->v.header.safety_hash = 0; /* as ours */
+	net->v.header.safety_hash = 0; /* The same as the local one. */
 	send_unverified_heartbeat(net, NET_PEER_INC, 1);
 	net_receive_all(net);
 	assert_true(net_stats(net, 1, 0).no_echo_at.us > 0);
@@ -344,7 +388,10 @@ UDP_TEST(peer_that_does_not_receive_us)
 	assert_int_equal(net_stats(net, 1, 0).drop_reason, HB_DROP_SENDER);
 }
 
-/* One call looks at a bounded number, and the peer on the other link gets its share. */
+/*
+ * One call processes a bounded number of datagrams, so a flood on one link does not starve the
+ * other.
+ */
 UDP_TEST(flood_does_not_starve_other_link)
 {
 	unsigned int sent = 1500;
@@ -371,11 +418,11 @@ UDP_TEST(lost_and_late_counters)
 	static const uint64_t gaps_us[] = {0, 50000, 90000, 150000, 40000};
 
 	for (unsigned int i = 0; i < COUNT(gaps_us); i++) {
-		now = ha_time_add(now, gaps_us[i]); /* late: over 100 ms, half of the timeout */
+		now = ha_time_add(now, gaps_us[i]); /* Late: over 100 ms, half the timeout. */
 		receive_heartbeat_at(net, 1 + i * 3, now);
 	}
 	assert_in_range(net_stats(net, 1, 0).gap_us_max, 149000, 151000);
-	now = ha_time_add(now, 500000); /* a loss, after which both are counted anew */
+	now = ha_time_add(now, 500000); /* An outage, which resets the maximum gap. */
 	receive_heartbeat_at(net, 16, now);
 	assert_int_equal(net_stats(net, 1, 0).late, 2);
 	assert_int_equal(net_stats(net, 1, 0).gap_us_max, 0);
@@ -386,7 +433,7 @@ UDP_TEST(lost_and_late_counters)
 	assert_int_equal(net_stats(net, 1, 0).received, 26);
 }
 
-/* Rule K20: after the offer of a lull no vector is late. */
+/* No heartbeat counts as late after the peer has offered heartbeat offload (K20). */
 UDP_TEST(offload_gap_is_not_late)
 {
 	for (unsigned int i = 1; i <= 4; i++) {
@@ -400,7 +447,7 @@ UDP_TEST(offload_gap_is_not_late)
 	}
 }
 
-/* Another configuration: what is late by it. */
+/* After a configuration change, the new timeout decides which heartbeats are late. */
 UDP_TEST(reload_changes_late_threshold)
 {
 	struct hb_limits limits = NET_LIMITS;
@@ -408,26 +455,27 @@ UDP_TEST(reload_changes_late_threshold)
 
 	hb_udp_set_timing(net->lan, 2 * NET_TIMEOUT, 50);
 	for (unsigned int i = 1; i < 4; i++) {
-		now = ha_time_add(now, i == 3 ? 250000 : 150000); /* late: over 200 ms now */
+		now = ha_time_add(now, i == 3 ? 250000 : 150000); /* Late is now over 200 ms. */
 		receive_heartbeat_at(net, i, now);
 	}
 	assert_int_equal(net_stats(net, 1, 0).late, 1);
-	/* a peer with other objects is heard all the same */
+	/* A peer with different objects in its configuration is still received. */
 	limits.objects_hash = net->v.header.objects_hash + 1;
 	limits.n_groups++;
 	hb_udp_set_object_limits(net->lan, &limits);
 	receive_heartbeat_at(net, 4, now);
 }
 
-static void send_event_message(struct net *net, uint64_t sequence, uint64_t to_incarnation, uint8_t to)
+static void send_event_message(struct net *net, uint64_t sequence, uint64_t to_incarnation,
+			       uint8_t to)
 {
 	struct hb_event_msg blob = {.from = 1,
-			       .to = to,
-			       .incarnation = NET_PEER_INC,
-			       .to_incarnation = to_incarnation,
-			       .sequence = sequence,
-			       .data = (const uint8_t *)"event",
-			       .n = 5};
+				    .to = to,
+				    .incarnation = NET_PEER_INC,
+				    .to_incarnation = to_incarnation,
+				    .sequence = sequence,
+				    .data = (const uint8_t *)"event",
+				    .n = 5};
 	uint8_t datagram[HB_DATAGRAM_MAX];
 	int n = hb_wire_encode_event_msg(&blob, &NET_LIMITS, &net->keys, datagram);
 
@@ -438,31 +486,31 @@ static void send_event_message(struct net *net, uint64_t sequence, uint64_t to_i
 
 UDP_TEST(event_message_replay_protection)
 {
-	send_event_message(net, 1, NET_INC, 0); /* before we know who speaks */
+	send_event_message(net, 1, NET_INC, 0); /* The sender's incarnation is not known yet. */
 	assert_int_equal(net_receive_all(net).event_messages, 0);
 	net_send_heartbeat(net, 1, 1, 3);
 	net_receive_all(net);
-	for (unsigned int i = 0; i < 200; i++) /* far more than are kept at a time */
+	for (unsigned int i = 0; i < 200; i++) /* Far more than are buffered at a time. */
 		send_event_message(net, 2 + i, NET_INC, 0);
 	assert_int_equal(net_receive_all(net).event_messages, 200);
 	assert_int_equal(net_stats(net, 1, 0).duplicate + net_stats(net, 1, 1).duplicate, 201);
-	send_event_message(net, 150, NET_INC, 0);	    /* recorded */
-	send_event_message(net, 3, NET_INC, 0);	    /* long ago */
-	send_event_message(net, 300, NET_INC - 1, 0); /* meant for our former life */
-	send_event_message(net, 301, NET_INC, 2);	    /* or for another node */
+	send_event_message(net, 150, NET_INC, 0);     /* A replay. */
+	send_event_message(net, 3, NET_INC, 0);	      /* A replay from before the window. */
+	send_event_message(net, 300, NET_INC - 1, 0); /* For an earlier incarnation of this node. */
+	send_event_message(net, 301, NET_INC, 2);     /* For another node. */
 	assert_int_equal(net_receive_all(net).event_messages, 0);
 	assert_dropped(REPLAY, 8);
 }
 
-/* ---- the kernel path: node 0 probes, a bare socket plays the kernel of a peer ---- */
+/* ---- probes: node 0 sends them, and a plain socket acts as the peer's BPF responder ---- */
 
 static struct bpf_probe_request make_probe(ha_time now)
 {
 	return (struct bpf_probe_request){.incarnation = NET_INC,
-			      .stamp = now,
-			      .to_incarnation = NET_PEER_INC,
-			      .lease_epoch = 3,
-			      .installed = 3};
+					  .stamp = now,
+					  .to_incarnation = NET_PEER_INC,
+					  .lease_epoch = 3,
+					  .installed = 3};
 }
 
 static struct hb_probe_keys probe_keys(const struct net *net)
@@ -473,7 +521,7 @@ static struct hb_probe_keys probe_keys(const struct net *net)
 	return keys;
 }
 
-/* The next probe that node 1 got by `link`; skips the vector that the set-up sent. */
+/* Receives the next probe at node 1 on `link`, skipping the heartbeat that the setup sent. */
 static void receive_probe_at_peer(struct net *net, unsigned int link, uint8_t data[HB_PROBE_BYTES])
 {
 	ssize_t n;
@@ -489,10 +537,10 @@ static void receive_probe_at_peer(struct net *net, unsigned int link, uint8_t da
 }
 
 static const struct bpf_probe_reply HEALTHY_REPLY = {.from_incarnation = NET_PEER_INC,
-					   .token = 5ULL << 52 | 77,
-					   .lease_epoch = 4,
-					   .progress = 9,
-					   .age_us = 123};
+						     .token = 5ULL << 52 | 77,
+						     .lease_epoch = 4,
+						     .progress = 9,
+						     .age_us = 123};
 
 static void send_probe(struct net *net, uint8_t peer, ha_time stamp)
 {
@@ -502,7 +550,7 @@ static void send_probe(struct net *net, uint8_t peer, ha_time stamp)
 	hb_udp_flush_probes(net->lan);
 }
 
-/* Probes node 1 now; data[k] is what it answers by link k. */
+/* Probes node 1 now, and builds its reply for link k in data[k]. */
 static void probe_and_build_replies(struct net *net, uint8_t data[NET_LINKS][HB_PROBE_BYTES])
 {
 	struct hb_probe_keys keys = probe_keys(net);
@@ -536,7 +584,7 @@ UDP_TEST(probe_replies_are_delivered)
 		assert_int_equal(net_stats(net, 1, 0).probes, i);
 		assert_int_equal(net_stats(net, 1, 1).probe_replies, i);
 	}
-	assert_int_equal(net_stats(net, 1, 0).sent, 1); /* beats only */
+	assert_int_equal(net_stats(net, 1, 0).sent, 1); /* Counts only heartbeats. */
 	assert_int_equal(net_stats(net, 1, 0).received, 0);
 	for (unsigned int r = HB_OK + 1; r < HB_DROP_REASON_COUNT_; r++)
 		assert_int_equal(hb_udp_get_drop_count(net->lan, (enum hb_drop_reason)r), 0);
@@ -553,7 +601,7 @@ static void reply_to_one_of_nine(struct net *net)
 	assert_int_equal(net_receive_all(net).answers[1][0], 1);
 }
 
-/* Rule D10. Probes that were sent before the peer's kernel first answered are no loss. */
+/* Probes that were sent before the peer's kernel first replied do not count as lost (D10). */
 UDP_TEST(lossy_link_is_detected)
 {
 	hb_udp_set_timing(net->lan, 3600 * USEC_PER_SEC, 80);
@@ -563,7 +611,7 @@ UDP_TEST(lossy_link_is_detected)
 	assert_true(net_stats(net, 1, 0).lossy);
 }
 
-/* Of many that wait, the newest of each link. */
+/* Of many queued replies, only the newest on each link is delivered. */
 UDP_TEST(only_newest_reply_per_link)
 {
 	uint8_t data[NET_LINKS][HB_PROBE_BYTES];
@@ -583,7 +631,7 @@ UDP_TEST(only_newest_reply_per_link)
 }
 
 static void check_reply_dropped(struct net *net, const uint8_t data[HB_PROBE_BYTES],
-				 unsigned int node, unsigned int link, enum hb_drop_reason refusal)
+				unsigned int node, unsigned int link, enum hb_drop_reason refusal)
 {
 	uint64_t before = hb_udp_get_drop_count(net->lan, refusal);
 	struct rx_summary h;
@@ -609,25 +657,25 @@ UDP_TEST(invalid_probe_replies_are_dropped)
 
 	probe_and_build_replies(net, old);
 	probe_and_build_replies(net, data);
-	check_reply_dropped(net, data[0], 2, 0, HB_DROP_SENDER); /* another node's address */
-	check_reply_dropped(net, data[0], 1, 1, HB_DROP_SENDER); /* or link */
+	check_reply_dropped(net, data[0], 2, 0, HB_DROP_SENDER); /* From another node's address. */
+	check_reply_dropped(net, data[0], 1, 1, HB_DROP_SENDER); /* On another link. */
 	memcpy(bad, data[0], sizeof bad);
 	bad[PROBE_AT_MAC] ^= 1;
 	check_reply_dropped(net, bad, 1, 0, HB_DROP_HMAC);
-	probe_put(bad, PROBE_AT_INCARNATION, NET_INC - 1); /* our former life asked */
+	probe_put(bad, PROBE_AT_INCARNATION, NET_INC - 1); /* Probe of an earlier incarnation. */
 	probe_sign(bad, &keys);
 	check_reply_dropped(net, bad, 1, 0, HB_DROP_REPLAY);
 	memcpy(bad, data[0], sizeof bad);
-	probe_put(bad, PROBE_AT_STAMP, probe_get(bad, PROBE_AT_STAMP) + 1); /* never sent */
+	probe_put(bad, PROBE_AT_STAMP, probe_get(bad, PROBE_AT_STAMP) + 1); /* Never sent. */
 	probe_sign(bad, &keys);
 	check_reply_dropped(net, bad, 1, 0, HB_DROP_REPLAY);
 	check_reply_accepted(net, data[0], 0);
 	check_reply_dropped(net, data[0], 1, 0, HB_DROP_REPLAY);
 	check_reply_dropped(net, old[0], 1, 0, HB_DROP_REPLAY);
-	check_reply_accepted(net, data[1], 1); /* the other link knows nothing of that */
+	check_reply_accepted(net, data[1], 1); /* Each link has its own replay state. */
 }
 
-/* On its way or in our socket for longer than the timeout. */
+/* A reply is dropped if it was in transit or queued in the socket for longer than the timeout. */
 UDP_TEST(late_probe_replies_are_dropped)
 {
 	uint8_t data[NET_LINKS][HB_PROBE_BYTES];
@@ -643,7 +691,10 @@ UDP_TEST(late_probe_replies_are_dropped)
 	assert_dropped(STALE, 2);
 }
 
-/* A peer's probe that no kernel took; ours, sent back; two of one microsecond; to nobody. */
+/*
+ * Covers a peer's probe that no BPF program has handled, a reflected probe, two probes in the same
+ * microsecond, and probes to invalid nodes.
+ */
 UDP_TEST(stray_and_invalid_probes)
 {
 	struct hb_probe_keys keys = probe_keys(net);
@@ -667,10 +718,14 @@ UDP_TEST(stray_and_invalid_probes)
 	assert_int_equal(net_stats(net, 2, 0).probes, 0);
 }
 
-/* A system call for each would cost as much as the datagram. */
+/*
+ * Probes are queued and sent together with the heartbeat, because a separate system call would cost
+ * as much as the datagram itself.
+ */
 UDP_TEST(probes_are_batched_with_heartbeat)
 {
-	struct heartbeat own = {.header = {.incarnation = NET_INC, .n_peers = NET_NODES, .sequence = 2}};
+	struct heartbeat own = {
+		.header = {.incarnation = NET_INC, .n_peers = NET_NODES, .sequence = 2}};
 	struct bpf_probe_request probe = make_probe(clock_boottime());
 	uint64_t sent = net_stats(net, 1, 0).sent;
 
@@ -684,7 +739,10 @@ UDP_TEST(probes_are_batched_with_heartbeat)
 	assert_int_equal(net_stats(net, 1, 0).probes, 1);
 }
 
-/* After the beats that were sent, a probe is signed with this key, and its answer is taken. */
+/*
+ * Receives the pending heartbeats. Then checks that a probe is signed with the key `id` and that
+ * its reply is accepted.
+ */
 static void check_signed_with(struct net *net, uint32_t id)
 {
 	uint8_t data[NET_LINKS][HB_PROBE_BYTES];
@@ -695,13 +753,13 @@ static void check_signed_with(struct net *net, uint32_t id)
 	check_reply_accepted(net, data[0], 0);
 }
 
-/* While a peer is behind with the keys, probes too are signed with the former one. */
+/* While a peer has only the old key, probes are signed with the old key too. */
 UDP_TEST(probe_key_during_rotation)
 {
 	struct hb_keys both = make_test_keys('2', '1');
 
 	hb_udp_set_keys(net->lan, &both);
-	net_send_heartbeat(net, 1, 1, 1); /* it has the former one alone */
+	net_send_heartbeat(net, 1, 1, 1); /* The peer has only the old key. */
 	check_signed_with(net, both.id[1]);
 	net->keys = both;
 	net_send_heartbeat(net, 1, 2, 1);
@@ -709,7 +767,7 @@ UDP_TEST(probe_key_during_rotation)
 	check_signed_with(net, both.id[0]);
 }
 
-/* Before our incarnation is known nothing can be an answer to it. */
+/* Until the transport knows the local incarnation, no datagram can be a valid reply. */
 UDP_TEST(reply_before_first_send_is_dropped)
 {
 	struct hb_probe_route route = {.cluster_id = NET_LIMITS.cluster_id, .from = 0, .to = 1};

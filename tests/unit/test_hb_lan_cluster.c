@@ -1,20 +1,23 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Several LAN paths that talk to each other: exchange, key rotation, addresses that come and go. */
+/*
+ * Tests several UDP heartbeat transports that talk to each other: exchange of heartbeats, key
+ * rotation, and addresses that appear and disappear.
+ */
 
 #include "tests/unit/hb_net.h"
 
 #include <sched.h>
 
-/* A node that does what the core would: remembers whom it heard, and echoes it. */
+/* A node that, like the core, remembers the latest heartbeat of each peer and echoes it. */
 struct node {
 	struct hb_udp *lan;
 	struct heartbeat v;
-	uint64_t last_sequence[NET_NODES]; /* newest sequence of each peer */
+	uint64_t last_sequence[NET_NODES]; /* Latest sequence number from each peer. */
 };
 
 static struct heartbeat_records rows;
 static struct node nodes[NET_NODES];
-static unsigned int n_nodes; /* so many are started */
+static unsigned int n_nodes; /* Number of started nodes. */
 
 static void receive_heartbeats(struct node *node)
 {
@@ -25,7 +28,8 @@ static void receive_heartbeats(struct node *node)
 		const struct heartbeat_header *h = &m.decoded.heartbeat.header;
 		struct peer_entry *entry = &node->v.header.peer[h->node];
 
-		if (h->incarnation >= entry->incarnation && h->sequence > node->last_sequence[h->node]) {
+		if (h->incarnation >= entry->incarnation &&
+		    h->sequence > node->last_sequence[h->node]) {
 			entry->incarnation = h->incarnation;
 			entry->stamp = h->stamp;
 			node->last_sequence[h->node] = h->sequence;
@@ -63,7 +67,7 @@ static void send_heartbeat(struct node *node)
 	hb_udp_send_heartbeat(node->lan, &node->v, ~(node_mask)0, true, node->v.header.stamp);
 }
 
-/* Each has heard the newest beat of each other. */
+/* Returns whether every node has received the latest heartbeat of every other node. */
 static bool all_heartbeats_received(void)
 {
 	bool all = true;
@@ -76,7 +80,10 @@ static bool all_heartbeats_received(void)
 	return all;
 }
 
-/* Returns when to beat again: on a busy machine a beat may wait until it is refused as stale. */
+/*
+ * Returns the time at which to send again. On a busy machine a heartbeat may be delayed until it is
+ * dropped as stale.
+ */
 static ha_time send_all_heartbeats(void)
 {
 	for (unsigned int i = 0; i < n_nodes; i++)
@@ -100,7 +107,8 @@ TEST(heartbeat_exchange_statistics, NULL, stop_nodes)
 	enum { ROUNDS = 200 };
 	struct hb_udp_config config = net_config(0);
 
-	config.timeout_us = 10 * NET_WAIT_US; /* a delayed heartbeat must not be refused as stale */
+	/* A delayed heartbeat must not be dropped as stale. */
+	config.timeout_us = 10 * NET_WAIT_US;
 	start_nodes(config, NET_NODES);
 	exchange_heartbeats(ROUNDS);
 	for (uint8_t i = 0; i < NET_NODES; i++) {
@@ -115,20 +123,23 @@ TEST(heartbeat_exchange_statistics, NULL, stop_nodes)
 			assert_int_equal(a.send_errors + b.send_errors, 0);
 			assert_true(a.received + b.received > ROUNDS);
 			assert_int_equal(a.lost + b.lost, 0);
-			/* both have a sample of nearly each beat; all of it was on this machine */
+			/*
+			 * Nearly every heartbeat yields an RTT sample, and all traffic stays on
+			 * this machine.
+			 */
 			assert_in_range(a.rtt_us_p50, 1, a.rtt_us_p99);
 			assert_in_range(a.rtt_us_max, a.rtt_us_p99, NET_WAIT_US);
 		}
 		for (enum hb_drop_reason r = HB_OK; r < HB_DROP_REASON_COUNT_; r++)
 			assert_int_equal(hb_udp_get_drop_count(nodes[i].lan, r), 0);
 	}
-	/* nonsense from the caller is answered, not believed */
+	/* Out-of-range arguments yield zeros. */
 	assert_int_equal(lan_stats(nodes[0].lan, NET_NODES, 0).sent, 0);
 	assert_int_equal(lan_stats(nodes[0].lan, 1, NET_LINKS).sent, 0);
 	assert_int_equal(hb_udp_get_drop_count(nodes[0].lan, HB_DROP_REASON_COUNT_), 0);
 }
 
-/* The key that a node signs with, by what arrives at node 0's peer 1. */
+/* Returns the ID of the key with which `from` signs, as observed by `to`. */
 static uint32_t signing_key_id(struct node *from, struct node *to, const struct hb_keys *keys)
 {
 	static struct hb_udp_message m;
@@ -149,13 +160,14 @@ static uint32_t signing_key_id(struct node *from, struct node *to, const struct 
 	}
 }
 
-/* The new file reaches one node after the other; not one beat may be refused on the way. */
+/* The new key file reaches the nodes one at a time. No heartbeat may be dropped in the process. */
 TEST(key_rotation_drops_nothing, NULL, stop_nodes)
 {
-	struct hb_keys old = make_test_keys('1', 0), both = make_test_keys('2', '1'), new = make_test_keys('2', 0);
+	struct hb_keys old = make_test_keys('1', 0), both = make_test_keys('2', '1'),
+		       new = make_test_keys('2', 0);
 	struct hb_udp_config config = net_config(0);
 
-	config.timeout_us = 10 * NET_WAIT_US; /* a slow machine must not end a hearing */
+	config.timeout_us = 10 * NET_WAIT_US; /* No peer may time out on a slow machine. */
 	start_nodes(config, NET_NODES);
 	exchange_heartbeats(5);
 	for (unsigned int done = 0; done < NET_NODES; done++) {
@@ -170,21 +182,22 @@ TEST(key_rotation_drops_nothing, NULL, stop_nodes)
 	}
 	for (unsigned int i = 0; i < NET_NODES; i++)
 		assert_int_equal(hb_udp_get_drop_count(nodes[i].lan, HB_DROP_KEY), 0);
-	hb_udp_set_keys(nodes[2].lan, &old); /* and a node that was forgotten is told apart */
+	hb_udp_set_keys(nodes[2].lan, &old); /* A node that was left out is detected. */
 	send_heartbeat(&nodes[2]);
 	net_wait(nodes[0].lan);
 	receive_heartbeats(&nodes[0]);
 	assert_true(hb_udp_get_drop_count(nodes[0].lan, HB_DROP_KEY) > 0);
 }
 
-/* Blobs between real nodes: one peer, both links, once. */
+/* An event message goes to one peer on both links and is delivered once. */
 TEST(event_message_is_delivered_once, NULL, stop_nodes)
 {
 	static struct hb_udp_message m;
 	unsigned int blobs = 0;
 
 	start_nodes(net_config(0), 2);
-	hb_udp_send_event_msg(nodes[0].lan, 1, "early", 5, clock_boottime()); /* nobody is known yet */
+	/* No peer is known yet. */
+	hb_udp_send_event_msg(nodes[0].lan, 1, "early", 5, clock_boottime());
 	exchange_heartbeats(3);
 	receive_heartbeats(&nodes[1]);
 	hb_udp_send_event_msg(nodes[0].lan, 1, "hello", 5, clock_boottime());
@@ -246,7 +259,7 @@ TEST(unusable_addresses_are_rejected)
 		{1, 1, "ff02::1", "ff02::1 is not"},
 		{2, 0, "255.255.255.255", "255.255.255.255 is not"},
 		{2, 0, "::ffff:127.0.0.1", "::ffff:127.0.0.1 is not"},
-		/* what a name in /etc/hosts may resolve to on that node only */
+		/* A name in /etc/hosts may resolve to a loopback address on its own node only. */
 		{1, 0, "10.1.1.1", "cannot reach each other"},
 		{0, 0, "10.1.1.1", "cannot reach each other"},
 		{1, 0, "::1", "cannot reach each other"},
@@ -279,7 +292,7 @@ TEST(invalid_config_is_rejected)
 		check_config_rejected(&c[i], i < 7 ? "out of range" : "is the address of node");
 }
 
-/* Who has no peers needs no address. */
+/* A node without peers needs no address. */
 TEST(single_node_needs_no_link)
 {
 	struct hb_udp_config config = net_config(0);
@@ -289,7 +302,7 @@ TEST(single_node_needs_no_link)
 	hb_udp_free(net_lan(&config));
 }
 
-/* ---- in a network namespace of our own ---- */
+/* ---- in a private network namespace ---- */
 
 static void enter_private_netns(void)
 {
@@ -309,14 +322,14 @@ static struct hb_udp_config two_node_config(const char *first, const char *secon
 	return config;
 }
 
-/* `verb`: "add" or "del". */
+/* `verb` is "add" or "del". */
 static void change_addresses(const char *verb, const char *first, const char *second)
 {
 	shell("for ip in %s %s; do ip addr %s $ip dev lo %s || exit; done", first, second, verb,
 	      strchr(first, ':') ? "nodad" : "");
 }
 
-/* From here on tests change the namespace: they are the last ones. */
+/* The following tests change the network namespace, so they must come last. */
 /* pytest: netns */
 TEST(exchange_over_ipv6, NULL, stop_nodes)
 {
@@ -327,7 +340,7 @@ TEST(exchange_over_ipv6, NULL, stop_nodes)
 	assert_int_equal(hb_udp_get_drop_count(nodes[0].lan, HB_DROP_SENDER), 0);
 }
 
-/* ::1 itself: a node alone, whose own datagram is not taken for a peer's. */
+/* A single node on ::1 must not mistake a datagram from its own address for a peer's. */
 /* pytest: netns */
 TEST(ipv6_loopback, NULL, stop_nodes)
 {
@@ -335,7 +348,7 @@ TEST(ipv6_loopback, NULL, stop_nodes)
 	int fd;
 
 	enter_private_netns();
-	check_config_rejected(&config, ""); /* twice the same */
+	check_config_rejected(&config, ""); /* The same address twice. */
 	config.address[1][0] = (struct sockaddr_storage){};
 	start_nodes(config, 1);
 	fd = socket_at(SOCK_DGRAM, "::1", 0);
@@ -345,7 +358,7 @@ TEST(ipv6_loopback, NULL, stop_nodes)
 	assert_int_equal(close(fd), 0);
 }
 
-/* The address is not there when the agent starts, comes, goes, and comes back. */
+/* The address is missing when the daemon starts. It then appears, disappears and returns. */
 static void check_address_flap(const char *first, const char *second)
 {
 	uint64_t errors;
@@ -353,14 +366,17 @@ static void check_address_flap(const char *first, const char *second)
 	start_nodes(two_node_config(first, second), 2);
 	assert_false(lan_stats(nodes[0].lan, 1, 0).open);
 	assert_int_equal(lan_stats(nodes[0].lan, 1, 0).error, -EADDRNOTAVAIL);
-	send_heartbeat(&nodes[0]); /* to nobody, and nothing breaks */
+	send_heartbeat(&nodes[0]); /* Sending without a socket is harmless. */
 	assert_int_equal(hb_udp_reopen_links(nodes[0].lan), 0);
 	change_addresses("add", first, second);
 	assert_int_equal(hb_udp_reopen_links(nodes[0].lan), 1);
 	assert_int_equal(hb_udp_reopen_links(nodes[1].lan), 1);
 	assert_int_equal(hb_udp_reopen_links(nodes[1].lan), 0);
 	exchange_heartbeats(5);
-	/* the kernel may add the route of an IPv6 address a little later */
+	/*
+	 * The kernel may add the route of an IPv6 address slightly later, so some sends may have
+	 * failed.
+	 */
 	errors = lan_stats(nodes[0].lan, 1, 0).send_errors;
 	assert_true(lan_stats(nodes[0].lan, 1, 0).sent >= 5);
 	change_addresses("del", first, second);

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Parts that leave out what part 0 says of each peer (docs/wire.md, Parts). */
+/*
+ * Tests continuation fragments, which omit the peer entries that fragment 0 carries (docs/wire.md).
+ */
 
 #include "hb/internal.h"
 #include "tests/unit/hb_net.h"
@@ -31,7 +33,7 @@ static unsigned int count_fragments(const struct heartbeat *v, bool continuation
 	return parts;
 }
 
-/* With many nodes that is most of a datagram. */
+/* In a large cluster the peer entries fill most of a datagram. */
 TEST(continuations_need_fewer_fragments)
 {
 	static struct heartbeat_records rows;
@@ -44,7 +46,7 @@ TEST(continuations_need_fewer_fragments)
 	assert_in_range(count_fragments(&v, true), 2, count_fragments(&v, false) / 4);
 }
 
-/* ---- received ---- */
+/* ---- receiving ---- */
 
 #define FRAGMENTS_MAX 32
 
@@ -63,12 +65,12 @@ static unsigned int encode_fragments(struct net *net, uint64_t sequence, struct 
 	unsigned int n = 0;
 
 	net_prepare_heartbeat(net, 1, sequence);
-	net->v.header.peer[2].incarnation = sequence; /* to be found in all parts */
+	net->v.header.peer[2].incarnation = sequence; /* A marker that every fragment must show. */
 	do {
 		assert_true(n < FRAGMENTS_MAX);
 		cursor.use_continuation = true;
-		parts[n].n =
-			hb_wire_encode_heartbeat(&net->v, &limits, &net->keys, &cursor, parts[n].data);
+		parts[n].n = hb_wire_encode_heartbeat(&net->v, &limits, &net->keys, &cursor,
+						      parts[n].data);
 		n++;
 	} while (cursor.part > 0);
 	assert_true(n > 2);
@@ -91,7 +93,10 @@ static int setup(void **state)
 	return r;
 }
 
-/* Each message is whole for the caller. Returns how many there were. */
+/*
+ * Checks that every message reaches the caller with its peer entries filled in. Returns the number
+ * of messages.
+ */
 static unsigned int receive_fragments(struct net *net, unsigned int *ret_groups)
 {
 	static struct hb_udp_message m;
@@ -101,7 +106,8 @@ static unsigned int receive_fragments(struct net *net, unsigned int *ret_groups)
 	while (hb_udp_receive(net->lan, clock_boottime(), &m) == 1) {
 		assert_false(m.decoded.continuation);
 		assert_int_equal(m.decoded.heartbeat.header.peer[0].incarnation, NET_INC);
-		assert_int_equal(m.decoded.heartbeat.header.peer[2].incarnation, m.decoded.sequence);
+		assert_int_equal(m.decoded.heartbeat.header.peer[2].incarnation,
+				 m.decoded.sequence);
 		*ret_groups += m.repeated ? 0 : m.decoded.heartbeat.n_groups;
 		n++;
 	}
@@ -122,7 +128,7 @@ TEST(receiver_fills_in_peer_entries, setup, net_teardown)
 	net_wait(net->lan);
 	assert_int_equal(receive_fragments(net, &groups), 2 * n);
 	assert_int_equal(groups, 2 * 128);
-	/* by another link it is only a sign of life */
+	/* The same fragments on the other link only show that this link works. */
 	for (unsigned int i = 0; i < n; i++)
 		net_send_raw(net, 1, 1, b[i].data, b[i].n);
 	net_wait(net->lan);
@@ -130,7 +136,10 @@ TEST(receiver_fills_in_peer_entries, setup, net_teardown)
 	assert_int_equal(groups, 0);
 }
 
-/* Without part 0, or with that of another vector, nobody knows what the sender grants. */
+/*
+ * A continuation is not delivered without fragment 0 of the same heartbeat, because the sender's
+ * lease grants would be unknown.
+ */
 TEST(continuation_needs_first_fragment, setup, net_teardown)
 {
 	static struct datagram a[FRAGMENTS_MAX], b[FRAGMENTS_MAX];
@@ -146,14 +155,14 @@ TEST(continuation_needs_first_fragment, setup, net_teardown)
 	net_send_raw(net, 1, 0, b[1].data, b[1].n);
 	net_wait(net->lan);
 	assert_int_equal(receive_fragments(net, &groups), 1);
-	net_send_raw(net, 1, 0, a[1].data, a[1].n); /* late, but of the vector that was heard */
+	net_send_raw(net, 1, 0, a[1].data, a[1].n); /* Late, but its fragment 0 has arrived. */
 	net_wait(net->lan);
 	assert_int_equal(receive_fragments(net, &groups), 1);
 }
 
-/* ---- sent ---- */
+/* ---- sending ---- */
 
-/* Whether node 0 sends lean parts, by the second datagram of a vector. */
+/* Lets node 0 send a heartbeat, and returns whether it used continuation fragments. */
 static bool sends_continuations(struct net *net, uint64_t sequence)
 {
 	static struct heartbeat_records rows;
@@ -177,7 +186,7 @@ static bool sends_continuations(struct net *net, uint64_t sequence)
 	return continuation;
 }
 
-/* Signs it as a version without lean parts does. */
+/* Marks and signs the datagram like a version that lacks continuation fragments. */
 static void sign_as_old_version(const struct net *net, struct datagram *d)
 {
 	uint8_t digest[DIGEST_BYTES];
@@ -200,7 +209,7 @@ TEST(no_continuations_for_old_peer, setup, net_teardown)
 	net_wait(net->lan);
 	assert_int_equal(receive_fragments(net, &groups), 1);
 	assert_false(sends_continuations(net, 11));
-	(void)encode_fragments(net, 6, parts); /* it was upgraded */
+	(void)encode_fragments(net, 6, parts); /* The peer has been upgraded. */
 	net_send_raw(net, 1, 0, parts[0].data, parts[0].n);
 	net_wait(net->lan);
 	assert_int_equal(receive_fragments(net, &groups), 1);

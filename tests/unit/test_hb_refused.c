@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Datagrams that are not what they should be, and those of a newer version. */
+/* Tests the decoding of invalid datagrams and of datagrams from a newer version. */
 
 #include "hb/internal.h"
 #include "tests/unit/hb_vector.h"
@@ -23,13 +23,13 @@ static struct sample *make_sample(void)
 
 	s.keys = make_test_keys('1', '2');
 	rng_heartbeat(&rng, &SMALL_LIMITS, true, &s.rows, &s.v);
-	s.rows.fences[0].check = FENCE_CHECK_NORMAL; /* that section is there, and the last */
+	s.rows.fences[0].check = FENCE_CHECK_NORMAL; /* Forces a fence section into the datagram. */
 	s.n = hb_wire_encode_heartbeat(&s.v, &SMALL_LIMITS, &s.keys, &cursor, s.datagram);
 	return &s;
 }
 
 static enum hb_drop_reason decode_sample(const struct sample *s, const uint8_t *data, size_t n,
-			      const struct hb_limits *limits)
+					 const struct hb_limits *limits)
 {
 	static struct heartbeat_records scratch;
 	static struct hb_decoded decoded;
@@ -42,7 +42,7 @@ TEST(truncated_datagram_is_rejected)
 	struct sample *s = make_sample();
 
 	for (size_t n = 0; n < s->n; n++) {
-		uint8_t *exact = malloc(n); /* so that a sanitizer sees a read beyond */
+		uint8_t *exact = malloc(n); /* Exact size, so that a sanitizer sees an overread. */
 
 		assert_true(exact || n == 0);
 		if (n > 0)
@@ -82,11 +82,11 @@ TEST(every_bit_flip_is_rejected)
 	assert_int_equal(refused[HB_DROP_VERSION] + refused[HB_DROP_OLD_VERSION], 7);
 	assert_int_equal(refused[HB_DROP_SIZE], 16);
 	assert_int_equal(refused[HB_DROP_KEY], 32);
-	/* one bit makes another version that we speak */
+	/* One bit flip yields another supported version, and so fails only at the HMAC. */
 	assert_int_equal(refused[HB_DROP_HMAC], (s->n - 20) * 8 + 9);
 }
 
-/* Puts a right length and HMAC on a datagram that a test has changed. */
+/* Recomputes the length and the HMAC of a datagram that a test has modified. */
 static void sign_again(struct sample *s, size_t n)
 {
 	uint8_t digest[32];
@@ -118,10 +118,10 @@ TEST(header_fields_are_checked)
 	assert_int_equal(decode_sample(s, s->datagram, s->n, &other), HB_DROP_CLUSTER);
 	s->keys.n = 1;
 	assert_int_equal(decode_sample(s, s->datagram, s->n, &SMALL_LIMITS), HB_OK);
-	s->keys.id[0]++; /* another key */
+	s->keys.id[0]++; /* A different key. */
 	assert_int_equal(decode_sample(s, s->datagram, s->n, &SMALL_LIMITS), HB_DROP_KEY);
 	s = make_sample();
-	s->keys.key[0][31] ^= 1; /* another key with the same id */
+	s->keys.key[0][31] ^= 1; /* A different key with the same ID. */
 	assert_int_equal(decode_sample(s, s->datagram, s->n, &SMALL_LIMITS), HB_DROP_HMAC);
 	assert_int_equal(decode_with_byte_changed(4, WIRE_MAJOR + 1), HB_DROP_VERSION);
 	assert_int_equal(decode_with_byte_changed(4, WIRE_MAJOR_NO_SITES - 1), HB_DROP_OLD_VERSION);
@@ -134,7 +134,7 @@ TEST(header_fields_are_checked)
 	assert_int_equal(decode_with_byte_changed(25, 0), HB_OK);
 }
 
-/* A sender of a newer minor version: one more section, also right after the known ones. */
+/* A sender with a newer minor version appends a section after the known ones. */
 TEST(well_formed_unknown_section_is_ok)
 {
 	struct sample *s = make_sample();
@@ -146,17 +146,18 @@ TEST(well_formed_unknown_section_is_ok)
 	s->datagram[5] = WIRE_MINOR + 1;
 	sign_again(s, s->n + sizeof extra);
 	assert_int_equal(decode_sample(s, s->datagram, s->n, &SMALL_LIMITS), HB_OK);
-	s->datagram[end + 2] = 6; /* longer than the datagram */
+	s->datagram[end + 2] = 6; /* Longer than the datagram. */
 	sign_again(s, s->n);
 	assert_int_equal(decode_sample(s, s->datagram, s->n, &SMALL_LIMITS), HB_DROP_FORMAT);
-	s->datagram[end + 2] = 4; /* one byte is left over: not even a section */
+	s->datagram[end + 2] = 4; /* One byte is left over, too short for a section. */
 	sign_again(s, s->n);
 	assert_int_equal(decode_sample(s, s->datagram, s->n, &SMALL_LIMITS), HB_DROP_FORMAT);
 	memcpy(s->datagram + end, again, sizeof again);
 	sign_again(s, end + sizeof again + WIRE_MAC_BYTES);
 	assert_int_equal(decode_sample(s, s->datagram, s->n, &SMALL_LIMITS), HB_DROP_FORMAT);
 	memcpy(s->datagram + end, extra, sizeof extra);
-	memcpy(s->datagram + end + sizeof extra, extra, sizeof extra); /* an unknown one twice */
+	/* The unknown section twice. */
+	memcpy(s->datagram + end + sizeof extra, extra, sizeof extra);
 	sign_again(s, end + 2 * sizeof extra + WIRE_MAC_BYTES);
 	assert_int_equal(decode_sample(s, s->datagram, s->n, &SMALL_LIMITS), HB_DROP_FORMAT);
 }
@@ -182,7 +183,10 @@ TEST(mac_list_length_is_checked)
 	assert_int_equal(decode_with_macs((MAC_LIST_MAX + 1) * MAC_LIST_BYTES), HB_DROP_FORMAT);
 }
 
-/* The last section as a release reads it that does not know it: the rest counts. */
+/*
+ * Decodes the last section as a release would that does not know it. The other sections must still
+ * count.
+ */
 TEST(unknown_section_leaves_rest_intact)
 {
 	struct sample *s = make_sample();
@@ -191,7 +195,7 @@ TEST(unknown_section_leaves_rest_intact)
 	static struct hb_decoded d;
 	size_t at = WIRE_HEADER_BYTES + WIRE_ORIGIN_BYTES;
 
-	other.objects_hash++; /* rule C3: nodes are the same, so these rows mean the same */
+	other.objects_hash++; /* The nodes are the same, so per-node records stay valid (C3). */
 	assert_int_equal(hb_wire_decode(&(struct hb_datagram){s->datagram, s->n}, &other, &s->keys,
 					&scratch, &d),
 			 HB_OK);
@@ -203,8 +207,8 @@ TEST(unknown_section_leaves_rest_intact)
 	}
 	s->datagram[at] = UINT8_MAX;
 	sign_again(s, s->n);
-	assert_int_equal(hb_wire_decode(&(struct hb_datagram){s->datagram, s->n}, &SMALL_LIMITS, &s->keys,
-					&scratch, &d),
+	assert_int_equal(hb_wire_decode(&(struct hb_datagram){s->datagram, s->n}, &SMALL_LIMITS,
+					&s->keys, &scratch, &d),
 			 HB_OK);
 	assert_int_equal(d.heartbeat.n_volumes, 0);
 	assert_int_equal(d.heartbeat.n_fences, SMALL_LIMITS.n_nodes);
@@ -212,8 +216,11 @@ TEST(unknown_section_leaves_rest_intact)
 	assert_same_header(&s->v.header, &d.heartbeat.header);
 }
 
-/* Breaks the `i`th rule, and returns how; the encoder writes what it is given. */
-#define CORRUPTION(...)                          \
+/*
+ * Applies the `i`th corruption and returns its source text. The encoder does not validate its
+ * input.
+ */
+#define CORRUPTION(...)                      \
 	do {                                 \
 		if (i-- == 0) {              \
 			__VA_ARGS__;         \
@@ -244,13 +251,14 @@ static const char *corrupt_header_field(unsigned int i, struct sample *s)
 	CORRUPTION(v->header.mode = NODE_MODE_UNKNOWN);
 	CORRUPTION(v->header.mode = NODE_MODE_COUNT_);
 	CORRUPTION(v->header.n_peers = 0);
-	CORRUPTION(v->header.n_peers = 2); /* another member is the third */
+	CORRUPTION(v->header.n_peers = 2); /* The cluster has three nodes. */
 	CORRUPTION(v->header.peer[2].incarnation = EPOCH_MAX);
 	CORRUPTION(v->header.peer[0].stamp = HA_TIME_NEVER);
 	CORRUPTION(v->header.request.kind = REQUEST_KIND_COUNT_);
 	CORRUPTION(v->header.request.target = 3);
 	CORRUPTION(v->header.request.id = (struct request_id){.number = 1, .node = NODE_NONE});
-	CORRUPTION(v->header.request.kind = REQUEST_GROUP_MOVE, v->header.request.group = SMALL_LIMITS.n_groups);
+	CORRUPTION(v->header.request.kind = REQUEST_GROUP_MOVE,
+		   v->header.request.group = SMALL_LIMITS.n_groups);
 	CORRUPTION(v->header.replies[2].code = REPLY_CODE_COUNT_);
 	CORRUPTION(v->header.replies[0].id = (struct request_id){.number = 0, .node = 3});
 	CORRUPTION(v->header.n_replies = 4);
@@ -265,11 +273,11 @@ static const char *corrupt_header_field(unsigned int i, struct sample *s)
 	CORRUPTION(v->header.cluster.ratio = RATIO_MAX + 1);
 	CORRUPTION(v->header.cluster.config_generation = EPOCH_MAX);
 	CORRUPTION(v->header.request = (struct request){.kind = REQUEST_RESOURCE_STOP,
-						  .object = SMALL_LIMITS.n_resources});
-	CORRUPTION(v->header.request =
-		       (struct request){.kind = REQUEST_MONITOR_FAIL, .object = SMALL_LIMITS.n_monitors});
+							.object = SMALL_LIMITS.n_resources});
+	CORRUPTION(v->header.request = (struct request){.kind = REQUEST_MONITOR_FAIL,
+							.object = SMALL_LIMITS.n_monitors});
 	CORRUPTION(v->first_monitor = 1);
-	/* rule X11: done where it was entered */
+	/* This request is handled on the node that received it and is never sent (X11). */
 	CORRUPTION(v->header.request = (struct request){.kind = REQUEST_FENCE_CONFIRM});
 	CORRUPTION(v->first_fence = 1);
 	return NULL;
@@ -296,11 +304,12 @@ static const char *corrupt_record_field(unsigned int i, struct sample *s)
 	CORRUPTION(rows->desired_groups[1].stopped[63] = 1);
 	CORRUPTION(rows->observed_monitors[3].status = MONITOR_STATUS_COUNT_);
 	CORRUPTION(rows->desired_monitors[0].version.epoch = EPOCH_MAX);
-	CORRUPTION(rows->desired_monitors[0].version.epoch = 1, rows->desired_monitors[0].suspended = 8);
+	CORRUPTION(rows->desired_monitors[0].version.epoch = 1,
+		   rows->desired_monitors[0].suspended = 8);
 	CORRUPTION(rows->desired_monitors[1].version.epoch = 1,
-	       rows->desired_monitors[1].failing = 1U << 31);
+		   rows->desired_monitors[1].failing = 1U << 31);
 	CORRUPTION(rows->desired_monitors[2].version.epoch = 1,
-	       rows->desired_monitors[2].request.incarnation = EPOCH_MAX);
+		   rows->desired_monitors[2].request.incarnation = EPOCH_MAX);
 	CORRUPTION(rows->fences[1].executor = 3, rows->fences[1].executor_epoch = 1);
 	CORRUPTION(rows->fences[1].executor = 2, rows->fences[1].executor_epoch = 0);
 	CORRUPTION(rows->fences[1].executor = NODE_NONE, rows->fences[1].executor_epoch = 1);
@@ -320,7 +329,8 @@ static void assert_all_rejected(const char *(*corrupt)(unsigned int i, struct sa
 
 		if (!description)
 			break;
-		s->n = hb_wire_encode_heartbeat(&s->v, &SMALL_LIMITS, &s->keys, &cursor, s->datagram);
+		s->n = hb_wire_encode_heartbeat(&s->v, &SMALL_LIMITS, &s->keys, &cursor,
+						s->datagram);
 		assert_int_equal(cursor.part, 0);
 		if (decode_sample(s, s->datagram, s->n, &SMALL_LIMITS) != HB_DROP_FORMAT)
 			fail_msg("accepted: %s", description);
@@ -333,7 +343,10 @@ TEST(out_of_range_values_are_rejected)
 	assert_all_rejected(corrupt_record_field);
 }
 
-/* One section behind a good vector without rows, which alone decides. */
+/*
+ * Appends one section to a valid heartbeat without records, so that this section alone decides the
+ * result.
+ */
 TEST(monitor_and_fence_record_encoding)
 {
 #define ROW(flags, ...)                                                                          \
@@ -352,37 +365,38 @@ TEST(monitor_and_fence_record_encoding)
 	} cases[] = {
 		{ROW(MONITOR_NORMAL), true},
 		{ROW(MONITOR_UNUSED | 0x08), true},
-		{ROW(0x06), false}, /* no such status */
-		{ROW(0x40), false}, /* unknown flags */
+		{ROW(0x06), false}, /* Unknown status. */
+		{ROW(0x40), false}, /* Unknown flags. */
 		{ROW(0x80), false},
-		{ROW(0x11, 1, 0), true},  /* counters */
-		{ROW(0x11, 0, 0), false}, /* that need not be there */
-		{ROW(0x11, 1), false},	  /* or are cut off */
-		{ROW(0x01, 1), false},	  /* a row behind the last monitor */
-		{ROW(0x21), false},	  /* a cut off intent */
+		{ROW(0x11, 1, 0), true},  /* With counters. */
+		{ROW(0x11, 0, 0), false}, /* Zero counters must be omitted. */
+		{ROW(0x11, 1), false},	  /* Truncated counters. */
+		{ROW(0x01, 1), false},	  /* A record beyond the last monitor. */
+		{ROW(0x21), false},	  /* Truncated desired state. */
 		{ROW(0x21, 0, 0, 0, 0, 0, 0, 0, 1, 0, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0, 1, 0, 0, 0, 1,
 		     2, 0, 0, 0, 5, 0, 0, 0, 2),
 		 true},
 		{ROW(0x21, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0, 1, 0, 0, 0, 1,
 		     2, 0, 0, 0, 5, 0, 0, 0, 2),
-		 false},				 /* that nobody wrote */
-		{{SECTION_MONITORS, 0, 2, 0, 0}, false}, /* no row */
+		 false},				 /* Desired state that was never written. */
+		{{SECTION_MONITORS, 0, 2, 0, 0}, false}, /* No record. */
 		{{SECTION_MONITORS, 0, 1, 0}, false},
-		{FENCE(0x28), false},			    /* no such check */
-		{{SECTION_MONITORS, 0, 3, 0, 4, 1}, false}, /* none of the monitors */
-		{FENCE(0x00), true},			    /* nothing to say */
-		{FENCE(0x24), true},			    /* confirmed, check says error */
-		{FENCE(0x05), false},			    /* no such state */
+		{FENCE(0x28), false},			    /* Unknown check result. */
+		{{SECTION_MONITORS, 0, 3, 0, 4, 1}, false}, /* Monitor index out of range. */
+		{FENCE(0x00), true},			    /* Empty record. */
+		{FENCE(0x24), true},  /* Confirmed, and the check reports an error. */
+		{FENCE(0x05), false}, /* Unknown state. */
 		{FENCE(0x40, 0, 0, 0, 0, 0, 0, 0, 9, 1), true},
-		{FENCE(0x40, 0, 0, 0, 0, 0, 0, 0, 9, 3), false},    /* no such node */
-		{FENCE(0x40, 0, 0, 0, 0, 0, 0, 0, 9, 0xff), false}, /* an order to nobody */
-		{FENCE(0x40, 0, 0, 0, 0, 0, 0, 0, 0, 1), false},    /* of no view */
-		{FENCE(0x40, 0, 0, 0, 0, 0, 0, 0, 9), false},	    /* cut off */
+		{FENCE(0x40, 0, 0, 0, 0, 0, 0, 0, 9, 3), false}, /* Unknown node. */
+		/* A request without an executor. */
+		{FENCE(0x40, 0, 0, 0, 0, 0, 0, 0, 9, 0xff), false},
+		{FENCE(0x40, 0, 0, 0, 0, 0, 0, 0, 0, 1), false}, /* A request without an epoch. */
+		{FENCE(0x40, 0, 0, 0, 0, 0, 0, 0, 9), false},	 /* Truncated. */
 		{FENCE(0x80, 0, 0, 0, 0, 0, 0, 0, 9), true},
-		{FENCE(0x80, 0, 0, 0, 0, 0, 0, 0, 0), false}, /* that need not be there */
+		{FENCE(0x80, 0, 0, 0, 0, 0, 0, 0, 0), false}, /* A zero value must be omitted. */
 		{FENCE(0x80, 0, 0, 0, 0, 0, 0, 0), false},
 		{FENCE(0xc0, 0, 0, 0, 0, 0, 0, 0, 9, 1, 0, 0, 0, 0, 0, 0, 0, 9), true},
-		{FENCE(0x00, 0), false}, /* a row behind the last node */
+		{FENCE(0x00, 0), false}, /* A record beyond the last node. */
 		{{SECTION_FENCES, 0, 2, 0, 0}, false},
 	};
 #undef ROW
@@ -401,7 +415,8 @@ TEST(monitor_and_fence_record_encoding)
 		size_t bytes = SECTION_BYTES + cases[i].section[2];
 
 		memcpy(body + n, cases[i].section, bytes);
-		if (hb_wire_body_decode(body, n + bytes, &SMALL_LIMITS, &scratch, &back) != cases[i].good)
+		if (hb_wire_body_decode(body, n + bytes, &SMALL_LIMITS, &scratch, &back) !=
+		    cases[i].good)
 			fail_msg("case %zu", i);
 		assert_true(!cases[i].good || back.n_monitors + back.n_fences == 1);
 	}

@@ -1,27 +1,28 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Who is sent which rows of a vector (docs/wire.md, Parts). */
+/* Tests which records of a heartbeat are sent to which peers (docs/wire.md). */
 
 #include "tests/unit/hb_vector.h"
 #include "tests/unit/test.h"
 
 static const struct hb_limits LARGE_CLUSTER = {.n_nodes = 32, .n_groups = 50, .n_resources = 50};
 
-#define NEW_NODE	  node_bit(9) /* a node that lacks rows */
-#define ALL_PEERS	  0xfffffffeU /* all but node 0, who sends */
+#define NEW_NODE      node_bit(9) /* A node that lacks records. */
+#define ALL_PEERS     0xfffffffeU /* All nodes except the sender, node 0. */
 #define FRAGMENTS_MAX 100
 
 struct tx_fixture {
 	struct hb_tx_state tx_state;
 	struct heartbeat_records rows;
 	struct heartbeat v;
-	/* the newest sending */
-	unsigned int parts;	     /* all of them */
-	unsigned int to[2];	     /* to node 1, and to NEW */
-	node_mask has_group[50];     /* by group: who was sent its row */
-	bool seen[2][FRAGMENTS_MAX + 1]; /* part numbers, likewise */
+	/* The remaining fields describe the latest heartbeat. */
+	unsigned int parts;		 /* Total number of fragments. */
+	unsigned int to[2];		 /* Fragments sent to node 1 and to NEW_NODE. */
+	node_mask has_group[50];	 /* By group: the nodes that were sent its record. */
+	bool seen[2][FRAGMENTS_MAX + 1]; /* Fragment numbers sent to node 1 and to NEW_NODE. */
 };
 
-static void record_fragment(struct tx_fixture *s, const struct heartbeat *part, node_mask to, uint16_t number)
+static void record_fragment(struct tx_fixture *s, const struct heartbeat *part, node_mask to,
+			    uint16_t number)
 {
 	s->parts++;
 	assert_true(number < FRAGMENTS_MAX);
@@ -29,7 +30,7 @@ static void record_fragment(struct tx_fixture *s, const struct heartbeat *part, 
 		if (!(to & (i ? NEW_NODE : node_bit(1))))
 			continue;
 		s->to[i]++;
-		assert_false(s->seen[i][number]); /* else it would be taken for a repetition */
+		assert_false(s->seen[i][number]); /* The receiver would drop it as a duplicate. */
 		s->seen[i][number] = true;
 	}
 	for (unsigned int g = 0; g < part->n_groups; g++)
@@ -47,7 +48,8 @@ static void send_heartbeat(struct tx_fixture *s, node_mask needs_all, bool beat)
 	memset(s->has_group, 0, sizeof s->has_group);
 	memset(s->seen, 0, sizeof s->seen);
 	s->v.header.sequence++;
-	hb_tx_plan_heartbeat(&s->tx_state, &s->v, &LARGE_CLUSTER, &(struct hb_tx_targets){ALL_PEERS, needs_all, beat, false});
+	hb_tx_plan_heartbeat(&s->tx_state, &s->v, &LARGE_CLUSTER,
+			     &(struct hb_tx_targets){ALL_PEERS, needs_all, beat, false});
 	while ((cursor = hb_tx_next_part(&s->tx_state, &to))) {
 		uint8_t body[HB_BODY_MAX];
 		uint16_t number = cursor->part;
@@ -79,7 +81,7 @@ static void change_group(struct tx_fixture *s, unsigned int group)
 	s->v.header.observed_digest++;
 }
 
-/* Nothing has changed: a part with each beat, and all rows after some of them. */
+/* While nothing changes, each heartbeat has one fragment, and all records are sent in rotation. */
 TEST(unchanged_records_rotate)
 {
 	struct tx_fixture *s = init_sender();
@@ -99,7 +101,10 @@ TEST(unchanged_records_rotate)
 	assert_true(beats > 10);
 }
 
-/* What changes goes to all at once, and with the next beats; and nothing else does. */
+/*
+ * A changed record goes to all peers immediately and again with the next few heartbeats. Unchanged
+ * records do not.
+ */
 TEST(changed_records_are_sent_at_once)
 {
 	struct tx_fixture *s = init_sender();
@@ -114,14 +119,16 @@ TEST(changed_records_are_sent_at_once)
 	for (unsigned int beat = 0; beat < HB_TX_REPEAT_COUNT; beat++) {
 		send_heartbeat(s, 0, true);
 		assert_int_equal(s->has_group[3], ALL_PEERS);
-		assert_int_equal(s->parts, 3); /* and the next one in turn */
+		assert_int_equal(s->parts, 3); /* Including the next fragment in the rotation. */
 	}
 	send_heartbeat(s, 0, true);
 	assert_int_equal(s->parts, 1);
 }
 
-/* Many nodes learn each row from its writer: were each to pass it on to all, their number squared
- * would be sent. */
+/*
+ * In a large cluster only the writer of a record sends its change. If every node forwarded it, the
+ * traffic would be quadratic in the number of nodes.
+ */
 TEST(only_writer_sends_changed_record)
 {
 	struct tx_fixture *s = init_sender();
@@ -137,7 +144,7 @@ TEST(only_writer_sends_changed_record)
 	assert_int_equal(s->has_group[4], ALL_PEERS);
 }
 
-/* Who lacks rows gets all of them, and nobody else does. */
+/* A node that lacks records gets all of them, but the other nodes do not. */
 TEST(only_lagging_node_gets_all_records)
 {
 	struct tx_fixture *s = init_sender();
@@ -149,7 +156,7 @@ TEST(only_lagging_node_gets_all_records)
 	assert_int_equal(s->to[0], 1);
 }
 
-/* A small cluster has one datagram for all that there is to say. */
+/* In a small cluster everything fits into one datagram. */
 TEST(small_cluster_needs_one_datagram)
 {
 	static struct heartbeat_records rows;
@@ -168,9 +175,10 @@ TEST(small_cluster_needs_one_datagram)
 		v.header.observed_digest++;
 		rows.observed_groups[0].since.us ^= 1;
 		hb_tx_plan_heartbeat(&tx_state, &v, &SMALL_LIMITS,
-			      &(struct hb_tx_targets){6, i % 2 ? 4 : 0, i % 3, false});
+				     &(struct hb_tx_targets){6, i % 2 ? 4 : 0, i % 3, false});
 		for (; (cursor = hb_tx_next_part(&tx_state, &to)); parts++)
-			assert_true(hb_wire_body_encode(&v, &SMALL_LIMITS, cursor, body, sizeof body));
+			assert_true(
+				hb_wire_body_encode(&v, &SMALL_LIMITS, cursor, body, sizeof body));
 		assert_int_equal(parts, 1);
 		assert_int_equal(to, 6);
 	}

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What is written to the wire is read again, in as many parts as it takes. */
+/*
+ * Tests that everything that is encoded for the wire decodes to the same values, in any number of
+ * fragments.
+ */
 
 #include "hb/internal.h"
 #include "tests/unit/hb_vector.h"
@@ -16,14 +19,14 @@ static const struct hb_limits LARGEST = {.cluster_id = ~0ULL,
 					 .n_volumes = VOLUMES_MAX,
 					 .objects_hash = ~1ULL};
 
-/* What a receiver has put together from the parts that came. */
+/* The records that a receiver has reassembled from the fragments. */
 struct assembly {
 	struct heartbeat_records rows;
-	/* how many rows came, repeated ones included */
+	/* Number of records received, including duplicates. */
 	unsigned int groups, resources, nodes, monitors, fences, volumes;
 };
 
-/* Nothing has come; what never comes of fence rows says nothing. */
+/* Starts with no records. A fence record that never arrives counts as empty. */
 static void start_assembly(struct assembly *as)
 {
 	*as = (struct assembly){};
@@ -70,7 +73,7 @@ static bool has_fence_records(const struct heartbeat_records *rows, const struct
 	return false;
 }
 
-/* What the former version has no words for. */
+/* Clears the fields that the previous wire version cannot express. */
 static void clear_site_fields(struct heartbeat_header *head)
 {
 	head->etcd_ok = false;
@@ -130,7 +133,7 @@ static void check_round_trip(uint64_t seed, const struct hb_limits *limits, bool
 	assert_int_equal(as.fences, has_fence_records(&rows, limits) ? limits->n_nodes : 0);
 }
 
-/* All bytes that every row may have: still each part has at least one row. */
+/* Even when every record has its maximum size, each fragment carries at least one record. */
 TEST(roundtrip_fullest)
 {
 	static struct heartbeat_records rows, scratch;
@@ -150,7 +153,8 @@ TEST(roundtrip_fullest)
 		rows.observed_monitors[i].restarts = 1;
 	}
 	for (unsigned int i = 0; i < NODES_MAX; i++)
-		rows.fences[i] = (struct fence_target_record){.executor_epoch = EPOCH_MAX - 1, .off_incarnation = 1, .executor = 31};
+		rows.fences[i] = (struct fence_target_record){
+			.executor_epoch = EPOCH_MAX - 1, .off_incarnation = 1, .executor = 31};
 	start_assembly(&as);
 	do {
 		size_t n = hb_wire_body_encode(&v, &LARGEST, &cursor, body, sizeof body);
@@ -182,10 +186,11 @@ static void make_realistic(const struct hb_limits *limits, struct heartbeat_reco
 		rows->observed_monitors[i] = (struct monitor_observed){.status = MONITOR_NORMAL};
 	}
 	for (unsigned int i = 0; i < limits->n_nodes; i++)
-		rows->fences[i] = (struct fence_target_record){.executor = NODE_NONE, .check = FENCE_CHECK_NORMAL};
+		rows->fences[i] = (struct fence_target_record){.executor = NODE_NONE,
+							       .check = FENCE_CHECK_NORMAL};
 }
 
-/* What docs/wire.md promises for clusters as they are. */
+/* Checks the fragment counts that docs/wire.md promises for realistic clusters. */
 TEST(fragment_counts_match_documentation)
 {
 	static const struct {
@@ -218,7 +223,10 @@ TEST(fragment_counts_match_documentation)
 	}
 }
 
-/* Rule C3: what indexes of a peer with other objects mean is not known, but it is heard. */
+/*
+ * The object indexes of a peer with a different configuration cannot be interpreted, but its
+ * heartbeat is still accepted (C3).
+ */
 TEST(peer_with_other_objects_is_decoded)
 {
 	static struct heartbeat_records rows, scratch;
@@ -244,7 +252,7 @@ TEST(peer_with_other_objects_is_decoded)
 	assert_same_header(&v.header, &back.header);
 }
 
-/* Each part has the next answers, whatever the rows do. */
+/* Each fragment carries the next replies in rotation, independently of the records. */
 TEST(replies_rotate_through_fragments)
 {
 	static struct heartbeat_records rows, scratch;
@@ -258,7 +266,8 @@ TEST(replies_rotate_through_fragments)
 	for (unsigned int iteration = 0; iteration < 500; iteration++) {
 		size_t n;
 
-		if (iteration % 100 == 0) /* their number changes as nodes ask */
+		/* The number of replies changes as nodes send requests. */
+		if (iteration % 100 == 0)
 			v.header.n_replies = (uint8_t[]){32, 0, 8, 9, 31}[iteration / 100];
 		n = hb_wire_body_encode(&v, &LARGEST, &cursor, body, sizeof body);
 		assert_true(hb_wire_body_decode(body, n, &LARGEST, &scratch, &back));
@@ -304,7 +313,7 @@ TEST(roundtrip_any_size)
 	}
 }
 
-/* The simulator sends the body alone; a large buffer takes all rows at once. */
+/* The simulator sends only the body, in a buffer that is large enough for all records. */
 TEST(large_buffer_takes_all_records)
 {
 	static struct heartbeat_records rows, scratch;
@@ -327,8 +336,10 @@ TEST(large_buffer_takes_all_records)
 		assert_int_equal(hb_wire_body_encode(&v, &LARGEST, &cursor, body, size), 0);
 }
 
-/* An order ends: the row that says nothing any more is told as long as another row says something,
- * also when its part has only such rows. */
+/*
+ * When a fence request ends, its record becomes empty. Empty records are sent as long as any other
+ * fence record is not empty, even in a fragment that has only empty ones.
+ */
 TEST(empty_fence_records_are_sent_too)
 {
 	static struct heartbeat_records rows, scratch;
@@ -356,7 +367,8 @@ TEST(empty_fence_records_are_sent_too)
 		assert_int_equal(back.first_fence, received);
 		for (unsigned int i = 0; i < back.n_fences; i++, received++) {
 			assert_int_equal(back.fences[i].executor, NODE_NONE);
-			assert_int_equal(back.fences[i].check, received == 3 ? FENCE_CHECK_NORMAL : 0);
+			assert_int_equal(back.fences[i].check,
+					 received == 3 ? FENCE_CHECK_NORMAL : 0);
 		}
 		parts++;
 	} while (cursor.part > 0);
@@ -378,17 +390,17 @@ TEST(event_message_round_trip)
 		data[i] = (uint8_t)(i * 7);
 	for (size_t n = 0; n <= HB_EVENT_MSG_MAX; n += 100) {
 		struct hb_event_msg blob = {.from = 2,
-				       .to = 1,
-				       .incarnation = 5,
-				       .to_incarnation = 6,
-				       .sequence = n,
-				       .data = data,
-				       .n = n};
+					    .to = 1,
+					    .incarnation = 5,
+					    .to_incarnation = 6,
+					    .sequence = n,
+					    .data = data,
+					    .n = n};
 		int r = hb_wire_encode_event_msg(&blob, &SMALL_LIMITS, &keys, datagram);
 
 		assert_true(r > 0);
-		assert_int_equal(hb_wire_decode(&(struct hb_datagram){datagram, (size_t)r}, &SMALL_LIMITS,
-						&keys, &scratch, &d),
+		assert_int_equal(hb_wire_decode(&(struct hb_datagram){datagram, (size_t)r},
+						&SMALL_LIMITS, &keys, &scratch, &d),
 				 HB_OK);
 		assert_int_equal(d.type, HB_MESSAGE_EVENTS);
 		assert_int_equal(d.from, 2);
@@ -400,23 +412,24 @@ TEST(event_message_round_trip)
 		assert_memory_equal(d.event_msg.data, data, n);
 		blob.to = 3;
 		r = hb_wire_encode_event_msg(&blob, &SMALL_LIMITS, &keys, datagram);
-		assert_int_equal(hb_wire_decode(&(struct hb_datagram){datagram, (size_t)r}, &SMALL_LIMITS,
-						&keys, &scratch, &d),
+		assert_int_equal(hb_wire_decode(&(struct hb_datagram){datagram, (size_t)r},
+						&SMALL_LIMITS, &keys, &scratch, &d),
 				 HB_DROP_FORMAT);
 	}
-	assert_int_equal(hb_wire_encode_event_msg(&(struct hb_event_msg){.data = data, .n = sizeof data},
-					     &SMALL_LIMITS, &keys, datagram),
-			 -EMSGSIZE);
+	assert_int_equal(
+		hb_wire_encode_event_msg(&(struct hb_event_msg){.data = data, .n = sizeof data},
+					 &SMALL_LIMITS, &keys, datagram),
+		-EMSGSIZE);
 }
 
 /*
- * The seeds of the fuzz target must be good datagrams, or it fuzzes nothing but the header. If the
- * format changes: HB_WRITE_SEEDS=1 build/test/test_hb_wire
+ * The seeds of the fuzz target must be valid datagrams, or it would fuzz only the header. After a
+ * format change, run: HB_WRITE_SEEDS=1 build/test/test_hb_wire
  */
 #define SEEDS "tests/fuzz/corpus/wire"
 
 static const struct hb_keys SEED_KEYS = {.n = 1, .id = {0x01020304}, .key = {{1, 2, 3}}};
-static const struct hb_limits SEED_LIMITS[] = {/* as in fuzz_wire.c, which has more */
+static const struct hb_limits SEED_LIMITS[] = {/* As in fuzz_wire.c, which has more. */
 					       {7, 3, 2, 5, 4, 2, 0},
 					       {7, 32, 128, 512, 512, 64, 0},
 					       {7, 1, 0, 0, 0, 0, 0},
@@ -456,12 +469,12 @@ TEST(fuzz_seeds_are_up_to_date)
 	static struct heartbeat_records rows;
 	uint8_t datagram[HB_DATAGRAM_MAX];
 	struct hb_event_msg blob = {.from = 1,
-			       .to = 2,
-			       .incarnation = 5,
-			       .to_incarnation = 6,
-			       .sequence = 9,
-			       .data = (const uint8_t *)"hello",
-			       .n = 5};
+				    .to = 2,
+				    .incarnation = 5,
+				    .to_incarnation = 6,
+				    .sequence = 9,
+				    .data = (const uint8_t *)"hello",
+				    .n = 5};
 
 	for (size_t i = 0; i < sizeof SEED_LIMITS / sizeof *SEED_LIMITS; i++) {
 		struct rng rng = {i + 1};
@@ -472,8 +485,8 @@ TEST(fuzz_seeds_are_up_to_date)
 
 		rng_heartbeat(&rng, &SEED_LIMITS[i], i != 3, &rows, &v);
 		do {
-			size_t n = hb_wire_encode_heartbeat(&v, &SEED_LIMITS[i], &SEED_KEYS, &cursor,
-							 datagram);
+			size_t n = hb_wire_encode_heartbeat(&v, &SEED_LIMITS[i], &SEED_KEYS,
+							    &cursor, datagram);
 
 			(void)snprintf(name, sizeof name, "vector-%u-nodes-part-%u",
 				       SEED_LIMITS[i].n_nodes, part);

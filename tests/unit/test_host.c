@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* holdfastd does not restart itself into a version that may refuse its state. */
+/* holdfastd must not restart itself into an upgraded binary, which might reject its state. */
 #include "agent/host.h"
 #include "tests/unit/test.h"
 #include "util/clock.h"
@@ -9,7 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
-/* Runs in a copy of this program, and removes that copy as a package upgrade does. */
+/* Runs in a copy of this program, and deletes that copy as a package upgrade would. */
 static int check_restart_after_unlink(const char *self)
 {
 	static const struct core_config config = {.n_nodes = 1,

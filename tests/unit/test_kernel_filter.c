@@ -1,25 +1,25 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* pytest, all cases: root */
-/* The lease filter of the BPF programs, run by the kernel on frames (BPF_PROG_TEST_RUN). */
+/* Tests the eBPF lease filter. The kernel runs it on crafted frames (BPF_PROG_TEST_RUN). */
 #include "tests/unit/kernel_rig.h"
 
 static const uint8_t fip_v4[16] = {[10] = 0xff, [11] = 0xff, [12] = 10, [13] = 1, [15] = 200};
 static const uint8_t fip_v6[16] = {0xfd, [15] = 200};
 
 enum packet_kind {
-	TCP, /* these with IPv4 and with IPv6 */
+	TCP, /* TCP to TRANSIT are tested with IPv4 and IPv6 */
 	FRAGMENT,
-	EMPTY,	 /* nothing behind the base header */
-	TRANSIT, /* to another's hardware address */
+	EMPTY,	 /* no payload after the base header */
+	TRANSIT, /* addressed to the MAC of another host */
 	ARP_REQUEST,
 	ARP_REPLY,
-	ARP_NON_ETHERNET, /* link addresses of another kind: the others are elsewhere in the packet */
-	SOLICIT, /* neighbour discovery of IPv6 */
+	ARP_NON_ETHERNET, /* another hardware address length, which shifts the IP addresses */
+	SOLICIT,	  /* IPv6 neighbour discovery */
 	SOLICIT_TRUNCATED,
 	ADVERTISE,
 };
 
-/* NEAR, of IPv6, is in the class of FIP: no hint tells them apart, and the map decides. */
+/* With IPv6, SAME_HINT has the same hint bit as FIP, so only the map lookup distinguishes them. */
 enum address_role { UNSPECIFIED, FIP, PEER, OTHER, SAME_HINT };
 
 static const struct packet {
@@ -27,7 +27,7 @@ static const struct packet {
 	enum test_program program;
 	enum packet_kind kind;
 	enum address_role sender, target;
-	bool dropped; /* without a lease */
+	bool dropped; /* expected while there is no lease */
 } packets[] = {
 	{"to it", PROG_INGRESS, TCP, PEER, FIP, true},
 	{"a fragment to it", PROG_INGRESS, FRAGMENT, PEER, FIP, true},
@@ -102,21 +102,25 @@ static struct frame build_frame(const struct packet *p, bool v6, unsigned int ta
 	return f;
 }
 
-/* Rule K17: only what neighbours tell and ask each other is concerned. */
+/* Set while only ARP and neighbour discovery are expected to be dropped (K17). */
 static bool neighbour_discovery_only;
 
-/* With each number of tags; the last time without a link-layer header, if it can do without. */
+/*
+ * Tests the packet with 0, 1 and 2 VLAN tags, and then without a link-layer header if the packet
+ * type allows that.
+ */
 static void check_packet(const struct packet *p, bool v6, bool leased, const char *when)
 {
-	bool dropped = p->dropped && !leased && (p->kind >= ARP_REQUEST || !neighbour_discovery_only);
+	bool dropped =
+		p->dropped && !leased && (p->kind >= ARP_REQUEST || !neighbour_discovery_only);
 	bool l3 = p->kind < TRANSIT || p->kind >= SOLICIT;
 	unsigned int count =
 		p->program == PROG_INGRESS ? KERNEL_COUNT_DROPPED_IN : KERNEL_COUNT_DROPPED_OUT;
 
 	for (unsigned int variant = 0; variant < 3U + l3; variant++) {
 		enum test_program program = p->program + (variant == 3 ? PROG_INGRESS_L3 : 0);
-		const char *name = format_text("%s, %s, IPv%d, %u tags, %s", when, p->name, v6 ? 6 : 4,
-					   variant % 3, program_names[program]);
+		const char *name = format_text("%s, %s, IPv%d, %u tags, %s", when, p->name,
+					       v6 ? 6 : 4, variant % 3, program_names[program]);
 		struct kernel_state before = *bpf_fixture.state;
 		struct frame f = build_frame(p, v6, variant % 3);
 		int r = run_bpf_program(program, &f);
@@ -170,7 +174,7 @@ TEST(fips_are_blocked_without_lease, reset_state_map)
 	lease_publish(bpf_fixture.state, 2, 0, 4, 4);
 	check_packets(false, "the agent says no");
 	lease_publish(bpf_fixture.state, 3, later, 4, 4);
-	bpf_fixture.state->votes_total = 1; /* alone */
+	bpf_fixture.state->votes_total = 1; /* a single-node cluster */
 	check_packets(true, "single node");
 	lease_publish(bpf_fixture.state, 4, now - 1, 4, 4);
 	check_packets(true, "single node, by its own vote");
@@ -185,7 +189,7 @@ TEST(fips_are_blocked_without_lease, reset_state_map)
 	check_packets(true, "a hint, but no address");
 }
 
-/* Rule K17: whatever the lease, neighbours learn nothing of it. */
+/* A muted address is hidden from ARP and neighbour discovery even with a valid lease (K17). */
 TEST(muted_fips_block_neighbour_discovery, reset_state_map)
 {
 	protect_address(fip_v4, 1);
@@ -203,7 +207,7 @@ TEST(muted_fips_block_neighbour_discovery, reset_state_map)
 	assert_int_equal(bpf_map_delete_elem(bpf_fixture.addresses, fip_v6), 0);
 }
 
-/* A full map: each address is found, each of its neighbours is not. */
+/* In a full map, every protected address is found, and no adjacent address is. */
 TEST(lookup_in_full_address_map, reset_state_map)
 {
 	uint8_t peer[16], fip[16] = {[10] = 0xff, [11] = 0xff, [12] = 10, [13] = 9};
@@ -229,7 +233,7 @@ TEST(lookup_in_full_address_map, reset_state_map)
 	}
 }
 
-/* Probes and answers are not what the filter is about. */
+/* The lease filter does not apply to heartbeat probes and their replies. */
 TEST(probe_is_answered_without_lease, reset_state_map)
 {
 	protect_address(fip_v4, 1);

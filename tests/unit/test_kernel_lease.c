@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* pytest, all cases: compute */
 /*
- * Rules K1 to K9 (docs/kernel.md) on plain memory: hb/bpf/lease.h and hb/bpf/writer.h as the BPF
- * programs and the agent run them; and that a delegation is taken back without a gap while another
- * thread grants by it.
+ * Tests rules K1 to K9 (docs/kernel.md) in ordinary memory, using hb/bpf/lease.h and
+ * hb/bpf/writer.h as the BPF programs and the agent do. Also tests that revoking a delegation
+ * misses no grant that another thread issues concurrently.
  */
 #include "tests/unit/kernel_frame.h"
 
@@ -17,12 +17,12 @@
 #define GENERATION 5ULL
 #define NOW	   1000000ULL
 #define LEASE	   40000ULL
-#define TOKEN	   (GENERATION << KERNEL_TIME_BITS | (NOW - 100)) /* a token */
+#define TOKEN	   (GENERATION << KERNEL_TIME_BITS | (NOW - 100)) /* a token issued 100 us ago */
 
 static struct kernel_state s;
 static uint64_t stamp;
 
-/* We hold a lease by the agent's word, nobody granted yet. */
+/* The local node holds a lease that its agent has set. No peer has sent a grant yet. */
 static int setup(void **)
 {
 	init_test_state_map(&s);
@@ -30,7 +30,7 @@ static int setup(void **)
 	return 0;
 }
 
-/* A probe of `node`, newer than all before, but for the fields that follow. */
+/* A probe from `node` with a new timestamp. Further arguments override individual fields. */
 #pragma GCC diagnostic ignored "-Woverride-init"
 #define PROBE(node, ...)                                            \
 	((struct kernel_probe){.type = KERNEL_PROBE,                \
@@ -49,7 +49,7 @@ static struct kernel_probe process_probe_at(uint64_t now, struct kernel_probe pr
 	return probe;
 }
 
-/* ---- K1 ---- */
+/* ---- tokens (K1) ---- */
 
 TEST(token_holds_generation_and_time, setup)
 {
@@ -59,14 +59,14 @@ TEST(token_holds_generation_and_time, setup)
 	assert_int_equal(lease_make_token(&s, KERNEL_TIME_MASK + 5), 6ULL << 52 | 4);
 }
 
-/* ---- K2, K3 ---- */
+/* ---- lease validity (K2, K3) ---- */
 
 TEST(lease_word_sets_expiry, setup)
 {
 	assert_true(lease_is_valid_at(&s, NOW));
 	assert_true(lease_is_valid_at(&s, NOW + LEASE - 1));
 	assert_false(lease_is_valid_at(&s, NOW + LEASE));
-	lease_publish(&s, GENERATION, UINT64_MAX, 7, 7); /* cut to what fits */
+	lease_publish(&s, GENERATION, UINT64_MAX, 7, 7); /* clamped to the largest time */
 	assert_true(lease_is_valid_at(&s, KERNEL_TIME_MASK - 1));
 	assert_int_equal(lease_unpack_generation(s.lease), GENERATION);
 	lease_publish(&s, GENERATION, 0, 7, 7);
@@ -84,10 +84,10 @@ TEST(grants_need_quorum, setup)
 
 	assert_false(lease_is_valid_at(&s, late));
 	set_grant(1, GENERATION, late + 1);
-	assert_false(lease_is_valid_at(&s, late)); /* 2 of 4 votes are half, no quorum */
+	assert_false(lease_is_valid_at(&s, late)); /* 2 of 4 votes are not a quorum */
 	set_grant(2, GENERATION, late + 2);
 	assert_true(lease_is_valid_at(&s, late));
-	assert_false(lease_is_valid_at(&s, late + 1)); /* the earlier one is over */
+	assert_false(lease_is_valid_at(&s, late + 1)); /* the earlier grant has expired */
 	set_grant(1, GENERATION, late + 2);
 	assert_true(lease_is_valid_at(&s, late + 1));
 	set_grant(1, GENERATION - 1, late + 2);
@@ -98,11 +98,12 @@ TEST(grants_need_quorum, setup)
 	assert_false(lease_is_valid_at(&s, late));
 	s.votes_self = 1;
 	lease_publish(&s, GENERATION, 0, 7, 7);
-	assert_false(lease_is_valid_at(&s, late)); /* until 0: whatever else the map says */
+	assert_false(lease_is_valid_at(&s, late)); /* an expiry of 0 overrides all grants */
 	lease_publish(&s, GENERATION, 1, 7, 7);
 	assert_true(lease_is_valid_at(&s, late));
 	lease_publish(&s, GENERATION + 1, 1, 7, 7);
-	assert_false(lease_is_valid_at(&s, late)); /* L7 */
+	/* grants of an old generation do not count (L7) */
+	assert_false(lease_is_valid_at(&s, late));
 }
 
 TEST(single_node_needs_no_grant, setup)
@@ -112,10 +113,10 @@ TEST(single_node_needs_no_grant, setup)
 	lease_publish(&s, GENERATION, 0, 7, 7);
 	assert_false(lease_is_valid_at(&s, NOW));
 	memset(&s, 0, sizeof(s));
-	assert_false(lease_is_valid_at(&s, 0)); /* a map that nobody has written */
+	assert_false(lease_is_valid_at(&s, 0)); /* a map that was never written */
 }
 
-/* All nodes count, none twice. */
+/* The vote of every node is counted exactly once. */
 TEST(each_node_counts_once, setup)
 {
 	s.votes_total = 32;
@@ -130,14 +131,14 @@ TEST(each_node_counts_once, setup)
 	assert_true(lease_is_valid_at(&s, NOW));
 }
 
-/* ---- K4 ---- */
+/* ---- receiving grants (K4) ---- */
 
 TEST(grant_validation, setup)
 {
 	static const struct {
 		const char *name;
 		uint64_t token, lease_us, to_incarnation;
-		uint64_t word; /* 0: as set up */
+		uint64_t word; /* 0: keep the value from setup() */
 		uint64_t now;
 		bool expect_applied;
 	} cases[] = {
@@ -160,8 +161,8 @@ TEST(grant_validation, setup)
 		(void)setup(state);
 		if (c->word)
 			s.lease = c->word;
-		process_probe_at(c->now,
-			  GRANT(1, c->token, c->lease_us, .to_incarnation = c->to_incarnation));
+		process_probe_at(c->now, GRANT(1, c->token, c->lease_us,
+					       .to_incarnation = c->to_incarnation));
 		if (s.peer[1].grant != (c->expect_applied ? c->token + c->lease_us : 0))
 			fail_msg("%s: grant %llx", c->name, s.peer[1].grant);
 		assert_int_equal(s.count[KERNEL_COUNT_GRANT], c->expect_applied);
@@ -173,9 +174,11 @@ TEST(grant_validation, setup)
 TEST(grant_expiry_is_monotonic, setup)
 {
 	process_probe_at(NOW, GRANT(1, TOKEN, LEASE));
-	process_probe_at(NOW, GRANT(1, TOKEN - 50, LEASE, .link = 1)); /* overtaken by another link */
+	/* an older grant over a slower link */
+	process_probe_at(NOW, GRANT(1, TOKEN - 50, LEASE, .link = 1));
 	assert_int_equal(s.peer[1].grant, TOKEN + LEASE);
-	set_grant(1, GENERATION + 1, 1); /* left over from generations ago: it does not bind */
+	/* A stale grant from another generation must not block the update. */
+	set_grant(1, GENERATION + 1, 1);
 	process_probe_at(NOW, GRANT(1, TOKEN, LEASE));
 	assert_int_equal(s.peer[1].grant, TOKEN + LEASE);
 }
@@ -183,11 +186,12 @@ TEST(grant_expiry_is_monotonic, setup)
 static void receive_grants_from_two_peers(uint64_t now, uint8_t flags)
 {
 	for (uint8_t n = 1; n <= 2; n++)
-		assert_int_equal(process_probe_at(now, GRANT(n, lease_make_token(&s, now), LEASE)).flags,
-				 flags);
+		assert_int_equal(
+			process_probe_at(now, GRANT(n, lease_make_token(&s, now), LEASE)).flags,
+			flags);
 }
 
-/* Grants prolong each other without the agent, and what has lapsed stays so. */
+/* Grants keep renewing the lease without the agent, but cannot revive an expired lease. */
 TEST(grants_renew_but_never_revive_lease, setup)
 {
 	uint64_t now = NOW;
@@ -199,7 +203,7 @@ TEST(grants_renew_but_never_revive_lease, setup)
 	assert_false(lease_is_valid_at(&s, now + LEASE));
 }
 
-/* ---- K5 ---- */
+/* ---- refusals (K5) ---- */
 
 TEST(refusal_needs_newer_epoch, setup)
 {
@@ -223,10 +227,11 @@ TEST(refusal_needs_newer_epoch, setup)
 		(void)setup(state);
 		s.installed = c->installed;
 		p = process_probe_at(NOW, PROBE(2, .flags = c->flags, .installed = c->accepted,
-					 .to_incarnation = c->to_incarnation));
+						.to_incarnation = c->to_incarnation));
 		if (lease_is_valid_at(&s, NOW) == c->expect_applied)
 			fail_msg("%s", c->name);
-		assert_int_equal(p.flags, c->expect_applied ? KERNEL_FLAG_FIPS_BLOCKED : KERNEL_FLAG_LEASED);
+		assert_int_equal(p.flags,
+				 c->expect_applied ? KERNEL_FLAG_FIPS_BLOCKED : KERNEL_FLAG_LEASED);
 		assert_int_equal(s.count[KERNEL_COUNT_REFUSAL], c->expect_applied);
 	}
 }
@@ -234,43 +239,47 @@ TEST(refusal_needs_newer_epoch, setup)
 TEST(refusal_ends_only_one_generation, setup)
 {
 	set_grant(1, GENERATION, NOW + LEASE);
-	process_probe_at(NOW, GRANT(2, TOKEN, LEASE, .flags = KERNEL_FLAG_GRANT | KERNEL_FLAG_OUTSIDE,
-			     .installed = 8));
+	process_probe_at(NOW,
+			 GRANT(2, TOKEN, LEASE, .flags = KERNEL_FLAG_GRANT | KERNEL_FLAG_OUTSIDE,
+			       .installed = 8));
 	assert_int_equal(s.refused_epoch, 8);
 	assert_int_equal(s.refused_by, 2);
-	assert_int_equal(s.peer[2].grant, 0); /* who refuses grants nothing */
+	assert_int_equal(s.peer[2].grant, 0); /* a grant that comes with a refusal is ignored */
 	lease_publish(&s, GENERATION, NOW + 9 * LEASE, 7, 7);
-	assert_false(lease_is_valid_at(&s, NOW)); /* the agent's word does not undo it */
+	assert_false(lease_is_valid_at(&s, NOW)); /* the agent cannot renew a refused lease */
 	lease_publish(&s, GENERATION + 1, NOW + LEASE, 9, 9);
 	assert_true(lease_is_valid_at(&s, NOW));
-	/* and it is forgotten by the time that generation comes round */
+	/* The refusal has been cleared by the time the generation counter wraps around. */
 	lease_publish(&s, GENERATION + 4096, NOW + LEASE, 9, 9);
 	assert_true(lease_is_valid_at(&s, NOW));
-	/* without a lease there is none to end */
+	/* Without a lease, a refusal has nothing to end and is not counted. */
 	lease_publish(&s, GENERATION + 2, 0, 9, 9);
 	process_probe_at(NOW, REFUSAL(2, 99));
 	assert_int_equal(s.count[KERNEL_COUNT_REFUSAL], 1);
 }
 
-/* What the agent has yet to tell is refused before it does; not what comes of a newer view. */
+/*
+ * A refusal also applies to a lease that the agent has not written yet, unless that lease comes
+ * from a newer view.
+ */
 TEST(refusal_applies_to_next_lease, setup)
 {
 	lease_publish(&s, GENERATION, 0, 0, 0);
 	assert_int_equal(process_probe_at(NOW, REFUSAL(2, 8)).flags, KERNEL_FLAG_FIPS_BLOCKED);
 	lease_publish(&s, GENERATION + 1, NOW + LEASE, 7, 7);
 	assert_false(lease_is_valid_at(&s, NOW));
-	/* who has an older view does not undo that */
+	/* A refusal with an older epoch does not cancel the newer one. */
 	assert_int_equal(process_probe_at(NOW, REFUSAL(2, 6)).flags, 0);
 	assert_false(lease_is_valid_at(&s, NOW));
 	lease_publish(&s, GENERATION + 2, NOW + LEASE, 9, 9);
 	assert_true(lease_is_valid_at(&s, NOW));
-	/* a life that has forgotten all is in no view (K10) */
+	/* A new incarnation has lost its state and is in no view, so the refusal is void (K10). */
 	lease_reset_state(&s);
 	lease_publish(&s, GENERATION + 4, NOW + LEASE, 3, 3);
 	assert_true(lease_is_valid_at(&s, NOW));
 }
 
-/* ---- K7 ---- */
+/* ---- reading grants back (K7) ---- */
 
 TEST(grants_can_be_read_back, setup)
 {
@@ -280,7 +289,7 @@ TEST(grants_can_be_read_back, setup)
 	assert_int_equal(lease_get_grant_expiry(&s, 2), 0);
 }
 
-/* ---- K8, K9 ---- */
+/* ---- delegated grants (K8, K9) ---- */
 
 TEST(delegated_grant_conditions, setup)
 {
@@ -305,8 +314,8 @@ TEST(delegated_grant_conditions, setup)
 		s.grant_lease_us = LEASE;
 		s.peer[1].grant_incarnation = c->incarnation;
 		s.peer[1].grant_excluded = c->excluded;
-		p = process_probe_at(NOW,
-			      PROBE(1, .incarnation = c->prober, .lease_epoch = c->lease_epoch));
+		p = process_probe_at(
+			NOW, PROBE(1, .incarnation = c->prober, .lease_epoch = c->lease_epoch));
 		if (!(p.flags & KERNEL_FLAG_GRANT) == c->granted)
 			fail_msg("%s", c->name);
 		assert_int_equal(p.lease_us, c->granted ? LEASE : 0);
@@ -318,7 +327,8 @@ TEST(delegated_grant_conditions, setup)
 TEST(granted_at_is_monotonic, setup)
 {
 	assert_true(lease_atomic_max(&s.peer[1].granted_at, NOW));
-	assert_true(lease_atomic_max(&s.peer[1].granted_at, NOW - 1)); /* another CPU was later */
+	/* a slower CPU stores an older time */
+	assert_true(lease_atomic_max(&s.peer[1].granted_at, NOW - 1));
 	assert_int_equal(s.peer[1].granted_at, NOW);
 }
 
@@ -342,17 +352,17 @@ TEST(revoke_delegation, setup)
 	incarnation[1] = 0;
 	lease_set_delegations(&s, incarnation, excluded, LEASE, at);
 	assert_int_equal(at[1], NOW);
-	assert_int_equal(at[2], 0); /* still delegated to */
+	assert_int_equal(at[2], 0); /* this delegation is still active */
 	assert_int_equal(s.peer[1].grant_incarnation, 0);
 	assert_int_equal(s.peer[2].grant_incarnation, FRAME_PEER);
-	lease_reset_state(&s); /* K10 */
+	lease_reset_state(&s); /* a new agent revokes all delegations (K10) */
 	assert_int_equal(s.peer[2].grant_incarnation, 0);
 	assert_false(lease_is_valid_at(&s, 0));
 	assert_int_equal(lease_unpack_generation(s.lease), GENERATION + 1);
 	assert_int_equal(s.incarnation, 0);
 }
 
-/* ---- the answer ---- */
+/* ---- probe replies ---- */
 
 TEST(probe_reply_fields, setup)
 {
@@ -377,7 +387,7 @@ TEST(probe_reply_fields, setup)
 	assert_false(lease_process_probe(&s, &p, 1, NOW)); /* a replay */
 	assert_int_equal(s.count[KERNEL_COUNT_REPLAY], 1);
 	p.stamp++;
-	s.progress_at = NOW + 1; /* set by another CPU meanwhile */
+	s.progress_at = NOW + 1; /* updated concurrently by another CPU */
 	assert_true(lease_process_probe(&s, &p, 0, NOW));
 	assert_int_equal(p.age_us, 0);
 	p = before;
@@ -386,17 +396,17 @@ TEST(probe_reply_fields, setup)
 	assert_false(lease_process_probe(&s, &p, 0, NOW));
 }
 
-/* ---- the race of K9 ---- */
+/* ---- revocation racing with grants (K9) ---- */
 
-#define ROUNDS	    1000000U
-#define RACE_S	    2	  /* enough, if both threads have a CPU */
-#define RACE_MAX_S  60	  /* on a busy machine */
-#define RACE_GRANTS 3000U /* rounds in which there were some */
-#define RACE_MIN_GRANTS  100U  /* of those, where the threads hardly ever run at once */
+#define ROUNDS		1000000U
+#define RACE_S		2     /* sufficient if each thread has a CPU */
+#define RACE_MAX_S	60    /* time limit for a busy machine */
+#define RACE_GRANTS	3000U /* target number of rounds with a grant */
+#define RACE_MIN_GRANTS 100U  /* minimum if the threads rarely run in parallel */
 
 struct race {
 	struct kernel_peer peer __attribute__((aligned(64)));
-	/* how many decisions were made, and the time of the newest grant; in this order */
+	/* The time of the newest grant and the number of decisions, written in this order. */
 	volatile uint64_t newest __attribute__((aligned(64)));
 	volatile uint64_t decided;
 	volatile int stop;
@@ -404,7 +414,7 @@ struct race {
 	struct kernel_state counts;
 };
 
-/* The kernel: its clock counts the decisions, so that each grant has a time of its own. */
+/* Simulates the kernel. Its clock counts decisions, so that every grant has a unique time. */
 static void *run_kernel_thread(void *data)
 {
 	struct race *r = data;
@@ -420,7 +430,7 @@ static void *run_kernel_thread(void *data)
 	return NULL;
 }
 
-/* All that was begun before has been decided. */
+/* Waits until every decision that was in progress at the call has completed. */
 static void wait_for_pending_decisions(const struct race *r)
 {
 	uint64_t until = __atomic_load_n(&r->decided, __ATOMIC_ACQUIRE) + 2;
@@ -429,7 +439,7 @@ static void wait_for_pending_decisions(const struct race *r)
 		(void)sched_yield();
 }
 
-/* Mostly until the kernel is amid a decision, at some point of it. */
+/* Spins for a varying time, so that the kernel thread is usually in the middle of a decision. */
 static void spin_into_decision(const struct race *r, unsigned int round)
 {
 	uint64_t before = r->decided;
@@ -441,8 +451,8 @@ static void spin_into_decision(const struct race *r, unsigned int round)
 }
 
 /*
- * The agent delegates, takes back and reads the time of the newest grant (K9). Whatever the
- * kernel decides from then on until the next delegation is no grant that is newer.
+ * The agent delegates, revokes the delegation and reads the time of the newest grant. Until the
+ * next delegation, the kernel must not issue a grant later than that time (K9).
  */
 TEST(revocation_races_with_grants, setup)
 {
@@ -480,15 +490,15 @@ TEST(revocation_races_with_grants, setup)
 /* ---- SipHash ---- */
 
 /*
- * Key and message: bytes counted up from 0. Made with
- *   openssl mac -macopt hexkey:000102030405060708090a0b0c0d0e0f -macopt size:16 -in FILE SIPHASH
- * (OpenSSL 3.0.19); the first and the second are also in the table of SipHash's authors.
+ * The key and the message are the bytes 0, 1, 2 and so on. The first two vectors are also in the
+ * SipHash reference table. All were generated with OpenSSL 3.0.19:
+ * openssl mac -macopt hexkey:000102030405060708090a0b0c0d0e0f -macopt size:16 -in FILE SIPHASH
  */
 TEST(siphash_test_vectors, setup)
 {
 	static const struct {
 		size_t n;
-		uint64_t first, second; /* as big-endian numbers: as they are printed */
+		uint64_t first, second; /* big-endian, as OpenSSL prints them */
 	} cases[] = {
 		{0, 0xA3817F04BA25A8E6, 0x6DF67214C7550293},
 		{8, 0x3B62A9BA6258F561, 0x0F83E264F31497B4},
@@ -510,7 +520,7 @@ TEST(siphash_test_vectors, setup)
 	}
 }
 
-/* ---- hints ---- */
+/* ---- address hints ---- */
 
 static int count_hint_bits(void)
 {
@@ -531,7 +541,7 @@ TEST(address_hint_bits, setup)
 	assert_int_equal(count_hint_bits(), 2);
 	lease_rebuild_hints(&s, two[1], 1);
 	assert_int_equal(count_hint_bits(), 1);
-	/* every class is within the words, and all are used by a subnet's addresses */
+	/* The addresses of a /16 subnet set every hint bit, and none outside the array. */
 	memset(s.hint, 0, sizeof(s.hint));
 	for (unsigned int i = 0; i < 65536; i++) {
 		put16(two[0] + 14, i);

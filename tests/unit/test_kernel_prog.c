@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* pytest, all cases: root */
 /*
- * The BPF programs, run by the kernel on a corpus of frames (BPF_PROG_TEST_RUN): probes and what
- * looks like them. What devices do (tags in metadata, sums left to them, no link-layer header) is
- * in test_netns_kernel_prog.c.
+ * Tests the BPF programs on valid and malformed probes, run by the kernel (BPF_PROG_TEST_RUN).
+ * Device-dependent behaviour (VLAN tags in metadata, checksum offload, no link-layer header) is
+ * tested in tests/unit/test_netns_kernel_prog.c.
  */
 #include "tests/unit/kernel_rig.h"
 
 #include "tests/unit/hb_vector.h"
 
-/* The frame is refused or passed on: untouched, nothing but `count` changed. */
+/* Asserts that the frame is dropped or passed unmodified, and only counter `count` changes. */
 static void check_not_answered(const char *name, struct frame f, int verdict, unsigned int count)
 {
 	struct kernel_state before = *bpf_fixture.state;
@@ -23,7 +23,7 @@ static void check_not_answered(const char *name, struct frame f, int verdict, un
 	check_state_unchanged(name, &before, count);
 }
 
-/* Of each peer, by IPv4 and IPv6, in up to two VLANs, with each key. */
+/* Covers each peer, IPv4 and IPv6, up to two VLAN tags, and each key. */
 TEST(valid_probes_are_answered, reset_state_map)
 {
 	for (unsigned int i = 0; i < 2 * 2 * 2 * 3; i++) {
@@ -33,9 +33,10 @@ TEST(valid_probes_are_answered, reset_state_map)
 		put32(frame_payload(&f) + AT_KEY, frame_keys[key].id);
 		frame_sign(&f);
 		frame_update_checksums(&f, false);
-		assert_int_equal(check_probe_answered(format_text("case %u", i), f), KERNEL_FLAG_GONE);
+		assert_int_equal(check_probe_answered(format_text("case %u", i), f),
+				 KERNEL_FLAG_GONE);
 	}
-	/* a third tag is not looked behind */
+	/* The program does not parse beyond two VLAN tags. */
 	check_not_answered("three tags", frame_probe(1, 0, 3, 100), PASS, NONE);
 }
 
@@ -44,14 +45,18 @@ TEST(reply_shows_whether_agent_listens, reset_state_map)
 	for (uint8_t link = 0; link < 2; link++) {
 		int fd = socket_at(SOCK_DGRAM, link ? "fd00::1" : "10.1.0.1", FRAME_PORT);
 
-		assert_int_equal(check_probe_answered("with a socket", frame_probe(1, link, 0, 1)), 0);
+		assert_int_equal(check_probe_answered("with a socket", frame_probe(1, link, 0, 1)),
+				 0);
 		close(fd);
 		assert_int_equal(check_probe_answered("without", frame_probe(1, link, 0, 2)),
 				 KERNEL_FLAG_GONE);
 	}
 }
 
-/* A sum of 0 in IPv4 means none, and stays; every sum that can come of the answer is right. */
+/*
+ * In IPv4, a UDP checksum of 0 means "none" and is preserved. Other checksums must be correct in
+ * the reply.
+ */
 TEST(reply_checksums, reset_state_map)
 {
 	struct frame f = frame_probe(1, 0, 0, 1);
@@ -62,7 +67,7 @@ TEST(reply_checksums, reset_state_map)
 		check_probe_answered("sums", frame_probe(1, stamp & 1, 0, stamp));
 }
 
-/* ---- what goes in and what it does ---- */
+/* ---- probe fields and their effects ---- */
 
 struct field {
 	int at;
@@ -84,9 +89,10 @@ static struct frame build_probe_with_fields(uint64_t stamp, const struct field *
 	return f;
 }
 
-#define PROBE_WITH(stamp, ...)                                 \
-	build_probe_with_fields(stamp, (const struct field[]){__VA_ARGS__}, \
-		   sizeof((const struct field[]){__VA_ARGS__}) / sizeof(struct field))
+#define PROBE_WITH(stamp, ...)                                                \
+	build_probe_with_fields(stamp, (const struct field[]){__VA_ARGS__},   \
+				sizeof((const struct field[]){__VA_ARGS__}) / \
+					sizeof(struct field))
 
 TEST(lease_state_in_replies, reset_state_map)
 {
@@ -96,25 +102,26 @@ TEST(lease_state_in_replies, reset_state_map)
 	assert_int_equal(check_probe_answered("leased", frame_probe(1, 0, 0, 1)),
 			 KERNEL_FLAG_LEASED | KERNEL_FLAG_GONE);
 
-	/* a grant is taken (K4) */
+	/* A valid grant is accepted (K4). */
 	token = 5ULL << KERNEL_TIME_BITS | now;
-	check_probe_answered("grant", PROBE_WITH(2, {AT_FLAGS, KERNEL_FLAG_GRANT}, {AT_TOKEN, token},
-					 {AT_LEASE, 1000}));
+	check_probe_answered("grant", PROBE_WITH(2, {AT_FLAGS, KERNEL_FLAG_GRANT},
+						 {AT_TOKEN, token}, {AT_LEASE, 1000}));
 	assert_int_equal(bpf_fixture.state->peer[1].grant, token + 1000);
 	assert_int_equal(bpf_fixture.state->count[KERNEL_COUNT_GRANT], 1);
 
-	/* one of another generation is not, nor one for another incarnation of ours */
-	check_probe_answered("stale grant",
-		     PROBE_WITH(3, {AT_FLAGS, KERNEL_FLAG_GRANT},
-				{AT_TOKEN, 4ULL << KERNEL_TIME_BITS | now}, {AT_LEASE, 9000}));
+	/* A grant for another generation or another local incarnation is ignored. */
+	check_probe_answered("stale grant", PROBE_WITH(3, {AT_FLAGS, KERNEL_FLAG_GRANT},
+						       {AT_TOKEN, 4ULL << KERNEL_TIME_BITS | now},
+						       {AT_LEASE, 9000}));
 	assert_int_equal(bpf_fixture.state->count[KERNEL_COUNT_LAPSED], 1);
 	check_probe_answered("for another life",
-		     PROBE_WITH(4, {AT_FLAGS, KERNEL_FLAG_GRANT}, {AT_TOKEN, token},
-				{AT_LEASE, 9000}, {AT_TO_INCARNATION, FRAME_INCARNATION - 1}));
+			     PROBE_WITH(4, {AT_FLAGS, KERNEL_FLAG_GRANT}, {AT_TOKEN, token},
+					{AT_LEASE, 9000},
+					{AT_TO_INCARNATION, FRAME_INCARNATION - 1}));
 	assert_int_equal(bpf_fixture.state->count[KERNEL_COUNT_UNVERIFIED], 1);
 	assert_int_equal(bpf_fixture.state->peer[1].grant, token + 1000);
 
-	/* in our agent's name (K8) */
+	/* The kernel grants a lease on behalf of the local agent (K8). */
 	bpf_fixture.state->grant_lease_us = 4321;
 	bpf_fixture.state->peer[1].grant_excluded = 8;
 	bpf_fixture.state->peer[1].grant_incarnation = FRAME_PEER;
@@ -124,19 +131,20 @@ TEST(lease_state_in_replies, reset_state_map)
 	assert_int_equal(check_probe_answered("L8", PROBE_WITH(6, {AT_LEASE_EPOCH, 7})),
 			 KERNEL_FLAG_LEASED | KERNEL_FLAG_GONE);
 
-	/* a refusal ends the lease at once (K5) */
-	assert_int_equal(check_probe_answered("refusal", PROBE_WITH(7, {AT_FLAGS, KERNEL_FLAG_OUTSIDE},
-							    {AT_ACCEPTED, 10})),
-			 KERNEL_FLAG_GONE | KERNEL_FLAG_FIPS_BLOCKED);
+	/* A refusal ends the lease immediately (K5). */
+	assert_int_equal(
+		check_probe_answered("refusal", PROBE_WITH(7, {AT_FLAGS, KERNEL_FLAG_OUTSIDE},
+							   {AT_ACCEPTED, 10})),
+		KERNEL_FLAG_GONE | KERNEL_FLAG_FIPS_BLOCKED);
 	assert_int_equal(bpf_fixture.state->refused_epoch, 10);
 	assert_int_equal(bpf_fixture.state->refused_by, 1);
 }
 
-/* ---- probes that are refused ---- */
+/* ---- rejected probes ---- */
 
 enum frame_layer { ETHERNET, NETWORK, TRANSPORT, PROBE };
 
-/* A change of a good probe. */
+/* A one-byte modification of a valid probe, and the expected result. */
 struct bad_probe {
 	const char *name;
 	enum frame_layer part;
@@ -247,18 +255,18 @@ TEST(malformed_probes_are_not_answered, reset_state_map)
 	}
 }
 
-/* An incarnation of 0 means none everywhere. */
+/* An incarnation of 0 always means "none". */
 TEST(zero_incarnation_is_not_answered, reset_state_map)
 {
 	check_not_answered("prober without", PROBE_WITH(1, {AT_INCARNATION, 0}), DROP,
-		      KERNEL_COUNT_FORMAT);
+			   KERNEL_COUNT_FORMAT);
 	bpf_fixture.state->incarnation = 0;
 	check_not_answered("no agent yet", frame_probe(1, 0, 0, 1), PASS, NONE);
 	bpf_fixture.state->port = 0;
 	check_not_answered("no agent ever", frame_probe(1, 0, 0, 1), PASS, NONE);
 }
 
-/* An absent address is never that of a packet; an absent key signs nothing. */
+/* An unset address never matches a packet, and a removed key authenticates nothing. */
 TEST(unset_address_and_key_never_match, reset_state_map)
 {
 	struct frame f = frame_probe(1, 1, 0, 1);
@@ -275,7 +283,7 @@ TEST(unset_address_and_key_never_match, reset_state_map)
 	check_not_answered("key taken out", f, DROP, KERNEL_COUNT_KEY);
 }
 
-/* What the map has beyond the numbers of nodes and links does not count, nor what it has of us. */
+/* Map entries beyond the configured nodes and links are ignored, as is the local node's entry. */
 TEST(out_of_range_nodes_and_links, reset_state_map)
 {
 	static const struct {
@@ -302,8 +310,10 @@ TEST(out_of_range_nodes_and_links, reset_state_map)
 	}
 }
 
-/* The frame is not answered, and stays as it is, and so does the state but for its counters.
- * Returns by how much those have grown. */
+/*
+ * Asserts that the frame and the state, apart from its counters, are unchanged. Returns the total
+ * increase of the counters.
+ */
 static uint64_t check_untouched(const struct frame *f, const struct frame *out,
 				struct kernel_state *before)
 {
@@ -332,25 +342,28 @@ TEST(every_payload_byte_is_verified, reset_state_map)
 	}
 }
 
-/* Frames cut off anywhere, and with more behind. TEST_RUN wants whole headers of what it
- * takes for IP, which is not what is behind a tag. */
+/*
+ * Frames are truncated at every length, or have trailing bytes. BPF_PROG_TEST_RUN requires a
+ * complete IP header in untagged frames, so only tagged frames can be shorter than that.
+ */
 TEST(truncated_and_padded_frames, reset_state_map)
 {
 	for (unsigned int i = 0; i < 2 * 3; i++) {
 		unsigned int link = i % 2, tags = i / 2;
 		struct frame f = frame_probe(1, link == 1, tags, 0x1000);
-		size_t full_size = f.n, min_recognized = f.transport + 8 + 8; /* magic to `to` */
+		/* from the magic up to `to` */
+		size_t full_size = f.n, min_recognized = f.transport + 8 + 8;
 
 		for (f.n = tags ? 15 : f.transport; f.n <= full_size + 40; f.n++)
 			if (f.n != full_size)
 				check_not_answered(
-					format_text("%zu bytes, link %u, %u tags", f.n, link, tags), f,
-					f.n < min_recognized ? PASS : DROP,
+					format_text("%zu bytes, link %u, %u tags", f.n, link, tags),
+					f, f.n < min_recognized ? PASS : DROP,
 					f.n < min_recognized ? NONE : KERNEL_COUNT_SIZE);
 	}
 }
 
-/* Source routes and the like are not followed; without our magic they are none of our business. */
+/* Probes with IP options such as source routes are dropped. Packets without the magic pass. */
 TEST(probes_with_ip_options_are_dropped, reset_state_map)
 {
 	for (unsigned int words = 1; words <= 10; words++) {
@@ -358,7 +371,7 @@ TEST(probes_with_ip_options_are_dropped, reset_state_map)
 
 		memcpy(f.bytes + f.transport + 4 * words, plain.bytes + plain.transport,
 		       plain.n - plain.transport);
-		memset(f.bytes + f.transport, 1, 4 * words); /* no-operation */
+		memset(f.bytes + f.transport, 1, 4 * words); /* NOP options */
 		f.bytes[f.network] = (uint8_t)(0x45 + words);
 		f.n += 4 * words;
 		f.transport += 4 * words;
@@ -378,19 +391,20 @@ TEST(replayed_probes_are_dropped, reset_state_map)
 	check_not_answered("twice", f, DROP, KERNEL_COUNT_REPLAY);
 	check_not_answered("older", frame_probe(1, 0, 0, 99), DROP, KERNEL_COUNT_REPLAY);
 	check_probe_answered("another link",
-		     frame_probe(1, 1, 0, 50)); /* links and peers count by themselves */
+			     /* Replays are tracked separately for each link and peer. */
+			     frame_probe(1, 1, 0, 50));
 	check_probe_answered("another peer", frame_probe(2, 0, 0, 50));
 	check_probe_answered("newer", frame_probe(1, 0, 0, 101));
 	check_probe_answered("next life", PROBE_WITH(1, {AT_INCARNATION, FRAME_PEER + 1}));
-	check_probe_answered("who does not know us",
-		     PROBE_WITH(2, {AT_INCARNATION, FRAME_PEER + 1}, {AT_TO_INCARNATION, 0}));
+	check_probe_answered("who does not know us", PROBE_WITH(2, {AT_INCARNATION, FRAME_PEER + 1},
+								{AT_TO_INCARNATION, 0}));
 	check_not_answered("former life", frame_probe(1, 0, 0, 1000), DROP, KERNEL_COUNT_REPLAY);
 	f = PROBE_WITH(0, {AT_INCARNATION, FRAME_PEER + 2});
 	check_probe_answered("stamp 0 of a new life", f);
 	check_not_answered("stamp 0 again", f, DROP, KERNEL_COUNT_REPLAY);
 }
 
-/* ---- at random ---- */
+/* ---- random mutations ---- */
 
 static void mutate_frame(struct rng *rng, struct frame *f)
 {
@@ -402,8 +416,10 @@ static void mutate_frame(struct rng *rng, struct frame *f)
 		f->n = 14 + rng_below(rng, size + 20);
 }
 
-/* Whatever is not the same datagram from the same to the same address changes but a counter.
- * Returns whether it was answered. */
+/*
+ * Only the original datagram with the original addresses may be answered. Any other frame may
+ * change nothing but a counter. Returns whether the frame was answered.
+ */
 static bool check_mutation(const struct frame *good, const struct frame *f)
 {
 	size_t addresses = good->network + (good->v6 ? 8 : 12), udp = good->transport;
@@ -415,7 +431,7 @@ static bool check_mutation(const struct frame *good, const struct frame *f)
 		assert_int_equal(check_untouched(f, &out, &before), r == DROP);
 		return false;
 	}
-	/* payload, ports, length and addresses are those of the good one */
+	/* The payload, ports, length and addresses equal those of the valid probe. */
 	assert_memory_equal(f->bytes + udp, good->bytes + udp, 6);
 	assert_memory_equal(f->bytes + udp + 8, good->bytes + udp + 8, KERNEL_PROBE_BYTES);
 	assert_memory_equal(f->bytes + addresses, good->bytes + addresses, good->v6 ? 32 : 8);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What another build has left in memory, found by the names of its fields. */
+/* Tests the migration of in-memory state from another build, which matches fields by name. */
 
 #include "agent/layout.h"
 #include "agent/resume.h"
@@ -16,7 +16,7 @@
 
 #define SCHEMA_FILE "tests/golden/core-state.txt"
 
-/* One way in which a build differs from the first one. */
+/* The ways in which a build can differ from the original one. */
 enum change {
 	UNCHANGED,
 	EXTENDED, /* fields and an enum value are added, and fields are reordered */
@@ -133,7 +133,8 @@ static struct btf *build_original_types(enum change change)
 	add_field(&t, "b", t.u32, offsetof(struct part, b));
 	parts = btf__add_array(t.btf, t.u32, part, 3U + (change == LONGER) - (change == SHORTER));
 	assert_true(btf__add_struct(t.btf, "state", sizeof(struct original)) > 0);
-	add_field(&t, "parts", change == NOT_AN_ARRAY ? t.u32 : parts, offsetof(struct original, parts));
+	add_field(&t, "parts", change == NOT_AN_ARRAY ? t.u32 : parts,
+		  offsetof(struct original, parts));
 	assert_int_equal(btf__add_field(t.btf, change == RENAMED ? "expiry" : "timer", timer,
 					offsetof(struct original, timer) * 8, change == BIT_FIELD),
 			 0);
@@ -144,9 +145,9 @@ static struct btf *build_original_types(enum change change)
 
 static char error[LAYOUT_ERROR_SIZE];
 
-/* `dst` has room for a struct extended. */
+/* `dst` must be large enough for a struct extended. */
 static int migrate_state(enum change from, const void *src, enum change to, void *dst,
-		   const char *const *dropped)
+			 const char *const *dropped)
 {
 	const enum change changes[] = {from, to};
 	struct struct_layout layouts[2];
@@ -185,7 +186,7 @@ TEST(added_and_reordered_fields)
 	assert_true(to.parts[1].a == 3 && to.parts[1].b == UINT32_MAX && to.parts[1].more == 0);
 }
 
-/* All values are 0 and would fit: the verdict must not depend on them. */
+/* All values are 0 and would fit the new types. The result must not depend on the values. */
 TEST(every_other_change_is_refused)
 {
 	static const struct {
@@ -208,7 +209,8 @@ TEST(every_other_change_is_refused)
 	struct extended to;
 
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-		assert_int_equal(migrate_state(cases[i].from, &from, cases[i].to, &to, NULL), -ERANGE);
+		assert_int_equal(migrate_state(cases[i].from, &from, cases[i].to, &to, NULL),
+				 -ERANGE);
 		assert_string_equal(error, cases[i].error);
 	}
 	assert_int_equal(migrate_state(UNCHANGED, &from, BIT_FIELD, &to, NULL), -EINVAL);
@@ -230,12 +232,17 @@ TEST(entries_listed_as_dropped_may_vanish)
 	assert_true(to.state.timer == 5 && to.state.parts[2].a == 7);
 
 	dropped[0] = "lease";
-	assert_int_equal(layout_check_compatible("lease.us: uint64\nlease[]: bool\n", "", dropped, error), 0);
-	assert_int_equal(layout_check_compatible("lease_until: uint64\n", "", dropped, error), -ERANGE);
-	assert_int_equal(layout_check_compatible("lease: uint64\n", "lease: bool\n", dropped, error), -ERANGE);
+	assert_int_equal(
+		layout_check_compatible("lease.us: uint64\nlease[]: bool\n", "", dropped, error),
+		0);
+	assert_int_equal(layout_check_compatible("lease_until: uint64\n", "", dropped, error),
+			 -ERANGE);
+	assert_int_equal(
+		layout_check_compatible("lease: uint64\n", "lease: bool\n", dropped, error),
+		-ERANGE);
 }
 
-/* Each byte of it is reached, but for pointers. */
+/* Every byte of the core state is copied, except for pointers. */
 TEST(core_state_is_copied_completely)
 {
 	uint8_t *from = malloc(core_state_size()), *to = calloc(1, core_state_size());
@@ -251,7 +258,7 @@ TEST(core_state_is_copied_completely)
 	assert_int_equal(layout_migrate_struct(&core, from, &core, to, error), 0);
 	for (size_t i = 0; i < core_state_size(); i++)
 		differ += from[i] != to[i];
-	assert_in_range(differ, sizeof(void *), 256); /* and holes beside them */
+	assert_in_range(differ, sizeof(void *), 256); /* pointers and adjacent padding */
 	free(from);
 	free(to);
 }
@@ -289,18 +296,22 @@ TEST(schema_matches_golden_file)
 	char version[40];
 	size_t n;
 
-	(void)snprintf(version, sizeof version, "# STATE_VERSION %" PRIu64 "\n", hot_restart_state_version());
+	(void)snprintf(version, sizeof version, "# STATE_VERSION %" PRIu64 "\n",
+		       hot_restart_state_version());
 	assert_int_equal(layout_format_schema(&core, &schema), 0);
 	assert_non_null(strstr(schema, "\nenum group_state.GROUP_ONLINE: "));
 	assert_int_equal(file_load(SCHEMA_FILE, 1 << 20, &recorded, &n, NULL), 0);
-	if (strstr(recorded, version) && layout_check_compatible(recorded, schema, core.dropped, error) < 0)
-		fail_msg("The core state changed incompatibly: %s. Every hot restart into this "
-			 "build would be refused. Undo the change (append new enum values), or, in "
-			 "agent/resume.c, list a removed entry in dropped[] or raise STATE_VERSION. Then "
-			 "run: make state-schema",
-			 error);
+	if (strstr(recorded, version) &&
+	    layout_check_compatible(recorded, schema, core.dropped, error) < 0)
+		fail_msg(
+			"The core state changed incompatibly: %s. Every hot restart into this "
+			"build would be refused. Undo the change (append new enum values), or, in "
+			"agent/resume.c, list a removed entry in dropped[] or raise STATE_VERSION. Then "
+			"run: make state-schema",
+			error);
 	if (getenv("GOLDEN_UPDATE"))
 		write_schema(version, schema);
-	else if (!strstr(recorded, version) || layout_check_compatible(schema, recorded, NULL, error) < 0)
+	else if (!strstr(recorded, version) ||
+		 layout_check_compatible(schema, recorded, NULL, error) < 0)
 		fail_msg(SCHEMA_FILE " lacks additions to the core state. Run: make state-schema");
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* How long an agent that is told to end waits for what runs here. */
+/* Tests how long an agent that is shutting down waits for its local groups to stop. */
 #include "agent/leave.h"
 #include "include/core.h"
 #include "tests/unit/test.h"
@@ -37,7 +37,10 @@ static int teardown(void **state)
 	return 0;
 }
 
-/* It is at least the time of all stops, each with what its program may leave, and not much more. */
+/*
+ * The limit must cover all stop timeouts, plus a bounded allowance per resource for processes that
+ * its stop command leaves behind.
+ */
 static void assert_limit(const struct config *config, const struct shutdown_group *groups,
 			 unsigned int stops_s, unsigned int resources)
 {
@@ -51,7 +54,7 @@ TEST(only_local_groups_count, setup, teardown)
 	struct shutdown_group groups[GROUPS] = {[WEB] = {true, true}, [ELSEWHERE] = {false, true}};
 
 	assert_limit(*state, groups, 12, 2);
-	groups[DB] = (struct shutdown_group){true, true}; /* side by side */
+	groups[DB] = (struct shutdown_group){true, true}; /* stopped in parallel */
 	assert_limit(*state, groups, 60, 1);
 	groups[DB].active_here = groups[WEB].active_here = false;
 	assert_int_equal(shutdown_timeout_us(*state, groups), 0);
@@ -66,7 +69,7 @@ TEST(stop_retries_extend_timeout, setup, teardown)
 	assert_limit(config, groups, 180, 3);
 }
 
-/* The database stops after the web, and that after a group of another node. */
+/* DB stops after WEB, which stops after a group on another node. */
 TEST(ordered_stops_add_up, setup, teardown)
 {
 	struct shutdown_group groups[GROUPS] = {[WEB] = {true, true}, [DB] = {true, true}};
@@ -79,12 +82,13 @@ TEST(ordered_stops_add_up, setup, teardown)
 	assert_limit(config, groups, 72, 3);
 	config->groups[WEB] = config->groups[DB];
 	config->groups[WEB].stop_after[0] = ELSEWHERE;
-	assert_limit(config, groups, 72, 3); /* which runs nowhere */
+	assert_limit(config, groups, 72, 3); /* ELSEWHERE is not running */
 	groups[ELSEWHERE].active_anywhere = true;
 	assert_limit(config, groups, 672, 4);
 	config->groups[WEB].stop_wait_us = SECONDS(30);
 	assert_limit(config, groups, 102, 3);
-	config->groups[DB].stop_wait_when = STOP_WAIT_GROUP; /* it may be ordered to stop already */
+	/* a group stop may already be under way */
+	config->groups[DB].stop_wait_when = STOP_WAIT_GROUP;
 	assert_limit(config, groups, 102, 3);
 	config->groups[DB].stop_wait_when = 0;
 	assert_limit(config, groups, 60, 1);

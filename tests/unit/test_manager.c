@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Questions that go through the agent's socket to the real holdfast-manager, which replies to the
- * client; and its copies of the agent's memory. For turns and failures see test_manager_turns.c.
+ * Tests queries that pass through the agent's socket to the real holdfast-manager, which replies to
+ * the client, and the manager's copies of the agent's memory. Scheduling and failures are tested in
+ * tests/unit/test_manager_turns.c.
  */
 #include "report/names.h"
 #include "tests/unit/as_root.h"
@@ -12,15 +13,15 @@
 
 #include <sys/mman.h>
 
-#define N_CLIENTS 8 /* clients: more than a lane takes */
+#define N_CLIENTS 8 /* more than one queue serves at a time */
 
 static struct context_fixture agent_fixture;
 static struct daemon_context *const host = &agent_fixture.host;
 static struct fixture f;
 static struct raw client;
 static sd_event_source *timer;
-static uint8_t *memory; /* of the core */
-static uint64_t first_event_number;	/* number of the first event */
+static uint8_t *memory; /* shared mapping of the core state */
+static uint64_t first_event_number;
 
 /* ---- the agent ---- */
 
@@ -65,7 +66,7 @@ static const char *lookup_event_name(void *, enum event_name_kind kind, uint16_t
 	return kind == NAMED_VOLUME ? "data" : event_resolve_object_name(&names, kind, index);
 }
 
-/* n2 falls silent and web fails over; a volume that is long gone is spoken of, too. */
+/* n2 becomes unreachable and web fails over. One event names a volume that no longer exists. */
 static void append_failover_events(void)
 {
 	static const struct event events[] = {
@@ -96,7 +97,8 @@ static void create_shared_core(void)
 	config_to_core(host->config, 0, &config);
 	assert_int_equal(core_new(&config, NULL, NULL, clock_boottime(), &core), 0);
 	api.core_fd = memfd_create("core", MFD_CLOEXEC);
-	assert_int_equal(ftruncate(api.core_fd, (off_t)(MANAGER_CORE_OFFSET + core_state_size())), 0);
+	assert_int_equal(ftruncate(api.core_fd, (off_t)(MANAGER_CORE_OFFSET + core_state_size())),
+			 0);
 	memory = mmap(NULL, core_state_size(), PROT_READ | PROT_WRITE, MAP_SHARED, api.core_fd,
 		      MANAGER_CORE_OFFSET);
 	host->core = core_move_to_memory(core, memory);
@@ -151,18 +153,20 @@ static int teardown(void **)
 
 /* ---- clients ---- */
 
-/* `parameters`: for json_of(). `flag`: "more" or "oneway"; NULL: none. */
-static void send_call(struct raw *conn, const char *method, const char *parameters, const char *flag)
+/* `parameters` is passed to json_from_text(). `flag` is "more", "oneway" or NULL. */
+static void send_call(struct raw *conn, const char *method, const char *parameters,
+		      const char *flag)
 {
-	json_t *json = json_pack("{s:s+, s:o, s:b}", "method", VARLINK_INTERFACE, method, "parameters",
-				 json_from_text(parameters), flag ?: "more", flag != NULL);
+	json_t *json =
+		json_pack("{s:s+, s:o, s:b}", "method", VARLINK_INTERFACE, method, "parameters",
+			  json_from_text(parameters), flag ?: "more", flag != NULL);
 	_cleanup_free_ char *text = json_dumps(json, JSON_COMPACT);
 
 	json_decref(json);
 	raw_send_text(&f, conn, text);
 }
 
-/* The reply, which is good until the next one. */
+/* The returned reply is valid until the next call. */
 static const json_t *next_reply(struct raw *conn)
 {
 	static json_t *reply;
@@ -173,8 +177,12 @@ static const json_t *next_reply(struct raw *conn)
 	return reply;
 }
 
-/* The reply as text, with ' for ", which has all of `parts`. It is good until the next one. */
-static const char *call_and_expect(const char *method, const char *parameters, const char *const parts[])
+/*
+ * Calls `method` and asserts that the reply contains all of `parts`. Returns the reply as text with
+ * single instead of double quotes, valid until the next call.
+ */
+static const char *call_and_expect(const char *method, const char *parameters,
+				   const char *const parts[])
 {
 	static char *text;
 
@@ -192,26 +200,31 @@ static const char *call_and_expect(const char *method, const char *parameters, c
 #define CALL_AND_EXPECT(method, parameters, ...) \
 	call_and_expect(method, parameters, (const char *const[]){__VA_ARGS__, NULL})
 
-/* ---- answers ---- */
+/* ---- replies ---- */
 
 TEST(manager_replies_to_queries, setup, teardown)
 {
-	CALL_AND_EXPECT("Explain", "{'group':'web'}", "'title':'group web failed over from n2 to n3",
-	    "'waits':['", "'name':'group-placed'");
+	CALL_AND_EXPECT("Explain", "{'group':'web'}",
+			"'title':'group web failed over from n2 to n3", "'waits':['",
+			"'name':'group-placed'");
 	CALL_AND_EXPECT("Explain", "{}", "group web failed over");
 	CALL_AND_EXPECT("Explain", "{'group':'empty'}", "there was no failover yet", "'waits':['");
 	CALL_AND_EXPECT("Explain", "{'group':'none'}", "io.holdfast.Agent.NoSuchGroup", "'none'");
 	CALL_AND_EXPECT("Explain", "{'group':''}", "io.holdfast.Agent.NoSuchGroup");
 	CALL_AND_EXPECT("Explain", "{'group':1}", "org.varlink.service.InvalidParameter", "group");
-	CALL_AND_EXPECT("Explain", "{'number':-1}", "org.varlink.service.InvalidParameter", "number");
+	CALL_AND_EXPECT("Explain", "{'number':-1}", "org.varlink.service.InvalidParameter",
+			"number");
 	CALL_AND_EXPECT("Explain", "{'number':99}", "io.holdfast.Agent.NoSuchEvent", "99");
 	CALL_AND_EXPECT("GetFailovers", "{}", "'failovers':[{", "'group':'web','planned':false",
-	    "'origin':'n1'");
+			"'origin':'n1'");
 	CALL_AND_EXPECT("GetStatus", "{}", "'cluster':'c'", "'quorate':false", "'name':'r3'");
 	CALL_AND_EXPECT("VolumeDelete", "{'volume':'data'}", "NoSuchVolume");
 }
 
-/* The numbers of the next reply's events, "1 2 3", and whether some are left out. */
+/*
+ * Compares the event numbers in the next reply with a list such as "1 2 3". The suffix " and
+ * others" means that events were omitted.
+ */
 static void expect_events(struct raw *conn, const char *expected)
 {
 	const json_t *parameters = json_at(next_reply(conn), "parameters"), *event;
@@ -231,7 +244,7 @@ TEST(get_events_ranges, setup, teardown)
 {
 	static const struct {
 		unsigned int limit;
-		const char *from; /* NULL: the newest */
+		const char *from; /* NULL: the newest events */
 		int number;
 		const char *wanted;
 	} cases[] = {
@@ -245,9 +258,9 @@ TEST(get_events_ranges, setup, teardown)
 	char text[100];
 
 	for (size_t i = 0; i < COUNT(cases); i++) {
-		(void)snprintf(text, sizeof text,
-			       cases[i].from ? "{'limit':%u,'%s':%d}" : "{'limit':%u}",
-			       cases[i].limit, cases[i].from, (int)first_event_number + cases[i].number);
+		(void)snprintf(
+			text, sizeof text, cases[i].from ? "{'limit':%u,'%s':%d}" : "{'limit':%u}",
+			cases[i].limit, cases[i].from, (int)first_event_number + cases[i].number);
 		send_call(&client, "GetEvents", text, NULL);
 		expect_events(&client, cases[i].wanted);
 	}
@@ -255,8 +268,10 @@ TEST(get_events_ranges, setup, teardown)
 	CALL_AND_EXPECT("GetEvents", "{'limit':-1}", "InvalidParameter", "limit");
 }
 
-/* Who follows takes no place of other questions, and hears of events although the manager has been
- * ended. The next manager answers those. */
+/*
+ * Clients that follow events occupy no query slot, and keep receiving events after the manager has
+ * been terminated. A new manager answers further queries.
+ */
 TEST(event_followers_survive_manager_exit, setup, teardown)
 {
 	struct raw followers[N_CLIENTS];
@@ -267,7 +282,7 @@ TEST(event_followers_survive_manager_exit, setup, teardown)
 		expect_events(&followers[i], "3");
 	}
 	CALL_AND_EXPECT("Explain", "{}", "group web failed over");
-	proc_job_abort(host->jobs, 1); /* the only one */
+	proc_job_abort(host->jobs, 1); /* the manager is the only job */
 	while (agent_fixture.n_events == 0)
 		run_once(&f);
 	assert_int_equal(agent_fixture.events[0].id, EVENT_MANAGER_ENDED);
@@ -284,14 +299,15 @@ TEST(event_followers_survive_manager_exit, setup, teardown)
 TEST(get_settings, setup, teardown)
 {
 	CALL_AND_EXPECT("GetSettings", "{'kind':'monitor'}", "'name':'u'", "'name':'s'", "hush4");
-	CALL_AND_EXPECT("GetSettings", "{'kind':'group','name':'web'}", "[{'name':'web'", "failback");
+	CALL_AND_EXPECT("GetSettings", "{'kind':'group','name':'web'}", "[{'name':'web'",
+			"failback");
 	CALL_AND_EXPECT("GetSettings", "{'kind':'cluster','name':'x'}", "'objects':[{");
 	CALL_AND_EXPECT("GetSettings", "{'kind':'group','name':'x'}", "NoSuchGroup", "'group':'x'");
 	CALL_AND_EXPECT("GetSettings", "{'kind':'group','name':1}", "InvalidParameter", "name");
 	CALL_AND_EXPECT("GetSettings", "{'kind':'x'}", "InvalidParameter", "kind");
 }
 
-/* The text of GetConfig, in which something is `hidden` or not. */
+/* Returns the text from GetConfig, and asserts that the reply's flag equals `hidden`. */
 static const char *get_config(bool hidden)
 {
 	const json_t *reply;
@@ -302,8 +318,10 @@ static const char *get_config(bool hidden)
 	return json_string_value(json_at(reply, "parameters.text"));
 }
 
-/* Who may not change the configuration is shown no value that may be a secret. What he gets is a
- * configuration all the same: `holdfast simulate` reads it. */
+/*
+ * A client that may not change the configuration sees no value that could be a secret. The text
+ * must still be a valid configuration, because `holdfast simulate` reads it.
+ */
 TEST(secrets_are_hidden_from_non_admins, setup, teardown)
 {
 	_cleanup_free_ char *full_text = config_print(host->config);
@@ -319,7 +337,7 @@ TEST(secrets_are_hidden_from_non_admins, setup, teardown)
 	assert_null(strstr(CALL_AND_EXPECT("GetSettings", "{'kind':'resource'}", "r3"), "hush"));
 }
 
-/* Replies that nobody reads wait for themselves alone. */
+/* Clients that do not read their replies must not delay other clients. */
 TEST(slow_clients_block_no_others, setup, teardown)
 {
 	struct raw slow[N_CLIENTS];
@@ -335,7 +353,7 @@ TEST(slow_clients_block_no_others, setup, teardown)
 	run_until_clients(&f, 1);
 }
 
-/* Neither a question nor an order that is refused gets a reply. */
+/* A one-way call gets no reply, whether it is a query or a rejected command. */
 TEST(oneway_calls_get_no_reply, setup, teardown)
 {
 	send_call(&client, "GetFailovers", "{}", "oneway");
@@ -343,10 +361,10 @@ TEST(oneway_calls_get_no_reply, setup, teardown)
 	CALL_AND_EXPECT("Explain", "{}", "group web failed over");
 }
 
-/* ---- copies (manage/look.c), made by this process while another one is the agent ---- */
+/* ---- state copies (manage/look.c), taken while a child process acts as the agent ---- */
 
-#define ITERATIONS	     1500
-#define CONFIG_ITERATIONS 100 /* so many have the same configuration */
+#define ITERATIONS	  1500
+#define CONFIG_ITERATIONS 100 /* iterations between configuration changes */
 
 FAKE(void, health_input_collect)(const struct request_context *)
 {
@@ -354,11 +372,13 @@ FAKE(void, health_input_collect)(const struct request_context *)
 
 FAKE(uint64_t, agent_conn_send)(struct manager_msg)
 {
-	return (uint64_t)usleep(100); /* the board is written anew in any case */
+	return (uint64_t)usleep(100); /* the child rewrites the snapshot anyway */
 }
 
-/* Each turn puts its number all over core and board. The cluster's name, a letter, counts the
- * configurations, and is also the first byte of the core. */
+/*
+ * Fills the core state and the status snapshot with the iteration number. The cluster name is one
+ * letter that advances with each configuration, and is also the first byte of the core state.
+ */
 static void simulate_loop_iteration(unsigned int iteration)
 {
 	char *name = strchr(config_text, '"') + 1, number[16];
@@ -424,7 +444,10 @@ TEST(state_copy_is_never_torn, setup, teardown)
 	}
 }
 
-/* A process of the shortcut looks. False: it has not got its copy without asking the agent. */
+/*
+ * Copies the state as a status fast path process does. Returns false if the process had to ask the
+ * agent.
+ */
 static bool can_copy_without_agent(void)
 {
 	const int fds[] = {api.shm_fd, api.core_fd, store_events_fd(api.store)};
@@ -452,7 +475,8 @@ TEST(fast_path_asks_agent_only_if_stale, setup, teardown)
 	api.shm->at.us -= USEC_PER_SEC / 2;
 	api.shm->seqlock.valid_until = HA_TIME_NEVER;
 	assert_true(can_copy_without_agent());
-	status_shm_unlock_core(api.shm, (ha_time){clock_boottime().us - USEC_PER_SEC / 2}); /* it hangs */
+	/* the agent hangs */
+	status_shm_unlock_core(api.shm, (ha_time){clock_boottime().us - USEC_PER_SEC / 2});
 	assert_false(can_copy_without_agent());
 	status_shm_unlock_core(api.shm, HA_TIME_NEVER);
 	assert_true(can_copy_without_agent());

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * How the agent hands questions to the manager (agent/api/manager.c). The tests play the manager
- * and its processes: who gets a turn, and what a client is told when they end or are silent.
+ * Tests how the agent passes requests to the manager (agent/api/manager.c). The tests simulate the
+ * manager and its request processes. They check which process may run, and which reply a client
+ * gets when a process exits or stops responding.
  */
 #include "tests/unit/api_fakes.h"
 #include "util/file.h"
@@ -13,10 +14,10 @@
 #include <sys/socket.h>
 #include <sys/wait.h>
 
-#define QUEUE_WIDTH	   4 /* of the lanes of questions */
-#define MAX_ATTEMPTS	   6
+#define QUEUE_WIDTH	 4 /* concurrent processes per query queue */
+#define MAX_ATTEMPTS	 6
 #define JOBS_MAX_PENDING 32
-#define UNRESPONSIVE_S  20
+#define UNRESPONSIVE_S	 20
 
 static struct varlink_call call;
 
@@ -60,14 +61,14 @@ FAKE(uint64_t, store_newest_from_origin)(const struct store *, uint8_t)
 	return newest.origin_number;
 }
 
-/* The agent hears all that was said. */
+/* Lets the agent process all pending messages. */
 static void drain_event_loop(void)
 {
 	while (sd_event_run(host.event, 0) > 0)
 		;
 }
 
-/* A turn of the agent, as if it were so much later. */
+/* Runs one loop iteration of the agent as if `seconds` had passed. */
 static void dispatch_after(unsigned int seconds)
 {
 	manager_dispatch(api.manager, ha_time_add(clock_boottime(), seconds * USEC_PER_SEC));
@@ -78,7 +79,7 @@ static void dispatch_after(unsigned int seconds)
 
 static struct {
 	bool missing, stop_requested;
-	int socket; /* -1: it does not run */
+	int socket; /* -1 while it is not running */
 	uint32_t starts;
 	proc_done_fn *done;
 	void *userdata;
@@ -112,7 +113,8 @@ static void simulate_manager_start(void)
 	char msg;
 
 	dispatch_after(1);
-	assert_int_equal(recv(program.socket, &msg, 1, MSG_DONTWAIT), 1); /* with the memory */
+	/* carries the shared memory fds */
+	assert_int_equal(recv(program.socket, &msg, 1, MSG_DONTWAIT), 1);
 	assert_int_equal(send(program.socket, "r", 1, 0), 1);
 	drain_event_loop();
 }
@@ -121,7 +123,8 @@ static void simulate_manager_exit(void)
 {
 	assert_int_equal(close(program.socket), 0);
 	program.socket = -1;
-	program.done(program.starts, &(struct proc_result){.outcome = PROC_EXITED}, program.userdata);
+	program.done(program.starts, &(struct proc_result){.outcome = PROC_EXITED},
+		     program.userdata);
 	drain_event_loop();
 }
 
@@ -146,7 +149,7 @@ static int teardown(void **state)
 	return 0;
 }
 
-/* ---- its processes ---- */
+/* ---- request processes ---- */
 
 struct process {
 	struct manager_request;
@@ -155,10 +158,11 @@ struct process {
 	pid_t pid;
 };
 
-/* `id` tells it from others. */
+/* `id` identifies the request in accept_request(). */
 static void submit_request(struct varlink_call *caller, enum request_queue queue, uint32_t id)
 {
-	manager_submit_request(api.manager, caller, &(struct manager_request){.queue = (uint8_t)queue, .id = id}, NULL);
+	manager_submit_request(api.manager, caller,
+			       &(struct manager_request){.queue = (uint8_t)queue, .id = id}, NULL);
 }
 
 static bool has_message(int fd)
@@ -176,14 +180,15 @@ static void send_to_agent(const struct process *p, enum manager_msg_kind kind, u
 	drain_event_loop();
 }
 
-/* The next question that the manager has got is the one with this `id`. */
+/* Receives the next request as the manager would, and asserts that it has this `id`. */
 static struct process accept_request(uint32_t id)
 {
 	struct passed_fds parcel;
 	struct process p = {0};
 
-	assert_true(file_receive_with_fds(program.socket, &p, sizeof(struct manager_request) + strlen("{}"),
-				 MSG_DONTWAIT, &parcel) > 0);
+	assert_true(file_receive_with_fds(program.socket, &p,
+					  sizeof(struct manager_request) + strlen("{}"),
+					  MSG_DONTWAIT, &parcel) > 0);
 	assert_int_equal(p.id, id);
 	p.agent_fd = parcel.fd[0];
 	p.has_client = parcel.n > 1 && close(parcel.fd[1]) == 0;
@@ -198,7 +203,7 @@ static struct process submit_and_accept(struct varlink_call *caller, enum reques
 	return accept_request(99);
 }
 
-/* What the agent answers to its last word, if it has by now. */
+/* Consumes the agent's reply to the last message of the process, if one has arrived. */
 static bool is_answered(const struct process *p)
 {
 	uint64_t number;
@@ -227,16 +232,18 @@ static void reply_and_exit(struct process p)
 }
 
 #define assert_no_request() assert_false(has_message(program.socket))
-#define assert_reply_message(by, part)  assert_non_null(strstr(last_reply_string(by, "message"), part))
+#define assert_reply_message(by, part) \
+	assert_non_null(strstr(last_reply_string(by, "message"), part))
 
-/* ---- lanes ---- */
+/* ---- queues ---- */
 
 TEST(request_carries_caller_identity, setup, teardown)
 {
 	struct varlink_call viewer = {.viewer = true, .more = true}, oneway = {.oneway = true};
 	struct process p = submit_and_accept(&call, QUEUE_ADMIN);
 
-	assert_true(p.has_client && p.admin && !p.more && !p.internal && p.from == 0 && p.uid == 1017);
+	assert_true(p.has_client && p.admin && !p.more && !p.internal && p.from == 0 &&
+		    p.uid == 1017);
 	p = submit_and_accept(&viewer, QUEUE_SHORT);
 	assert_true(p.has_client && !p.admin && p.more && p.from == 1);
 	p = submit_and_accept(NULL, QUEUE_JOB);
@@ -247,7 +254,7 @@ TEST(request_carries_caller_identity, setup, teardown)
 	assert_true(oneway.ended && !oneway.dropped);
 }
 
-/* A lane that is full holds up no other one, and who steps aside makes room. */
+/* A full queue does not block other queues, and a process that leaves its queue frees a slot. */
 TEST(queue_concurrency_limits, setup, teardown)
 {
 	static const enum request_queue lanes[] = {QUEUE_LONG, QUEUE_SHORT, QUEUE_ADMIN};
@@ -272,7 +279,7 @@ TEST(queue_concurrency_limits, setup, teardown)
 	}
 }
 
-/* Of those that wait, the one that was given first comes next. */
+/* Waiting changes run in the order in which they were submitted. */
 TEST(one_change_at_a_time, setup, teardown)
 {
 	struct varlink_call calls[3] = {0};
@@ -284,7 +291,8 @@ TEST(one_change_at_a_time, setup, teardown)
 	send_to_agent(&p[0], MANAGER_MSG_ENTER_QUEUE, QUEUE_CONFIG_CHANGE);
 	send_to_agent(&p[2], MANAGER_MSG_ENTER_QUEUE, QUEUE_CONFIG_CHANGE);
 	send_to_agent(&p[1], MANAGER_MSG_ENTER_QUEUE, QUEUE_CONFIG_CHANGE);
-	dispatch_after(2 * UNRESPONSIVE_S); /* neither a change nor the wait for one is silence */
+	/* Neither making a change nor waiting to make one counts as being unresponsive. */
+	dispatch_after(2 * UNRESPONSIVE_S);
 	assert_false(program.stop_requested);
 	for (size_t i = 0; i < 3; i++) {
 		assert_true(manager_is_changing_config(api.manager));
@@ -295,7 +303,7 @@ TEST(one_change_at_a_time, setup, teardown)
 	assert_false(manager_is_changing_config(api.manager));
 }
 
-/* The core is half changed then, and a process could only wait. */
+/* During a loop iteration the core state is inconsistent, so a process could only wait. */
 TEST(no_dispatch_during_loop_iteration, setup, teardown)
 {
 	status_shm_lock_core(api.shm, clock_boottime());
@@ -305,7 +313,7 @@ TEST(no_dispatch_during_loop_iteration, setup, teardown)
 	simulate_process_exit(accept_request(1));
 }
 
-/* Orders go on without their clients, so the limit of clients is none for them. */
+/* Jobs outlive their clients, so the connection limit does not bound their number. */
 TEST(job_limit_replies_busy, setup, teardown)
 {
 	struct process first = submit_and_accept(&call, QUEUE_JOB);
@@ -317,28 +325,31 @@ TEST(job_limit_replies_busy, setup, teardown)
 			(void)accept_request(i);
 	}
 	assert_string_equal(last_reply_string(&call, "answer"), "busy");
-	(void)submit_and_accept(NULL, QUEUE_JOB); /* those of the agent do not count, */
+	(void)submit_and_accept(NULL, QUEUE_JOB); /* the agent's own jobs do not count */
 	call = (struct varlink_call){0};
-	command_reply_via_manager(&api, &call, &(struct command){.kind = REQUEST_GROUP_STOP}); /* nor commands */
+	/* Commands do not count either. */
+	command_reply_via_manager(&api, &call, &(struct command){.kind = REQUEST_GROUP_STOP});
 	reply_and_exit(accept_request(0));
 	reply_and_exit(first);
 	(void)submit_and_accept(&call, QUEUE_JOB);
 }
 
-/* ---- a process that ends ---- */
+/* ---- process exits ---- */
 
-static int64_t check_result; /* by the manager; -1: there was none */
+static int64_t check_result; /* reported by the manager; -1 if none */
 
-static void on_check_done(struct api *, struct varlink_call *caller, json_t *parameters, const struct manager_msg *msg)
+static void on_check_done(struct api *, struct varlink_call *caller, json_t *parameters,
+			  const struct manager_msg *msg)
 {
 	check_result = msg ? (int64_t)msg->number : -1;
 	varlink_reply(caller, json_incref(parameters));
 }
 
-/* A command that is only checked there comes back, also if all processes for it fail. */
+/* A command that the manager only checks returns to the agent, even if every attempt fails. */
 TEST(checked_command_returns_to_agent, setup, teardown)
 {
-	const struct manager_request asking = {.queue = QUEUE_JOB, .command.kind = REQUEST_GROUP_STOP};
+	const struct manager_request asking = {.queue = QUEUE_JOB,
+					       .command.kind = REQUEST_GROUP_STOP};
 	struct process p;
 
 	manager_validate_call(api.manager, &call, &asking, NULL, on_check_done);
@@ -358,7 +369,7 @@ TEST(checked_command_returns_to_agent, setup, teardown)
 	assert_true(call.ended && !call.error && check_result == -1);
 }
 
-/* If it has done nothing, the question is asked again; but not for ever. */
+/* If the process has done nothing yet, the request is retried a limited number of times. */
 TEST(request_is_retried_up_to_limit, setup, teardown)
 {
 	simulate_process_exit(submit_and_accept(&call, QUEUE_ADMIN));
@@ -370,7 +381,8 @@ TEST(request_is_retried_up_to_limit, setup, teardown)
 	for (unsigned int i = 1; i <= MAX_ATTEMPTS; i++) {
 		assert_false(call.ended);
 		simulate_process_exit(accept_request(1));
-		assert_int_equal(program.stop_requested, i == 2); /* the fault may be the manager's */
+		/* After two failures the agent suspects the manager itself and restarts it. */
+		assert_int_equal(program.stop_requested, i == 2);
 		if (i == 2) {
 			simulate_manager_exit();
 			simulate_manager_start();
@@ -380,7 +392,10 @@ TEST(request_is_retried_up_to_limit, setup, teardown)
 	assert_no_request();
 }
 
-/* An order is never carried out twice. To wait for a turn is not to act. */
+/*
+ * A job is never executed twice. A process that is only waiting for its slot has not acted yet, so
+ * its job can be retried.
+ */
 TEST(interrupted_job_is_not_repeated, setup, teardown)
 {
 	for (enum request_queue queue = QUEUE_CONFIG_CHANGE; queue <= QUEUE_VOLUME_STEPS; queue++) {
@@ -400,7 +415,7 @@ TEST(interrupted_job_is_not_repeated, setup, teardown)
 	}
 }
 
-/* A client that may have got half a reply gets no other one. */
+/* A client that may have received part of a reply is disconnected without another reply. */
 TEST(partial_reply_drops_client, setup, teardown)
 {
 	struct process p = submit_and_accept(&call, QUEUE_LONG);
@@ -411,7 +426,10 @@ TEST(partial_reply_drops_client, setup, teardown)
 	assert_no_request();
 }
 
-/* A job is in hand while its process runs; then a round finds out what has become of it. */
+/*
+ * A job is marked as in hand while its process runs. Afterwards, a poll cycle determines its
+ * outcome.
+ */
 TEST(job_is_released_on_process_exit, setup, teardown)
 {
 	const struct job *job = &api.shm->jobs[0];
@@ -428,11 +446,11 @@ TEST(job_is_released_on_process_exit, setup, teardown)
 		else
 			simulate_process_exit(p);
 		assert_true(call.ended && !job->process_running && job->state == JOB_RUNNING);
-		assert_no_request(); /* which would begin a second job */
+		assert_no_request(); /* a retry would start a second job */
 	}
 }
 
-/* ---- silence ---- */
+/* ---- unresponsive processes ---- */
 
 TEST(unresponsive_process_is_killed, setup, teardown)
 {
@@ -449,12 +467,13 @@ TEST(unresponsive_process_is_killed, setup, teardown)
 	dispatch_after(UNRESPONSIVE_S);
 	assert_int_equal(waitpid(p.pid, &status, 0), p.pid);
 	assert_true(WIFSIGNALED(status) && !program.stop_requested && !call.ended);
-	dispatch_after(3 * UNRESPONSIVE_S); /* its line is still open, as if it could not be killed */
+	/* The socket stays open, as if the process could not be killed. */
+	dispatch_after(3 * UNRESPONSIVE_S);
 	assert_reply_message(&call, "does not answer");
 	assert_true(is_hung_up(&p));
 }
 
-/* The next one gets the question that it has not taken, and those that came meanwhile. */
+/* The new manager gets the request that the old one did not accept, and all later requests. */
 TEST(unresponsive_manager_is_restarted, setup, teardown)
 {
 	struct varlink_call second = {0};
@@ -483,21 +502,22 @@ TEST(abandoned_request_is_not_resent, setup, teardown)
 	assert_no_request();
 }
 
-/* It would never fit into the socket, and be tried for ever. */
+/* Once serialized, the request would never fit into the socket and would be retried forever. */
 TEST(oversized_parameters_are_rejected, setup, teardown)
 {
 	json_t *lists = json_array();
 
 	for (size_t i = 0; i < VARLINK_MESSAGE_MAX / sizeof "0.1"; i++)
 		json_array_append_new(lists, json_real(0.1));
-	manager_submit_request(api.manager, &call, &(struct manager_request){0}, json_pack("{s:o}", "lists", lists));
+	manager_submit_request(api.manager, &call, &(struct manager_request){0},
+			       json_pack("{s:o}", "lists", lists));
 	assert_reply_message(&call, "too long");
 	assert_no_request();
 }
 
 /* ---- no manager ---- */
 
-/* What the core has answered is told all the same. */
+/* Without a manager, queries fail, but clients still get the core's answer to their commands. */
 static void check_requests_fail(void (*meanwhile)(void), const char *errmsg)
 {
 	static const struct {
@@ -545,21 +565,21 @@ TEST(manager_not_installed, setup, teardown)
 	assert_int_equal(manager_deadline(api.manager).us, HA_TIME_NEVER.us);
 }
 
-/* ---- a client that goes ---- */
+/* ---- client disconnects ---- */
 
 TEST(disconnect_cancels_query_but_not_job, setup, teardown)
 {
 	struct process p = submit_and_accept(&call, QUEUE_LONG);
 
 	assert_true(manager_drop_call(api.manager, &call));
-	assert_true(is_hung_up(&p)); /* a question ends with its client */
+	assert_true(is_hung_up(&p)); /* a query ends with its client */
 	assert_false(manager_drop_call(api.manager, &call));
 
 	p = submit_and_accept(&call, QUEUE_JOB);
 	assert_true(manager_drop_call(api.manager, &call));
-	assert_false(is_hung_up(&p)); /* an order goes on, */
+	assert_false(is_hung_up(&p)); /* a job continues */
 	simulate_process_exit(p);
-	p = accept_request(99); /* and is even given again */
+	p = accept_request(99); /* the job is even retried */
 	assert_false(p.has_client);
 	send_to_agent(&p, MANAGER_MSG_ENTER_QUEUE, QUEUE_CONFIG_CHANGE);
 	assert_true(is_answered(&p));

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Whom to ask about the cluster, where this node's agent and the way to the others are played by
- * children. */
+/*
+ * Tests the choice of a node to query about the cluster. Child processes simulate the local agent
+ * and the proxy to the other nodes.
+ */
 #include "include/ctl.h"
 #include "include/member.h"
 #include "tests/unit/test.h"
@@ -28,7 +30,7 @@
 static char directory[] = "/tmp/test_member.XXXXXX";
 static pid_t children[2];
 
-/* Until `end`, which is not part of it. */
+/* Reads up to the delimiter `end`, which is not stored. */
 static bool read_until(int fd, char end, char *text, size_t size)
 {
 	for (size_t n = 0; n < size && read(fd, text + n, 1) == 1; n++)
@@ -39,7 +41,7 @@ static bool read_until(int fd, char end, char *text, size_t size)
 	return false;
 }
 
-/* Of the others n3 has no quorum either, n4 has; n2 does not answer. */
+/* Behind the proxy, n2 never replies, n3 has no quorum, and n4 has quorum. */
 static void serve_status(int fd, const char *status)
 {
 	char text[1024];
@@ -47,7 +49,8 @@ static void serve_status(int fd, const char *status)
 	if (!status && read_until(fd, '\n', text, sizeof text)) {
 		if (strcmp(text, "n2") == 0)
 			pause();
-		status = strcmp(text, "n4") == 0 ? STATUS("true", REACHABLE_PEERS) : STATUS("false", REACHABLE_PEERS);
+		status = strcmp(text, "n4") == 0 ? STATUS("true", REACHABLE_PEERS)
+						 : STATUS("false", REACHABLE_PEERS);
 		(void)!write(fd, "ok\n", 3);
 	}
 	while (read_until(fd, '\0', text, sizeof text))
@@ -55,7 +58,7 @@ static void serve_status(int fd, const char *status)
 	_exit(0);
 }
 
-/* `status` NULL: the way to the others. */
+/* Simulates the agent, or the proxy to the other nodes if `status` is NULL. */
 static pid_t spawn_fake_server(const char *name, const char *status)
 {
 	struct sockaddr_un address = {.sun_family = AF_UNIX};

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Tests which events about first contact with a peer stay local instead of being replicated. */
 #include "agent/peers/met.h"
 #include "tests/unit/test.h"
 
@@ -26,7 +27,8 @@ static int setup(void **state)
 
 TEST(first_contact_events_stay_local, setup)
 {
-	struct event_record heard = record_event(EVENT_NODE_HEARD, 4), up = record_event(EVENT_LINK_UP, 4),
+	struct event_record heard = record_event(EVENT_NODE_HEARD, 4),
+			    up = record_event(EVENT_LINK_UP, 4),
 			    kernel = record_event(EVENT_KERNEL_UP, 4),
 			    view = record_event(EVENT_VIEW_INSTALLED, NODE_NONE),
 			    started = record_event(EVENT_AGENT_STARTED, 4);

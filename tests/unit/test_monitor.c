@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The monitor process for real: what it is ordered, what it says, how it lives and ends. */
+/* Tests the real monitor process: its commands, its reports and its life cycle. */
 #include "monitor_world.h"
 
 #include "agent/work.h"
@@ -47,7 +47,7 @@ TEST(stopped_monitor_reports_nothing, monitor_fixture_setup, monitor_fixture_tea
 	assert_int_equal(w->n, n);
 	monitor_set_running(w->monitors, 0, true, false);
 	(void)await_status(w, 0, MONITOR_ERROR);
-	/* stopped and run within one turn of the loop: begins anew */
+	/* A stop and a start within one loop iteration restart the monitor. */
 	monitor_set_running(w->monitors, 0, false, false);
 	monitor_set_running(w->monitors, 0, true, false);
 	w->read = w->n;
@@ -65,7 +65,7 @@ TEST(first_wait_applies_to_each_start, monitor_fixture_setup, monitor_fixture_te
 	monitor_set_running(w->monitors, 0, true, false);
 	assert_true(ha_time_since(await_status(w, 0, MONITOR_ERROR)->at, start) >= USEC_PER_SEC);
 	run_loop_for(w, 300000);
-	/* again after it was stopped, for it begins anew */
+	/* After a stop, the first wait applies again. */
 	monitor_set_running(w->monitors, 0, false, false);
 	w->read = w->n;
 	start = clock_boottime();
@@ -80,7 +80,7 @@ TEST(ratio_scales_timeout, monitor_fixture_setup, monitor_fixture_teardown)
 
 	add_script(w, "sleep 1; exit 0")->timeout_us = 100 * USEC_PER_MSEC;
 	start_monitors(w);
-	monitor_set_timeout_ratio(w->monitors, 200); /* told before it runs */
+	monitor_set_timeout_ratio(w->monitors, 200); /* set before the monitor starts */
 	monitor_set_running(w->monitors, 0, true, false);
 	expect_healthy(w, 0);
 	monitor_set_timeout_ratio(w->monitors, 1);
@@ -104,7 +104,7 @@ TEST(timeouts_without_recovery_only_warn, monitor_fixture_setup, monitor_fixture
 	assert_true(fetch_monitor_stats(w, 0).timeouts >= 2);
 }
 
-/* ---- the process ---- */
+/* ---- process life cycle ---- */
 
 static void kill_worker(struct monitor_fixture *w)
 {
@@ -139,7 +139,7 @@ TEST(process_is_restarted, monitor_fixture_setup, monitor_fixture_teardown)
 	write_file(w, "good", "");
 	(void)await_status(w, 0, MONITOR_NORMAL);
 	assert_true(await_worker(w) != first);
-	/* no first wait again, it was running; what did not run still does not */
+	/* A monitor that was running skips its first wait, and a stopped monitor stays stopped. */
 	w->read = 0;
 	(void)await_status(w, 1, MONITOR_ERROR);
 	assert_false(file_exists(w, "must-not-run"));
@@ -157,11 +157,11 @@ TEST(crash_loop_delays_restart, monitor_fixture_setup, monitor_fixture_teardown)
 		assert_true(w->restart_delay_us == 0);
 	}
 	kill_worker(w);
-	assert_true(w->restart_delay_us >= 10 * USEC_PER_SEC); /* reported, not looped */
+	assert_true(w->restart_delay_us >= 10 * USEC_PER_SEC); /* the restart is delayed */
 	run_loop_for(w, 500000);
 	assert_int_equal(kill(*worker_pid, 0), -1);
 	assert_int_equal(w->deaths, 4);
-	/* orders of that time are not lost, and time goes on */
+	/* Commands sent during the delay take effect after the restart. */
 	monitor_set_running(w->monitors, 0, false, false);
 	monitor_set_running(w->monitors, 0, true, true);
 	w->read = w->n;
@@ -191,7 +191,9 @@ TEST(hung_process_is_killed, monitor_fixture_setup, monitor_fixture_teardown)
 	assert_int_equal(w->deaths, 1);
 }
 
-/* proc_set_deaf(): what is sent to all processes of the service is for the agent. */
+/*
+ * A signal to all processes of the service is meant for the agent; see proc_set_signals_ignored().
+ */
 TEST(process_ignores_sigterm, monitor_fixture_setup, monitor_fixture_teardown)
 {
 	struct monitor_fixture *w = *state;
@@ -205,7 +207,7 @@ TEST(process_ignores_sigterm, monitor_fixture_setup, monitor_fixture_teardown)
 	assert_int_equal(w->deaths, 0);
 }
 
-/* With the real holdfast-work, whose monitor_main() reads the text. */
+/* Uses the real holdfast-work, whose monitor_process_main() parses the configuration text. */
 static void start_with_real_worker(struct monitor_fixture *w, char *abi_hash, uint64_t hash_offset)
 {
 	static const char text[] =
@@ -263,7 +265,7 @@ TEST(reconfigure_keeps_monitor_state, monitor_fixture_setup, monitor_fixture_tea
 	assert_non_null(second);
 	add_script(w, "exit 0");
 	add_script(w, "exit 0");
-	/* in other places, and one of them new */
+	/* The new configuration swaps the two monitors and adds a third. */
 	second->run_directory = first->run_directory;
 	second->monitors[0] = first->monitors[1];
 	second->monitors[1] = first->monitors[0];
@@ -284,7 +286,7 @@ TEST(reconfigure_keeps_monitor_state, monitor_fixture_setup, monitor_fixture_tea
 	assert_true(await_worker(w) != pid);
 	monitor_set_running(w->monitors, 2, true, false);
 	expect_healthy(w, 2);
-	assert_true(fetch_monitor_stats(w, 1).checks == 0); /* that one is stopped */
+	assert_true(fetch_monitor_stats(w, 1).checks == 0); /* this monitor is stopped */
 	assert_int_equal(w->deaths, 0);
 	second->n_monitors = 0;
 	assert_int_equal(monitor_reconfigure(w->monitors, second, "1"), 0);
@@ -295,7 +297,7 @@ TEST(reconfigure_keeps_monitor_state, monitor_fixture_setup, monitor_fixture_tea
 	assert_int_equal(w->deaths, 0);
 }
 
-/* It ends with the agent, and with it what it was running. */
+/* The monitor process and its running checks exit together with the agent. */
 TEST(process_ends_with_the_agent, monitor_fixture_setup, monitor_fixture_teardown)
 {
 	struct monitor_fixture *w = *state;

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Children that cannot be killed, as one that hangs in the kernel: child_signal() is replaced here
- * by one that does nothing while the file "unkillable" exists. */
+/*
+ * Tests child processes that cannot be killed, as when they hang in the kernel.
+ * child_signal_group() is replaced by a version that does nothing while the file "unkillable"
+ * exists.
+ */
 #include "monitor_world.h"
 
 #include "monitor/worker.h"
@@ -34,8 +37,10 @@ static unsigned int count_children(struct monitor_fixture *w)
 	return n;
 }
 
-/* It is given up and counted, no second one is started on top of it, others go on; and when it
- * ends after all, so do the checks. */
+/*
+ * The stuck child is abandoned and counted, no second one is started, and other monitors continue.
+ * Checks resume when the child finally exits.
+ */
 TEST(unkillable_check_is_abandoned, monitor_fixture_setup, monitor_fixture_teardown)
 {
 	struct monitor_fixture *w = *state;
@@ -55,7 +60,7 @@ TEST(unkillable_check_is_abandoned, monitor_fixture_setup, monitor_fixture_teard
 	enable_all_monitors(w);
 	s = await_status(w, 0, MONITOR_ERROR);
 	assert_string_equal(s->text, "not finished within 100ms");
-	/* while its end is awaited */
+	/* The next check is due while the monitor still waits for the child to exit. */
 	s = await_status(w, 0, MONITOR_ERROR);
 	assert_string_equal(s->text, "an earlier check did not end within 100ms");
 	do
@@ -65,12 +70,12 @@ TEST(unkillable_check_is_abandoned, monitor_fixture_setup, monitor_fixture_teard
 	assert_true(pid > 0 && kill(pid, 0) == 0);
 	stats = fetch_monitor_stats(w, 0);
 	assert_true(stats.stuck == 1 && stats.timeouts >= 3 && stats.timeouts == stats.failures);
-	assert_true(count_children(w) <= 2); /* that one, and perhaps one of the other monitor */
+	assert_true(count_children(w) <= 2); /* the stuck child, and possibly one of monitor 1 */
 	for (int i = 0; fetch_monitor_stats(w, 1).checks < 5; i++) {
 		assert_true(i < 600);
 		run_loop_for(w, 100000);
 	}
-	/* the disk answers again */
+	/* Simulate that the hung disk responds again. */
 	assert_int_equal(unlink(flag_path), 0);
 	assert_int_equal(kill(pid, SIGKILL), 0);
 	do

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Monitors of services: TCP and HTTP. */
+/* Tests the TCP and HTTP monitors. */
 #include "monitor_world.h"
 
 #include <arpa/inet.h>
@@ -14,7 +14,7 @@ struct server {
 	uint16_t port;
 };
 
-/* A listener on loopback; IPv6 if `v6`. */
+/* Listens on the loopback address, with IPv6 if `v6` is set. */
 static int open_listener(bool v6, uint16_t *ret_port)
 {
 	struct sockaddr_in6 a6 = {.sin6_family = AF_INET6, .sin6_addr = IN6ADDR_LOOPBACK_INIT};
@@ -35,7 +35,8 @@ TEST(tcp_connect_results, monitor_fixture_setup, monitor_fixture_teardown)
 {
 	struct monitor_fixture *w = *state;
 	uint16_t p4, p6, closed;
-	int l4 = open_listener(false, &p4), l6 = open_listener(true, &p6), gone = open_listener(false, &closed);
+	int l4 = open_listener(false, &p4), l6 = open_listener(true, &p6),
+	    gone = open_listener(false, &closed);
 	struct monitor_config *m;
 	char text[EVENT_TEXT_SIZE];
 
@@ -61,17 +62,19 @@ TEST(tcp_connect_results, monitor_fixture_setup, monitor_fixture_teardown)
 	expect_error(w, 2, text);
 	w->read = 0;
 	expect_error(w, 3, "localhost: not a numeric address");
-	/* the service goes away */
+	/* The service stops listening. */
 	assert_int_equal(close(l6), 0);
 	(void)snprintf(text, sizeof text, "[::1]:%u: connection refused", p6);
 	w->read = w->n;
 	while (strcmp(await_status(w, 1, MONITOR_ERROR)->text, text) != 0)
-		; /* a connection that was being made meanwhile is reset */
+		; /* a connection in progress is reset instead */
 	assert_int_equal(close(l4), 0);
 }
 
-/* A server that answers every request with these bytes, `drip`: one every 50 ms. Then it closes
- * the connection, or keeps it (`keep`). */
+/*
+ * Starts a server that answers every request with `response`. With `drip` it sends one byte every
+ * 50 ms. It then closes the connection unless `keep` is set.
+ */
 static struct server start_server(const char *response, bool drip, bool keep)
 {
 	struct server server;
@@ -116,9 +119,9 @@ static void stop_server(const struct server *server)
 
 struct http_case {
 	const char *response;
-	uint16_t want; /* http_status */
+	uint16_t want; /* the configured http_status */
 	bool drip, keep;
-	const char *text; /* of the error, after the endpoint; NULL: good */
+	const char *text; /* expected error after the endpoint; NULL for success */
 };
 
 static const struct http_case http_cases[] = {
@@ -172,7 +175,7 @@ TEST(http_response_results, monitor_fixture_setup, monitor_fixture_teardown)
 		stop_server(&servers[i]);
 }
 
-/* A header without end is not read without end. */
+/* The monitor stops reading a header that never ends. */
 TEST(http_header_size_is_limited, monitor_fixture_setup, monitor_fixture_teardown)
 {
 	struct monitor_fixture *w = *state;

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * 512 monitors on one node, each every second, and what that does to the loop beside which they
- * run: a timer of 10 ms stands for the beats. Prints the lateness of that timer without and with
- * the monitors. HF_LOAD_SECONDS (3) says how long it measures, HF_LOAD_REALTIME=1 gives the loop
+ * Measures how 512 monitors, each checking once a second, affect the agent's event loop. A 10 ms
+ * timer represents the heartbeats, and its latency is printed with and without the monitors.
+ *
+ * HF_LOAD_SECONDS sets the duration of a measurement (default 3). HF_LOAD_REALTIME=1 gives the loop
  * the agent's real-time priority.
  */
 #include "monitor_world.h"
@@ -16,7 +17,7 @@
 
 #define TICK_US	   (10 * USEC_PER_MSEC)
 #define TICKS_MAX  100000
-#define ROUNDS_MAX 30 /* of measuring until each monitor has checked */
+#define ROUNDS_MAX 30 /* measurements to wait for all monitors to run */
 
 struct tick_stats {
 	sd_event_source *timer;
@@ -155,11 +156,11 @@ TEST(event_loop_latency_with_512_monitors, monitor_fixture_setup, monitor_fixtur
 	uint16_t port;
 	int fd = open_listener(&port);
 
-	(void)prctl(PR_SET_NAME, "hf-load"); /* what process looks for */
+	(void)prctl(PR_SET_NAME, "hf-load"); /* the name that the process monitors search for */
 	assert_true(sd_event_add_io(w->event, &accepts, fd, 1 /* EPOLLIN */, on_connection, w) >=
 		    0);
 	add_max_monitors(w, port);
-	start_monitors(w); /* forked before the priority is changed, as the agent does it */
+	start_monitors(w); /* as in the agent, fork before raising the priority */
 	if (getenv("HF_LOAD_REALTIME") && realtime_enable_scheduling() < 0)
 		print_message("no real-time priority here\n");
 	ticks.due = ha_time_add(clock_boottime(), TICK_US);

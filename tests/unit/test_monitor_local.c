@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Monitors of what is on this machine: processes, user space, disks. */
+/* Tests the monitors of the local node: processes, user space and disks. */
 #include "monitor_world.h"
 
 #include <signal.h>
@@ -7,7 +7,7 @@
 #include <sys/stat.h>
 #include <sys/wait.h>
 
-/* A process that only waits, under this name from its first moment. */
+/* Forks an idle process that has the given name from the start. */
 static pid_t spawn_idle_process(const char *name)
 {
 	char own_name[16];
@@ -49,7 +49,7 @@ TEST(process_exit_is_detected_immediately, monitor_fixture_setup, monitor_fixtur
 	const struct seen_report *s;
 
 	m->pid_file = fixture_path(w, "a.pid");
-	m->interval_us = 3600 * USEC_PER_SEC; /* what follows is noticed without it */
+	m->interval_us = 3600 * USEC_PER_SEC; /* an exit is detected without polling */
 	write_pid_file(w, "a.pid", first);
 	enable_all_monitors(w);
 	expect_healthy(w, 0);
@@ -59,7 +59,7 @@ TEST(process_exit_is_detected_immediately, monitor_fixture_setup, monitor_fixtur
 		       m->pid_file);
 	assert_int_equal(s->status, MONITOR_ERROR);
 	assert_string_equal(s->text, want);
-	/* a new service with a new file */
+	/* The service restarts and writes a new PID file. */
 	write_pid_file(w, "a.pid", second);
 	monitor_set_running(w->monitors, 0, false, false);
 	monitor_set_running(w->monitors, 0, true, false);
@@ -103,8 +103,10 @@ TEST(invalid_pid_files, monitor_fixture_setup, monitor_fixture_teardown)
 	expect_error(w, 5, want);
 }
 
-/* A process with the number of one that has ended, as the kernel gives it in time; -1: not now, or
- * not allowed here. */
+/*
+ * Spawns a process that reuses the PID of an exited one. Returns -1 if this attempt failed or
+ * choosing a PID is not permitted.
+ */
 static pid_t spawn_with_pid(pid_t pid)
 {
 	FILE *file = fopen("/proc/sys/kernel/ns_last_pid", "we");
@@ -133,7 +135,7 @@ TEST(reused_pid_is_detected, monitor_fixture_setup, monitor_fixture_teardown)
 	write_pid_file(w, "a.pid", first);
 	enable_all_monitors(w);
 	expect_healthy(w, 0);
-	/* stopped meanwhile, so only what it remembers can tell */
+	/* The monitor is stopped during the exit, so it can rely only on its saved state. */
 	monitor_set_running(w->monitors, 0, false, false);
 	run_loop_for(w, 200000);
 	kill_and_reap(first);
@@ -150,7 +152,7 @@ TEST(reused_pid_is_detected, monitor_fixture_setup, monitor_fixture_teardown)
 		       (int)first, fixture_path(w, "a.pid"));
 	w->read = w->n;
 	expect_error(w, 0, want);
-	/* the file says it anew: that one is meant */
+	/* Once the PID file is rewritten, the new process is the one to monitor. */
 	write_pid_file(w, "a.pid", other);
 	(void)await_status(w, 0, MONITOR_NORMAL);
 	kill_and_reap(other);
@@ -207,7 +209,7 @@ TEST(process_is_matched_by_name, monitor_fixture_setup, monitor_fixture_teardown
 	w->read = w->n;
 	assert_true(strstr(await_status(w, 1, MONITOR_ERROR)->text, "are running, at least "
 								    "2 should") != NULL);
-	/* a zombie does not count */
+	/* A zombie does not count as running. */
 	w->read = w->n;
 	assert_int_equal(kill(a, SIGKILL), 0);
 	(void)await_status(w, 0, MONITOR_ERROR);
@@ -233,7 +235,7 @@ TEST(process_is_matched_by_path, monitor_fixture_setup, monitor_fixture_teardown
 		_exit(1);
 	}
 	add_monitor(w, MONITOR_PROCESS)->process = program;
-	/* as /bin/sleep, where /bin is a link */
+	/* The path contains a symbolic link, like /bin/sleep where /bin is a link. */
 	(void)snprintf(linked, sizeof linked, "%s/own-sleep", fixture_path(w, "folder"));
 	assert_int_equal(symlink(".", fixture_path(w, "folder")), 0);
 	add_monitor(w, MONITOR_PROCESS)->process = linked;
@@ -241,7 +243,7 @@ TEST(process_is_matched_by_path, monitor_fixture_setup, monitor_fixture_teardown
 	(void)await_status(w, 0, MONITOR_NORMAL);
 	w->read = 0;
 	(void)await_status(w, 1, MONITOR_NORMAL);
-	/* replaced by an update, it is still that program */
+	/* The process still matches after an upgrade has replaced its executable. */
 	assert_int_equal(unlink(program), 0);
 	run_loop_for(w, 400000);
 	assert_int_equal(w->reports[w->n - 1].status, MONITOR_NORMAL);
@@ -249,7 +251,7 @@ TEST(process_is_matched_by_path, monitor_fixture_setup, monitor_fixture_teardown
 	(void)await_status(w, 0, MONITOR_ERROR);
 }
 
-/* ---- user space, disks ---- */
+/* ---- user space and disks ---- */
 
 TEST(userspace_check_needs_run_directory, monitor_fixture_setup, monitor_fixture_teardown)
 {
@@ -296,25 +298,25 @@ TEST(disk_usage_read_and_write_checks, monitor_fixture_setup, monitor_fixture_te
 
 	write_file(w, "data", "some bytes");
 	write_file(w, "empty", "");
-	m = add_monitor(w, MONITOR_DISK); /* 0: never over 100% */
+	m = add_monitor(w, MONITOR_DISK); /* 0: usage never reaches the limit */
 	m->path = w->directory;
 	m->limit_percent = 101;
-	m = add_monitor(w, MONITOR_DISK); /* 1: always over 0% */
+	m = add_monitor(w, MONITOR_DISK); /* 1: usage always exceeds the limit */
 	m->path = w->directory;
 	m->limit_percent = 0;
-	m = add_monitor(w, MONITOR_DISK); /* 2 */
+	m = add_monitor(w, MONITOR_DISK); /* 2: reads a file */
 	m->method = DISK_READ;
 	m->path = fixture_path(w, "data");
-	m = add_monitor(w, MONITOR_DISK); /* 3 */
+	m = add_monitor(w, MONITOR_DISK); /* 3: reads an empty file */
 	m->method = DISK_READ;
 	m->path = fixture_path(w, "empty");
-	m = add_monitor(w, MONITOR_DISK); /* 4 */
+	m = add_monitor(w, MONITOR_DISK); /* 4: writes in a directory */
 	m->method = DISK_WRITE;
 	m->path = w->directory;
-	m = add_monitor(w, MONITOR_DISK); /* 5: nothing is ever written to a file or device */
+	m = add_monitor(w, MONITOR_DISK); /* 5: must never write to an existing file or device */
 	m->method = DISK_WRITE;
 	m->path = w->config->monitors[2].path;
-	m = add_monitor(w, MONITOR_DISK); /* 6 */
+	m = add_monitor(w, MONITOR_DISK); /* 6: the path does not exist */
 	m->method = DISK_READ;
 	m->path = (char *)(uintptr_t) "/nonexistent";
 	enable_all_monitors(w);
@@ -335,6 +337,6 @@ TEST(disk_usage_read_and_write_checks, monitor_fixture_setup, monitor_fixture_te
 	expect_error(w, 6, "/nonexistent: cannot be opened: no such file or directory");
 	monitor_set_running(w->monitors, 4, false, false);
 	for (int i = 0; i < 200 && file_exists(w, ".holdfast-m4.check"); i++)
-		run_loop_for(w, 50000); /* it may be writing right now */
+		run_loop_for(w, 50000); /* a write check may still be in progress */
 	assert_false(file_exists(w, ".holdfast-m4.check"));
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What monitors read from others. */
+/* Tests the parsers for the external input of monitors. */
 #include "monitor/parse.h"
 #include "tests/unit/test.h"
 #include "util/echo.h"
@@ -15,7 +15,7 @@
 TEST(parse_urls)
 {
 	static const struct {
-		const char *text, *host, *port, *path; /* host NULL: refused */
+		const char *text, *host, *port, *path; /* host is NULL if the URL is invalid */
 	} urls[] = {
 		{"http://10.0.0.9", "10.0.0.9", "80", "/"},
 		{"http://10.0.0.9/", "10.0.0.9", "80", "/"},
@@ -61,9 +61,9 @@ TEST(parse_urls)
 	assert_int_equal(http_url_parse(longest, &url), -EINVAL);
 }
 
-/* ---- replies ---- */
+/* ---- HTTP replies ---- */
 
-/* Fed whole, and byte by byte: the same. */
+/* The result must be the same whether the reply arrives at once or byte by byte. */
 static void check_reply(const char *text, int want, unsigned int status)
 {
 	struct http_reply whole = {0}, bytes = {0};
@@ -100,7 +100,7 @@ TEST(parse_http_replies)
 	check_reply("HTTP/1.1 -20 OK\r\n", -EBADMSG, 0);
 	check_reply("\r\nHTTP/1.1 200 OK\r\n\r\n", -EBADMSG, 0);
 	check_reply("220 mail.example ESMTP\r\n", -EBADMSG, 0);
-	/* once bad, for ever bad */
+	/* A parse error is permanent. */
 	assert_int_equal(http_reply_feed(&reply, "x\n", 2), -EBADMSG);
 	assert_int_equal(http_reply_feed(&reply, "HTTP/1.1 200 OK\r\n\r\n", 19), -EBADMSG);
 }
@@ -118,7 +118,7 @@ TEST(endless_replies_are_rejected)
 		r = http_reply_feed(&reply, data, sizeof data);
 	}
 	assert_int_equal(r, -EMSGSIZE);
-	/* nor a status line, nor interim replies without end */
+	/* An endless status line and endless interim replies are rejected too. */
 	reply = (struct http_reply){0};
 	for (r = 0; r == 0;)
 		r = http_reply_feed(&reply, data, sizeof data);
@@ -135,7 +135,7 @@ TEST(parse_pid_files)
 {
 	static const struct {
 		const char *text;
-		int32_t pid; /* 0: refused */
+		int32_t pid; /* 0 if the file is invalid */
 	} files[] = {
 		{"1234\n", 1234},
 		{"1234", 1234},
@@ -219,7 +219,7 @@ TEST(stat_of_this_process)
 
 /* ---- ICMP ---- */
 
-/* What the other end makes of a request. */
+/* Turns an echo request into the reply that the remote host would send. */
 static void make_echo_reply(uint8_t packet[ECHO_SIZE], bool v6)
 {
 	uint32_t sum;
@@ -227,7 +227,7 @@ static void make_echo_reply(uint8_t packet[ECHO_SIZE], bool v6)
 	packet[0] = v6 ? 129 : 0;
 	if (v6)
 		return;
-	/* the type went from 8 to 0: the sum grows by that */
+	/* The type changed from 8 to 0, so the checksum increases by the same amount. */
 	sum = ((uint32_t)packet[2] << 8 | packet[3]) + 0x0800;
 	sum = (sum & 0xffff) + (sum >> 16);
 	packet[2] = (uint8_t)(sum >> 8);
@@ -250,10 +250,10 @@ TEST(parse_echo_replies)
 			    got.cookie == echo.cookie);
 		for (size_t n = 0; n < ECHO_SIZE; n++)
 			assert_int_equal(echo_parse_reply(packet, n, v6, false, &got), -EBADMSG);
-		packet[1] = 3; /* code */
+		packet[1] = 3; /* the ICMP code */
 		assert_int_equal(echo_parse_reply(packet, ECHO_SIZE, v6, false, &got), -EBADMSG);
 	}
-	/* a damaged byte */
+	/* A corrupted byte fails the checksum. */
 	echo_build_request(&echo, false, packet);
 	make_echo_reply(packet, false);
 	packet[ECHO_SIZE - 1] ^= 1;
@@ -277,8 +277,9 @@ TEST(parse_echo_after_ip_header)
 		}
 		assert_int_equal(echo_parse_reply(packet, header + ECHO_SIZE, false, true, &got),
 				 words >= 5 ? 0 : -EBADMSG);
-		assert_int_equal(echo_parse_reply(packet, header + ECHO_SIZE - 1, false, true, &got),
-				 -EBADMSG);
+		assert_int_equal(
+			echo_parse_reply(packet, header + ECHO_SIZE - 1, false, true, &got),
+			-EBADMSG);
 	}
 	packet[9] = 17; /* UDP */
 	assert_int_equal(echo_parse_reply(packet, sizeof packet, false, true, &got), -EBADMSG);
@@ -293,14 +294,15 @@ TEST(split_lines)
 	unsigned int n = 0;
 	bool line;
 
-	/* in pieces of every size */
+	/* Feed the text in chunks of every size. */
 	for (size_t piece = 1; piece < sizeof text; piece++) {
 		lines = (struct line_buffer){0};
 		n = 0;
 		for (size_t at = 0; at < sizeof text - 1;) {
 			size_t left = sizeof text - 1 - at;
 
-			at += line_buffer_feed(&lines, text + at, left < piece ? left : piece, &line);
+			at += line_buffer_feed(&lines, text + at, left < piece ? left : piece,
+					       &line);
 			n += line;
 		}
 		assert_int_equal(n, 2);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* When monitors check and what their checks mean, on a virtual clock. */
+/* Tests the scheduling of checks and the evaluation of their results, on a virtual clock. */
 #include "monitor/plan.h"
 #include "tests/unit/test.h"
 
@@ -31,9 +31,12 @@ static ha_time time_after_start(uint64_t us)
 	return ha_time_add(start, us);
 }
 
-/* ---- verdicts ---- */
+/* ---- status reports ---- */
 
-/* Checks: g good, f failed, t timed out, i impossible. Verdicts told: n, c, e, or - for none. */
+/*
+ * Each character is one check: g good, f failed, t timed out, i impossible. The resulting report is
+ * n NORMAL, c CAUTION, e ERROR, or - for none.
+ */
 struct report_case {
 	const char *checks, *reports;
 	uint8_t retries;
@@ -44,32 +47,37 @@ static const struct report_case report_cases[] = {
 	{"gggg", "n---", 0, false, false},
 	{"fff", "eee", 0, false, false},
 	{"gffg", "neen", 0, false, false},
-	/* retries: CAUTION once, then ERROR, and ERROR again after each further round */
+	/*
+	 * With retries: CAUTION once, then ERROR, and ERROR again after each further retry cycle.
+	 */
 	{"gfffgf", "nc-enc", 2, false, false},
 	{"ffffffff", "c-e--e--", 2, false, false},
 	{"fgfgfg", "cncncn", 1, false, false},
 	{"ffgff", "cence", 1, false, false},
-	/* a good check begins the count anew, though the error was told */
+	/* A good check resets the retry count, even after an error was reported. */
 	{"fffgffgfff", "c-enc-nc-e", 2, false, false},
-	/* no retry helps where the program is missing */
+	/* An impossible check, such as a missing program, is not retried. */
 	{"iigi", "eene", 2, false, false},
 	{"fig", "cen", 2, false, false},
-	/* time-outs count like failures */
+	/* Timeouts count as failures. */
 	{"ttt", "c-e", 2, false, false},
 	{"ftf", "c-e", 2, false, false},
-	/* no retry after a time-out: an error at once */
+	/* If timeouts are not retried, a timeout is an immediate error. */
 	{"tgft", "ence", 2, true, false},
 	{"fft", "c-e", 2, true, false},
 	{"ttt", "eee", 3, true, false},
-	/* time-outs are only said: CAUTION at the end of each round */
+	/* If timeouts trigger no recovery, they yield CAUTION at the end of each retry cycle. */
 	{"ttgt", "ccnc", 0, false, true},
 	{"tttttt", "c-c--c", 2, false, true},
 	{"fft", "c-c", 2, false, true},
 	{"ttf", "c-e", 2, false, true},
-	/* they do not make an error less, nor tell it again */
+	/* Such timeouts neither downgrade an error nor report it again. */
 	{"ftgf", "e-ne", 0, false, true},
 	{"fttf", "e--e", 0, false, true},
-	/* neither retried nor recovered from: said, and the next failure begins a round */
+	/*
+	 * With neither retry nor recovery, a timeout is reported and the next failure starts a new
+	 * cycle.
+	 */
 	{"tfff", "c--e", 2, true, true},
 };
 
@@ -92,7 +100,7 @@ static char report_letter(const struct monitor_plan *plan, bool reported)
 }
 
 static void check_reports(const struct monitor_plan_config *config, const char *checks,
-			const char *expected)
+			  const char *expected)
 {
 	struct monitor_plan plan = make_plan(*config);
 	char reported[16] = "";
@@ -123,7 +131,7 @@ TEST(status_reports_for_check_sequences)
 	}
 }
 
-/* An error ends after so many good checks in a row; a mere caution with the first one. */
+/* An error clears after `rise` consecutive good checks, a caution after the first one. */
 TEST(error_clears_after_rise_checks)
 {
 	const struct monitor_plan_config config = {
@@ -135,7 +143,7 @@ TEST(error_clears_after_rise_checks)
 	check_reports(&with_retry, "gfgffggg", "ncnce--n");
 }
 
-/* Also if it was stopped in between, since its target was moved away. */
+/* `rise` still applies if the monitor was stopped because its target moved away. */
 TEST(rise_applies_after_a_stop)
 {
 	struct monitor_plan plan = make_plan((struct monitor_plan_config){.rise = 2});
@@ -184,11 +192,11 @@ TEST(interval_is_from_start_to_start)
 	monitor_plan_start(&plan, true, start);
 	assert_true(monitor_plan_deadline(&plan).us == start.us);
 	assert_true(monitor_plan_begin_check(&plan, start) == 0);
-	/* the time limit while it checks */
+	/* During a check, the deadline is its timeout. */
 	assert_true(monitor_plan_deadline(&plan).us == time_after_start(5 * S).us);
 	(void)monitor_plan_end_check(&plan, MONITOR_GOOD, time_after_start(3 * S));
 	assert_true(monitor_plan_deadline(&plan).us == time_after_start(10 * S).us);
-	/* lateness does not add up */
+	/* Delays do not accumulate. */
 	assert_true(monitor_plan_begin_check(&plan, time_after_start(10 * S + 40 * MS)) == 40 * MS);
 	(void)monitor_plan_end_check(&plan, MONITOR_GOOD, time_after_start(11 * S));
 	assert_true(monitor_plan_deadline(&plan).us == time_after_start(20 * S).us);
@@ -205,18 +213,18 @@ TEST(missed_checks_are_not_made_up)
 	assert_true(monitor_plan_deadline(&plan).us == time_after_start(7 * S + 300 * MS).us);
 	(void)monitor_plan_begin_check(&plan, time_after_start(7 * S + 300 * MS));
 	(void)monitor_plan_end_check(&plan, MONITOR_GOOD, time_after_start(7 * S + 400 * MS));
-	/* one interval later, not seven checks in a row */
+	/* The next check follows one interval later. The seven missed checks are skipped. */
 	assert_true(monitor_plan_deadline(&plan).us == time_after_start(8 * S + 300 * MS).us);
 }
 
-/* A check that takes 10 ms, when it is due. True: there is a verdict. */
+/* Runs a check of 10 ms at its due time. Returns true if a status is reported. */
 static bool run_due_check(struct monitor_plan *plan, enum monitor_outcome outcome)
 {
 	(void)monitor_plan_begin_check(plan, plan->due);
 	return monitor_plan_end_check(plan, outcome, ha_time_add(plan->started, 10 * MS));
 }
 
-/* A service that listens a while after its start is looked for every second. */
+/* During the first wait, a service that is slow to start listening is checked every second. */
 TEST(failures_of_the_first_wait_do_not_count)
 {
 	struct monitor_plan plan = make_plan((struct monitor_plan_config){.first_wait_us = 3 * S});
@@ -226,11 +234,11 @@ TEST(failures_of_the_first_wait_do_not_count)
 	assert_false(run_due_check(&plan, MONITOR_TIMED_OUT));
 	assert_true(plan.due.us == time_after_start(2 * S).us);
 	assert_true(run_due_check(&plan, MONITOR_GOOD));
-	/* from then on as always */
+	/* After the first success, the normal interval and error handling apply. */
 	assert_true(plan.due.us == time_after_start(12 * S).us);
 	assert_true(run_due_check(&plan, MONITOR_FAILED));
 	assert_int_equal(plan.status, MONITOR_ERROR);
-	/* anew after a recovery, but not longer than it lasts */
+	/* The first wait applies again after a recovery, and failures count once it is over. */
 	monitor_plan_stop(&plan);
 	monitor_plan_start(&plan, true, start);
 	for (int i = 0; i < 3; i++)
@@ -257,7 +265,7 @@ TEST(ratio_scales_only_the_timeout)
 	monitor_plan_start(&plan, true, start);
 	(void)monitor_plan_begin_check(&plan, start);
 	assert_true(monitor_plan_deadline(&plan).us == time_after_start(35 * S).us);
-	/* of the check in progress, too */
+	/* A new ratio also applies to the check in progress. */
 	monitor_plan_set_timeout_ratio(&plan, 10000);
 	assert_true(monitor_plan_deadline(&plan).us == time_after_start(50000 * S).us);
 	(void)monitor_plan_end_check(&plan, MONITOR_GOOD, time_after_start(S));
@@ -273,16 +281,17 @@ TEST(expedited_check_timing)
 {
 	struct monitor_plan plan = make_plan((struct monitor_plan_config){.slot = 1});
 
-	monitor_plan_expedite(&plan, start); /* stopped */
+	monitor_plan_expedite(&plan, start); /* no effect while stopped */
 	assert_true(monitor_plan_deadline(&plan).us == UINT64_MAX);
 	monitor_plan_start(&plan, true, time_after_start(2500 * MS));
-	monitor_plan_expedite(&plan, time_after_start(2500 * MS)); /* the first check has its place */
+	/* the first check keeps its slot */
+	monitor_plan_expedite(&plan, time_after_start(2500 * MS));
 	assert_true(monitor_plan_deadline(&plan).us == time_after_start(3 * S).us);
 	(void)monitor_plan_begin_check(&plan, time_after_start(3 * S));
-	monitor_plan_expedite(&plan, time_after_start(3 * S)); /* it checks already */
+	monitor_plan_expedite(&plan, time_after_start(3 * S)); /* no effect during a check */
 	assert_true(monitor_plan_deadline(&plan).us == time_after_start(8 * S).us);
 	(void)monitor_plan_end_check(&plan, MONITOR_GOOD, time_after_start(3 * S + 10 * MS));
-	/* not more often than every 100 ms */
+	/* Expedited checks run at most every 100 ms. */
 	monitor_plan_expedite(&plan, time_after_start(3 * S + 20 * MS));
 	assert_true(monitor_plan_deadline(&plan).us == time_after_start(3 * S + 100 * MS).us);
 	(void)monitor_plan_begin_check(&plan, time_after_start(3 * S + 100 * MS));
@@ -291,7 +300,7 @@ TEST(expedited_check_timing)
 	assert_true(monitor_plan_deadline(&plan).us == time_after_start(5 * S).us);
 }
 
-/* 512 monitors that begin at once: in each hundredth of the second about five of them start. */
+/* If 512 monitors start together, about five of them begin in each hundredth of a second. */
 TEST(starts_are_spread)
 {
 	static const unsigned int counts[] = {2, 16, 100, 512};
@@ -312,7 +321,7 @@ TEST(starts_are_spread)
 		}
 		for (unsigned int k = 0; k < slots; k++)
 			most = in[k] > most ? in[k] : most;
-		/* at most twice the fair share, rounded up */
+		/* No slot has more than twice its fair share, rounded up. */
 		assert_true(most <= 2 * ((counts[c] + slots - 1) / slots));
 	}
 }
@@ -320,15 +329,15 @@ TEST(starts_are_spread)
 TEST(spread_is_a_second_at_most)
 {
 	for (unsigned int i = 0; i < MONITORS_MAX; i++) {
-		struct monitor_plan plan = make_plan((struct monitor_plan_config){
-			.interval_us = 3600 * S, .slot = (uint16_t)i});
+		struct monitor_plan plan = make_plan(
+			(struct monitor_plan_config){.interval_us = 3600 * S, .slot = (uint16_t)i});
 
 		monitor_plan_start(&plan, true, start);
 		assert_true(ha_time_since(plan.due, start) < MONITOR_SPREAD_US);
 	}
 }
 
-/* ---- figures ---- */
+/* ---- statistics ---- */
 
 static int compare_u64(const void *a, const void *b)
 {
@@ -337,7 +346,7 @@ static int compare_u64(const void *a, const void *b)
 	return x < y ? -1 : x > y;
 }
 
-/* The histogram's p99 against the exact one, over durations from microseconds to an hour. */
+/* Compares the histogram's p99 with the exact one, for durations from microseconds to an hour. */
 TEST(p99_is_close_to_exact_value)
 {
 	static uint64_t all[5000];
@@ -379,7 +388,7 @@ TEST(stats_with_few_samples)
 	assert_true(stats.max_us == UINT64_MAX / 4);
 }
 
-/* It forgets: what was slow once does not count for ever. */
+/* Old samples decay, so a slow period does not affect the p99 forever. */
 TEST(p99_reflects_recent_checks)
 {
 	static struct monitor_durations d;

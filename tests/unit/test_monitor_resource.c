@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The own checks of resources: a toy type, whose program does what the test says. */
+/* Tests the built-in health checks of resources, using a fake resource type. */
 #include "tests/unit/monitor_world.h"
 
 #include "include/resource.h"
@@ -8,7 +8,7 @@
 #include <signal.h>
 #include <sys/resource.h>
 
-/* ---- the toy: files in the directory say how it is ---- */
+/* ---- the fake resource, controlled by flag files in the test directory ---- */
 
 static char directory[64];
 
@@ -21,8 +21,8 @@ static bool flag_file_exists(const char *name)
 }
 
 static int fake_list_checks(const struct resource_config *resource,
-		     struct resource_check ret[static RESOURCE_CHECKS_MAX],
-		     char errmsg[static EVENT_TEXT_SIZE])
+			    struct resource_check ret[static RESOURCE_CHECKS_MAX],
+			    char errmsg[static EVENT_TEXT_SIZE])
 {
 	(void)resource;
 	if (flag_file_exists("dumb")) {
@@ -35,9 +35,9 @@ static int fake_list_checks(const struct resource_config *resource,
 }
 
 static enum resource_probe_result fake_run_check(const struct resource_config *resource,
-				    const struct resource_check *check,
-				    const struct resource_runner *runner,
-				    char text[static EVENT_TEXT_SIZE])
+						 const struct resource_check *check,
+						 const struct resource_runner *runner,
+						 char text[static EVENT_TEXT_SIZE])
 {
 	static const char script[] =
 		"cd $0; echo $1 >>looks; echo talk; "
@@ -59,7 +59,7 @@ static enum resource_probe_result fake_run_check(const struct resource_config *r
 
 static const struct resource_type fake_type = {.name = "toy", .has_monitor = true};
 
-/* In the place of resource/looks.c. */
+/* Replaces the function in resource/looks.c. */
 const struct resource_monitor_ops *resource_get_monitor_ops(const struct resource_type *)
 {
 	static const struct resource_monitor_ops watcher = {fake_list_checks, fake_run_check};
@@ -67,7 +67,7 @@ const struct resource_monitor_ops *resource_get_monitor_ops(const struct resourc
 	return &watcher;
 }
 
-/* Resource 1 of 2, beside a monitor: so it is check 2. */
+/* Checks are numbered after the single monitor, so resource 1 has index 2. */
 #define CHECK 2
 
 static struct monitor_fixture *start_fake_resources(void **state)
@@ -91,9 +91,12 @@ static void remove_file(const struct monitor_fixture *w, const char *name)
 	assert_int_equal(unlink(fixture_path(w, name)), 0);
 }
 
-/* ---- stories ---- */
+/* ---- tests ---- */
 
-/* Its own word counts at once, with its reason; after the next start it is asked anew. */
+/*
+ * A failure that the resource reports counts immediately, with its reason. The resource is checked
+ * again after the next start.
+ */
 TEST(reported_failure_is_an_immediate_error, monitor_fixture_setup, monitor_fixture_teardown)
 {
 	struct monitor_fixture *w = start_fake_resources(state);
@@ -109,10 +112,11 @@ TEST(reported_failure_is_an_immediate_error, monitor_fixture_setup, monitor_fixt
 	expect_healthy(w, CHECK);
 	stats = fetch_monitor_stats(w, CHECK);
 	assert_true(stats.checks >= 3 && stats.last_good_at.us);
-	assert_int_equal(fetch_monitor_stats(w, CHECK - 1).checks, 0); /* the other one does not run */
+	/* the other resource is not running */
+	assert_int_equal(fetch_monitor_stats(w, CHECK - 1).checks, 0);
 }
 
-/* A deeper look that was never good is left out; one that was good counts. */
+/* A deeper check that has never passed is skipped. Once it has passed, its failures count. */
 TEST(deep_check_counts_after_first_success, monitor_fixture_setup, monitor_fixture_teardown)
 {
 	struct monitor_fixture *w = start_fake_resources(state);
@@ -131,7 +135,7 @@ TEST(deep_check_counts_after_first_success, monitor_fixture_setup, monitor_fixtu
 	expect_error(w, CHECK, "it is ill");
 }
 
-/* One that hangs is ended, and counts the second time. */
+/* A check that hangs is terminated. The second timeout is an error. */
 TEST(second_timeout_is_an_error, monitor_fixture_setup, monitor_fixture_teardown)
 {
 	struct monitor_fixture *w = start_fake_resources(state);
@@ -143,7 +147,7 @@ TEST(second_timeout_is_an_error, monitor_fixture_setup, monitor_fixture_teardown
 	expect_error(w, CHECK, "no answer within 2s");
 }
 
-/* Who does not know leaves all as it is, and says so once. */
+/* An inconclusive check causes no error, and is reported only once. */
 TEST(unknown_result_warns_once, monitor_fixture_setup, monitor_fixture_teardown)
 {
 	struct monitor_fixture *w = start_fake_resources(state);
@@ -163,7 +167,7 @@ TEST(unknown_result_warns_once, monitor_fixture_setup, monitor_fixture_teardown)
 	expect_healthy(w, CHECK);
 }
 
-/* Those that wait for the next check. */
+/* Kills the child processes that are waiting for the next check. */
 static void kill_children(pid_t pid)
 {
 	char path[64];
@@ -178,7 +182,7 @@ static void kill_children(pid_t pid)
 	(void)fclose(children);
 }
 
-/* Nor is it gone because this node can create no process to ask. */
+/* A resource has not failed just because the node cannot create a process to check it. */
 TEST(spawn_failure_is_not_a_resource_error, monitor_fixture_setup, monitor_fixture_teardown)
 {
 	struct monitor_fixture *w = start_fake_resources(state);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Monitors that run a script. */
+/* Tests the script monitor. */
 #include "monitor_world.h"
 
 TEST(script_success_is_reported_once, monitor_fixture_setup, monitor_fixture_teardown)
@@ -11,7 +11,7 @@ TEST(script_success_is_reported_once, monitor_fixture_setup, monitor_fixture_tea
 	enable_all_monitors(w);
 	expect_healthy(w, 0);
 	run_loop_for(w, 500000);
-	assert_int_equal(w->n, 1); /* said once */
+	assert_int_equal(w->n, 1); /* reported only once */
 	stats = fetch_monitor_stats(w, 0);
 	assert_true(stats.checks >= 2 && stats.failures == 0 && stats.max_us > 0);
 	assert_true(stats.min_us <= stats.mean_us && stats.mean_us <= stats.max_us);
@@ -27,7 +27,7 @@ TEST(script_failures_name_the_cause, monitor_fixture_setup, monitor_fixture_tear
 	add_script(w, "echo first; printf 'second: \\033[1m caf\\303\\251\\r\\n\\n'; exit 1");
 	add_script(w, "echo dying >&2; kill -9 $$");
 	add_monitor(w, MONITOR_SCRIPT)->command = missing;
-	w->config->monitors[3].retries = 100; /* which do not help */
+	w->config->monitors[3].retries = 100; /* a missing program is not retried */
 	add_script(w, "printf 'no end of line'; exit 2");
 	add_script(w, "exit 0")->user = (char *)(uintptr_t) "no-such-user-hf";
 	enable_all_monitors(w);
@@ -44,7 +44,10 @@ TEST(script_failures_name_the_cause, monitor_fixture_setup, monitor_fixture_tear
 	expect_error(w, 5, "cannot find its user: No such file or directory");
 }
 
-/* The whole process group goes, also what ignores SIGTERM; the next check waits for that. */
+/*
+ * The whole process group is killed, including processes that ignore SIGTERM. The next check waits
+ * until they have exited.
+ */
 TEST(hung_script_is_killed_with_its_group, monitor_fixture_setup, monitor_fixture_teardown)
 {
 	struct monitor_fixture *w = *state;
@@ -54,11 +57,11 @@ TEST(hung_script_is_killed_with_its_group, monitor_fixture_setup, monitor_fixtur
 	add_script(w,
 		   "trap '' TERM; echo $$ >>$D/pids; sleep 1000 & echo $! >>$D/pids; wait; wait");
 	w->config->monitors[0].timeout_us = 300 * USEC_PER_MSEC;
-	add_script(w, "exit 0"); /* is not disturbed */
+	add_script(w, "exit 0"); /* this monitor must be unaffected */
 	enable_all_monitors(w);
 	s = await_status(w, 0, MONITOR_ERROR);
 	assert_string_equal(s->text, "not finished within 300ms");
-	/* or it was killed just in time for the next check, which hangs too */
+	/* The script may have been killed just in time for the next check, which also hangs. */
 	for (int i = 0; i < 50 && strcmp(s->text, "not finished within 300ms") == 0; i++)
 		s = await_status(w, 0, MONITOR_ERROR);
 	assert_string_equal(s->text, "an earlier check did not end within 300ms");
@@ -67,7 +70,7 @@ TEST(hung_script_is_killed_with_its_group, monitor_fixture_setup, monitor_fixtur
 		run_loop_for(w, 100000);
 	}
 	monitor_set_running(w->monitors, 0, false, false);
-	/* nothing of it is left in the end */
+	/* Eventually none of the script's processes remains. */
 	(void)snprintf(command, sizeof command,
 		       "for p in $(cat %s/pids); do kill -0 $p 2>/dev/null && exit 1; done; true",
 		       w->directory);
@@ -77,7 +80,7 @@ TEST(hung_script_is_killed_with_its_group, monitor_fixture_setup, monitor_fixtur
 	}
 }
 
-/* It may clean up when it is ended. */
+/* A script that is terminated gets a chance to clean up. */
 TEST(script_gets_sigterm_first, monitor_fixture_setup, monitor_fixture_teardown)
 {
 	struct monitor_fixture *w = *state;
@@ -109,7 +112,7 @@ TEST(output_flood_blocks_no_other_check, monitor_fixture_setup, monitor_fixture_
 	assert_true(w->deaths == 0);
 }
 
-/* What it leaves behind does not live on, and does not hold up the check. */
+/* A background process of the script is killed and does not delay the check. */
 TEST(script_background_child_ends_with_it, monitor_fixture_setup, monitor_fixture_teardown)
 {
 	struct monitor_fixture *w = *state;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* systemd against a manager made here: a real D-Bus connection, and the properties of units. */
+/* Tests the systemd monitor against a fake systemd that serves unit properties over real D-Bus. */
 #include "monitor_world.h"
 
 #include <sys/epoll.h>
@@ -11,11 +11,11 @@ struct fake_systemd {
 	struct monitor_fixture *world;
 	int listener;
 	sd_event_source *source;
-	sd_bus *server; /* of the newest connection */
+	sd_bus *server; /* the most recent connection */
 	unsigned int connections, calls;
-	bool ignore_calls; /* answers nothing, not even the greeting if `deaf` */
+	bool ignore_calls; /* never reply to property requests */
 	bool ignore_connections;
-	const char *error_text; /* every call, with this text */
+	const char *error_text; /* if set, every call fails with this text */
 	const char *active, *load, *sub;
 	char bus_address[128];
 };
@@ -62,7 +62,7 @@ static int on_connect(sd_event_source *source, int fd, uint32_t events, void *us
 	manager.connections++;
 	manager.server = sd_bus_close_unref(manager.server);
 	if (manager.ignore_connections)
-		return 0; /* stays connected, and nobody reads */
+		return 0; /* the connection stays open but is never read */
 	assert_true(sd_bus_new(&manager.server) >= 0);
 	assert_true(sd_bus_set_fd(manager.server, peer, peer) >= 0);
 	assert_true(sd_bus_set_server(manager.server, 1, id) >= 0);
@@ -163,7 +163,7 @@ TEST(hung_systemd_times_out, setup, teardown)
 	(void)await_status(w, 0, MONITOR_NORMAL);
 }
 
-/* A bus that takes the connection and then says nothing: another one is opened. */
+/* If the bus accepts the connection but never replies, the monitor opens a new connection. */
 TEST(reconnects_if_bus_never_greets, setup, teardown)
 {
 	struct monitor_fixture *w = *state;
@@ -188,7 +188,7 @@ TEST(bus_is_restarted, setup, teardown)
 	s = await_result(w, 0);
 	assert_int_equal(s->status, MONITOR_ERROR);
 	assert_true(strstr(s->text, "pg@14.service: ") == s->text);
-	/* until there is a bus again */
+	/* The error persists until the bus is back. */
 	(void)await_result(w, 0);
 	s = await_result(w, 0);
 	assert_string_equal(s->text, "pg@14.service: no connection to systemd: connection refused");

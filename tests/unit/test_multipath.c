@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* A disk with several paths, where mpathpersist and multipathd do less than they say (docs/disk.md,
- * E9): each path is a host of its own to the disk. */
+/*
+ * Tests reservations on a multipath disk, where mpathpersist and multipathd may report more than
+ * they have done (docs/disk.md, E9). The disk sees each path as a separate host.
+ */
 #include "disk/below.h"
 #include "disk/scsi.h"
 #include "include/proc.h"
@@ -14,7 +16,7 @@
 #include "scsi_target.h"
 #include "tests/unit/test.h"
 
-#define PATHS 2 /* hosts 0 and 1 are ours, the next one is another node */
+#define PATHS 2 /* hosts 0 and 1 are local paths; host 2 is another node */
 #define OTHER 2
 
 static const struct disk_list disk = {.n = 1, .name = {"null"}};
@@ -23,13 +25,13 @@ static const struct scsi_pr_node node = {
 static char errmsg[DISK_ERRMSG_SIZE];
 
 static struct {
-	unsigned int calls;    /* of mpathpersist */
-	unsigned int first_call_paths;     /* paths that its first call finds; later ones find all */
-	unsigned int refusals; /* calls that multipathd does not answer */
-	unsigned int path_returns_at;     /* this call meets a path that has just come back, without a key */
+	unsigned int calls;	       /* number of calls so far */
+	unsigned int first_call_paths; /* paths that the first call sees; later calls see all */
+	unsigned int refusals;	       /* number of calls that multipathd does not answer */
+	unsigned int path_returns_at;  /* the call that hits a just restored path without a key */
 } mpathpersist;
 
-/* ---- in the place of the system ---- */
+/* ---- fakes for system functions ---- */
 
 int nanosleep(const struct timespec *time, struct timespec *left)
 {
@@ -74,7 +76,10 @@ static int fail_with_output(struct proc_output *output, const char *text)
 	return 13;
 }
 
-/* Registrations go through each path that it finds, all else through the first one. */
+/*
+ * Simulates mpathpersist: it registers through every path it sees, and sends all other commands
+ * through the first path.
+ */
 int proc_run_command(const struct proc_program *spec, struct proc_output *output)
 {
 	static const char *const actions[] = {
@@ -87,12 +92,14 @@ int proc_run_command(const struct proc_program *spec, struct proc_output *output
 	sg_put_unaligned_be64(strtoull(strchr(spec->argv[3], '=') + 1, NULL, 16), p);
 	sg_put_unaligned_be64(strtoull(strchr(spec->argv[4], '=') + 1, NULL, 16), p + 8);
 	if (++mpathpersist.calls <= mpathpersist.refusals)
-		return fail_with_output(output, "98.051066 | paths: failed to set prkey for multipathd.\n"
-				   "PR out: command failed\n");
+		return fail_with_output(output,
+					"98.051066 | paths: failed to set prkey for multipathd.\n"
+					"PR out: command failed\n");
 	if (mpathpersist.calls == mpathpersist.path_returns_at)
 		target.key[0] = 0;
 	for (int i = 0; i < (action == 6 ? PATHS : 1) && result == 0; i++) {
-		if (mpathpersist.calls == 1 && mpathpersist.first_call_paths && (unsigned int)i >= mpathpersist.first_call_paths)
+		if (mpathpersist.calls == 1 && mpathpersist.first_call_paths &&
+		    (unsigned int)i >= mpathpersist.first_call_paths)
 			break;
 		target.host = i;
 		result = sg_ll_persistent_reserve_out(0, action, 0, 5, p, sizeof p, false, 0);
@@ -130,7 +137,10 @@ TEST(reserve_and_release, setup)
 	assert_int_equal(target.holder, -1);
 }
 
-/* It would refuse what is written through it, which is an error of the disk to the file system. */
+/*
+ * The disk would reject writes through an unregistered path, which the file system sees as I/O
+ * errors.
+ */
 TEST(path_added_during_registration, setup)
 {
 	mpathpersist.first_call_paths = 1;
@@ -138,7 +148,7 @@ TEST(path_added_during_registration, setup)
 	assert_reserved_by_local_node();
 }
 
-/* multipathd has not noticed it yet, and mpathpersist chooses it. */
+/* mpathpersist chooses a restored path before multipathd has noticed it. */
 TEST(restored_path_without_key, setup)
 {
 	mpathpersist.path_returns_at = 2;
@@ -155,10 +165,10 @@ TEST(multipathd_restarts, setup)
 	mpathpersist.refusals = 1000;
 	assert_int_equal(scsi_pr_acquire(&disk, &node, errmsg), SCSI_PR_FAILED);
 	assert_string_equal(errmsg, "cannot reserve /dev/null: mpathpersist: "
-				 "paths: failed to set prkey for multipathd.");
+				    "paths: failed to set prkey for multipathd.");
 }
 
-/* A power cut leaves zeros where keys were written last. */
+/* After a power failure, the most recently written keys can read as zeros. */
 TEST(damaged_key_file_is_repaired, setup)
 {
 	static const char damaged[] = "# Format:\n0x01 a\n\0\0\0\0\0\0\n0x02 b\n\0";

@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Events keep the names of what they speak of, whatever the configuration says later. */
+/*
+ * Events store the names of the objects they refer to, so configuration changes do not alter them.
+ */
 #include "report/names.h"
 #include "tests/unit/test.h"
 
 #include <stdio.h>
 #include <string.h>
 
-/* "n3" and its like, as long as is asked for. */
+/* Generates names such as "n3", padded to `length` characters. */
 struct namer {
 	size_t length;
 	char name[NAME_SIZE];
@@ -31,7 +33,8 @@ static struct event_record make_record_with_names(const struct event *event, siz
 	struct namer namer = {.length = length};
 	struct event_record record = {.event = *event};
 
-	event_names_store(&record, &(struct event_names){.name = generate_name, .userdata = &namer});
+	event_names_store(&record,
+			  &(struct event_names){.name = generate_name, .userdata = &namer});
 	return record;
 }
 
@@ -40,7 +43,8 @@ static void check_message(const struct event_record *record, const char *message
 	const struct event_names names = event_names_from_record(record);
 	char text[512];
 
-	assert_string_equal(event_format_message(&record->event, &names, text, sizeof text), message);
+	assert_string_equal(event_format_message(&record->event, &names, text, sizeof text),
+			    message);
 }
 
 static const struct event restart = {.id = EVENT_MONITOR_RESTART,
@@ -56,7 +60,7 @@ static const struct event members = {.id = EVENT_VIEW_INSTALLED,
 				     .resource = UINT16_MAX,
 				     .arg = {0xffffffff, 0x3}};
 
-/* All that a message can name, and lists as far as there is room. */
+/* Every object that a message can name is stored. Lists are stored as far as they fit. */
 TEST(names_are_stored_in_record)
 {
 	struct event_record record = make_record_with_names(&restart, 0);
@@ -82,7 +86,7 @@ TEST(names_are_stored_in_record)
 				     "n0xxxxxxxxxxxxxxxx, "));
 }
 
-/* From the disk or another node may come anything. */
+/* Records read from disk or received from another node can contain arbitrary bytes. */
 TEST(corrupt_names_stay_terminated)
 {
 	struct event_record record = make_record_with_names(&restart, 0);
@@ -93,7 +97,8 @@ TEST(corrupt_names_stay_terminated)
 
 			memset(record.names, byte, end);
 			for (uint8_t i = 0; i < NODES_MAX; i++) {
-				const char *found = event_resolve_object_name(&names, NAMED_NODE, i);
+				const char *found =
+					event_resolve_object_name(&names, NAMED_NODE, i);
 
 				assert_true(!found || memchr(found, 0, sizeof record.names));
 			}
@@ -102,8 +107,9 @@ TEST(corrupt_names_stay_terminated)
 	}
 }
 
-/* Another node counts from the other end, and knows no monitor. */
-static uint16_t find_reversed_index(void *userdata, enum event_name_kind kind, const char *name, uint16_t index)
+/* Simulates a node that numbers its objects in reverse and has no monitors. */
+static uint16_t find_reversed_index(void *userdata, enum event_name_kind kind, const char *name,
+				    uint16_t index)
 {
 	(void)userdata;
 	assert_int_equal(name[0], " ngrm"[kind]);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The socket filters, run by the real kernel on datagrams through a pair of local sockets. */
+/* Tests the socket filters by sending datagrams through a Unix socket pair in the real kernel. */
 #include "net/filter.h"
 #include "net/packet.h"
 #include "tests/unit/test.h"
@@ -41,12 +41,15 @@ static bool passes_filter(struct filtered_pair sockets, const void *packet, size
 	uint8_t got[256];
 	ssize_t n;
 
-	/* A local socket drops what the filter of the other end refuses: EPERM. */
+	/*
+	 * On a Unix socket, emit_heartbeat() can fail with EPERM if the receiver's filter drops the
+	 * packet.
+	 */
 	if (send(sockets.in, packet, size, 0) < 0)
 		assert_int_equal(errno, EPERM);
 	n = recv(sockets.out, got, sizeof(got), 0);
 	if (n >= 0)
-		assert_int_equal(n, size); /* the whole of it */
+		assert_int_equal(n, size); /* not truncated */
 	return n >= 0;
 }
 
@@ -88,7 +91,7 @@ static bool passes_nd(struct filtered_pair sockets, uint32_t tail, bool solicita
 	return passes_filter(sockets, packet, size);
 }
 
-/* Numbers of addresses around the block size, and the most that there can be. */
+/* Address counts around the block size of the filter, and the maximum. */
 static const size_t counts[] = {1, 2, 199, 200, 201, 255, 256, 400, 401, NET_FIPS_MAX};
 
 static void fill_address_tails(uint32_t *tails)
@@ -111,13 +114,14 @@ TEST(arp_for_watched_addresses_passes)
 			assert_int_equal(passes_arp(sockets, PACKET_ARP_PROBE, tails[i]), expected);
 			assert_int_equal(passes_arp(sockets, PACKET_ARP_ANNOUNCE_REPLY, tails[i]),
 					 expected);
-			assert_false(passes_arp(sockets, PACKET_ARP_ANNOUNCE_REQUEST, tails[i] + 1));
+			assert_false(
+				passes_arp(sockets, PACKET_ARP_ANNOUNCE_REQUEST, tails[i] + 1));
 		}
 		close_filtered_pair(sockets);
 	}
 }
 
-/* A client that asks for our address: the kernel answers, nobody need wake up. */
+/* The kernel answers a client's request for the address, so the agent need not wake up. */
 TEST(ordinary_arp_is_filtered)
 {
 	const uint32_t tail = 0x0a000063;
@@ -128,7 +132,7 @@ TEST(ordinary_arp_is_filtered)
 	packet_build_arp(packet, PACKET_ARP_ANNOUNCE_REQUEST, &client, mac);
 	memcpy(packet + 24, ip4(tail).bytes, 4);
 	assert_false(passes_filter(sockets, packet, sizeof(packet)));
-	assert_false(passes_filter(sockets, packet, 20)); /* too short for what is looked at */
+	assert_false(passes_filter(sockets, packet, 20)); /* too short for the inspected fields */
 	close_filtered_pair(sockets);
 }
 
@@ -160,11 +164,11 @@ TEST(ordinary_nd_is_filtered)
 	packet[6] = 6; /* TCP */
 	assert_false(passes_filter(sockets, packet, sizeof(packet)));
 	packet[6] = 58;
-	packet[40] = 128; /* echo */
+	packet[40] = 128; /* echo request */
 	assert_false(passes_filter(sockets, packet, sizeof(packet)));
 	packet[40] = 136;
 	assert_true(passes_filter(sockets, packet, sizeof(packet)));
-	/* A client looks for us: any byte of its address may be the only one that is set. */
+	/* A client's solicitation is filtered, whichever byte of its source address is nonzero. */
 	for (size_t i = 0; i < 16; i++) {
 		struct net_ip client = {.family = AF_INET6};
 

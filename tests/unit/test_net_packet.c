@@ -1,4 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Tests building and parsing ARP and IPv6 neighbour discovery packets, and the IP address helpers.
+ */
 #include "net/packet.h"
 #include "tests/unit/test.h"
 
@@ -54,11 +57,11 @@ TEST(arp_parse)
 		packet_build_arp(packet, (enum packet_arp_form)form, &ip, mac);
 		for (size_t size = 0; size < PACKET_ARP_SIZE; size++)
 			assert_int_equal(packet_parse_arp(packet, size, &claim), -EBADMSG);
-		/* with the padding of the smallest Ethernet frame */
+		/* The packet is padded to the minimum Ethernet frame size. */
 		assert_int_equal(packet_parse_arp(packet, sizeof(packet), &claim),
 				 form == PACKET_ARP_QUERY ? -ENOMSG : 0);
 		if (form == PACKET_ARP_QUERY)
-			continue; /* it claims nothing */
+			continue; /* this form claims no address */
 		assert_true(net_ip_equal(&claim.ip, &ip));
 		assert_int_equal(claim.probe, form == PACKET_ARP_PROBE);
 		assert_true(claim.has_mac);
@@ -75,11 +78,11 @@ TEST(malformed_arp_is_rejected)
 	} cases[] = {
 		{1, 6, -EBADMSG},    /* not Ethernet */
 		{2, 0x86, -EBADMSG}, /* not IPv4 */
-		{4, 8, -EBADMSG},    /* length of link addresses */
-		{5, 16, -EBADMSG},   /* length of addresses */
+		{4, 8, -EBADMSG},    /* hardware address length */
+		{5, 16, -EBADMSG},   /* protocol address length */
 		{7, 3, -EBADMSG},    /* reverse ARP */
 		{6, 1, -EBADMSG},    /* operation 257 */
-		{8, 0x03, -EBADMSG}, /* a group cannot send */
+		{8, 0x03, -EBADMSG}, /* multicast sender */
 		{14, 10, 0},
 	};
 	struct net_ip ip = parse_ip("10.1.2.3");
@@ -92,7 +95,7 @@ TEST(malformed_arp_is_rejected)
 		assert_int_equal(packet_parse_arp(packet, sizeof(packet), &claim), cases[i].result);
 	}
 	packet_build_arp(packet, PACKET_ARP_PROBE, &ip, mac);
-	packet[7] = 2; /* an answer from nobody */
+	packet[7] = 2; /* a reply with sender address 0.0.0.0 */
 	assert_int_equal(packet_parse_arp(packet, sizeof(packet), &claim), -ENOMSG);
 	packet_build_arp(packet, PACKET_ARP_ANNOUNCE_REQUEST, &ip, mac);
 	memset(packet + 8, 0, NET_MAC_SIZE);
@@ -143,7 +146,7 @@ TEST(build_and_parse_solicitation)
 	assert_false(claim.has_mac);
 	assert_true(net_ip_equal(&claim.ip, &ip));
 
-	/* From an address it is ordinary resolution, which means nothing to us. */
+	/* With a source address it is ordinary address resolution, which claims nothing. */
 	size = packet_build_solicitation(got, &ip, &source, mac);
 	assert_int_equal(size, PACKET_ND_SIZE);
 	assert_int_equal(packet_parse_nd(got, size, &claim), -ENOMSG);
@@ -164,7 +167,7 @@ TEST(corrupt_nd_is_rejected)
 		size_t byte = bit / 8;
 
 		if (byte > 0 && byte < 4)
-			continue; /* traffic class and flow label are free */
+			continue; /* traffic class and flow label may have any value */
 		if (byte == 0 && bit % 8 < 4)
 			continue;
 		packet[byte] ^= (uint8_t)(1U << bit % 8);
@@ -174,8 +177,10 @@ TEST(corrupt_nd_is_rejected)
 	assert_int_equal(packet_parse_nd(packet, sizeof(packet), &claim), 0);
 }
 
-/* Every case makes one byte larger and one smaller by the same, both at even or both at odd
- * places, so that the checksum stays right and only the rule is left to refuse it. */
+/*
+ * Each case increases one byte and decreases another by the same amount, both at even or both at
+ * odd offsets. The checksum stays valid, so only field validation can reject the packet.
+ */
 TEST(invalid_nd_fields_are_rejected)
 {
 	static const struct {
@@ -209,7 +214,7 @@ TEST(invalid_nd_fields_are_rejected)
 			fail_msg("%s: %d", cases[i].name, r);
 	}
 	packet_build_advertisement(packet, &ip, other, false);
-	packet[7] = 254; /* forwarded; not part of the checksum */
+	packet[7] = 254; /* hop limit of a forwarded packet; not checksummed */
 	assert_int_equal(packet_parse_nd(packet, sizeof(packet), &claim), -EBADMSG);
 }
 

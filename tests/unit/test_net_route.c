@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Routes and rules as texts. */
+/* Tests parsing and formatting of routes and routing rules. */
 
 #include "include/net.h"
 #include "tests/unit/test.h"
@@ -9,7 +9,7 @@
 
 struct route_case {
 	int family;
-	const char *text, *formatted; /* NULL: the same */
+	const char *text, *formatted; /* formatted is NULL if it equals text */
 };
 
 static void check_round_trip(const struct route_case *t, bool rule)

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Bonds and VLANs, which not every test kernel has, from messages in the kernel's format.
- * tests/lab/test_vm_bond.py uses the real drivers. */
+/*
+ * Tests bonds and VLANs with handcrafted netlink messages, because not every test kernel has those
+ * drivers. tests/lab/test_vm_bond.py uses the real ones.
+ */
 #include "net/internal.h"
 #include "tests/unit/test.h"
 #include "util/address.h"
@@ -64,10 +66,10 @@ static void report_link(const struct device *d)
 	assert_true(table_put_link(&net.table, &link) >= 0);
 	nlmsg_free(msg);
 }
-#define REPORT_LINK(i, ...)	  report_link(&(struct device){.index = i, .name = __VA_ARGS__})
-#define PORT_OF(i, kind_) .master = i, .master_kind = kind_
+#define REPORT_LINK(i, ...) report_link(&(struct device){.index = i, .name = __VA_ARGS__})
+#define PORT_OF(i, kind_)   .master = i, .master_kind = kind_
 
-/* br0 - bond0.10 - bond0 - eth0 and eth1; eth2 stands alone. */
+/* Builds the stack br0 - bond0.10 - bond0 - eth0 and eth1. eth2 is independent. */
 static void build_stack(void)
 {
 	table_free_entries(&net.table);
@@ -101,7 +103,7 @@ TEST(shared_devices)
 TEST(peers_and_vrfs_share_no_device)
 {
 	build_stack();
-	REPORT_LINK(OTHER_A, "veth0", .kind = "veth", .link = ETH2); /* its peer */
+	REPORT_LINK(OTHER_A, "veth0", .kind = "veth", .link = ETH2); /* eth2 is its veth peer */
 	assert_string_equal(shared_device_name(OTHER_A, ETH2), "none");
 	REPORT_LINK(OTHER_A, "red0", PORT_OF(ETH2, "vrf"));
 	assert_string_equal(shared_device_name(OTHER_A, ETH2), "none");
@@ -127,7 +129,7 @@ TEST(bond_loses_a_port)
 	assert_int_equal(bond.working, 1);
 	assert_false(net_find_degraded_bond(&net, ETH2, &bond));
 
-	/* The ARP monitor fails a port that has a carrier. */
+	/* The bond's ARP monitor can fail a port that still has a carrier. */
 	REPORT_LINK(ETH1, "eth1", PORT_OF(BOND0, "bond"), .mii = MII_DOWN);
 	assert_true(net_find_degraded_bond(&net, BOND0, &bond));
 	REPORT_LINK(ETH1, "eth1", PORT_OF(BOND0, "bond"), .mii = MII_UP);
@@ -160,5 +162,5 @@ TEST(interface_lookup)
 	table_find_link(&net.table, BR0)->flags = 0;
 	assert_false(net_interface_is_up(&net, BR0, name));
 	assert_false(net_interface_is_up(&net, OTHER_A, name));
-	assert_string_equal(name, "br0"); /* the last one that exists */
+	assert_string_equal(name, "br0"); /* unchanged by a lookup of a missing interface */
 }

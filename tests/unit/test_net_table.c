@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Tests the table of links and addresses, and the parsing of the netlink messages that fill it. */
 #include "include/net.h"
 #include "net/netlink.h"
 #include "tests/unit/test.h"
@@ -55,13 +56,21 @@ TEST(subnet_lookup_selects_best_link)
 		const char *ip;
 		int link, want;
 	} cases[] = {
-		{"10.0.0.99", 0, 1},  {"10.1.0.99", 0, 2},   /* longer prefix on 2 */
-		{"10.1.9.99", 0, 1},  {"192.168.0.9", 0, 3}, /* on 4 too, which has no carrier */
-		{"172.16.0.9", 0, 0}, {"172.16.0.9", 5, 5},  /* 5 is down */
-		{"fd00::9", 0, 2},    {"fd01::9", 0, 0},     {"10.9.0.1", 0, 0}, /* only itself */
-		{"10.8.0.5", 0, 0}, /* only a floating IP of ours */
+		{"10.0.0.99", 0, 1},
+		{"10.1.0.99", 0, 2}, /* link 2 has the longer prefix */
+		/* also on link 4, which has no carrier */
+		{"10.1.9.99", 0, 1},
+		{"192.168.0.9", 0, 3},
+		{"172.16.0.9", 0, 0},
+		{"172.16.0.9", 5, 5}, /* link 5 is down */
+		/* matches only itself */
+		{"fd00::9", 0, 2},
+		{"fd01::9", 0, 0},
+		{"10.9.0.1", 0, 0},
+		{"10.8.0.5", 0, 0}, /* only a floating IP is in this subnet */
 		{"10.7.0.2", 0, 1}, /* peer of a point-to-point address */
-		{"10.1.0.99", 1, 1},  {"10.1.0.99", 3, 0},
+		{"10.1.0.99", 1, 1},
+		{"10.1.0.99", 3, 0},
 	};
 	struct net_table t = {0};
 	struct net_address entry;
@@ -76,14 +85,14 @@ TEST(subnet_lookup_selects_best_link)
 	put_address(&t, 3, "192.168.0.1", 24);
 	put_address(&t, 5, "172.16.0.1", 16);
 	put_address(&t, 2, "fd00::1", 64);
-	table_drop_address(&t,
-			   &(struct net_address){.link = 1, .ip = parse_ip("10.0.0.1"), .prefix = 8});
+	table_drop_address(
+		&t, &(struct net_address){.link = 1, .ip = parse_ip("10.0.0.1"), .prefix = 8});
 	put_address(&t, 1, "10.0.0.1", 15);
 	put_address(&t, 3, "10.9.0.1", 32);
 	entry = make_address(3, "10.8.0.1", 24);
 	entry.proto = NET_ADDRESS_PROTO;
 	assert_int_equal(table_put_address(&t, &entry), 1);
-	assert_int_equal(table_put_address(&t, &entry), 0); /* replaced */
+	assert_int_equal(table_put_address(&t, &entry), 0); /* replaces the entry */
 	entry = make_address(1, "10.200.0.1", 32);
 	entry.subnet = parse_ip("10.7.0.2");
 	assert_int_equal(table_put_address(&t, &entry), 1);
@@ -103,7 +112,7 @@ TEST(add_find_and_drop_links)
 	struct net_table t = {0};
 	struct net_ip ip = parse_ip("10.0.0.1");
 
-	for (int i = 1; i <= 100; i++) /* past several growths */
+	for (int i = 1; i <= 100; i++) /* the table grows several times */
 		put_link(&t, i, RUNNING);
 	put_address(&t, 1, "10.0.0.1", 24);
 	put_address(&t, 2, "10.0.0.1", 24);
@@ -128,7 +137,8 @@ TEST(add_find_and_drop_links)
 
 TEST(secondaries_depend_on_primary)
 {
-	struct net_address primary = make_address(1, "10.0.0.1", 24), other = make_address(1, "10.0.0.2", 24);
+	struct net_address primary = make_address(1, "10.0.0.1", 24),
+			   other = make_address(1, "10.0.0.2", 24);
 	struct net_table t = {0};
 
 	put_link(&t, 1, RUNNING);
@@ -222,7 +232,7 @@ TEST(parse_link)
 	assert_string_equal(link.name, "eth0");
 	assert_int_equal(link.index, 3);
 
-	/* A port that leaves a bridge looks like a link that goes away, but for the family. */
+	/* Only the family distinguishes a port leaving a bridge from a link being removed. */
 	((struct ifinfomsg *)nlmsg_data(nlmsg_hdr(msg)))->ifi_family = AF_BRIDGE;
 	assert_int_equal(netlink_parse_link(nlmsg_hdr(msg), &link), -ENOMSG);
 	nlmsg_free(msg);

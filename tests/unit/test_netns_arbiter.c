@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* pytest, all cases: netns */
-/* Asking arbiters, against the real kernel. Root; see tests/unit/netns.h. What the core would be
- * told waits in the queue of the host. */
+/*
+ * Tests pinging arbiters against the real kernel. Needs root; see tests/unit/netns.h. Events for
+ * the core stay in the event queue, where the tests inspect them.
+ */
 #include "tests/unit/netns.h"
 
 #include "agent/peers/arbiter.h"
@@ -9,7 +11,7 @@
 #include "include/deciders.h"
 #include "util/echo.h"
 
-#define TIMEOUT_US (240 * USEC_PER_MSEC) /* a ping each 40 ms */
+#define TIMEOUT_US (240 * USEC_PER_MSEC) /* one ping every 40 ms */
 
 struct fixture {
 	struct netns_fixture *net;
@@ -79,7 +81,10 @@ static void await_state(struct fixture *f, size_t i, enum arbiter_state state)
 		run_for_ms(f, 10);
 }
 
-/* How many answers the core would hear of, each to a later question. */
+/*
+ * Returns the number of replies queued for the core. Each must answer a later ping than the one
+ * before.
+ */
 static unsigned int drain_arbiter_events(struct fixture *f)
 {
 	struct pending_event item;
@@ -108,7 +113,7 @@ ARBITER_TEST(state_follows_ping_replies)
 	run_for_ms(f, 200);
 	assert_in_range(get_arbiter_info(f, 0).n_probes - n_sent, 0, 7);
 	assert_int_equal(f->w.n_events, 0);
-	/* any one will do */
+	/* One reachable arbiter is enough. */
 	shell_there(f->net, "ip addr del 10.0.0.2/24 dev right");
 	await_state(f, 0, ARBITER_UNREACHABLE);
 	assert_int_equal(f->w.events[0].id, EVENT_ARBITER_SILENT);
@@ -119,7 +124,7 @@ ARBITER_TEST(state_follows_ping_replies)
 	shell_there(f->net, "ip addr add 10.0.0.2/24 dev right");
 	await_state(f, 0, ARBITER_REACHABLE);
 	assert_int_equal(f->w.events[1].id, EVENT_ARBITER_ANSWERS);
-	/* another configuration: what stays in it is known */
+	/* An arbiter that remains in a new configuration keeps its state. */
 	f->config.arbiters = one;
 	arbiters_reload(f->arbiters);
 	assert_int_equal(get_arbiter_info(f, 0).state, ARBITER_REACHABLE);
@@ -139,8 +144,10 @@ static void run_and_discard_events(struct fixture *f)
 	(void)drain_arbiter_events(f);
 }
 
-/* As routers do: of three pings it answers one. That is measured, and what is missing is asked for
- * again soon. */
+/*
+ * Like a rate-limiting router, the arbiter answers one ping in three. The reply rate is measured,
+ * and lost pings are repeated early.
+ */
 ARBITER_TEST(packet_loss_is_measured_and_retried)
 {
 	char *v4[] = {"10.0.0.2", NULL}, *v6[] = {"fd00::2", NULL};
@@ -163,7 +170,7 @@ ARBITER_TEST(packet_loss_is_measured_and_retried)
 	f->config.timing.timeout_us = USEC_PER_SEC;
 	n_sent = get_arbiter_info(f, 0).n_probes;
 	begin = clock_boottime();
-	while (get_arbiter_info(f, 0).n_probes < n_sent + 60) /* regularly it would take 10 s */
+	while (get_arbiter_info(f, 0).n_probes < n_sent + 60) /* would take 10 s without repeats */
 		run_and_discard_events(f);
 	assert_in_range(us_since(begin), 0, 9 * USEC_PER_SEC);
 	f->config.timing.timeout_us = TIMEOUT_US;
@@ -173,7 +180,10 @@ ARBITER_TEST(packet_loss_is_measured_and_retried)
 	assert_in_range(get_arbiter_info(f, 0).percent, 90, 100);
 }
 
-/* Rule A20. No reply is read, and the clock is virtual. Returns the number of pings in `us`. */
+/*
+ * Returns the number of pings sent within `us` on a virtual clock, without reading replies. Pings
+ * must be at least 40 ms apart (A20).
+ */
 static unsigned int count_pings(struct fixture *f, uint64_t us)
 {
 	ha_time now = clock_boottime(), end = ha_time_add(now, us), last = HA_TIME_ZERO;
@@ -206,10 +216,13 @@ ARBITER_TEST(rate_is_bounded_for_every_timeout)
 		f->config.timing.timeout_us = timeouts_ms[i] * USEC_PER_MSEC;
 		pings = count_pings(f, 2 * f->config.timing.timeout_us + USEC_PER_SEC);
 	}
-	assert_true(pings > 24); /* below the limit, pings are repeated: 13 are regular */
+	assert_true(pings > 24); /* 13 regular pings, plus repeats within the rate limit */
 }
 
-/* Rule A21. The kernel would never verify the neighbour entry by itself. */
+/*
+ * The kernel is configured never to revalidate the neighbour entry, so the agent must trigger that
+ * itself (A21).
+ */
 ARBITER_TEST(next_hop_changes_its_hardware_address)
 {
 	static char *const addresses[] = {"10.0.0.2", "fd00::2", "10.9.0.1", "fd09::1"};
@@ -235,7 +248,8 @@ ARBITER_TEST(next_hop_changes_its_hardware_address)
 
 ARBITER_TEST(resolving_keeps_static_neighbours)
 {
-	struct net_fip_config on_link = fip_config_for("10.0.0.2"), unroutable = fip_config_for("10.9.0.1");
+	struct net_fip_config on_link = fip_config_for("10.0.0.2"),
+			      unroutable = fip_config_for("10.9.0.1");
 
 	shell("ip neigh replace 10.0.0.2 lladdr 02:00:00:00:00:77 nud permanent dev left");
 	UNTIL (net_resolve_next_hop(f->net->net, &on_link) == 0)
@@ -245,7 +259,7 @@ ARBITER_TEST(resolving_keeps_static_neighbours)
 	assert_int_equal(net_resolve_next_hop(f->net->net, &unroutable), -ENETUNREACH);
 }
 
-/* The newest question on the wire that is a request of ours. */
+/* Returns the most recent ICMP echo request in the packet trace. */
 static struct echo last_echo_request(struct fixture *f)
 {
 	const struct netns_fixture *w = f->net;
@@ -266,7 +280,7 @@ static struct echo last_echo_request(struct fixture *f)
 	return (struct echo){.cookie = 0};
 }
 
-/* An answer as a stranger could send it. */
+/* Sends an echo reply as an attacker could. */
 static void send_forged_reply(struct fixture *f, const char *from, const struct echo *echo)
 {
 	struct sockaddr_storage source = endpoint(from, 0);
@@ -274,7 +288,7 @@ static void send_forged_reply(struct fixture *f, const char *from, const struct 
 	int s, sum;
 
 	echo_build_request(echo, false, packet);
-	packet[0] = 0; /* a reply: 8 less in the first byte, so 8 more in that of the sum */
+	packet[0] = 0; /* echo reply: the type drops by 8, so the checksum rises by 8 */
 	sum = packet[2] + 8;
 	packet[2] = (uint8_t)(sum & 0xff);
 	packet[3] = (uint8_t)(packet[3] + (sum >> 8));
@@ -294,7 +308,7 @@ ARBITER_TEST(forged_replies_are_ignored)
 	shell_there(f->net, "echo 1 >/proc/sys/net/ipv4/icmp_echo_ignore_all &&"
 			    "ip addr add 10.0.0.3/24 dev right");
 	start_arbiters(f, addresses);
-	f->config.timing.timeout_us = 5 * USEC_PER_SEC; /* so that the newest question stays it */
+	f->config.timing.timeout_us = 5 * USEC_PER_SEC; /* delays the next ping */
 	run_for_ms(f, 100);
 	echo = last_echo_request(f);
 	guess = echo;
@@ -314,7 +328,7 @@ ARBITER_TEST(forged_replies_are_ignored)
 	assert_int_equal(drain_arbiter_events(f), 1);
 }
 
-/* Whatever is cut off, it would answer. */
+/* A local address would reply during any network failure, so it cannot be an arbiter. */
 ARBITER_TEST(local_address_is_no_arbiter)
 {
 	char *addresses[] = {"10.0.0.1", NULL};
@@ -326,7 +340,9 @@ ARBITER_TEST(local_address_is_no_arbiter)
 	assert_string_equal(f->w.events[0].text, "10.0.0.1 is an address of the node itself");
 }
 
-/* `config check` asks as well, also where addresses can be bound that are elsewhere. */
+/*
+ * `config check` pings the arbiters too, and recognizes local addresses even with ip_nonlocal_bind.
+ */
 ARBITER_TEST(config_check_pings_arbiters)
 {
 	static struct config_report report;
@@ -340,7 +356,7 @@ ARBITER_TEST(config_check_pings_arbiters)
 	assert_has(report.problem[0].text, "10.0.0.1\" is an address of this machine");
 	assert_has(report.problem[1].text, "10.0.0.3\" does not answer");
 	assert_has(report.problem[2].text, "fd00::1\" is an address of this machine");
-	/* one is enough to go by them; none is not */
+	/* If the arbiters are required, at least one of them must reply. */
 	report.n = report.errors = 0;
 	config_ping_arbiters(&f->config, true, &report);
 	assert_int_equal(report.errors, 0);

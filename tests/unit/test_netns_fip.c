@@ -1,20 +1,23 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* pytest, all cases: netns */
-/* Floating IPs against the real kernel: what looks at packets, guards, times or hundreds of them.
- * The rest is told in tests/stories/netns_fip.story and netns_faults.story. */
+/*
+ * Tests floating IPs against the real kernel. This file has the cases that inspect packets, guards
+ * or timing, or use hundreds of addresses. The others are in tests/stories/netns_fip.story and
+ * netns_faults.story.
+ */
 #include "tests/unit/fip_world.h"
 
 #include "include/deciders.h"
 #include "include/resource.h"
 #include "net/internal.h"
 
-/* A fresh one has nothing to say, and later every event comes once and in order. */
+/* A new instance has no floating IP events. After a start, each event arrives once and in order. */
 BARE_TEST(event_order)
 {
 	struct net_event e = {.fip = 77};
 
 	net_dispatch(w->net, clock_boottime());
-	while (net_next_event(w->net, &e) > 0) /* the link came up while it was made */
+	while (net_next_event(w->net, &e) > 0) /* the link came up during setup */
 		assert_int_equal(e.type, NET_EVENT_ADDRESSES_CHANGED);
 	assert_no_timer(w);
 	add_host_addresses(w);
@@ -42,7 +45,10 @@ static int find_address_entry(const struct nlmsghdr *message, void *arg)
 	return 0;
 }
 
-/* The mark that net_clean() needs, and what keeps an IPv6 address from becoming a source. */
+/*
+ * Addresses carry the protocol mark that net_remove_orphans() needs. An IPv6 address is deprecated,
+ * so that it is not chosen as a source.
+ */
 FIP_TEST(address_attributes)
 {
 	struct net_address v4 = {.ip = parse_test_ip(V4)}, v6 = {.ip = parse_test_ip(V6)};
@@ -58,7 +64,8 @@ FIP_TEST(address_attributes)
 	assert_int_equal(v6.proto, NET_ADDRESS_PROTO);
 	assert_int_equal(v4.prefix, 32);
 	assert_int_equal(v6.prefix, 64);
-	assert_true(interface_has_address("left", "10.0.0.99/32") && interface_has_address("left", "10.0.0.1/24"));
+	assert_true(interface_has_address("left", "10.0.0.99/32") &&
+		    interface_has_address("left", "10.0.0.1/24"));
 	shell("ip -6 addr show dev left | grep fd00::99/64 | grep deprecated | grep -vq tentative");
 	shell("ip -6 route get fd00::2 | grep -q 'src fd00::1 '");
 }
@@ -70,7 +77,7 @@ static int compare_u64(const void *a, const void *b)
 	return *x < *y ? -1 : *x > *y;
 }
 
-/* The failover path: no waiting, whatever check_ms says. */
+/* A start during a failover must not wait for a conflict check, regardless of check_ms. */
 static void measure_failover_start(struct netns_fixture *w, const char *ip)
 {
 	enum { ROUNDS = 51, MEDIAN = ROUNDS / 2, MOST = ROUNDS - 1 };
@@ -82,7 +89,7 @@ static void measure_failover_start(struct netns_fixture *w, const char *ip)
 		w->log_n = w->trace_n = 0;
 		start_fip(w, 0, FIP(ip, .check_ms = 5000));
 		start_us[i] = us_since(begin);
-		collect_net_events(w); /* no turn of the loop in between */
+		collect_net_events(w); /* without running the event loop */
 		assert_non_null(find_event(w, 0, NET_EVENT_STARTED, 0));
 		assert_non_null(find_event(w, 0, NET_EVENT_ANNOUNCED, 0));
 		wire[i] = ha_time_since(await_announcement(w, ip, false, 0)->at, begin);
@@ -98,7 +105,7 @@ static void measure_failover_start(struct netns_fixture *w, const char *ip)
 	printf("figure: %-10s start to announcement on the wire %lu us (max %lu), call %lu us, "
 	       "stop %lu us (max %lu)\n",
 	       ip, wire[MEDIAN], wire[MOST], start_us[MEDIAN], stop_us[MEDIAN], stop_us[MOST]);
-	assert_true(wire[MEDIAN] < 20000); /* a hundredfold of what it takes */
+	assert_true(wire[MEDIAN] < 20000); /* about 100 times the usual duration */
 }
 
 FIP_TEST(failover_start_does_not_wait)
@@ -107,7 +114,10 @@ FIP_TEST(failover_start_does_not_wait)
 	measure_failover_start(w, V6);
 }
 
-/* A router says so in its advertisements, or its neighbours would forget it as one. */
+/*
+ * A router must set the router flag in its advertisements, or its neighbours would stop treating it
+ * as a router.
+ */
 FIP_TEST(router_flag)
 {
 	uint8_t want[PACKET_ND_SIZE];
@@ -126,7 +136,10 @@ static void guard_with_fixed_result(struct net_guard_request *list, size_t n, vo
 		list[i].result = *(const int *)userdata;
 }
 
-/* What ends it in time loses its place, as a packet filter may: from then on it has a lifetime. */
+/*
+ * When the guard that would block the address in time is lost, as when a packet filter is detached,
+ * the address gets a finite lifetime.
+ */
 FIP_TEST(lifetime_is_set_when_guard_is_lost)
 {
 	int ends = 1;
@@ -142,7 +155,7 @@ FIP_TEST(lifetime_is_set_when_guard_is_lost)
 	stop_fip(w, 0);
 }
 
-/* The most that there can be, all at once. */
+/* Starts the maximum number of floating IPs at once. */
 BARE_TEST(start_and_stop_maximum_number)
 {
 	uint64_t start_us, stop_us;
@@ -172,7 +185,9 @@ BARE_TEST(start_and_stop_maximum_number)
 	       start_us / 1000, stop_us / 1000);
 }
 
-/* Since the last call; includes those that did not fit into the sniffer's buffer. */
+/*
+ * Counts packets since the last call, including those that did not fit into the sniffer's buffer.
+ */
 static unsigned int packets_on_wire(const struct netns_fixture *w)
 {
 	struct tpacket_stats stats;
@@ -182,7 +197,10 @@ static unsigned int packets_on_wire(const struct netns_fixture *w)
 	return stats.tp_packets;
 }
 
-/* A flapping link asks for a new series ten times a second. The clock is simulated. */
+/*
+ * A flapping link requests a new series of announcements ten times a second. The clock is
+ * simulated.
+ */
 BARE_TEST(announcements_are_rate_limited)
 {
 	const unsigned int addresses = 256, seconds = 6, ticks_per_second = 50;
@@ -211,14 +229,20 @@ BARE_TEST(announcements_are_rate_limited)
 			steps[i] = step;
 		}
 	}
-	/* The exempt second form of ARP, the burst, the rate, and the kernel's own IPv6 traffic. */
+	/*
+	 * The upper bound adds the exempt second ARP form, the burst, the rate, and the kernel's
+	 * own IPv6 traffic.
+	 */
 	assert_in_range(packets_on_wire(w), 500 * seconds,
 			2 * addresses + 1024 + 500 * seconds + 50);
 	for (size_t i = 0; i < addresses; i++)
-		assert_true(repeated[i]); /* none has starved */
+		assert_true(repeated[i]); /* no address was starved */
 }
 
-/* Nobody's clients wait for what only some hosts need: the other form of an announcement. */
+/*
+ * All addresses are announced as ARP requests first. No client should wait for the reply form,
+ * which only some hosts need.
+ */
 FIP_TEST(arp_requests_precede_arp_replies)
 {
 	struct packet_claim claim;
@@ -229,7 +253,7 @@ FIP_TEST(arp_requests_precede_arp_replies)
 	await_announcement(w, V4, false, 1);
 	for (struct seen_packet *p = w->trace; p < w->trace + w->trace_n && !forms[3]; p++)
 		if (packet_parse_arp(p->data, p->size, &claim) >= 0 && !claim.probe)
-			strcat(forms, p->data[7] == 1 ? "q" : "a"); /* ARP's operation */
+			strcat(forms, p->data[7] == 1 ? "q" : "a"); /* the ARP opcode */
 	assert_string_equal(forms, "qqaa");
 }
 
@@ -246,7 +270,7 @@ struct guard_calls {
 	int calls, link;
 };
 
-/* It may not be there before it was asked. */
+/* The guard must be called before the address is added. */
 static void record_guard_call(struct net_guard_request *list, size_t n, void *userdata)
 {
 	struct guard_calls *g = userdata;
@@ -268,8 +292,10 @@ static void reject_one_address(struct net_guard_request *list, size_t n, void *u
 			list[i].result = -ENOSPC;
 }
 
-/* Of many that start together each one has its own end: refused by the kernel or the guard, without
- * a place, on the interface before, stopped before it was added, or fine. */
+/*
+ * Floating IPs that start together have individual outcomes: rejected by the kernel or the guard,
+ * no interface found, already assigned, stopped before being added, or started normally.
+ */
 BARE_TEST(batch_start_has_individual_results)
 {
 	enum { BY_KERNEL = 70, NO_PLACE = 80, STOPPED = 90, BY_GUARD = 150, MANY = 200 };
@@ -306,7 +332,10 @@ BARE_TEST(batch_start_has_individual_results)
 	shell("test $(ip -o -4 addr show dev left to 10.0.1.0/24 | wc -l) = %d", MANY - 4);
 }
 
-/* Deleted and made again, under its name or another one: back with the subnet. */
+/*
+ * If the interface is deleted and recreated, under any name, the floating IP returns together with
+ * its subnet.
+ */
 FIP_TEST(restored_when_link_is_recreated)
 {
 	struct net_fip_config *checked = FIP("10.0.0.98", .interface = "left", .check_ms = 30000);
@@ -320,7 +349,7 @@ FIP_TEST(restored_when_link_is_recreated)
 	start_fip_with_probe(w, 2, checked);
 	run_for(w, 20);
 	shell("ip link del left");
-	await_net_event(w, 2, NET_EVENT_STARTED, 0); /* nobody can be asked any more */
+	await_net_event(w, 2, NET_EVENT_STARTED, 0); /* probing is no longer possible */
 	run_for(w, 20);
 	check_fip_interface(w, FIP(V4), -ENODEV, V4 ": no active interface is in its subnet");
 	check_fip_interface(w, checked, -ENODEV, "10.0.0.98: there is no interface left");
@@ -359,16 +388,20 @@ FIP_TEST(invalid_config_is_rejected)
 	assert_int_equal(w->log_n, 0);
 }
 
-/* However many there are, the network hears few questions a second, and all are asked for. */
+/*
+ * However many addresses there are, only a few probes are sent per second, and every address gets
+ * probed.
+ */
 FIP_TEST(conflict_probes_are_rate_limited)
 {
 	unsigned int probes = 0;
 	bool probed[100] = {false};
 
 	for (uint16_t i = 0; i < 100; i++)
-		assert_int_equal(try_start_fip(w, i, FIP(format_text("10.0.0.%d", 100 + i), .check_ms = 1)),
-				 0);
-	run_for(w, 1000); /* the probes of starts are over */
+		assert_int_equal(
+			try_start_fip(w, i, FIP(format_text("10.0.0.%d", 100 + i), .check_ms = 1)),
+			0);
+	run_for(w, 1000); /* wait until the start-up probes are over */
 	w->trace_n = 0;
 	run_for(w, 6000);
 	for (struct seen_packet *p = w->trace; p < w->trace + w->trace_n; p++) {
@@ -393,7 +426,8 @@ static bool is_10_0_0_2(const struct sockaddr_storage *address, void *userdata)
 
 FIP_TEST(find_host_by_mac)
 {
-	struct net_remote_dup duplicate = {.mac = RIGHT_MAC}, unknown = {.mac = "02:00:00:00:00:77"};
+	struct net_remote_dup duplicate = {.mac = RIGHT_MAC},
+			      unknown = {.mac = "02:00:00:00:00:77"};
 	unsigned int n = 0;
 
 	net_identify_remote_dup(w->net, &duplicate, is_10_0_0_2, &n);
@@ -405,7 +439,7 @@ FIP_TEST(find_host_by_mac)
 	assert_int_not_equal(n, 0);
 }
 
-/* Two hosts ask at once. Only who claims it is told of by the other. */
+/* Two hosts probe at the same time. Each reports the other only if that one claims the address. */
 static void check_concurrent_probes(struct netns_fixture *w, const char *ip, bool here, bool there)
 {
 	struct net_event e = {.type = NET_EVENT_STARTED};
@@ -454,12 +488,13 @@ static void on_network_changed(bool, void *)
 {
 }
 
-/* Returns the one result. */
+/* Probes the addresses of group 0 and returns the single result. */
 static uint8_t probe_group(struct netns_fixture *w, struct resources *resources, uint32_t operation)
 {
 	const struct core_action action = {
 		.type = CORE_ACTION_PROBE_ADDRESS,
-		.address_probe = {.operation = operation, .group = 0, .wait_us = PROBE_WAIT_US, .all = true}};
+		.address_probe = {
+			.operation = operation, .group = 0, .wait_us = PROBE_WAIT_US, .all = true}};
 
 	n_events = 0;
 	resources_probe_addresses(resources, &action);
@@ -473,7 +508,10 @@ static uint8_t probe_group(struct netns_fixture *w, struct resources *resources,
 	return last_event.asked.result;
 }
 
-/* The worst answer of its addresses is that of the group, and that of other groups is none. */
+/*
+ * The result for a group is the worst result among its addresses. Addresses of other groups do not
+ * count.
+ */
 FIP_TEST(group_probe_takes_worst_result)
 {
 	static const char text[] =
@@ -505,9 +543,11 @@ FIP_TEST(group_probe_takes_worst_result)
 	assert_int_equal(probe_group(w, resources, 8), ADDRESS_PROBE_REPLIED);
 	assert_string_equal(last_event.asked.text, RIGHT_MAC);
 	shell("ip addr del 10.0.0.1/24 dev left");
-	assert_int_equal(probe_group(w, resources, 9), ADDRESS_PROBE_REPLIED); /* that is certain */
+	/* a reply is conclusive */
+	assert_int_equal(probe_group(w, resources, 9), ADDRESS_PROBE_REPLIED);
 	remove_remote_address(w, V6);
-	assert_int_equal(probe_group(w, resources, 10), ADDRESS_PROBE_NO_REPLY); /* by the one that is left */
+	/* decided by the remaining address */
+	assert_int_equal(probe_group(w, resources, 10), ADDRESS_PROBE_NO_REPLY);
 	assert_false(net_fip_can_probe(w->net, config->resources[0].fip));
 	assert_true(net_fip_can_probe(w->net, config->resources[1].fip));
 	for (int i = 0; i < 3; i++) /* each interface counts once */

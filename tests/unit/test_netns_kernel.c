@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* pytest, all cases: root */
-/* The kernel path between namespaces: the programs answer by what the agent has told them, on all
- * kinds of devices. What they make of each frame is in test_kernel_prog.c. */
+/*
+ * Tests the BPF datapath between network namespaces: on all kinds of devices, the programs reply
+ * with the state that the agent has set. The handling of individual frames is tested in
+ * tests/unit/test_kernel_prog.c.
+ */
 #include "tests/unit/kernel_world.h"
 #include "tests/unit/kernel_frame.h"
 
@@ -20,7 +23,8 @@ KERNEL_TEST(probes_are_answered_on_all_links)
 				assert_int_equal(answer.from_incarnation, KW_INC);
 				assert_int_equal(answer.progress, 42);
 				assert_true(answer.age_us < WAIT_LIMIT_MS * USEC_PER_MSEC);
-				assert_false(answer.daemon_gone || answer.lease_valid || answer.grant);
+				assert_false(answer.daemon_gone || answer.lease_valid ||
+					     answer.grant);
 			}
 		}
 	}
@@ -29,7 +33,7 @@ KERNEL_TEST(probes_are_answered_on_all_links)
 		assert_int_equal(datapath_counter(k, i), 0);
 }
 
-/* The age is that of the last vector, on the clock of the kernel that tells it. */
+/* The age is the time since the last heartbeat, measured on the clock of the replying kernel. */
 KERNEL_TEST(reply_carries_heartbeat_age)
 {
 	struct bpf_probe_reply answer;
@@ -48,7 +52,10 @@ KERNEL_TEST(reply_carries_heartbeat_age)
 	assert_int_equal(datapath_counter(k, KERNEL_COUNT_UNVERIFIED), 1);
 }
 
-/* Rule K21. Only a probe that is granted to sets it, and who is woken finds it late. */
+/*
+ * Only a probe that receives a grant arms the wakeup timer. When the agent is woken, the next probe
+ * is already overdue (K21).
+ */
 KERNEL_TEST(granted_probe_arms_wakeup_timer)
 {
 	int wakeup_fd = hb_bpf_wakeup_fd(k->kernel);
@@ -73,7 +80,7 @@ KERNEL_TEST(key_rotation)
 {
 	struct hb_keys keys = k->hb_keys;
 
-	keys.n = 2; /* a new one first, the former one second */
+	keys.n = 2; /* the new key first, the old key second */
 	keys.key[1][0] ^= keys.key[0][0];
 	memcpy(keys.key[1], keys.key[0], HB_KEY_BYTES);
 	keys.id[1] = keys.id[0];
@@ -93,11 +100,11 @@ KERNEL_TEST(key_rotation)
 	assert_int_equal(datapath_counter(k, KERNEL_COUNT_KEY), 1);
 }
 
-/* ---- strangers ---- */
+/* ---- invalid probes ---- */
 
-/* Node 1 sends it by link 0: it is counted as `count`, and not answered. */
+/* Sends `data` from node 1 over link 0. It must increment counter `count` and get no reply. */
 static void check_not_answered(struct bpf_net_fixture *k, const uint8_t *data, size_t n,
-			  enum kernel_count count)
+			       enum kernel_count count)
 {
 	uint64_t before = datapath_counter(k, count);
 
@@ -106,7 +113,7 @@ static void check_not_answered(struct bpf_net_fixture *k, const uint8_t *data, s
 	assert_int_equal(datapath_counter(k, count), before + 1);
 }
 
-/* One byte is another, and the key's owner has signed that. */
+/* Each probe has one wrong byte, but a valid MAC. */
 KERNEL_TEST(malformed_probes_are_counted)
 {
 	static const struct {
@@ -145,7 +152,9 @@ KERNEL_TEST(malformed_probes_are_counted)
 	check_not_answered(k, data, HB_PROBE_BYTES, KERNEL_COUNT_MAC);
 }
 
-/* An answer goes to the agent, and is not answered; our own probe is not either. */
+/*
+ * A reply is delivered to the agent and is not answered. A reflected probe is not answered either.
+ */
 KERNEL_TEST(reflected_packets_are_not_answered)
 {
 	struct hb_probe_route route = {.cluster_id = KW_CLUSTER, .from = 0, .to = 1};
@@ -162,7 +171,7 @@ KERNEL_TEST(reflected_packets_are_not_answered)
 	assert_memory_equal(got, data, sizeof data);
 }
 
-/* Forgeries as fast as they go: none is answered, and the genuine ones still are. */
+/* During a flood of forged probes, none of them is answered, but genuine probes still are. */
 KERNEL_TEST(forged_probe_flood)
 {
 	uint8_t data[HB_PROBE_BYTES];
@@ -179,15 +188,20 @@ KERNEL_TEST(forged_probe_flood)
 	us = us_since(start);
 	assert_no_probe_reply(k);
 	assert_int_equal(datapath_counter(k, KERNEL_COUNT_ANSWERED), 11);
-	assert_in_range(datapath_counter(k, KERNEL_COUNT_MAC), 90000, 100000); /* a veth may drop */
+	/* a veth device may drop some */
+	assert_in_range(datapath_counter(k, KERNEL_COUNT_MAC), 90000, 100000);
 	print_message("figure: %lu forged probes in %lu ms, none answered\n",
 		      datapath_counter(k, KERNEL_COUNT_MAC), (us / 1000));
 }
 
 /* ---- devices ---- */
 
-/* `ip link add` makes the device "over" with `kind`, if this kernel has such; `more` follows. */
-static void check_stacked_device(struct bpf_net_fixture *k, const char *kind, const char *setup_command)
+/*
+ * Creates the device "over" with `ip link add` and `kind`, runs `setup_command`, and probes through
+ * it. Skips the test if the kernel lacks that device type.
+ */
+static void check_stacked_device(struct bpf_net_fixture *k, const char *kind,
+				 const char *setup_command)
 {
 	bool vlan = strstr(kind, "vlan id");
 
@@ -207,24 +221,28 @@ static void check_stacked_device(struct bpf_net_fixture *k, const char *kind, co
 }
 
 #define STACKED_DEVICE_TEST(name, kind, more)        \
-	BARE_TEST(name)                    \
-	{                                  \
+	BARE_TEST(name)                              \
+	{                                            \
 		check_stacked_device(k, kind, more); \
 	}
 
 STACKED_DEVICE_TEST(bridge, "type bridge", "ip link set left master over")
-/* Its port has another hardware address: there it seems to be for somebody else. */
+/*
+ * The bridge has another MAC than its port, so at the port the probe seems to be for another host.
+ */
 STACKED_DEVICE_TEST(bridge_with_address, "address 02:00:00:00:00:99 type bridge",
-	  "ip link set left master over")
+		    "ip link set left master over")
 STACKED_DEVICE_TEST(macvlan, "link left type macvlan mode bridge", "true")
 /* These two need kernel modules, so `make check-kernel` runs them on Debian's kernel. */
 /* pytest: vm */
 STACKED_DEVICE_TEST(vlan, "link left type vlan id 5", "true")
 /* pytest: vm */
 STACKED_DEVICE_TEST(bond, "type bond mode active-backup",
-	  "ip link set left down && ip link set left master over")
+		    "ip link set left down && ip link set left master over")
 
-/* A device without a link-layer header gets the programs for such; the test is its other end. */
+/*
+ * A device without a link-layer header gets the layer 3 programs. The test acts as the remote end.
+ */
 BARE_TEST(tun)
 {
 	struct ifreq request = {.ifr_flags = IFF_TUN | IFF_NO_PI, .ifr_name = "tun"};
@@ -236,7 +254,7 @@ BARE_TEST(tun)
 	shell("ip link set tun up && ip addr add 10.0.0.1/24 dev tun &&"
 	      "ip addr add fd00::1/64 dev tun nodad");
 	start_datapath(k, KW_INC);
-	for (unsigned int i = 0; i < 3; i++) { /* IPv4 without a sum and with one; IPv6 */
+	for (unsigned int i = 0; i < 3; i++) { /* IPv4 without and with checksum; IPv6 */
 		struct frame f = {.v6 = i == 2};
 		struct hb_probe_route route = probe_route_from(1, f.v6);
 		struct net_ip from = parse_test_ip(f.v6 ? "fd00::2" : "::10.0.0.2");
@@ -247,13 +265,13 @@ BARE_TEST(tun)
 		encode_next_probe(k, f.v6, frame_payload(&f));
 		frame_update_checksums(&f, i == 0);
 		assert_int_equal(write(fd, f.bytes, f.n), f.n);
-		do /* the kernel has something to say on a new device too */
+		do /* skip the kernel's own packets on a new device */
 			assert_true(readable(fd, WAIT_LIMIT_MS));
 		while (read(fd, f.bytes, sizeof f.bytes) != (ssize_t)f.n);
-		assert_int_equal(
-			hb_probe_decode_reply(&(struct hb_datagram){frame_payload(&f), HB_PROBE_BYTES},
-					&route, &k->keys, &answer),
-			HB_OK);
+		assert_int_equal(hb_probe_decode_reply(
+					 &(struct hb_datagram){frame_payload(&f), HB_PROBE_BYTES},
+					 &route, &k->keys, &answer),
+				 HB_OK);
 		assert_int_equal(get_be(f.bytes + f.transport + 6, 2) == 0, i == 0);
 		assert_true(i == 0 || frame_transport_checksum(&f, IPPROTO_UDP) == 0);
 	}

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* pytest, all cases: root */
-/* The kernel path between namespaces: agents that stop, die and follow each other. */
+/*
+ * Tests the BPF datapath between network namespaces while agents stop, die and replace each other.
+ */
 #include "tests/unit/kernel_world.h"
 
 #include <linux/capability.h>
@@ -10,9 +12,12 @@
 #define STREAM_PACKETS 10000
 #define STREAM_PORT    17499
 
-/* ---- an agent that is a process of its own ---- */
+/* ---- an agent in a separate process ---- */
 
-/* Returns its pid once it runs. Its sockets and its struct hb_kernel are its own alone. */
+/*
+ * Returns the agent's PID once it is ready. Only that process holds its sockets and its struct
+ * hb_bpf.
+ */
 static pid_t spawn_agent(struct bpf_net_fixture *k)
 {
 	int ready[2];
@@ -36,7 +41,7 @@ static pid_t spawn_agent(struct bpf_net_fixture *k)
 	return pid;
 }
 
-/* Answers go on whatever becomes of the agent, and tell it. */
+/* The kernel keeps replying when the agent is stopped or killed, and the replies show which. */
 BARE_TEST(replies_continue_without_agent)
 {
 	uint64_t age;
@@ -53,7 +58,8 @@ BARE_TEST(replies_continue_without_agent)
 		assert_int_equal(kill(pid, killed ? SIGKILL : SIGSTOP), 0);
 		assert_int_equal(waitid(P_PID, (id_t)pid, &info, WEXITED | WSTOPPED), 0);
 		for (unsigned int i = 0; i < 20; i++) {
-			struct bpf_probe_reply answer = probe_and_wait(k, 1, i % KW_LINKS, PROBE(k));
+			struct bpf_probe_reply answer =
+				probe_and_wait(k, 1, i % KW_LINKS, PROBE(k));
 
 			assert_int_equal(answer.daemon_gone, killed);
 			assert_int_equal(answer.progress, 9);
@@ -64,15 +70,16 @@ BARE_TEST(replies_continue_without_agent)
 	}
 }
 
-/* ---- one agent after the other ---- */
+/* ---- successive agents ---- */
 
-/* The agent has a lease, protects an address, and lets its kernel grant. */
+/* Gives the agent a lease and a protected address, and delegates grants to the kernel. */
 static void set_up_lease_and_delegation(struct bpf_net_fixture *k)
 {
 	hb_bpf_set_lease(k->kernel, 4, HA_TIME_NEVER, 3, 3);
 	assert_int_equal(protect_fip(k->kernel, V4), 0);
 	delegate_grants(k, 1, 0);
-	assert_true(read_datapath_lease(k).valid && PROBE_REPLY(k).grant && PROBE_REPLY(k).lease_valid);
+	assert_true(read_datapath_lease(k).valid && PROBE_REPLY(k).grant &&
+		    PROBE_REPLY(k).lease_valid);
 }
 
 KERNEL_TEST(takeover_ends_lease_and_delegation)
@@ -87,18 +94,19 @@ KERNEL_TEST(takeover_ends_lease_and_delegation)
 	set_up_lease_and_delegation(k);
 
 	assert_int_equal(try_load_datapath(k), 0);
-	/* Loading alone has ended what the former agent said. */
+	/* Loading the new programs already ends the lease and the delegations of the old agent. */
 	assert_int_equal(old->state->incarnation, 0);
 	assert_int_equal(old->state->peer[1].grant_incarnation, 0);
 	hb_bpf_read_lease(old, clock_boottime(), &lease);
 	assert_false(lease.valid);
-	send_probe_from_peer(k, 1, 0, PROBE(k)); /* not answered: no agent has begun; it goes to the socket */
+	/* no agent is active, so this probe goes to the socket unanswered */
+	send_probe_from_peer(k, 1, 0, PROBE(k));
 	hb_bpf_free(old);
 	assert_int_equal(try_attach_datapath(k), 1);
 	hb_bpf_set_incarnation(k->kernel, KW_INC + 1);
 	assert_no_probe_reply(k);
 	assert_false(PROBE_REPLY(k).grant || PROBE_REPLY(k).lease_valid);
-	/* but counters, replays and protected addresses go on */
+	/* Counters, replay protection and protected addresses are preserved. */
 	assert_true(datapath_counter(k, KERNEL_COUNT_ANSWERED) >= 5);
 	send_raw_from_peer(k, 1, 0, recorded, sizeof recorded);
 	assert_no_probe_reply(k);
@@ -106,14 +114,17 @@ KERNEL_TEST(takeover_ends_lease_and_delegation)
 	assert_int_equal(k->kernel->n_addresses, 1);
 	assert_int_equal(protect_fip(k->kernel, V4), 0);
 	assert_int_equal(hb_bpf_prune_addresses(k->kernel), 0);
-	start_datapath(k, KW_INC + 2); /* an agent that does not have it any more */
+	start_datapath(k, KW_INC + 2); /* this agent no longer has the address */
 	assert_int_equal(hb_bpf_prune_addresses(k->kernel), 1);
 	assert_int_equal(k->kernel->n_addresses, 0);
 	EACH (word, k->kernel->state->hint)
 		assert_int_equal(*word, 0);
 }
 
-/* Rule K16: the lease of a killed agent goes on, and what it delegated; not that of another. */
+/*
+ * The lease and the delegations of a killed agent survive a hot restart, but only for the same
+ * incarnation (K16).
+ */
 KERNEL_TEST(hot_restart_keeps_lease)
 {
 	set_up_lease_and_delegation(k);
@@ -129,7 +140,7 @@ KERNEL_TEST(hot_restart_keeps_lease)
 	assert_true(hb_bpf_map_abi() ==
 		    ((uint64_t)k->kernel->state->abi << 32 | k->kernel->state->bytes));
 	k->kernel = hb_bpf_free(k->kernel);
-	k->config.resume_incarnation++; /* of another life */
+	k->config.resume_incarnation++; /* another incarnation */
 	assert_int_equal(try_load_datapath(k), -ESTALE);
 	k->config.resume_incarnation = 0;
 	assert_int_equal(try_load_datapath(k), 0);
@@ -153,7 +164,7 @@ static bool is_ipv6(int family, const void *, void *)
 	return family == AF_INET6;
 }
 
-/* Rule K12: a removed address stays in the filter for as long as its group may serve. */
+/* A removed address stays in the filter as long as its group may still be running (K12). */
 KERNEL_TEST(retired_address_stays_filtered)
 {
 	set_up_lease_and_delegation(k);
@@ -164,7 +175,7 @@ KERNEL_TEST(retired_address_stays_filtered)
 	hb_bpf_retire_address(k->kernel, AF_INET, parse_test_ip(V4).bytes);
 	assert_int_equal(hb_bpf_prune_addresses_except(k->kernel, is_ipv6, NULL), 1);
 	assert_int_equal(count_protected_addresses(k), 1);
-	assert_int_equal(protect_fip(k->kernel, V6), 0); /* it has started again */
+	assert_int_equal(protect_fip(k->kernel, V6), 0); /* the address is started again */
 	assert_int_equal(hb_bpf_prune_addresses(k->kernel), 0);
 	close_local_sockets(k);
 	assert_int_equal(hb_bpf_end_lease(k->error), 0);
@@ -172,8 +183,10 @@ KERNEL_TEST(retired_address_stays_filtered)
 	assert_false(PROBE_REPLY(k).lease_valid);
 }
 
-/* Whoever clears away after an agent ends its lease, so that peers need not wait, and lets go of
- * its addresses. Answers go on. */
+/*
+ * Cleaning up after an agent ends its lease, so that peers need not wait, and releases its
+ * addresses. The kernel keeps replying to probes.
+ */
 KERNEL_TEST(cleanup_ends_lease_and_protection)
 {
 	set_up_lease_and_delegation(k);
@@ -189,7 +202,7 @@ KERNEL_TEST(cleanup_ends_lease_and_protection)
 	assert_int_equal(hb_bpf_clear_lease_and_fips(k->error), 0); /* nothing is attached */
 }
 
-/* Of another cluster: nothing of the former one's counts. */
+/* An agent of another cluster inherits no state from the old one. */
 KERNEL_TEST(takeover_from_other_cluster_resets_state)
 {
 	PROBE_REPLY(k);
@@ -202,7 +215,7 @@ KERNEL_TEST(takeover_from_other_cluster_resets_state)
 
 /* ---- other traffic while programs are replaced ---- */
 
-/* Sends numbers from one namespace to an address of the other, some 250 us apart. */
+/* Sends sequence numbers from `namespace` to the address `to`, about 250 us apart. */
 static pid_t stream_start(int namespace, const char *to)
 {
 	pid_t pid = must_fork();
@@ -231,7 +244,7 @@ static int stream_open(int namespace)
 	return fd;
 }
 
-/* All numbers are there, in order, and each once. */
+/* Asserts that every sequence number arrived exactly once and in order. */
 static void stream_check(int fd, pid_t pid)
 {
 	assert_int_equal(wait_exit_code(pid), 0);
@@ -261,14 +274,14 @@ KERNEL_TEST(takeover_loses_no_packets)
 	}
 	stream_check(in, from_there);
 	stream_check(out, from_here);
-	assert_true(n > 1); /* while it went on */
+	assert_true(n > 1); /* takeovers happened during the traffic */
 	print_message("figure: %u take-overs under traffic, no packet of %u lost\n", n,
 		      2 * STREAM_PACKETS);
 }
 
-/* ---- maps of another form, more than one set ---- */
+/* ---- other map layouts and multiple program sets ---- */
 
-/* As after an upgrade: the programs are replaced at once, and what is protected stays so. */
+/* As after an upgrade, the programs are replaced immediately and addresses stay protected. */
 KERNEL_TEST(takeover_with_other_map_layout)
 {
 	struct hb_bpf *old = k->kernel;
@@ -276,17 +289,17 @@ KERNEL_TEST(takeover_with_other_map_layout)
 	old->state->abi = KERNEL_ABI + 1;
 	set_up_lease_and_delegation(k);
 	assert_int_equal(try_load_datapath(k), 0);
-	assert_int_equal(attached_program_id("left", false), k->kernel->program[PROGRAM_INGRESS].id);
+	assert_int_equal(attached_program_id("left", false),
+			 k->kernel->program[PROGRAM_INGRESS].id);
 	assert_int_equal(attached_program_id("left", true), k->kernel->program[PROGRAM_EGRESS].id);
-	send_probe_from_peer(k, 1, 0, PROBE(k)); /* nobody grants in a dead agent's name */
+	send_probe_from_peer(k, 1, 0, PROBE(k)); /* no grants on behalf of a dead agent */
 	assert_false(readable(k->peer[1][0], 100));
 	assert_int_equal(k->kernel->n_addresses, 1);
-	assert_memory_equal(k->kernel->state->hint, old->state->hint,
-			    sizeof old->state->hint);
+	assert_memory_equal(k->kernel->state->hint, old->state->hint, sizeof old->state->hint);
 	hb_bpf_free(old);
 }
 
-/* Two sets, as of an agent that was killed while it replaced another's. */
+/* Two program sets remain if an agent is killed while it replaces those of its predecessor. */
 KERNEL_TEST(takeover_merges_two_program_sets)
 {
 	struct hb_bpf *first = k->kernel, *second;
@@ -294,7 +307,7 @@ KERNEL_TEST(takeover_merges_two_program_sets)
 
 	assert_int_equal(protect_fip(first, "10.0.0.98"), 0);
 	assert_true(hb_bpf_detach_all(k->error) >= 1);
-	assert_int_equal(try_load_datapath(k), 0); /* finds nothing */
+	assert_int_equal(try_load_datapath(k), 0); /* finds no programs to take over */
 	second = k->kernel;
 	assert_ptr_not_equal(second->state, first->state);
 	assert_int_equal(try_attach_datapath(k), 1);
@@ -308,15 +321,16 @@ KERNEL_TEST(takeover_merges_two_program_sets)
 	assert_int_equal(first->state->incarnation, 0);
 	assert_int_equal(second->state->incarnation, 0);
 	assert_int_equal(k->kernel->n_addresses, 2);
-	assert_int_equal(attached_program_id("more", false), k->kernel->program[PROGRAM_INGRESS].id);
-	assert_int_equal(attached_program_id("more", true), 0); /* attach is not its business */
+	assert_int_equal(attached_program_id("more", false),
+			 k->kernel->program[PROGRAM_INGRESS].id);
+	assert_int_equal(attached_program_id("more", true), 0); /* loading only replaces programs */
 	assert_int_equal(try_attach_datapath(k), 3);
 	assert_true(attached_program_id("more", true) > 0);
 	hb_bpf_free(first);
 	hb_bpf_free(second);
 }
 
-/* ---- what the status shows ---- */
+/* ---- status information ---- */
 
 KERNEL_TEST(program_info_for_status)
 {
@@ -339,7 +353,7 @@ KERNEL_TEST(program_info_for_status)
 	assert_int_equal(hb_bpf_read_counter(k->kernel, KERNEL_COUNT_COUNT_), 0);
 }
 
-/* ---- an agent that may not ---- */
+/* ---- missing privileges ---- */
 
 static void drop_capability(unsigned int c)
 {
@@ -353,8 +367,12 @@ static void drop_capability(unsigned int c)
 		_exit(2);
 }
 
-/* In a child without `capability` and CAP_SYS_ADMIN, hb_kernel_new() says this; NULL: it works. */
-static void check_without_capability(struct bpf_net_fixture *k, unsigned int capability, const char *expected_error)
+/*
+ * Calls hb_bpf_new() in a child without `capability` and CAP_SYS_ADMIN. It must fail with
+ * `expected_error`, or succeed if that is NULL.
+ */
+static void check_without_capability(struct bpf_net_fixture *k, unsigned int capability,
+				     const char *expected_error)
 {
 	pid_t pid = must_fork();
 	int r;
@@ -368,7 +386,8 @@ static void check_without_capability(struct bpf_net_fixture *k, unsigned int cap
 	k->error[0] = '\0';
 	r = try_load_datapath(k);
 	fprintf(stderr, "  %s\n", r == 0 ? "(accepted)" : k->error);
-	_exit(expected_error ? r != -EPERM || !strstr(k->error, expected_error) : r != 0 || k->error[0]);
+	_exit(expected_error ? r != -EPERM || !strstr(k->error, expected_error)
+			     : r != 0 || k->error[0]);
 }
 
 BARE_TEST(missing_capabilities_are_named)
@@ -381,7 +400,7 @@ BARE_TEST(missing_capabilities_are_named)
 	check_without_capability(k, CAP_SYS_ADMIN, "CAP_SYS_ADMIN is missing");
 }
 
-/* What cannot be begun leaves nothing attached that no agent renews. */
+/* A failed load leaves no programs attached that would have no agent to maintain them. */
 KERNEL_TEST(failed_load_detaches_programs)
 {
 	struct hb_bpf *kernel;
@@ -392,7 +411,9 @@ KERNEL_TEST(failed_load_detaches_programs)
 	assert_int_equal(hb_bpf_new(&k->config, &kernel, k->error), -EINVAL);
 	PROBE_REPLY(k);
 	k->config.self = 0;
-	/* enough descriptors to look at what is attached, too few to load the programs */
+	/*
+	 * Allow enough descriptors to inspect the attached programs, but too few to load new ones.
+	 */
 	assert_int_equal(getrlimit(RLIMIT_NOFILE, &many), 0);
 	few = many;
 	EACH (fd, spare)

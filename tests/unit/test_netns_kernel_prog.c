@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* pytest, all cases: root */
 /*
- * The BPF programs at devices of a namespace: what BPF_PROG_TEST_RUN cannot do. What is written to
- * a TAP or TUN device comes in at it, what it sends is read from it: tags that the kernel moves
- * into metadata, sums that are left to the device, packets in fragments, no link-layer header.
+ * Tests the BPF programs on TAP and TUN devices in a namespace, for cases that BPF_PROG_TEST_RUN
+ * cannot cover: VLAN tags in metadata, checksum offload, nonlinear packets, and no link-layer
+ * header. The device receives the packets that the test writes, and the test reads the packets that
+ * the device sends.
  */
 #include "tests/unit/kernel_rig.h"
 
@@ -20,10 +21,11 @@ static const uint8_t mac[6] = {2, 0, 0, 0, 0, 10};
 struct device {
 	int fd;
 	unsigned int index;
-	bool l3, header; /* header: struct virtio_net_hdr before each packet */
+	bool l3, header; /* header: a struct virtio_net_hdr precedes each packet */
 };
 
-static void attach_program(const struct device *d, enum bpf_tc_attach_point where, enum test_program program)
+static void attach_program(const struct device *d, enum bpf_tc_attach_point where,
+			   enum test_program program)
 {
 	LIBBPF_OPTS(bpf_tc_hook, hook, .ifindex = (int)d->index, .attach_point = where);
 	LIBBPF_OPTS(bpf_tc_opts, opts, .handle = 0x4846, .priority = 1,
@@ -34,7 +36,10 @@ static void attach_program(const struct device *d, enum bpf_tc_attach_point wher
 	assert_int_equal(bpf_tc_attach(&hook, &opts), 0);
 }
 
-/* A device of that name, up, with the programs; without IPv6, which sends by itself. */
+/*
+ * Creates a device, brings it up and attaches the programs. IPv6 is disabled, because it would send
+ * packets of its own.
+ */
 static struct device device_new(const char *name, short flags)
 {
 	struct device d = {.l3 = flags & IFF_TUN, .header = flags & IFF_VNET_HDR};
@@ -46,7 +51,7 @@ static struct device device_new(const char *name, short flags)
 		skip();
 	(void)snprintf(request.ifr_name, sizeof(request.ifr_name), "%s", name);
 	assert_int_equal(ioctl(d.fd, TUNSETIFF, &request), 0);
-	if (d.header) /* sums may be left to us */
+	if (d.header) /* enable checksum offload */
 		assert_int_equal(ioctl(d.fd, TUNSETOFFLOAD, TUN_F_CSUM), 0);
 	d.index = if_nametoindex(name);
 	shell("echo 1 >/proc/sys/net/ipv6/conf/%s/disable_ipv6", name);
@@ -67,7 +72,7 @@ static void device_write(const struct device *d, const struct frame *f,
 	assert_int_equal(n, (d->header ? sizeof(none) : 0) + f->n);
 }
 
-/* The next packet that the device sends; fails if there is none. */
+/* Reads the next packet that the device sends. Fails the test if there is none. */
 static void device_read(const struct device *d, struct frame *ret, struct virtio_net_hdr *header)
 {
 	struct virtio_net_hdr ignored;
@@ -82,7 +87,6 @@ static void device_read(const struct device *d, struct frame *ret, struct virtio
 	ret->n = (size_t)n - (d->header ? sizeof(ignored) : 0);
 }
 
-/* A probe for this device. */
 static struct frame make_device_probe(const struct device *d, uint8_t link, unsigned int tags)
 {
 	struct frame f = frame_probe(1, link, tags, ++stamp);
@@ -108,7 +112,7 @@ static void check_probe(const struct device *d, uint8_t link, unsigned int tags)
 
 /* ---- tests ---- */
 
-/* The first tag goes into metadata on its way in, and comes back into the packet. */
+/* The kernel moves the outer tag into metadata on ingress. It must reappear in the reply. */
 TEST(vlan_tags_are_preserved)
 {
 	struct device d = device_new("hftap", IFF_TAP);
@@ -119,7 +123,7 @@ TEST(vlan_tags_are_preserved)
 	close(d.fd);
 }
 
-/* What is for another MAC address, as on a bridge or a promiscuous device, is left alone. */
+/* Frames for another MAC address, as seen on a bridge or a promiscuous device, are not answered. */
 TEST(frames_for_other_macs_are_not_answered)
 {
 	struct device d = device_new("hftap", IFF_TAP);
@@ -128,8 +132,8 @@ TEST(frames_for_other_macs_are_not_answered)
 	f.bytes[5] = 11;
 	device_write(&d, &f, NULL);
 	f.bytes[0] = 3;
-	device_write(&d, &f, NULL); /* to a group */
-	check_probe(&d, 0, 0);	    /* the first to be answered */
+	device_write(&d, &f, NULL); /* multicast */
+	check_probe(&d, 0, 0);	    /* the first probe to be answered */
 	assert_int_equal(bpf_fixture.state->count[KERNEL_COUNT_ANSWERED], 1);
 	assert_int_equal(bpf_fixture.state->count[KERNEL_COUNT_SENDER], 1);
 	close(d.fd);
@@ -145,7 +149,7 @@ TEST(probes_without_link_layer)
 	f = make_device_probe(&d, 0, 0);
 	f.bytes[f.transport + 8 + AT_MAC] ^= 1;
 	device_write(&d, &f, NULL);
-	f.n = 10; /* not even a header */
+	f.n = 10; /* shorter than an IP header */
 	(void)!write(d.fd, f.bytes, f.n);
 	check_probe(&d, 1, 0);
 	assert_int_equal(bpf_fixture.state->count[KERNEL_COUNT_MAC], 1);
@@ -153,8 +157,8 @@ TEST(probes_without_link_layer)
 }
 
 /*
- * CHECKSUM_PARTIAL: the sum field holds that of the pseudo header, and so it must in the answer,
- * since the device adds the rest.
+ * With CHECKSUM_PARTIAL, the checksum field holds only the sum of the pseudo header. The reply must
+ * keep it that way, because the device adds the rest.
  */
 static void check_partial_checksum(const struct device *d, uint8_t link)
 {
@@ -167,16 +171,17 @@ static void check_partial_checksum(const struct device *d, uint8_t link)
 	uint16_t pseudo;
 
 	put16(sum, 0);
-	is.n = is.transport; /* nothing but the pseudo header */
+	is.n = is.transport; /* only the pseudo header */
 	pseudo = (uint16_t)~frame_transport_checksum(&is, 17);
 	pseudo = (uint16_t)~sum_fold((uint32_t)pseudo + 8 + KERNEL_PROBE_BYTES);
 	put16(sum, pseudo);
 	device_write(d, &probe, &header);
 	device_read(d, &got, &reply_header);
-	assert_int_equal(reply_header.flags & VIRTIO_NET_HDR_F_NEEDS_CSUM, VIRTIO_NET_HDR_F_NEEDS_CSUM);
+	assert_int_equal(reply_header.flags & VIRTIO_NET_HDR_F_NEEDS_CSUM,
+			 VIRTIO_NET_HDR_F_NEEDS_CSUM);
 	assert_int_equal(reply_header.csum_start, probe.transport);
 	assert_int_equal(get_be(got.bytes + probe.transport + 6, 2), pseudo);
-	frame_update_checksums(&got, false); /* as the device does */
+	frame_update_checksums(&got, false); /* complete the checksum as a device would */
 	assert_int_equal(check_reply_bytes("device", &probe, &got, 1), KERNEL_FLAG_GONE);
 }
 
@@ -195,7 +200,7 @@ TEST(checksum_offload)
 	close(d.fd);
 }
 
-/* Packets whose bytes lie in pieces, cut at any place. */
+/* Packets are split into memory fragments at varying offsets. */
 TEST(nonlinear_packets)
 {
 	struct device d = device_new("hftap", IFF_TAP | IFF_NAPI | IFF_NAPI_FRAGS);
@@ -209,7 +214,8 @@ TEST(nonlinear_packets)
 
 			assert_int_equal(writev(d.fd, parts, 3), f.n);
 			device_read(&d, &got, NULL);
-			assert_int_equal(check_reply_bytes("device", &f, &got, 1), KERNEL_FLAG_GONE);
+			assert_int_equal(check_reply_bytes("device", &f, &got, 1),
+					 KERNEL_FLAG_GONE);
 		}
 	}
 	close(d.fd);
@@ -217,11 +223,14 @@ TEST(nonlinear_packets)
 
 static void send_text(int fd, const char *text)
 {
-	/* what a filter drops is an error, or none */
+	/* The send may or may not fail if the filter drops the packet. */
 	(void)send_datagram_to(fd, "10.9.9.1", 9, text, strlen(text));
 }
 
-/* What the stack itself sends from a protected address; and from another, which always goes. */
+/*
+ * Without a lease, the local stack cannot send from a protected address. Other addresses are
+ * unaffected.
+ */
 TEST(egress_is_blocked_without_lease)
 {
 	static const uint8_t fip[16] = {[10] = 0xff, [11] = 0xff, [12] = 10, 9, 9, 9};

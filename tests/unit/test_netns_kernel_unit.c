@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* pytest, all cases: root */
-/* Units under lease (rule K18): a cgroup with the program, put there as systemd does it. */
+/*
+ * Tests the lease filter for systemd units. The program is attached to a cgroup as systemd would
+ * attach it (K18).
+ */
 
 #include "include/proc.h"
 #include "tests/unit/kernel_world.h"
@@ -9,8 +12,8 @@
 #include <sys/mount.h>
 
 struct unit {
-	const char *program; /* in the scratch folder, which is a BPF file system */
-	int home, cgroup;    /* of this process at first, and that of the unit */
+	const char *program; /* pin path in the scratch directory, which is a bpffs */
+	int home, cgroup;    /* the original cgroup of this process; the unit's cgroup */
 	const char *name;
 };
 
@@ -26,7 +29,7 @@ static bool join_cgroup(int cgroup)
 	return joined;
 }
 
-/* Containers may have no cgroups of their own. */
+/* Returns false if no cgroup can be created, as in some containers. */
 static bool set_up_cgroup(void)
 {
 	scratch_new(NULL);
@@ -49,7 +52,7 @@ static void attach_to_unit(enum bpf_attach_type direction)
 	(void)close(fd);
 }
 
-/* A socket of the unit's, in another port than the agent's. */
+/* Opens a socket inside the unit's cgroup, on a port other than the agent's. */
 static int open_unit_socket(void)
 {
 	int fd;
@@ -64,10 +67,14 @@ static bool packet_arrives(int from, int to, const char *ip, uint16_t port, int 
 {
 	char byte = 'x';
 
-	return send_datagram_to(from, ip, port, &byte, 1) && readable(to, ms) && recv(to, &byte, 1, 0) == 1;
+	return send_datagram_to(from, ip, port, &byte, 1) && readable(to, ms) &&
+	       recv(to, &byte, 1, 0) == 1;
 }
 
-/* To others, from them, and within the machine; by its own address, which no lease is about. */
+/*
+ * Checks the unit's outgoing, incoming and loopback traffic. It uses the node's own address, which
+ * the floating IP filter does not cover.
+ */
 static void check_traffic(struct bpf_net_fixture *k, int unit_fd, bool flows)
 {
 	int other = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0), ms = flows ? WAIT_LIMIT_MS : 50;
@@ -75,7 +82,7 @@ static void check_traffic(struct bpf_net_fixture *k, int unit_fd, bool flows)
 	assert_int_equal(packet_arrives(unit_fd, k->peer[1][0], "10.0.0.2", KW_PORT, ms), flows);
 	assert_int_equal(packet_arrives(k->peer[1][0], unit_fd, "10.0.0.1", 7777, ms), flows);
 	assert_int_equal(packet_arrives(other, unit_fd, "127.0.0.1", 7777, ms), flows);
-	/* nobody else's */
+	/* Sockets outside the unit are unaffected. */
 	assert_true(packet_arrives(k->ours[0], k->peer[1][0], "10.0.0.2", KW_PORT, WAIT_LIMIT_MS));
 	(void)close(other);
 }
@@ -85,7 +92,7 @@ KERNEL_TEST(unit_traffic_ends_with_the_lease)
 	int unit_fd;
 
 	assert_int_equal(hb_bpf_is_cgroup_filtered(k->kernel, unit.cgroup), 0);
-	for (int i = 0; i < 2; i++) /* the next agent does it again */
+	for (int i = 0; i < 2; i++) /* as the next agent would repeat it */
 		if (hb_bpf_pin_unit_filter(k->kernel, unit.program, k->error) < 0)
 			fail_msg("%s", k->error);
 	attach_to_unit(BPF_CGROUP_INET_INGRESS);
@@ -99,12 +106,12 @@ KERNEL_TEST(unit_traffic_ends_with_the_lease)
 	check_traffic(k, unit_fd, true);
 	hb_bpf_set_lease(k->kernel, 3, HA_TIME_ZERO, 0, 0);
 	check_traffic(k, unit_fd, false);
-	/* nobody renews it: the agent hangs */
+	/* The agent hangs, so the lease is not renewed. */
 	hb_bpf_set_lease(k->kernel, 4, in_ms(50), 3, 3);
 	while (packet_arrives(unit_fd, k->peer[1][0], "10.0.0.2", KW_PORT, WAIT_LIMIT_MS))
 		(void)usleep(5000);
 	check_traffic(k, unit_fd, false);
-	hb_bpf_release_units(k->kernel); /* it has ended, and a person does what has to be done */
+	hb_bpf_release_units(k->kernel); /* the agent has exited; an administrator takes over */
 	check_traffic(k, unit_fd, true);
 	k->kernel = hb_bpf_free(k->kernel);
 	start_datapath(k, KW_INC + 1);
@@ -112,7 +119,7 @@ KERNEL_TEST(unit_traffic_ends_with_the_lease)
 	(void)close(unit_fd);
 }
 
-/* The next agent goes on with the maps, and has other programs. */
+/* The next agent loads new programs but keeps the maps, so the unit's filter stays valid. */
 KERNEL_TEST(filter_survives_agent_restart)
 {
 	assert_int_equal(hb_bpf_pin_unit_filter(k->kernel, unit.program, k->error), 0);
@@ -121,7 +128,7 @@ KERNEL_TEST(filter_survives_agent_restart)
 	k->kernel = hb_bpf_free(k->kernel);
 	start_datapath(k, KW_INC + 1);
 	assert_int_equal(hb_bpf_is_cgroup_filtered(k->kernel, unit.cgroup), 1);
-	/* one that had to begin with other maps */
+	/* It is no longer valid for an agent that had to create new maps. */
 	k->kernel = hb_bpf_free(k->kernel);
 	assert_true(hb_bpf_detach_all(k->error) >= 0);
 	start_datapath(k, KW_INC + 2);

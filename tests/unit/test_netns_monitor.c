@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* pytest, all cases: netns */
-/* Monitors of the network, in namespaces: addresses that answer or do not, links that go, floating
- * IPs that are taken away, servers behind a silent network. */
+/*
+ * Tests the network monitors in namespaces, with unreachable addresses, failing links, removed
+ * floating IPs, and a network that drops all packets.
+ */
 #include "netns.h"
 
 #include "monitor_world.h"
@@ -79,7 +81,8 @@ TEST(ping_results, setup, teardown)
 	expect_error(p->w, 4, "192.0.2.1: network is unreachable");
 	p->w->read = 0;
 	expect_error(p->w, 5, "gateway: not a numeric address");
-	assert_int_equal(fetch_monitor_stats(p->w, 3).timeouts, 0); /* silence is how an address fails */
+	/* an unanswered ping is a failure, not a timeout */
+	assert_int_equal(fetch_monitor_stats(p->w, 3).timeouts, 0);
 	assert_true(fetch_monitor_stats(p->w, 3).failures >= 1);
 }
 
@@ -100,8 +103,7 @@ TEST(ping_fails_and_recovers, setup, teardown)
 	(void)await_status(p->w, 0, MONITOR_NORMAL);
 }
 
-/* Two monitors of the same address do not take each other's answers for theirs, nor those of
- * ping(8) beside them. */
+/* Concurrent monitors accept neither each other's replies nor those meant for ping(8). */
 TEST(concurrent_pings_are_not_confused, setup, teardown)
 {
 	struct fixture *p = *state;
@@ -136,7 +138,7 @@ TEST(link_state_changes, setup, teardown)
 	struct monitor_config *m = add_monitor(p->w, MONITOR_LINK);
 
 	m->interface = unconst("left");
-	m->interval_us = 3600 * USEC_PER_SEC; /* all that follows is news of the kernel */
+	m->interval_us = 3600 * USEC_PER_SEC; /* changes must be detected through netlink */
 	m = add_monitor(p->w, MONITOR_LINK);
 	m->interface = unconst("absent0");
 	m = add_monitor(p->w, MONITOR_LINK);
@@ -165,7 +167,7 @@ TEST(link_state_changes, setup, teardown)
 	while (strcmp(p->w->reports[p->w->read - 1].text, "left: no such interface") != 0);
 }
 
-/* ---- fip ---- */
+/* ---- floating IP ---- */
 
 static void add_fip(struct fixture *p, const char *ip, const char *interface, bool check_link)
 {
@@ -188,7 +190,7 @@ TEST(floating_ip_presence_and_link, setup, teardown)
 	add_fip(p, "10.0.0.50", "left", true);
 	add_fip(p, "fd00::50", "", false);
 	add_fip(p, "10.0.0.51", "", true);
-	add_fip(p, "10.0.0.1", "lo", true); /* is there, but on another one */
+	add_fip(p, "10.0.0.1", "lo", true); /* assigned, but on another interface */
 	add_fip(p, "10.0.0.1", "absent0", true);
 	p->w->config->monitors[0].interval_us = 3600 * USEC_PER_SEC;
 	shell("ip addr add 10.0.0.50/24 dev left && ip addr add fd00::50/64 dev left nodad");
@@ -204,13 +206,13 @@ TEST(floating_ip_presence_and_link, setup, teardown)
 	expect_error(p->w, 4, "10.0.0.1: no interface absent0");
 	for (uint16_t i = 2; i < 5; i++)
 		monitor_set_running(p->w->monitors, i, false, false);
-	/* taken away: noticed at once */
+	/* The removal of the address is detected immediately. */
 	shell("ip addr del 10.0.0.50/24 dev left");
 	p->w->read = p->w->n;
 	expect_error(p->w, 0, "10.0.0.50 is not on left");
 	shell("ip addr add 10.0.0.50/24 dev left");
 	(void)await_status(p->w, 0, MONITOR_NORMAL);
-	/* its link goes: only the one that asks for that fails */
+	/* When the link goes down, only the monitor with check_link fails. */
 	shell_there(p->net, "ip link set right down");
 	assert_string_equal(await_status(p->w, 0, MONITOR_ERROR)->text,
 			    "10.0.0.50 on left: no carrier");
@@ -220,7 +222,7 @@ TEST(floating_ip_presence_and_link, setup, teardown)
 			assert_int_equal(p->w->reports[i].status, MONITOR_NORMAL);
 }
 
-/* ---- servers behind a silent network ---- */
+/* ---- servers behind a network that drops packets ---- */
 
 TEST(tcp_and_http_time_out_on_packet_loss, setup, teardown)
 {
@@ -228,7 +230,7 @@ TEST(tcp_and_http_time_out_on_packet_loss, setup, teardown)
 	struct monitor_config *m = add_monitor(p->w, MONITOR_TCP);
 	struct monitor_stats stats;
 
-	/* a station that is not there: what is sent to it is lost */
+	/* No host has this MAC address, so all packets to it are lost. */
 	shell("ip neigh add 10.0.0.99 lladdr 02:00:00:00:00:99 dev left nud permanent");
 	m->address = unconst("10.0.0.99");
 	m->port = 80;

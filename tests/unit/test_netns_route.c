@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* pytest, all cases: netns */
-/* Routes and rules that go with a floating IP, against the real kernel. Root; see netns.h. */
+/* Tests the routes and rules of a floating IP against the real kernel. Needs root; see netns.h. */
 #include "tests/unit/netns.h"
 #include "net/internal.h"
 
 #define ROUTES_MAX 8
 
-/* A floating IP with what goes with it: "rule ..." or a route. */
+/* A floating IP with its routes and rules. In the tests, the text of a rule starts with "rule ". */
 struct routed_fip {
 	struct net_fip_config config;
 	struct net_route routes[ROUTES_MAX];
@@ -60,28 +60,34 @@ static void await_ip_output(struct netns_fixture *w, const char *ip_args, const 
 	}
 }
 
-/* They come before STARTED, and go with a stop; those of the node itself stay, and count again. */
+/*
+ * Routes are added before the STARTED event and removed by a stop. The node's own routes remain and
+ * then apply again.
+ */
 TEST(ipv4_routes_follow_floating_ip, netns_setup, netns_teardown)
 {
 	struct netns_fixture *w = *state;
 	ROUTED_FIP(routed, "10.0.0.99", "10.9.0.0/16 via 10.0.0.2", "default via 10.0.0.2",
-	     "default via 10.0.0.2 table 100 mtu 1400", "rule table main suppress_prefixlength 0",
-	     "rule table 100");
+		   "default via 10.0.0.2 table 100 mtu 1400",
+		   "rule table main suppress_prefixlength 0", "rule table 100");
 
 	add_host_addresses(w);
 	shell("ip route add default via 10.0.0.3");
 	start_routed_fip(w, 0, &routed);
 	assert_non_null(find_event(w, 0, NET_EVENT_STARTED, 0));
-	assert_true(ip_output_has("route", "10.9.0.0/16 via 10.0.0.2 dev left proto 72 src 10.0.0.99"));
+	assert_true(
+		ip_output_has("route", "10.9.0.0/16 via 10.0.0.2 dev left proto 72 src 10.0.0.99"));
 	assert_true(ip_output_has("route show table 100",
-			  "default via 10.0.0.2 dev left proto 72 src 10.0.0.99 mtu 1400"));
-	assert_true(ip_output_has("rule", "30000:\tfrom 10.0.0.99 lookup main suppress_prefixlength 0"));
+				  "default via 10.0.0.2 dev left proto 72 src 10.0.0.99 mtu 1400"));
+	assert_true(ip_output_has("rule",
+				  "30000:\tfrom 10.0.0.99 lookup main suppress_prefixlength 0"));
 	assert_true(ip_output_has("rule", "30001:\tfrom 10.0.0.99 lookup 100 proto 72"));
 	assert_true(ip_output_has("route get 8.8.8.8", "via 10.0.0.2 dev left src 10.0.0.99"));
-	run_for(w, 50); /* our own changes are no reason to do anything */
+	run_for(w, 50); /* the agent's own changes must trigger no repair */
 	assert_null(find_event(w, 0, NET_EVENT_ROUTE_RESTORED, 0));
 	assert_int_equal(net_fip_stop(w->net, 0), 0);
-	assert_false(ip_output_has("route show table all", "proto 72") || ip_output_has("rule", "proto 72"));
+	assert_false(ip_output_has("route show table all", "proto 72") ||
+		     ip_output_has("rule", "proto 72"));
 	assert_true(ip_output_has("route get 8.8.8.8", "via 10.0.0.3 dev left src 10.0.0.1"));
 }
 
@@ -89,25 +95,28 @@ TEST(ipv6_routes_follow_floating_ip, netns_setup, netns_teardown)
 {
 	struct netns_fixture *w = *state;
 	ROUTED_FIP(routed, "fd00::99", "default via fd00::2", "2001:db8::/32 via fe80::ff:fe00:2",
-	     "default via fd00::2 table 100", "rule table 100");
+		   "default via fd00::2 table 100", "rule table 100");
 
 	add_host_addresses(w);
 	shell("ip route add default via fd00::3");
 	start_routed_fip(w, 0, &routed);
 	assert_non_null(find_event(w, 0, NET_EVENT_STARTED, 0));
-	assert_true(ip_output_has("-6 route get 2003::1", "via fd00::2 dev left proto 72 src fd00::99"));
-	assert_true(ip_output_has("-6 route", "2001:db8::/32 via fe80::ff:fe00:2 dev left proto 72"));
+	assert_true(ip_output_has("-6 route get 2003::1",
+				  "via fd00::2 dev left proto 72 src fd00::99"));
+	assert_true(
+		ip_output_has("-6 route", "2001:db8::/32 via fe80::ff:fe00:2 dev left proto 72"));
 	assert_true(ip_output_has("-6 rule", "30000:\tfrom fd00::99 lookup 100 proto 72"));
-	shell("ip addr del fd00::99/128 dev left"); /* the kernel takes the source off the route */
+	shell("ip addr del fd00::99/128 dev left"); /* the kernel clears the route's source */
 	await_net_event(w, 0, NET_EVENT_REPAIRED, 0);
 	await_ip_output(w, "-6 route get 2003::1", "src fd00::99");
 	assert_null(find_event(w, 0, NET_EVENT_ROUTE_RESTORED, 0));
 	assert_int_equal(net_fip_stop(w->net, 0), 0);
-	assert_false(ip_output_has("-6 route show table all", "proto 72") || ip_output_has("-6 rule", "proto 72"));
+	assert_false(ip_output_has("-6 route show table all", "proto 72") ||
+		     ip_output_has("-6 rule", "proto 72"));
 	assert_true(ip_output_has("-6 route get 2003::1", "via fd00::3"));
 }
 
-/* Whatever removes them: they are back at once. */
+/* Routes and rules are restored immediately, however they were removed. */
 TEST(deleted_routes_are_restored, netns_setup, netns_teardown)
 {
 	struct netns_fixture *w = *state;
@@ -117,7 +126,7 @@ TEST(deleted_routes_are_restored, netns_setup, netns_teardown)
 
 	add_host_addresses(w);
 	start_routed_fip(w, 0, &routed);
-	shell("ip addr del 10.0.0.99/32 dev left"); /* the kernel removes the route with it */
+	shell("ip addr del 10.0.0.99/32 dev left"); /* the kernel also removes the route */
 	await_net_event(w, 0, NET_EVENT_REPAIRED, 0);
 	assert_true(ip_output_has("route", route));
 	assert_null(find_event(w, 0, NET_EVENT_ROUTE_RESTORED, 0));
@@ -133,7 +142,7 @@ TEST(deleted_routes_are_restored, netns_setup, netns_teardown)
 	assert_true(ip_output_has("rule", "from 10.0.0.99 lookup 100"));
 }
 
-/* What takes them away with the link or the subnet gives them back. */
+/* Routes that vanish with the link or the subnet are restored when it returns. */
 TEST(routes_return_with_link_or_subnet, netns_setup, netns_teardown)
 {
 	struct netns_fixture *w = *state;
@@ -156,23 +165,24 @@ TEST(routes_return_with_link_or_subnet, netns_setup, netns_teardown)
 	shell("ip addr add 10.0.0.1/24 dev left");
 	await_net_event(w, 0, NET_EVENT_ROUTE_RESTORED, 1);
 	assert_null(net_fip_get_missing_route(w->net, 0));
-	assert_true(ip_output_has("route", "10.9.0.0/16 via 10.0.0.2 dev left proto 72 src 10.0.0.99"));
+	assert_true(
+		ip_output_has("route", "10.9.0.0/16 via 10.0.0.2 dev left proto 72 src 10.0.0.99"));
 }
 
-/* One that cannot be added fails the start, and leaves nothing. */
+/* A route that cannot be added fails the start, and nothing is left behind. */
 TEST(unusable_route_fails_start, netns_setup, netns_teardown)
 {
 	struct netns_fixture *w = *state;
 	ROUTED_FIP(routed, "10.0.0.99", "10.9.0.0/16 via 10.0.0.2", "rule table 7",
-	     "10.8.0.0/16 via 10.7.0.9");
+		   "10.8.0.0/16 via 10.7.0.9");
 	ROUTED_FIP(taken, "fd00::99", "2001:db8::/32 via fd00::2 metric 5");
 
 	add_host_addresses(w);
 	start_routed_fip(w, 0, &routed);
 	assert_string_equal(await_net_event(w, 0, NET_EVENT_FAILED, 0)->text,
 			    "route 10.8.0.0/16 via 10.7.0.9: Network is unreachable");
-	assert_false(interface_has_address("left", "10.0.0.99/32") || ip_output_has("route", "proto 72") ||
-		     ip_output_has("rule", "proto 72"));
+	assert_false(interface_has_address("left", "10.0.0.99/32") ||
+		     ip_output_has("route", "proto 72") || ip_output_has("rule", "proto 72"));
 	shell("ip route add 2001:db8::/32 via fd00::3 metric 5");
 	start_routed_fip(w, 1, &taken);
 	assert_string_equal(
@@ -181,12 +191,14 @@ TEST(unusable_route_fails_start, netns_setup, netns_teardown)
 	assert_true(ip_output_has("-6 route", "2001:db8::/32 via fd00::3 dev left metric 5"));
 }
 
-/* Several floating IPs with the same routes: each has them for as long as it is there. */
+/* If several floating IPs have the same routes, each keeps them for as long as it is running. */
 TEST(routes_shared_by_floating_ips, netns_setup, netns_teardown)
 {
 	struct netns_fixture *w = *state;
-	ROUTED_FIP(a, "10.0.0.98", "default via 10.0.0.2", "rule from all to 10.9.0.0/16 table 100");
-	ROUTED_FIP(b, "10.0.0.99", "default via 10.0.0.2", "rule from all to 10.9.0.0/16 table 100");
+	ROUTED_FIP(a, "10.0.0.98", "default via 10.0.0.2",
+		   "rule from all to 10.9.0.0/16 table 100");
+	ROUTED_FIP(b, "10.0.0.99", "default via 10.0.0.2",
+		   "rule from all to 10.9.0.0/16 table 100");
 	ROUTED_FIP(a6, "fd00::98", "default via fd00::2");
 	ROUTED_FIP(b6, "fd00::99", "default via fd00::2");
 
@@ -205,10 +217,11 @@ TEST(routes_shared_by_floating_ips, netns_setup, netns_teardown)
 	assert_null(find_event(w, 3, NET_EVENT_ROUTE_RESTORED, 0));
 	assert_int_equal(net_fip_stop(w->net, 1), 0);
 	assert_int_equal(net_fip_stop(w->net, 3), 0);
-	assert_false(ip_output_has("route show table all", "proto 72") || ip_output_has("rule", "proto 72"));
+	assert_false(ip_output_has("route show table all", "proto 72") ||
+		     ip_output_has("rule", "proto 72"));
 }
 
-/* What changes while the address stays: the rest is never away. */
+/* The routes and rules can be changed without removing the address. */
 TEST(routes_change_while_address_stays, netns_setup, netns_teardown)
 {
 	struct netns_fixture *w = *state;
@@ -225,7 +238,8 @@ TEST(routes_change_while_address_stays, netns_setup, netns_teardown)
 	assert_false(ip_output_has("route", "proto 72") || ip_output_has("rule", "proto 72"));
 }
 
-static void check_takeover(struct netns_fixture *w, const struct routed_fip *routed, const struct routed_fip *other)
+static void check_takeover(struct netns_fixture *w, const struct routed_fip *routed,
+			   const struct routed_fip *other)
 {
 	char changes[] = "/tmp/holdfast-route.XXXXXX";
 	int fd = mkstemp(changes);
@@ -233,12 +247,12 @@ static void check_takeover(struct netns_fixture *w, const struct routed_fip *rou
 	assert_true(fd >= 0);
 	start_routed_fip(w, 0, routed);
 	start_routed_fip(w, 1, other);
-	w->net = net_free(w->net); /* as if it were killed */
+	w->net = net_free(w->net); /* as if the agent had been killed */
 	shell("ip route add 10.7.0.0/16 via 10.0.0.2 proto 73");
 	shell("(ip monitor route rule >%s & echo $! >%s.pid); sleep 0.2", changes, changes);
 	assert_int_equal(net_new(&w->net), 0);
 	start_routed_fip(w, 0, routed);
-	assert_true(net_kernel_has_ifa_proto(w->net)); /* by which the other one is found */
+	assert_true(net_kernel_has_ifa_proto(w->net)); /* needed to find the orphaned address */
 	assert_int_equal(net_remove_orphans(w->net, NULL, 0), 1);
 	shell("sleep 0.1; kill $(cat %s.pid); ! grep Deleted.*100.*72 %s || { cat %s; false; }",
 	      changes, changes, changes);
@@ -246,21 +260,28 @@ static void check_takeover(struct netns_fixture *w, const struct routed_fip *rou
 	close(fd);
 }
 
-/* The next agent takes over what it needs without a gap, and removes the rest, but of others. */
+/*
+ * The next agent adopts the routes it needs without interruption and removes the rest. It leaves
+ * the routes of other programs alone.
+ */
 TEST(next_agent_adopts_or_removes_routes, netns_setup, netns_teardown)
 {
 	struct netns_fixture *w = *state;
 	ROUTED_FIP(routed, "10.0.0.99", "default via 10.0.0.2 table 100", "rule table 100");
 	ROUTED_FIP(plan6, "fd00::99", "default via fd00::2 table 100", "rule table 100");
-	ROUTED_FIP(other, "fd00::97", "2001:db8::/32 via fd00::2", "rule table 7", "default table 7");
+	ROUTED_FIP(other, "fd00::97", "2001:db8::/32 via fd00::2", "rule table 7",
+		   "default table 7");
 
 	add_host_addresses(w);
 	check_takeover(w, &routed, &other);
-	assert_true(ip_output_has("route show table 100", "default via 10.0.0.2 dev left proto 72"));
-	assert_false(ip_output_has("-6 route show table all", "proto 72") || ip_output_has("-6 rule", "proto 72"));
+	assert_true(
+		ip_output_has("route show table 100", "default via 10.0.0.2 dev left proto 72"));
+	assert_false(ip_output_has("-6 route show table all", "proto 72") ||
+		     ip_output_has("-6 rule", "proto 72"));
 	assert_int_equal(net_fip_stop(w->net, 0), 0);
 	check_takeover(w, &plan6, &other);
-	assert_true(ip_output_has("-6 route show table 100", "default via fd00::2 dev left proto 72"));
+	assert_true(
+		ip_output_has("-6 route show table 100", "default via fd00::2 dev left proto 72"));
 	assert_false(ip_output_has("-6 route", "proto 72") || ip_output_has("-6 rule", "lookup 7"));
 }
 
@@ -269,7 +290,10 @@ static int ignore_message(const struct nlmsghdr *, void *)
 	return 0;
 }
 
-/* As IPv6 with ipv6.disable=1: nothing is left there, and no stop fails for it. */
+/*
+ * As with IPv6 under ipv6.disable=1: an unsupported family has no routes, and must not make a stop
+ * fail.
+ */
 TEST(unsupported_family_is_no_error, netns_setup, netns_teardown)
 {
 	const struct net_route like = {.rule = true, .to.family = AF_IPX};
@@ -278,7 +302,7 @@ TEST(unsupported_family_is_no_error, netns_setup, netns_teardown)
 	assert_int_equal(netlink_dump_routes(&w->net->netlink, &like, ignore_message, NULL), 0);
 }
 
-/* A router with very many routes that change all the time: none of them wakes us. */
+/* On a router with many constantly changing routes, unrelated changes must not wake the agent. */
 TEST(unrelated_route_changes_cause_no_wakeup, netns_setup, netns_teardown)
 {
 	struct netns_fixture *w = *state;
@@ -305,9 +329,12 @@ int main(void)
 	return tests_run(NULL, NULL);
 }
 
-/* ---- the routes of the node (rule G36) ---- */
+/* ---- the node's own routes (G36) ---- */
 
-/* Case ocf-3: what IPsrcaddr does, and other forms of routes with the floating IP as source. */
+/*
+ * Routes that use the floating IP as their source, such as those that IPsrcaddr creates, survive
+ * its removal (case ocf-3).
+ */
 TEST(removal_keeps_routes, netns_setup, netns_teardown)
 {
 	struct netns_fixture *w = *state;
@@ -327,9 +354,10 @@ TEST(removal_keeps_routes, netns_setup, netns_teardown)
 		      "route replace default via 10.0.0.3 src " V4 " table 7\nE");
 		w->log_n = 0;
 		assert_int_equal(net_fip_stop(w->net, 0), 0);
-		assert_true(ip_output_has("route",
-				  "10.0.0.0/24 dev left proto kernel scope link src 10.0.0.1"));
-		assert_true(ip_output_has("route", "default via 10.0.0.2 dev left onlink mtu 1400"));
+		assert_true(ip_output_has(
+			"route", "10.0.0.0/24 dev left proto kernel scope link src 10.0.0.1"));
+		assert_true(
+			ip_output_has("route", "default via 10.0.0.2 dev left onlink mtu 1400"));
 		assert_true(ip_output_has("route", "10.1.0.0/16 dev left scope link metric 5"));
 		assert_true(ip_output_has("route", "10.2.0.0/16 via 10.1.0.1 dev left"));
 		assert_true(ip_output_has("route show 10.3.0.0/16", "nexthop via 10.0.0.3"));
@@ -339,8 +367,10 @@ TEST(removal_keeps_routes, netns_setup, netns_teardown)
 	}
 }
 
-/* The subnet of a floating IP goes with it if the node has no address there. The routes of a link
- * without carrier are restored too, and those of IPv6 stay by themselves. */
+/*
+ * The subnet route of a floating IP is removed with it if the node has no address in that subnet.
+ * Routes over a link without carrier are restored too. The kernel keeps IPv6 routes by itself.
+ */
 TEST(removal_keeps_only_routes_of_the_node, netns_setup, netns_teardown)
 {
 	struct netns_fixture *w = *state;
@@ -362,7 +392,7 @@ TEST(removal_keeps_only_routes_of_the_node, netns_setup, netns_teardown)
 	assert_true(ip_output_has("-6 route", "default via fd00::2"));
 }
 
-/* The key `source` adds routes of its own, and follows a change of the gateway. */
+/* The configuration key `source` adds routes, which follow a change of the gateway. */
 TEST(source_address, netns_setup, netns_teardown)
 {
 	static const struct {
@@ -398,6 +428,7 @@ TEST(source_address, netns_setup, netns_teardown)
 		assert_true(ip_output_has(get, source));
 		assert_int_equal(net_fip_stop(w->net, 0), 0);
 		assert_true(ip_output_has(get, format_text("src %s ", f->local)));
-		assert_false(ip_output_has("route", "proto 72") || ip_output_has("-6 route", "proto 72"));
+		assert_false(ip_output_has("route", "proto 72") ||
+			     ip_output_has("-6 route", "proto 72"));
 	}
 }

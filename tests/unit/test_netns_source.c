@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* pytest, all cases: netns */
-/* A node's own address stays the source of its connections. */
+/*
+ * Tests that the node's own address, not a floating IP, remains the source of outgoing connections.
+ */
 #include "tests/unit/fip_world.h"
 
 static void start_on_left(struct netns_fixture *w, uint16_t fip, const char *ip, uint8_t prefix)
@@ -14,8 +16,10 @@ static bool is_source(const char *to, const char *node_address)
 	return succeeds("ip route get %s | grep -qF ' src %s '", to, node_address);
 }
 
-/* Of an address on the link, one behind a gateway, one that the link itself leads to, and one
- * behind a gateway of no subnet. */
+/*
+ * Checks four destinations: in the subnet, behind a gateway, on a device route, and behind an
+ * onlink gateway outside every subnet.
+ */
 static bool is_source_of_all(const char *node_address)
 {
 	return is_source("10.0.0.2", node_address) && is_source("8.8.8.8", node_address) &&
@@ -34,7 +38,7 @@ static void await_source(struct netns_fixture *w, const char *node_address)
 	"ip route replace 9.0.0.0/8 dev left &&"                   \
 	"ip route replace 7.0.0.0/8 via 172.31.1.1 dev left onlink"
 
-/* The node has `own`; then `ip addr` is called with `first`, and with `second`. */
+/* The node starts with `node_address`. Then `ip addr` is run with `first` and with `second`. */
 static const struct change {
 	const char *node_address, *first, *second, *expected_source;
 } changes[] = {
@@ -46,8 +50,9 @@ static const struct change {
 	{"10.0.0.1/32", "flush", "add 10.0.0.1/24", "10.0.0.1"},
 };
 
-/* With `pause` ours are put back before the own address is. */
-static void check_source_after_changes(struct netns_fixture *w, bool promote, bool pause, uint8_t prefix)
+/* With `pause`, the floating IPs are restored before the node's address returns. */
+static void check_source_after_changes(struct netns_fixture *w, bool promote, bool pause,
+				       uint8_t prefix)
 {
 	add_remote_address(w, "10.0.0.2");
 	shell("echo %d >/proc/sys/net/ipv4/conf/left/promote_secondaries", promote);
@@ -55,10 +60,12 @@ static void check_source_after_changes(struct netns_fixture *w, bool promote, bo
 		bool new_one_first = strstr(c->first, "add");
 
 		if (new_one_first && !promote)
-			continue; /* the kernel takes the new address away with the old one */
+			continue; /* the kernel would remove the new address with the old one */
 		if (strstr(c->node_address, "/32") && prefix != 0 && prefix != 32)
-			continue; /* no address of the node in our subnet: see own_elsewhere */
-		shell("ip addr flush dev left && ip addr add %s dev left && " ROUTES, c->node_address);
+			/* the node has no address in the subnet; tested separately below */
+			continue;
+		shell("ip addr flush dev left && ip addr add %s dev left && " ROUTES,
+		      c->node_address);
 		w->log_n = 0;
 		start_on_left(w, 0, V4, prefix);
 		start_on_left(w, 1, "10.0.0.98", prefix);
@@ -68,7 +75,7 @@ static void check_source_after_changes(struct netns_fixture *w, bool promote, bo
 			run_for(w, 30);
 		shell("ip addr %s dev left && " ROUTES, c->second);
 		await_source(w, c->expected_source);
-		run_for(w, 50); /* and it stays so */
+		run_for(w, 50); /* the source must remain stable */
 		assert_true(is_source_of_all(c->expected_source));
 		assert_true(accepts_tcp(w, V4) && accepts_tcp(w, "10.0.0.98"));
 		shell("test $(ip -o addr show dev left | grep -c 'inet 10.0.0.9[89]/') = 2");
@@ -80,9 +87,9 @@ static void check_source_after_changes(struct netns_fixture *w, bool promote, bo
 	shell("grep -q %d /proc/sys/net/ipv4/conf/left/promote_secondaries", promote);
 }
 
-#define CHANGES_TEST(name, promote, pause, prefix)          \
-	BARE_TEST(name)                                     \
-	{                                                   \
+#define CHANGES_TEST(name, promote, pause, prefix)                     \
+	BARE_TEST(name)                                                \
+	{                                                              \
 		check_source_after_changes(w, promote, pause, prefix); \
 	}
 
@@ -93,7 +100,10 @@ CHANGES_TEST(prefix_32, false, true, 32)
 CHANGES_TEST(prefix_unspecified, true, true, 0)
 CHANGES_TEST(prefix_16, false, true, 16)
 
-/* The kernel removes a route when its source is gone, be it for a moment. */
+/*
+ * A floating IP must not be removed even briefly, because the kernel would delete the routes that
+ * use it as their source.
+ */
 BARE_TEST(reordering_never_removes_floating_ip)
 {
 	start_on_left(w, 0, V4, 24);
@@ -108,8 +118,10 @@ BARE_TEST(reordering_never_removes_floating_ip)
 	assert_null(find_event(w, 1, NET_EVENT_REPAIRED, 0));
 }
 
-/* Where the node has no address of its own in the subnet, ours brings the route, and is the only
- * one that can be the source there. */
+/*
+ * If the node has no address in the subnet, the floating IP provides the subnet route and is the
+ * only possible source for it.
+ */
 BARE_TEST(node_address_in_other_subnet)
 {
 	shell("ip addr add 192.168.0.1/24 dev left");
@@ -125,12 +137,12 @@ BARE_TEST(node_address_in_other_subnet)
 	}
 }
 
-/* Of IPv6 it is deprecated, and stays so when its lifetime is renewed. */
+/* An IPv6 floating IP is deprecated, and stays so when its lifetime is renewed. */
 BARE_TEST(ipv6_floating_ip_stays_deprecated)
 {
 	start_fip(w, 0, FIP(V6, .interface = "left", .prefix = 64, .lifetime_s = 3));
 	shell("ip -6 route add default via fd00::2 dev left");
-	assert_true(is_source("fd00::2", V6)); /* there is no other */
+	assert_true(is_source("fd00::2", V6)); /* there is no other address */
 	for (int i = 0; i < 3; i++) {
 		shell("ip addr add fd00::1/64 dev left nodad");
 		assert_true(is_source("fd00::2", "fd00::1") && is_source("2001:db8::1", "fd00::1"));
@@ -149,7 +161,7 @@ static uint64_t cpu_us(void)
 	return (uint64_t)t.tv_sec * USEC_PER_SEC + (uint64_t)t.tv_nsec / 1000;
 }
 
-/* The most that there can be: the loop goes on meanwhile. */
+/* With the maximum number of floating IPs, the event loop keeps running during the reordering. */
 BARE_TEST(reorder_maximum_number)
 {
 	uint64_t longest = 0, total = 0;

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Tests the OCF resource type: agent paths, environment, metadata and configuration checks. */
 #include "resource/ocf.h"
 
 #include "resource/env.h"
@@ -13,7 +14,7 @@
 TEST(agent_name_maps_to_path)
 {
 	static const struct {
-		const char *agent, *path; /* NULL: refused */
+		const char *agent, *path; /* path is NULL if the name is invalid */
 	} table[] = {
 		{"heartbeat:IPaddr2", OCF_AGENT_DIR "/heartbeat/IPaddr2"},
 		{"ocf:heartbeat:IPaddr2", OCF_AGENT_DIR "/heartbeat/IPaddr2"},
@@ -130,25 +131,29 @@ TEST(parse_metadata)
 	char errmsg[EVENT_TEXT_SIZE] = "";
 
 	assert_int_equal(
-		parse_metadata(XML("<parameter name=\"ip\" required=\"1\"><content type=\"string\"/>"
-			  "</parameter><parameter name=\"nic\" required=\"1\">"
-			  "<content default=\"eth0\"/></parameter>",
-			  "<action name=\"start\" timeout=\"40s\"/>"
-			  "<action name=\"stop\" timeout=\"1m\"/>"
-			  "<action name=\"monitor\" timeout=\"60s\" depth=\"30\"/>"
-			  "<action name=\"monitor\" depth=\"10\" interval=\"2m\" timeout=\"20\"/>"
-			  "<action name=\"monitor\" role=\"Promoted\" interval=\"1s\"/>"
-			  "<action name=\"monitor\" interval=\"10\" timeout=\"20s\"/>"
-			  "<action name=\"monitor\" role=\"Unpromoted\" interval=\"2s\"/>"
-			  "<action name=\"validate-all\"/>"),
-		      &meta, errmsg),
+		parse_metadata(
+			XML("<parameter name=\"ip\" required=\"1\"><content type=\"string\"/>"
+			    "</parameter><parameter name=\"nic\" required=\"1\">"
+			    "<content default=\"eth0\"/></parameter>",
+			    "<action name=\"start\" timeout=\"40s\"/>"
+			    "<action name=\"stop\" timeout=\"1m\"/>"
+			    "<action name=\"monitor\" timeout=\"60s\" depth=\"30\"/>"
+			    "<action name=\"monitor\" depth=\"10\" interval=\"2m\" timeout=\"20\"/>"
+			    "<action name=\"monitor\" role=\"Promoted\" interval=\"1s\"/>"
+			    "<action name=\"monitor\" interval=\"10\" timeout=\"20s\"/>"
+			    "<action name=\"monitor\" role=\"Unpromoted\" interval=\"2s\"/>"
+			    "<action name=\"validate-all\"/>"),
+			&meta, errmsg),
 		0);
 	assert_int_equal(meta.n_parameters, 2);
 	assert_true(meta.parameters[0].required && !meta.parameters[1].required);
 	assert_int_equal(meta.start_s, 40);
 	assert_int_equal(meta.stop_s, 60);
 	assert_true(meta.validates && !meta.by_role);
-	/* without an interval it is no regular one, and a role is for other resources */
+	/*
+	 * Monitor actions without an interval are not periodic, and those with a role are for
+	 * promotable clones.
+	 */
 	assert_int_equal(meta.n_checks, 2);
 	assert_int_equal(meta.checks[0].depth, 0);
 	assert_int_equal(meta.checks[0].interval_s, 10);
@@ -157,16 +162,20 @@ TEST(parse_metadata)
 	assert_int_equal(meta.checks[1].timeout_s, 20);
 }
 
-/* As conntrackd: what is only started is what such agents call unpromoted. */
+/*
+ * Some agents, such as conntrackd, have only monitor actions with a role. A plain started resource
+ * then uses the Unpromoted one.
+ */
 TEST(metadata_with_roles_only)
 {
 	static struct ocf_metadata meta;
 	char errmsg[EVENT_TEXT_SIZE] = "";
 
 	assert_int_equal(
-		parse_metadata(XML("", "<action name=\"monitor\" role=\"Unpromoted\" interval=\"20s\"/>"
-			      "<action name=\"monitor\" role=\"Promoted\" interval=\"10s\"/>"),
-		      &meta, errmsg),
+		parse_metadata(XML("",
+				   "<action name=\"monitor\" role=\"Unpromoted\" interval=\"20s\"/>"
+				   "<action name=\"monitor\" role=\"Promoted\" interval=\"10s\"/>"),
+			       &meta, errmsg),
 		0);
 	assert_true(meta.by_role);
 	assert_int_equal(meta.n_checks, 1);
@@ -193,7 +202,7 @@ TEST(invalid_metadata_is_rejected)
 
 /* ---- config check ---- */
 
-/* Against the agents of this machine, where they are installed. */
+/* Uses the resource agents installed on this machine, and is skipped if there are none. */
 TEST(config_check_uses_agent_metadata)
 {
 	static const char text[] =
@@ -219,7 +228,8 @@ TEST(config_check_uses_agent_metadata)
 
 	if (access(OCF_AGENT_DIR "/heartbeat/IPaddr2", X_OK) < 0)
 		skip();
-	(void)!mkdir("/run/resource-agents", 0755); /* as at boot, which a container has not had */
+	/* normally created at boot, but not in a container */
+	(void)!mkdir("/run/resource-agents", 0755);
 	assert_int_equal(config_load_text("test", text, &config, &report), 0);
 	report = (struct config_report){0};
 	resource_check_on_machine(config, &report);
@@ -235,7 +245,7 @@ TEST(config_check_uses_agent_metadata)
 	(void)config_free(config);
 }
 
-/* The monitor process asks without a second thought. */
+/* The monitor process relies on this without checking for NULL. */
 TEST(checked_types_have_health_check)
 {
 	for (size_t i = 0; resource_types[i]; i++)

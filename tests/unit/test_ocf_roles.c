@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Values of OCF agents, what a node may believe of them, and who is promoted (docs/roles.md). */
+/*
+ * Tests the node attributes of OCF agents, when a node may trust them, and which node is promoted
+ * (docs/roles.md).
+ */
 #include "ocf/call.h"
 #include "ocf/judge.h"
 #include "tests/unit/test.h"
@@ -9,7 +12,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Nodes are letters here. All have one vote, and are in their first life. */
+/* Each letter is a node name. Every node has one vote and incarnation 1. */
 static json_t *make_name_list(const char *letters)
 {
 	json_t *list = json_array();
@@ -28,12 +31,13 @@ static json_t *make_status(const char *nodes, const char *members, int epoch)
 							       1, "votes", 1, "incarnation", 1,
 							       "mode", "online"));
 	return json_pack("{s:b, s:{s:i, s:o}, s:o, s:[{s:s, s:o}], s:[{s:s, s:s, s:o}]}",
-			 "lease_valid", 1, "view", "epoch", epoch, "members", make_name_list(members),
-			 "servers", servers, "groups", "name", "g", "servers", make_name_list(nodes),
-			 "resources", "name", "db", "group", "g", "standby", make_name_list(members));
+			 "lease_valid", 1, "view", "epoch", epoch, "members",
+			 make_name_list(members), "servers", servers, "groups", "name", "g",
+			 "servers", make_name_list(nodes), "resources", "name", "db", "group", "g",
+			 "standby", make_name_list(members));
 }
 
-/* Current in epoch 5. */
+/* Returns attributes that were current on the nodes in `letters` in epoch 5. */
 static json_t *make_attrs_known_by(const char *letters, int incarnation)
 {
 	json_t *values = attrs_new(), *incarnations = json_object();
@@ -68,7 +72,8 @@ TEST(attributes_are_current)
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		_cleanup_json_ json_t *status =
 			make_status(cases[i].nodes, cases[i].members, cases[i].epoch);
-		_cleanup_json_ json_t *values = make_attrs_known_by(cases[i].last, cases[i].restarted ? 2 : 1);
+		_cleanup_json_ json_t *values =
+			make_attrs_known_by(cases[i].last, cases[i].restarted ? 2 : 1);
 		_cleanup_json_ json_t *knowing = make_name_list(cases[i].knowing);
 
 		(void)json_object_set_new(status, "alone", json_boolean(cases[i].alone));
@@ -81,7 +86,8 @@ TEST(attributes_are_current)
 TEST(attributes_are_current_by_quorum_disk)
 {
 	_cleanup_json_ json_t *status = make_status("ab", "b", 30), *knowing = make_name_list("b");
-	_cleanup_json_ json_t *values = make_attrs_known_by("ab", 1), *restarted = make_attrs_known_by("ab", 2);
+	_cleanup_json_ json_t *values = make_attrs_known_by("ab", 1),
+			      *restarted = make_attrs_known_by("ab", 2);
 
 	(void)json_object_set_new(status, "disk_epoch", json_null());
 	assert_false(ocf_attrs_are_current(&(struct ocf_context){"db", status, values}, knowing));
@@ -89,13 +95,15 @@ TEST(attributes_are_current_by_quorum_disk)
 	assert_false(ocf_attrs_are_current(&(struct ocf_context){"db", status, values}, knowing));
 	(void)json_object_set_new(status, "disk_epoch", json_integer(5));
 	assert_true(ocf_attrs_are_current(&(struct ocf_context){"db", status, values}, knowing));
-	assert_false(ocf_attrs_are_current(&(struct ocf_context){"db", status, restarted}, knowing));
+	assert_false(
+		ocf_attrs_are_current(&(struct ocf_context){"db", status, restarted}, knowing));
 }
 
 TEST(attributes_stay_current_in_same_view)
 {
 	_cleanup_json_ json_t *same = make_status("ab", "a", 5), *later = make_status("ab", "a", 6);
-	_cleanup_json_ json_t *other = make_status("ab", "b", 5), *values = make_attrs_known_by("a", 1);
+	_cleanup_json_ json_t *other = make_status("ab", "b", 5),
+			      *values = make_attrs_known_by("a", 1);
 
 	assert_true(ocf_attrs_still_current(&(struct ocf_context){"db", same, values}));
 	assert_false(ocf_attrs_still_current(&(struct ocf_context){"db", later, values}));
@@ -110,9 +118,9 @@ TEST(merge_prefers_newer_epoch)
 	attrs_set(here, TRANSIENT_ATTR("b", "score"), "100", 3);
 	attrs_set(here, PERMANENT_ATTR("b", "data"), "good", 3);
 	attrs_merge(away, here);
-	attrs_set(away, TRANSIENT_ATTR("b", "score"), "101", 0); /* it writes more often, */
+	attrs_set(away, TRANSIENT_ATTR("b", "score"), "101", 0); /* `away` has more writes */
 	attrs_set(away, TRANSIENT_ATTR("b", "score"), "102", 0);
-	attrs_clear_transient(here, "b", 4); /* but in an older epoch */
+	attrs_clear_transient(here, "b", 4); /* but `here` has a newer epoch */
 	attrs_merge(away, here);
 	assert_null(attrs_get(away, TRANSIENT_ATTR("b", "score")));
 	assert_string_equal(attrs_get(away, PERMANENT_ATTR("b", "data")), "good");
@@ -136,7 +144,7 @@ TEST(promotion_eligibility)
 	assert_int_equal(ocf_check_promotability(s, "a"), UNPROMOTABLE_LOW_SCORE);
 	attrs_set(v, TRANSIENT_ATTR("a", "master-db"), "100", 5);
 	attrs_set(v, TRANSIENT_ATTR("b", "master-db"), "100", 5);
-	attrs_set(v, TRANSIENT_ATTR("c", "master-db"), "1000", 5); /* no member */
+	attrs_set(v, TRANSIENT_ATTR("c", "master-db"), "1000", 5); /* c is not a member */
 	assert_int_equal(ocf_check_promotability(s, "a"), PROMOTABLE);
 	assert_null(ocf_find_better_candidate(s, "a", false, false));
 	assert_string_equal(ocf_find_better_candidate(s, "a", true, false), "b");
@@ -151,7 +159,7 @@ TEST(promotion_eligibility)
 	assert_int_equal(ocf_check_promotability(s, "b"), PROMOTABLE);
 }
 
-/* As "VERB LIFETIME NODE NAME VALUE"; "-": none is named. */
+/* `expected` has the form "VERB LIFETIME NODE NAME VALUE", with "-" for an absent field. */
 static void assert_parsed_call(enum attr_tool tool, const char *line, const char *expected)
 {
 	char words[200], got[200] = "refused", *argv[20], *rest = words;
@@ -173,8 +181,10 @@ TEST(parse_attribute_tool_arguments)
 	assert_parsed_call(TOOL_CRM_ATTRIBUTE, "-l forever -N a -n s -v LATEST", "= f a s LATEST");
 	assert_parsed_call(TOOL_CRM_ATTRIBUTE, "-N a -n s -G -q", "? f a s -");
 	assert_parsed_call(TOOL_CRM_ATTRIBUTE, "-p -v -INFINITY", "= r - - -INFINITY");
-	assert_parsed_call(TOOL_CRM_ATTRIBUTE, "--type crm_config --name i -s set -v a -q", "= f  i a");
-	assert_parsed_call(TOOL_CRM_ATTRIBUTE, "-p db -v 100 -N a", "= r a - 100"); /* agents of Debian 13 */
+	assert_parsed_call(TOOL_CRM_ATTRIBUTE, "--type crm_config --name i -s set -v a -q",
+			   "= f  i a");
+	/* as used by the agents in Debian 13 */
+	assert_parsed_call(TOOL_CRM_ATTRIBUTE, "-p db -v 100 -N a", "= r a - 100");
 	assert_parsed_call(TOOL_CRM_MASTER, "-N a -l reboot -D", "x r a - -");
 	assert_parsed_call(TOOL_ATTRD_UPDATER, "-p -n g -U 0-1-2", "= r - g 0-1-2");
 	assert_parsed_call(TOOL_ATTRD_UPDATER, "-p -N b -n g -Q", "? r b g -");

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What others do on this node with what Holdfast does not run here (rules G22, G30). The resources
- * are of a type of the test's own, which nobody tells of that. */
+/*
+ * Tests the detection of resources that run on this node although Holdfast has not started them
+ * here (G22, G30). The tests use a fake resource type that gets no notifications, so it must be
+ * probed.
+ */
 #include "resource/held.h"
 #include "resource/others.h"
 #include "resource/types.h"
@@ -21,7 +24,7 @@ struct fixture {
 	char directory[32];
 	sd_event *loop;
 	struct proc_jobs *jobs;
-	uint32_t operation; /* the last look */
+	uint32_t operation; /* of the last probe */
 	unsigned int n_probes, n_reports;
 	uint8_t found, priority;
 	bool anywhere;
@@ -58,7 +61,7 @@ static const struct resource_type fake_type = {
 	.can_probe_anywhere = fake_is_cluster_wide,
 };
 
-/* The linker takes it before that of resource/types.c. */
+/* The linker prefers this definition to the one in resource/types.c. */
 const struct resource_type *const resource_types[] = {&fake_type, NULL};
 
 static void on_core_event(const struct core_event *event, void *)
@@ -114,17 +117,17 @@ static int teardown(void **)
 static void open_resources(void)
 {
 	const struct resource_context host = {.types = resource_types,
-					   .config = f->config,
-					   .event = f->loop,
-					   .jobs = f->jobs,
-					   .post = on_core_event,
-					   .process_events = on_loop_iteration,
-					   .describe = describe_group};
+					      .config = f->config,
+					      .event = f->loop,
+					      .jobs = f->jobs,
+					      .post = on_core_event,
+					      .process_events = on_loop_iteration,
+					      .describe = describe_group};
 
 	assert_int_equal(resources_new(&host, f->directory, &f->resources), 0);
 }
 
-/* False: the agent was waiting for other things for a second. */
+/* Returns false if the event loop was idle for a second without starting a probe. */
 static bool wait_for_probe(void)
 {
 	unsigned int before = f->n_probes;
@@ -140,21 +143,22 @@ TEST(probe_results_are_reported, setup, teardown)
 	static const struct {
 		uint8_t result, found;
 	} cases[] = {{RESOURCE_RESULT_OK, UNMANAGED_RUNNING},
-		    {UNMANAGED_IN_USE, UNMANAGED_DISK_IN_USE},
-		    {RESOURCE_RESULT_FAILED, UNMANAGED_NONE}};
+		     {UNMANAGED_IN_USE, UNMANAGED_DISK_IN_USE},
+		     {RESOURCE_RESULT_FAILED, UNMANAGED_NONE}};
 
 	open_resources();
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		assert_true(wait_for_probe());
-		assert_int_equal(f->n_reports, i); /* nobody has to wait for the answer */
+		/* nothing is reported before the probe completes */
+		assert_int_equal(f->n_reports, i);
 		resources_report_result(f->resources, f->operation, cases[i].result, NULL);
 		assert_int_equal(f->n_reports, i + 1);
 		assert_int_equal(f->found, cases[i].found);
-		resources_reload(f->resources, f->config); /* so that it looks again */
+		resources_reload(f->resources, f->config); /* triggers another probe */
 	}
 	assert_true(wait_for_probe());
 	resources_report_result(f->resources, f->operation, RESOURCE_RESULT_UNCONFIRMED, NULL);
-	assert_int_equal(f->n_reports, 3); /* that says nothing new */
+	assert_int_equal(f->n_reports, 3); /* an unconfirmed result is not reported */
 }
 
 TEST(running_resource_is_not_probed, setup, teardown)
@@ -171,7 +175,7 @@ TEST(probing_on_non_hosting_node, setup, teardown)
 	f->priority = 0;
 	open_resources();
 	assert_false(wait_for_probe());
-	f->anywhere = true; /* its name stands for the same thing on all nodes */
+	f->anywhere = true; /* the name denotes the same object on all nodes */
 	resources_reload(f->resources, f->config);
 	assert_true(wait_for_probe());
 }

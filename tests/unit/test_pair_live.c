@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What a node knows of a pair of volumes, beside what is configured. */
+/* Tests a node's runtime state for a pair of volumes replicated between sites. */
 #include "tests/unit/api_world.h"
 
 #include <errno.h>
@@ -9,7 +9,7 @@ static char other_uuid[] = "b3368a67-85da-4512-85f3-64268f8c96d0";
 static struct config config;
 static struct pair_config *const pair = &config.pairs[0];
 
-/* The volume 7 is paired with one at the site 3. */
+/* Volume 7 is paired with a volume at site 3. */
 static int setup(void **)
 {
 	static struct daemon_context host = {.config = &config};
@@ -33,7 +33,7 @@ TEST(config_lookups, setup)
 	assert_null(pair_find_by_volume_id(&config, 3));
 	assert_string_equal(pair_mode_name(PAIR_SNAPSHOTS_ONLY), "SnapshotsOnly");
 	pair->until_s = 1;
-	assert_false(pair_state_from_config(pair).leaving); /* only the source can */
+	assert_false(pair_state_from_config(pair).leaving); /* only the source can be leaving */
 	pair->source = true;
 	assert_true(pair_state_from_config(pair).leaving);
 	assert_int_equal(pair_state_from_config(pair).term.number, 4);
@@ -43,13 +43,13 @@ TEST(site_disconnects_after_timeout)
 {
 	static struct remote_site_state remote_site;
 
-	assert_false(site_is_connected(&remote_site, (ha_time){1})); /* just after the boot */
+	assert_false(site_is_connected(&remote_site, (ha_time){1})); /* right after boot */
 	remote_site.at.us = 1;
 	assert_true(site_is_connected(&remote_site, (ha_time){SITE_TIMEOUT_US}));
 	assert_false(site_is_connected(&remote_site, (ha_time){SITE_TIMEOUT_US + 1}));
 }
 
-/* A key tells who has made it, and is good for a while; a site that has used it stays. */
+/* A pairing key identifies its issuer and expires. A site that has used the key stays valid. */
 TEST(pairing_key_contents_and_expiry, setup)
 {
 	struct site_config *site = &config.sites[0];
@@ -74,7 +74,9 @@ TEST(pairing_key_contents_and_expiry, setup)
 	assert_true(site_is_paired_or_pending(site, 6 * USEC_PER_SEC));
 }
 
-/* Terms begin anew with each pair: an old one would give the volume to the other site. */
+/*
+ * Terms restart with each new pair. A term of the old pair would hand the volume to the other site.
+ */
 TEST(new_pair_resets_term, setup)
 {
 	struct pair_runtime *live = pair_get_runtime(&api, 7);
@@ -93,8 +95,10 @@ TEST(new_pair_resets_term, setup)
 	assert_false(pair_get_runtime(&api, 7)->has_remote);
 }
 
-/* Another site tells numbers that nothing can follow, or claims a volume that was offered to a
- * third one: it was told of that, too, but not of the key. */
+/*
+ * A malicious site reports a term that cannot be incremented, or claims a volume that was offered
+ * to a third site. It has seen the offer, but does not have the key.
+ */
 TEST(untrusted_remote_claims_are_ignored, setup)
 {
 	struct remote_site_state *remote_site = site_get_remote_state(&api, 3);
@@ -111,23 +115,30 @@ TEST(untrusted_remote_claims_are_ignored, setup)
 	pair_hash_offered_uuid(uuid, remote->uuid);
 	assert_string_not_equal(remote->uuid, uuid);
 	assert_true(site_is_valid_uuid(remote->uuid));
-	assert_null(site_find_pair_report(remote_site, uuid)); /* as if it had used the key */
+	/* it pretends to have used the key */
+	assert_null(site_find_pair_report(remote_site, uuid));
 	remote->waiting = true;
-	assert_ptr_equal(site_find_pair_report(remote_site, uuid), remote); /* who has the key sees it */
+	/* the holder of the key can see the offer */
+	assert_ptr_equal(site_find_pair_report(remote_site, uuid), remote);
 }
 
-/* Who reads of a split has to stop services at once: that needs evidence. */
+/*
+ * An administrator who sees a split brain has to stop services at once, so it is reported as
+ * certain only with evidence.
+ */
 TEST(split_brain_seen_by_old_source)
 {
-	/* this site was in use when the other one was made the source */
-	const struct pair_local_state local = {.term = {.number = 1, .source = true}, .diverged = true};
-	struct pair_runtime live = {.has_remote = true, .remote.term = {.number = 2, .source = true}};
+	/* This site was in use when the other one was made the source. */
+	const struct pair_local_state local = {.term = {.number = 1, .source = true},
+					       .diverged = true};
+	struct pair_runtime live = {.has_remote = true,
+				    .remote.term = {.number = 2, .source = true}};
 	struct volume_pair_report report = {.up = true, .ahead = true};
 
 	assert_int_equal(pair_detect_split(&live, &report, &local), PAIR_SPLIT_POSSIBLE);
 	report.written = true;
 	assert_int_equal(pair_detect_split(&live, &report, &local), PAIR_SPLIT_CERTAIN);
-	report = (struct volume_pair_report){.up = true, .split = true}; /* DRBD has compared */
+	report = (struct volume_pair_report){.up = true, .split = true}; /* detected by DRBD */
 	assert_int_equal(pair_detect_split(&live, &report, &local), PAIR_SPLIT_CERTAIN);
 	live.has_remote = false;
 	assert_int_equal(pair_detect_split(&live, &report, &local), PAIR_SPLIT_CERTAIN);
@@ -135,19 +146,21 @@ TEST(split_brain_seen_by_old_source)
 	assert_int_equal(pair_detect_split(&live, &report, &local), PAIR_SPLIT_NONE);
 }
 
-/* The same, seen by the one that was made the source. */
+/* The same situation, seen from the site that was made the source. */
 TEST(split_brain_seen_by_new_source)
 {
 	const struct pair_local_state local = {.term = {.number = 2, .source = true}};
 	const struct volume_pair_report report = {.up = true};
-	struct pair_runtime live = {.has_remote = true,
-				 .remote = {.term = {.number = 1, .source = true}, .diverged = true}};
+	struct pair_runtime live = {
+		.has_remote = true,
+		.remote = {.term = {.number = 1, .source = true}, .diverged = true}};
 
 	assert_int_equal(pair_detect_split(&live, &report, &local), PAIR_SPLIT_POSSIBLE);
 	live.remote_written = true;
 	assert_int_equal(pair_detect_split(&live, &report, &local), PAIR_SPLIT_CERTAIN);
-	live.remote_written = live.remote.diverged = false; /* it has stopped, and had written nothing */
+	/* the old source stopped without writing */
+	live.remote_written = live.remote.diverged = false;
 	assert_int_equal(pair_detect_split(&live, &report, &local), PAIR_SPLIT_NONE);
-	live.remote.term.number = 2; /* persons have made each of them the source */
+	live.remote.term.number = 2; /* administrators have made both sites the source */
 	assert_int_equal(pair_detect_split(&live, &report, &local), PAIR_SPLIT_CERTAIN);
 }

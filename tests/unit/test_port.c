@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Who holds a port: a child of ours does, in both families, and as another user. */
+/* Tests finding the process that is bound to a port, with IPv4, IPv6 and another user. */
 #include "util/port.h"
 #include "tests/unit/test.h"
 
@@ -35,7 +35,7 @@ struct child {
 	struct sockaddr_storage address;
 };
 
-/* A process that holds a port, which the system chooses. */
+/* Forks a process that binds a port chosen by the kernel. */
 static struct child spawn_port_holder(int family, bool tcp, bool wildcard, uid_t uid)
 {
 	struct child child = {.address = loopback_address(family, 0)};
@@ -118,7 +118,7 @@ TEST(unknown_process_is_described_by_uid)
 	assert_string_equal(text, "a process of user 4000000000");
 }
 
-/* In a network namespace whose ports from 290 on are for everybody. */
+/* Runs in a new network namespace, where it makes the ports from 290 upwards unprivileged. */
 static int check_unprivileged_port_start(void)
 {
 	FILE *f;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The keeper of a PostgreSQL (docs/postgres.md), without a server. */
+/* Tests the PostgreSQL supervisor (docs/postgres.md) without a database server. */
 #include "postgres/jobs.h"
 #include "postgres/primary.h"
 #include "tests/unit/test.h"
@@ -12,18 +12,19 @@
 #include <sys/socket.h>
 #include <sys/stat.h>
 
-/* ---- rules U21 and U22: a primary, its standby and the cluster, which act in any order ---- */
+/* ---- a model of a primary, its standby and the cluster, acting in random order (U21, U22) ---- */
 
 struct model {
 	uint64_t rng_state;
 	ha_time now;
 	struct primary_state p;
-	/* the server */
+	/* The database server. */
 	uint64_t primary_lsn, acknowledged, standby_lsn;
-	bool streams, sessions_wait, checkpointer_waits; /* commits are to wait: as sessions know it; the checkpointer */
+	/* whether commits must wait, as seen by sessions and by the checkpointer */
+	bool streams, sessions_wait, checkpointer_waits;
 	struct primary_input query_result, seen;
 	bool proving;
-	/* the cluster */
+	/* The cluster. */
 	bool standby_present, recorded_in_sync, reported_in_sync;
 	uint32_t change, recorded_seq, directive_seq;
 	unsigned int joined, n_async_switches;
@@ -42,24 +43,29 @@ static void step_server(struct model *w, bool faults)
 		w->primary_lsn++;
 		break;
 	case 1:
-		w->standby_lsn = w->streams ? w->primary_lsn - (random_below(w, 2) && w->primary_lsn > w->standby_lsn) : w->standby_lsn;
+		w->standby_lsn = w->streams ? w->primary_lsn - (random_below(w, 2) &&
+								w->primary_lsn > w->standby_lsn)
+					    : w->standby_lsn;
 		break;
 	case 2:
 		w->sessions_wait = w->p.sync_commit;
 		break;
 	case 3:
-		w->checkpointer_waits = random_below(w, 8) ? w->checkpointer_waits : w->sessions_wait;
+		w->checkpointer_waits =
+			random_below(w, 8) ? w->checkpointer_waits : w->sessions_wait;
 		break;
 	case 4:
 		w->streams = !faults || (random_below(w, 30) ? w->streams : !w->streams);
-		w->standby_present = !faults || (random_below(w, 60) ? w->standby_present : !w->standby_present);
+		w->standby_present =
+			!faults || (random_below(w, 60) ? w->standby_present : !w->standby_present);
 		break;
 	case 5:
-		w->query_result = (struct primary_input){.probed_at = w->now,
-						   .local_lsn = w->primary_lsn,
-						   .standby_lsn = w->streams ? w->standby_lsn : 0,
-						   .sync_configured = w->sessions_wait,
-						   .timeout_us = USEC_PER_SEC};
+		w->query_result =
+			(struct primary_input){.probed_at = w->now,
+					       .local_lsn = w->primary_lsn,
+					       .standby_lsn = w->streams ? w->standby_lsn : 0,
+					       .sync_configured = w->sessions_wait,
+					       .timeout_us = USEC_PER_SEC};
 		break;
 	default:
 		w->seen = w->query_result;
@@ -71,7 +77,7 @@ static void step_server(struct model *w, bool faults)
 		w->acknowledged = w->standby_lsn;
 }
 
-/* As postgres/keeper.c drives it. */
+/* Drives the state machine as postgres/keeper.c does. */
 static void step_supervisor(struct model *w)
 {
 	if (w->directive_seq == w->change && primary_may_go_async(&w->p)) {
@@ -80,7 +86,8 @@ static void step_supervisor(struct model *w)
 	}
 	w->seen.peer_is_member = w->standby_present;
 	primary_update_sync_state(&w->p, &w->seen);
-	w->proving = w->p.sync_commit && w->seen.sync_configured && (w->proving || primary_needs_sync_confirmation(&w->p));
+	w->proving = w->p.sync_commit && w->seen.sync_configured &&
+		     (w->proving || primary_needs_sync_confirmation(&w->p));
 	if (w->proving && w->sessions_wait && !random_below(w, 10)) {
 		w->checkpointer_waits = true;
 		w->proving = false;
@@ -91,7 +98,9 @@ static void step_supervisor(struct model *w)
 	w->reported_in_sync = w->p.in_sync;
 }
 
-/* The row is of some report, and its clearance may come late. */
+/*
+ * The cluster's record reflects some earlier report, and the resulting directive may arrive late.
+ */
 static void step_cluster(struct model *w)
 {
 	if (!random_below(w, 10)) {
@@ -131,11 +140,14 @@ TEST(in_sync_standby_has_all_acked_commits)
 				  .reported_in_sync = seed % 2,
 				  .change = 1};
 
-		w.seen = w.query_result = (struct primary_input){
-			.probed_at = w.now, .local_lsn = 1, .sync_configured = true, .timeout_us = USEC_PER_SEC};
+		w.seen = w.query_result = (struct primary_input){.probed_at = w.now,
+								 .local_lsn = 1,
+								 .sync_configured = true,
+								 .timeout_us = USEC_PER_SEC};
 		primary_init(&w.p, w.recorded_in_sync, w.now);
 		run_model(&w, 20000, true);
-		run_model(&w, 4000, false); /* never none: it is protected again */
+		/* liveness: without faults, the standby gets in sync again */
+		run_model(&w, 4000, false);
 		assert_true(w.p.in_sync && w.p.standby_on_timeline && !primary_is_frozen(&w.p));
 		joined += w.joined;
 		n_async_switches += w.n_async_switches;
@@ -143,14 +155,15 @@ TEST(in_sync_standby_has_all_acked_commits)
 	assert_true(joined > 1000 && n_async_switches > 1000);
 }
 
-static void observe_positions(struct primary_state *p, uint64_t ms, uint64_t primary_lsn, uint64_t standby_lsn)
+static void observe_positions(struct primary_state *p, uint64_t ms, uint64_t primary_lsn,
+			      uint64_t standby_lsn)
 {
 	primary_update_sync_state(p, &(struct primary_input){.probed_at = {ms * USEC_PER_MSEC},
-						.local_lsn = primary_lsn,
-						.standby_lsn = standby_lsn,
-						.sync_configured = true,
-						.peer_is_member = true,
-						.timeout_us = 3 * USEC_PER_SEC});
+							     .local_lsn = primary_lsn,
+							     .standby_lsn = standby_lsn,
+							     .sync_configured = true,
+							     .peer_is_member = true,
+							     .timeout_us = 3 * USEC_PER_SEC});
 }
 
 TEST(lagging_standby_gets_grace_period)
@@ -159,22 +172,22 @@ TEST(lagging_standby_gets_grace_period)
 
 	primary_init(&p, true, HA_TIME_ZERO);
 	observe_positions(&p, 900, 10, 0);
-	assert_true(p.in_sync && !p.standby_on_timeline); /* the former primary is still starting */
+	assert_true(p.in_sync && !p.standby_on_timeline); /* the old primary is still starting */
 	observe_positions(&p, 2000, 10, 10);
 	assert_true(p.in_sync && p.standby_on_timeline);
 	observe_positions(&p, 2200, 11, 0);
-	assert_true(p.in_sync); /* a server that dies says this last */
+	assert_true(p.in_sync); /* a dying server can report this as its last state */
 	observe_positions(&p, 2240, 11, 10);
 	observe_positions(&p, 5200, 12, 10);
 	assert_true(p.in_sync);
-	observe_positions(&p, 5600, 12, 10); /* it hangs */
+	observe_positions(&p, 5600, 12, 10); /* the standby hangs */
 	assert_true(primary_is_frozen(&p) && p.sync_commit);
 	primary_switch_to_async(&p);
 	observe_positions(&p, 5700, 13, 10);
 	assert_false(primary_is_frozen(&p) || p.sync_commit);
 }
 
-/* ---- rule U24 ---- */
+/* ---- repairing a standby (U24) ---- */
 
 TEST(standby_repair_action)
 {
@@ -186,7 +199,8 @@ TEST(standby_repair_action)
 		enum sync_action verdict;
 	} cases[] = {
 		{DATA_CONSISTENT, 3, 150, 0, true, false, SYNC_STREAM},
-		{DATA_CONSISTENT, 3, 50, 0, false, false, SYNC_STREAM}, /* it may have more */
+		/* it may have more WAL to replay */
+		{DATA_CONSISTENT, 3, 50, 0, false, false, SYNC_STREAM},
 		{DATA_CONSISTENT, 3, 50, 0, true, false, SYNC_BASEBACKUP},
 		{DATA_CONSISTENT, 2, 150, 150, true, false, SYNC_STREAM},
 		{DATA_CONSISTENT, 2, 150, 150, false, false, SYNC_UNDECIDED},
@@ -201,21 +215,24 @@ TEST(standby_repair_action)
 	};
 
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
-		assert_int_equal(pg_job_choose_sync_action(&(struct replica_comparison){
-					 .state = cases[i].state,
-					 .newly_chosen = cases[i].chosen,
-					 .timeline = cases[i].timeline,
-					 .primary_timeline = 3,
-					 .primary_oldest_lsn = 100,
-					 .fork = cases[i].fork,
-					 .probe = {.at_end = cases[i].at_end, .local_lsn = cases[i].own}}),
-				 cases[i].verdict);
-	assert_int_equal(pgdata_find_timeline_end("1\t0/60\twhy\n\n2\t1/A0\twhy\n", 2), 0x1000000a0);
+		assert_int_equal(
+			pg_job_choose_sync_action(&(struct replica_comparison){
+				.state = cases[i].state,
+				.newly_chosen = cases[i].chosen,
+				.timeline = cases[i].timeline,
+				.primary_timeline = 3,
+				.primary_oldest_lsn = 100,
+				.fork = cases[i].fork,
+				.probe = {.at_end = cases[i].at_end, .local_lsn = cases[i].own}}),
+			cases[i].verdict);
+	assert_int_equal(pgdata_find_timeline_end("1\t0/60\twhy\n\n2\t1/A0\twhy\n", 2),
+			 0x1000000a0);
 	assert_int_equal(pgdata_find_timeline_end("1\t0/60\twhy\n", 2), 0);
-	assert_int_equal(pgdata_find_timeline_end("1\t0/60\twhy\n4\t0/90\twhy\n", DATA_PARENT), 0x90);
+	assert_int_equal(pgdata_find_timeline_end("1\t0/60\twhy\n4\t0/90\twhy\n", DATA_PARENT),
+			 0x90);
 }
 
-/* ---- rule U20 ---- */
+/* ---- the state of the data directory (U20) ---- */
 
 static void make_file(const char *name)
 {
@@ -241,31 +258,31 @@ TEST(data_directory_state_file)
 	struct pgdata data = {.path = "./main", .id = 7};
 
 	assert_non_null(mkdtemp(dir));
-	assert_true(chdir(dir) == 0 && mkdir("main", 0700) == 0 &&
-		    mkdir("main/global", 0700) == 0);
+	assert_true(chdir(dir) == 0 && mkdir("main", 0700) == 0 && mkdir("main/global", 0700) == 0);
 	make_file("main/global/pg_control");
 	assert_int_equal(data_state_for(7, "n2"), DATA_FOREIGN);
 	pgdata_set_peer(&data, "n2");
 	assert_int_equal(pgdata_save_state(&data, DATA_CONSISTENT), 0);
-	assert_int_equal(data_state_for(7, "n2"), DATA_FOREIGN); /* it has run by itself */
+	/* the server has run outside Holdfast */
+	assert_int_equal(data_state_for(7, "n2"), DATA_FOREIGN);
 	assert_int_equal(pgdata_create_standby_signal(&data), 0);
 	assert_int_equal(data_state_for(7, "n2"), DATA_CONSISTENT);
 	assert_int_equal(data_state_for(8, "n2"), DATA_FOREIGN);
 	assert_int_equal(data_state_for(7, "n3"), DATA_AHEAD);
-	make_file("main/global/pg_control"); /* of a backup */
+	make_file("main/global/pg_control"); /* restored from a backup */
 	assert_int_equal(data_state_for(7, "n2"), DATA_FOREIGN);
 	assert_int_equal(pgdata_save_state(&data, DATA_CONSISTENT), 0);
-	make_file("main/backup_label"); /* of one that was written into the files that are there */
+	make_file("main/backup_label"); /* a backup restored over the existing files */
 	assert_int_equal(data_state_for(7, "n2"), DATA_FOREIGN);
-	assert_int_equal(pgdata_save_state(&data, DATA_AHEAD), 0); /* it was chosen */
+	assert_int_equal(pgdata_save_state(&data, DATA_AHEAD), 0); /* this replica was chosen */
 	assert_int_equal(data_state_for(7, "n2"), DATA_AHEAD);
 	assert_int_equal(pgdata_save_state(&data, DATA_COPYING), 0);
 	assert_int_equal(data_state_for(7, "n2"), DATA_COPYING);
-	make_file("main/global/pg_control"); /* of one in the place of half a copy */
+	make_file("main/global/pg_control"); /* a backup replaces a partial copy */
 	assert_int_equal(data_state_for(7, "n2"), DATA_FOREIGN);
 	assert_int_equal(file_write_atomic("main/backup_label", label, strlen(label), NULL), 0);
 	assert_int_equal(data_state_for(7, "n2"), DATA_COPYING);
-	assert_false(pgdata_is_empty(&data)); /* though it has no PG_VERSION */
+	assert_false(pgdata_is_empty(&data)); /* although it has no PG_VERSION */
 	assert_int_equal(pgdata_remove_contents(&data), 0);
 	assert_true(pgdata_is_empty(&data));
 	assert_int_equal(data_state_for(7, "n2"), DATA_COPYING);
@@ -277,7 +294,8 @@ TEST(data_directory_state_file)
 
 TEST(admin_lines_are_preserved)
 {
-	_cleanup_free_ char *first = pg_server_replace_hba_block("local all all peer\n", "host a\n");
+	_cleanup_free_ char *first =
+		pg_server_replace_hba_block("local all all peer\n", "host a\n");
 	_cleanup_free_ char *above = NULL, *second = NULL;
 
 	assert_true(asprintf(&above, "host all all all reject\n%s", first) > 0);
@@ -287,7 +305,7 @@ TEST(admin_lines_are_preserved)
 				    "host all all all reject\nlocal all all peer\n");
 }
 
-/* ---- between agent and keeper ---- */
+/* ---- messages between the agent and the supervisor ---- */
 
 TEST(agent_supervisor_messages)
 {

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* A node that has left in order to be switched off: its power is nobody else's business. */
+/*
+ * Tests power actions. A node that has left the cluster to reboot or power off must complete that
+ * by itself.
+ */
 
 #include "agent/guard/power.h"
 #include "host_world.h"
@@ -28,10 +31,11 @@ struct fixture {
 
 static void step_core(struct fixture *f, enum core_event_type type)
 {
-	core_step(f->w.host.core, &(struct core_event){.type = type}, clock_boottime(), &f->actions);
+	core_step(f->w.host.core, &(struct core_event){.type = type}, clock_boottime(),
+		  &f->actions);
 }
 
-/* The program notes each call, and fails until `good` is there. */
+/* The script logs each call, and fails until the file `good` exists. */
 static void write_power_script(struct fixture *f)
 {
 	FILE *file;
@@ -130,10 +134,10 @@ TEST(failed_reboot_is_retried_with_backoff, setup, teardown)
 	power_retry_if_due(&f->power, power_deadline(&f->power));
 	wait_for_jobs(f);
 	assert_false(is_retry_scheduled(f));
-	assert_int_equal(f->w.n_events, 3); /* the order, and two failures */
+	assert_int_equal(f->w.n_events, 3); /* the request and two failures */
 }
 
-/* It may have been started again: nobody wants it to go off any more. */
+/* The node may have rejoined the cluster, in which case the power action is no longer wanted. */
 TEST(no_retry_while_node_is_member, setup, teardown)
 {
 	struct fixture *f = *state;
@@ -144,7 +148,7 @@ TEST(no_retry_while_node_is_member, setup, teardown)
 	assert_false(is_retry_scheduled(f));
 }
 
-/* ---- holdfastd --power, on a machine without logind where writes to a volume wait ---- */
+/* ---- holdfastd --power, without logind and with writes to a volume blocked ---- */
 
 #define REBOOTED 42
 #define NOBODY	 65534
@@ -172,8 +176,8 @@ TEST(reboot_proceeds_if_sync_hangs)
 
 	if (pid == 0) {
 		(void)alarm(TEST_TIMEOUT_US / USEC_PER_SEC);
-		/* whatever goes wrong here, it has no right to reboot this machine */
-		/* EINVAL: root of a user namespace, which has no such right either. */
+		/* Drop privileges, so that no bug can reboot the test machine. */
+		/* EINVAL means root in a user namespace, which cannot reboot it either. */
 		if (getuid() == 0 && setuid(NOBODY) < 0 && errno != EINVAL)
 			_exit(EXIT_FAILURE);
 		_exit(power_main(2, argv));

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The codec of probes: vectors made with other programs, and each reason to refuse an answer. */
+/*
+ * Tests the probe codec against independently generated vectors, and every reason to reject a
+ * reply.
+ */
 
 #include "tests/unit/hb_probe.h"
 #include "tests/unit/test.h"
@@ -9,28 +12,28 @@
 
 static const struct hb_probe_route ROUTE = {.cluster_id = 77, .from = SELF, .to = PEER, .link = 3};
 static const struct bpf_probe_request PROBE = {.incarnation = 7,
-				   .stamp = {1000001},
-				   .lease_epoch = 12,
-				   .installed = 13,
-				   .to_incarnation = 1000,
-				   .token = 5ULL << 52 | 999,
-				   .lease_us = 400000,
-				   .grant = true,
-				   .excluded = true};
+					       .stamp = {1000001},
+					       .lease_epoch = 12,
+					       .installed = 13,
+					       .to_incarnation = 1000,
+					       .token = 5ULL << 52 | 999,
+					       .lease_us = 400000,
+					       .grant = true,
+					       .excluded = true};
 static const struct bpf_probe_reply REPLY = {.incarnation = 7,
-					   .stamp = {1000001},
-					   .from_incarnation = 1000,
-					   .token = 6ULL << 52 | 555,
-					   .lease_us = 400001,
-					   .lease_epoch = 14,
-					   .progress = 15,
-					   .age_us = 16,
-					   .from = PEER,
-					   .grant = true,
-					   .daemon_gone = true,
-					   .lease_valid = true};
+					     .stamp = {1000001},
+					     .from_incarnation = 1000,
+					     .token = 6ULL << 52 | 555,
+					     .lease_us = 400001,
+					     .lease_epoch = 14,
+					     .progress = 15,
+					     .age_us = 16,
+					     .from = PEER,
+					     .grant = true,
+					     .daemon_gone = true,
+					     .lease_valid = true};
 
-/* Python's hmac and struct, and `openssl mac`, made these of the values above. */
+/* Generated from the values above with Python's hmac and struct modules and `openssl mac`. */
 static const char PROBE_HEX[] =
 	"48466b7001010205000000000000004d02d449a303030000000000000000000700000000000f4241"
 	"000000000000000c000000000000000d00000000000003e800500000000003e70000000000061a80"
@@ -67,7 +70,8 @@ static struct hb_probe_keys derive_probe_keys(char first, char second)
 	return ret;
 }
 
-static enum hb_drop_reason decode_reply(const uint8_t *data, size_t n, const struct hb_probe_keys *keys)
+static enum hb_drop_reason decode_reply(const uint8_t *data, size_t n,
+					const struct hb_probe_keys *keys)
 {
 	struct bpf_probe_reply answer;
 
@@ -80,7 +84,7 @@ static void make_reply(uint8_t data[HB_PROBE_BYTES], const struct hb_probe_keys 
 	probe_make_answer(data, &REPLY, keys);
 }
 
-/* From the authors' reference code, and `openssl mac ... SIPHASH`. */
+/* The vectors come from the SipHash reference code and `openssl mac ... SIPHASH`. */
 TEST(siphash_test_vectors)
 {
 	static const struct {
@@ -118,15 +122,15 @@ TEST(encoding_matches_test_vectors)
 	assert_true(hb_is_probe_datagram(data, sizeof data));
 	assert_false(hb_is_probe_datagram(data, 3));
 	unhex(REPLY_HEX, want);
-	assert_int_equal(
-		hb_probe_decode_reply(&(struct hb_datagram){want, sizeof want}, &ROUTE, &keys, &answer),
-		HB_OK);
+	assert_int_equal(hb_probe_decode_reply(&(struct hb_datagram){want, sizeof want}, &ROUTE,
+					       &keys, &answer),
+			 HB_OK);
 	assert_memory_equal(&answer, &REPLY, offsetof(struct bpf_probe_reply, lease_valid) + 1);
 	probe_make_answer(data, &REPLY, &keys);
 	assert_memory_equal(data, want, sizeof want);
 }
 
-/* What is not granted is not told of either. */
+/* Without a grant, the token and the lease duration are not sent. */
 TEST(grant_fields_are_zero_without_grant)
 {
 	struct hb_probe_keys keys = derive_probe_keys('1', 0);
@@ -157,7 +161,7 @@ TEST(every_bit_is_verified)
 				 n < 4 ? HB_DROP_MAGIC : HB_DROP_SIZE);
 }
 
-/* `v` into byte `at`, as somebody who has the key would. */
+/* Sets byte `at` to `v` and signs the reply again, as a holder of the key could. */
 static enum hb_drop_reason decode_with_byte(enum probe_at at, uint8_t v)
 {
 	struct hb_probe_keys keys = derive_probe_keys('1', 0);
@@ -199,9 +203,11 @@ TEST(invalid_replies_are_rejected)
 	assert_int_equal(decode_with_byte(PROBE_AT_FROM, PEER + 1), HB_DROP_SENDER);
 	assert_int_equal(decode_with_byte(PROBE_AT_TO, PEER), HB_DROP_SENDER);
 	assert_int_equal(decode_with_byte(PROBE_AT_LINK, 2), HB_DROP_SENDER);
-	assert_int_equal(decode_with_byte(PROBE_AT_FLAGS, 0x02), HB_DROP_FORMAT); /* of probes only */
+	/* valid only in probes */
+	assert_int_equal(decode_with_byte(PROBE_AT_FLAGS, 0x02), HB_DROP_FORMAT);
 	assert_int_equal(decode_with_byte(PROBE_AT_FLAGS, 0x10), HB_DROP_FORMAT);
-	assert_int_equal(decode_with_byte(PROBE_AT_FLAGS, 0x08), HB_DROP_FORMAT); /* a lease_us */
+	/* lease_us without a grant */
+	assert_int_equal(decode_with_byte(PROBE_AT_FLAGS, 0x08), HB_DROP_FORMAT);
 	assert_int_equal(decode_with_byte(PROBE_AT_PAD, 1), HB_DROP_FORMAT);
 	assert_int_equal(decode_with_number(PROBE_AT_INCARNATION, 0), HB_DROP_FORMAT);
 	assert_int_equal(decode_with_number(PROBE_AT_TO_INCARNATION, 0), HB_DROP_FORMAT);
@@ -209,10 +215,11 @@ TEST(invalid_replies_are_rejected)
 		assert_int_equal(decode_with_number(numbers[i], EPOCH_MAX), HB_DROP_FORMAT);
 		assert_int_equal(decode_with_number(numbers[i], EPOCH_MAX - 1), HB_OK);
 	}
-	assert_int_equal(decode_with_number(PROBE_AT_TOKEN, UINT64_MAX), HB_OK); /* nobody reads it */
+	/* the token is opaque */
+	assert_int_equal(decode_with_number(PROBE_AT_TOKEN, UINT64_MAX), HB_OK);
 }
 
-/* Our own probe, sent back to us, is not somebody's probe. */
+/* A node's own probe that is sent back to it must not pass as a probe from a peer. */
 TEST(reflected_probe_is_rejected)
 {
 	struct hb_probe_keys keys = derive_probe_keys('1', 0);
@@ -224,7 +231,8 @@ TEST(reflected_probe_is_rejected)
 
 TEST(key_rotation)
 {
-	struct hb_probe_keys old = derive_probe_keys('1', 0), both = derive_probe_keys('2', '1'), new = derive_probe_keys('2', 0);
+	struct hb_probe_keys old = derive_probe_keys('1', 0), both = derive_probe_keys('2', '1'),
+			     new = derive_probe_keys('2', 0);
 	uint8_t data[HB_PROBE_BYTES];
 
 	assert_int_equal(both.n, 2);
@@ -239,10 +247,10 @@ TEST(key_rotation)
 	hb_probe_encode(&ROUTE, &PROBE, &both, data);
 	probe_make_answer(data, &REPLY, &both);
 	assert_int_equal(decode_reply(data, sizeof data, &old), HB_OK);
-	new.id[0] = old.id[0]; /* the id of one key with the MAC of another */
+	new.id[0] = old.id[0]; /* the ID of one key with the MAC of another */
 	make_reply(data, &new);
 	assert_int_equal(decode_reply(data, sizeof data, &old), HB_DROP_HMAC);
-	new.n = 0; /* nothing to sign with */
+	new.n = 0; /* no signing key */
 	hb_probe_encode(&ROUTE, &PROBE, &new, data);
 	assert_int_equal(probe_get(data, PROBE_AT_MAC), 0);
 	assert_int_equal(decode_reply(data, sizeof data, &new), HB_DROP_KEY);

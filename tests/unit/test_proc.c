@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Real processes: results, floods, what a program gets and inherits. */
+/* Tests running real processes: their results, output floods, and the environment they inherit. */
 #include "tests/unit/as_root.h"
 #include "tests/unit/proc_world.h"
 
@@ -62,7 +62,7 @@ TEST(cannot_execute, proc_fixture_setup, proc_fixture_teardown)
 	assert_memory_equal(f->end.text, "cannot find its user: ", 22);
 }
 
-/* A start program that leaves a daemon behind has succeeded, and the daemon lives. */
+/* A start command that leaves a daemon running has succeeded, and the daemon survives. */
 TEST(daemon_survives, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
@@ -76,7 +76,7 @@ TEST(daemon_survives, proc_fixture_setup, proc_fixture_teardown)
 	assert_int_equal(kill(daemon, SIGKILL), 0);
 }
 
-/* Output never passes through the agent, so a flood of it cannot fill or stop anything. */
+/* Output never passes through the agent, so a flood can neither fill its memory nor block it. */
 TEST(output_flood, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
@@ -92,8 +92,10 @@ TEST(output_flood, proc_fixture_setup, proc_fixture_teardown)
 	assert_string_equal(f->end.text, "exit status 5");
 }
 
-/* Own session, no descriptors but 0 to 2, default signals, root directory, umask, normal
- * scheduling, no pending signal mask. */
+/*
+ * A program gets its own session, only descriptors 0 to 2, default signal handling, no blocked
+ * signals, / as its working directory, and the default umask.
+ */
 TEST(inherits_nothing, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
@@ -103,7 +105,9 @@ TEST(inherits_nothing, proc_fixture_setup, proc_fixture_teardown)
 	assert_true(leak >= 0);
 	(void)umask(077);
 	(void)signal(SIGPIPE, SIG_IGN);
-	assert_true(run_script(f, "ls /proc/self/fd | tr '\\n' ' ' >$D/fds; pwd >$D/cwd; umask >$D/umask;"
+	assert_true(
+		run_script(f,
+			   "ls /proc/self/fd | tr '\\n' ' ' >$D/fds; pwd >$D/cwd; umask >$D/umask;"
 			   "sed -n 's/^SigBlk:\\t//p' /proc/self/status >$D/blocked;"
 			   "sed -n 's/^SigIgn:\\t//p' /proc/self/status >$D/ignored;"
 			   "ps -o sid= -p $$ | tr -d ' ' >$D/sid; echo $$ >$D/pid;"
@@ -113,12 +117,15 @@ TEST(inherits_nothing, proc_fixture_setup, proc_fixture_teardown)
 	(void)umask(022);
 	assert_string_equal(read_first_line(f, "cwd"), "/");
 	assert_string_equal(read_first_line(f, "umask"), "0022");
-	assert_string_equal(read_first_line(f, "fds"), "0 1 2 3 "); /* 3 is the directory that ls reads */
+	/* 3 is the directory that ls reads */
+	assert_string_equal(read_first_line(f, "fds"), "0 1 2 3 ");
 	assert_string_equal(read_first_line(f, "blocked"), "0000000000000000");
-	/* but for 32 and 33, which glibc keeps to itself and which make hands on as ignored */
+	/*
+	 * Signals 32 and 33 are excluded: glibc reserves them, and make passes them on as ignored.
+	 */
 	assert_int_equal(strtoull(read_first_line(f, "ignored"), NULL, 16) & ~0x180000000ULL, 0);
 	assert_string_equal(read_first_line(f, "stdin"), "1");
-	sid = atoi(read_first_line(f, "sid")); /* 0: ps is not on every machine */
+	sid = atoi(read_first_line(f, "sid")); /* 0 if ps is not installed */
 	assert_true(sid == 0 || sid == atoi(read_first_line(f, "pid")));
 }
 
@@ -130,7 +137,7 @@ TEST(runs_as_given_user, proc_fixture_setup, proc_fixture_teardown)
 	if (geteuid() != 0)
 		skip();
 	assert_true(run_script_with(f, "id -un >$D/user; id -G >$D/groups",
-			     (struct proc_program){.user = "nobody"}) > 0);
+				    (struct proc_program){.user = "nobody"}) > 0);
 	wait_for_completions(f, 1);
 	assert_true(proc_succeeded(&f->end));
 	assert_string_equal(read_first_line(f, "user"), "nobody");
@@ -138,7 +145,7 @@ TEST(runs_as_given_user, proc_fixture_setup, proc_fixture_teardown)
 	assert_null(strstr(read_first_line(f, "groups"), " 0"));
 }
 
-/* Their files are read by the new process, and only if nobody else can. */
+/* The new process reads the secret files, but only if no other user can read them. */
 TEST(secrets_need_private_file, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
@@ -152,7 +159,8 @@ TEST(secrets_need_private_file, proc_fixture_setup, proc_fixture_teardown)
 	assert_non_null(out);
 	(void)fputs("two words\nand more\n", out);
 	assert_int_equal(fclose(out), 0);
-	assert_int_equal(chmod(f->dir, 0755), 0); /* nobody else may put another file there */
+	/* other users must not be able to replace the file */
+	assert_int_equal(chmod(f->dir, 0755), 0);
 	assert_int_equal(chmod(file, 0644), 0);
 	assert_true(run_script_with(f, "echo \"$PW\" >$D/told", program) > 0);
 	wait_for_completions(f, 1);
@@ -166,20 +174,23 @@ TEST(secrets_need_private_file, proc_fixture_setup, proc_fixture_teardown)
 	assert_string_equal(read_first_line(f, "told"), "two words");
 }
 
-/* Its own reason is told, and a daemon that it leaves can go on writing. */
+/*
+ * The reason that the program prints is reported, and a daemon that it leaves behind can keep
+ * writing.
+ */
 TEST(failure_reason_is_read_from_stderr, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
 	const struct proc_program program = {.reason_prefix = "reason:"};
 
-	assert_true(
-		run_script_with(f,
-			 "echo noise >&2; echo reason:first >&2;"
-			 "echo 'reason:no such table' >&2; (i=0; while [ $i -lt 5000 ]; do "
-			 "echo a line that is as long as many are that daemons write, and so on "
-			 ">&2; i=$((i+1)); done 2>&1; touch $D/alive) </dev/null >/dev/null & "
-			 "exit 6",
-			 program) > 0);
+	assert_true(run_script_with(
+			    f,
+			    "echo noise >&2; echo reason:first >&2;"
+			    "echo 'reason:no such table' >&2; (i=0; while [ $i -lt 5000 ]; do "
+			    "echo a line that is as long as many are that daemons write, and so on "
+			    ">&2; i=$((i+1)); done 2>&1; touch $D/alive) </dev/null >/dev/null & "
+			    "exit 6",
+			    program) > 0);
 	wait_for_completions(f, 1);
 	assert_int_equal(f->end.code, 6);
 	assert_true(f->end.has_reason);
@@ -187,16 +198,19 @@ TEST(failure_reason_is_read_from_stderr, proc_fixture_setup, proc_fixture_teardo
 	wait_for_file(f, "alive");
 	proc_find_failure_reason("a\nreason:b\nreason:c", 19, "reason:", f->end.text);
 	assert_string_equal(f->end.text, "c");
-	/* who ends well gives no reason */
+	/* A successful program reports no reason. */
 	assert_true(run_script_with(f, "echo reason:none >&2", program) > 0);
 	wait_for_completions(f, 2);
 	assert_true(proc_succeeded(&f->end) && !f->end.has_reason);
 	assert_string_equal(f->end.text, "");
-	/* who appends, as all do after gawk, is heard; who never ends is stopped from writing */
+	/*
+	 * Output in append mode (which gawk leaves enabled) is captured, and endless output is cut
+	 * off.
+	 */
 	assert_true(run_script_with(f,
-			     "echo reason:appended >>/dev/stderr; "
-			     "while printf '%9999s\\n' . >&2; do :; done; exit 1",
-			     program) > 0);
+				    "echo reason:appended >>/dev/stderr; "
+				    "while printf '%9999s\\n' . >&2; do :; done; exit 1",
+				    program) > 0);
 	wait_for_completions(f, 3);
 	assert_string_equal(f->end.text, "appended");
 }
@@ -230,7 +244,7 @@ TEST(oversized_arguments_are_rejected, proc_fixture_setup, proc_fixture_teardown
 	assert_true(proc_succeeded(&f->end));
 }
 
-/* A descriptor that is handed over is the program's standard input, and stays ours too. */
+/* A passed descriptor becomes the program's standard input, and stays open in the caller. */
 TEST(stdin_from_descriptor, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
@@ -240,19 +254,19 @@ TEST(stdin_from_descriptor, proc_fixture_setup, proc_fixture_teardown)
 	assert_int_equal(write(fds[1], "hello\n", 6), 6);
 	assert_int_equal(close(fds[1]), 0);
 	assert_true(run_script_with(f, "read a && test \"$a\" = hello && ! read b",
-			     (struct proc_program){.input = fds[0]}) > 0);
+				    (struct proc_program){.input = fds[0]}) > 0);
 	assert_true(fcntl(fds[0], F_GETFD) >= 0);
 	wait_for_completions(f, 1);
 	assert_string_equal(f->end.text, "");
 	assert_true(proc_succeeded(&f->end));
 	assert_int_equal(close(fds[0]), 0);
-	/* the next one has none */
+	/* The next program gets no input. */
 	assert_true(run_script(f, "! read a") > 0);
 	wait_for_completions(f, 2);
 	assert_true(proc_succeeded(&f->end));
 }
 
-/* Its standard output, alone or beside an input; its other messages do not go there. */
+/* Standard output can be redirected with or without an input. Standard error does not go there. */
 TEST(stdout_to_descriptor, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
@@ -267,30 +281,34 @@ TEST(stdout_to_descriptor, proc_fixture_setup, proc_fixture_teardown)
 		assert_int_equal(write(in[1], "hello\n", 6), 6);
 		assert_int_equal(close(in[1]), 0);
 		assert_true(run_script_with(f, "cat; echo done; echo no >&2",
-				     (struct proc_program){.input = i ? in[0] : 0,
-							   .output = out[1]}) > 0);
+					    (struct proc_program){.input = i ? in[0] : 0,
+								  .output = out[1]}) > 0);
 		assert_int_equal(close(out[1]), 0);
 		wait_for_completions(f, (unsigned int)i + 1);
 		assert_true(proc_succeeded(&f->end));
 		assert_int_equal(read(out[0], got, sizeof got - 1), strlen(expected[i]));
 		assert_string_equal(got, expected[i]);
-		assert_int_equal(read(out[0], got, sizeof got - 1), 0); /* nobody has it any more */
+		assert_int_equal(read(out[0], got, sizeof got - 1), 0); /* EOF: no writer is left */
 		assert_int_equal(close(out[0]), 0);
 		assert_int_equal(close(in[0]), 0);
 	}
 }
 
-/* In the place of a program: as free of all that is ours, and ended likewise. */
+/*
+ * Runs in the fork server instead of a program. Like a program, it must inherit nothing and can be
+ * terminated.
+ */
 static int fake_worker_main(int argc, char **argv)
 {
 	char line[64] = "";
 	ssize_t n = read(STDIN_FILENO, line, sizeof line - 1);
 	bool has_inherited = getenv("HF_TEST_OURS") || fcntl(STDERR_FILENO + 1, F_GETFD) >= 0 ||
-		    getsid(0) != getpid() || !getenv("PATH");
+			     getsid(0) != getpid() || !getenv("PATH");
 
 	if (argc == 2 && strcmp(argv[1], "hang") == 0)
 		(void)pause();
-	return n == 4 && strcmp(line, "text") == 0 && argc == 3 && !argv[3] && !has_inherited ? 7 : 1;
+	return n == 4 && strcmp(line, "text") == 0 && argc == 3 && !argv[3] && !has_inherited ? 7
+											      : 1;
 }
 
 static void use_fork_server(struct fixture *f, const struct proc_fork_server *server)

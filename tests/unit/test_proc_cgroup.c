@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* pytest, all cases: root */
-/* Cgroups: what a program starts in sessions of its own. */
+/* Tests the use of cgroups to track processes that a program starts in new sessions. */
 #include "proc/cgroup.h"
 #include "tests/unit/proc_world.h"
 #include "util/file.h"
@@ -13,12 +13,13 @@
 #include <sys/syscall.h>
 #include <sys/wait.h>
 
-#define DAEMON "setsid sh -c 'echo $$ >$D/p; mv $D/p $D/pid; exec sleep 1000' & "
-#define DAEMON_AND_WAIT   DAEMON "while ! [ -e $D/pid ]; do sleep 0.01; done; "
+#define DAEMON		"setsid sh -c 'echo $$ >$D/p; mv $D/p $D/pid; exec sleep 1000' & "
+#define DAEMON_AND_WAIT DAEMON "while ! [ -e $D/pid ]; do sleep 0.01; done; "
 
 static int run_in_cgroup(struct fixture *f, const char *script, bool kill_remaining)
 {
-	return run_script_with(f, script, (struct proc_program){.cgroup = "db", .kill_remaining = kill_remaining});
+	return run_script_with(
+		f, script, (struct proc_program){.cgroup = "db", .kill_remaining = kill_remaining});
 }
 
 static bool has_cgroups(const struct fixture *f)
@@ -29,7 +30,7 @@ static bool has_cgroups(const struct fixture *f)
 	return false;
 }
 
-/* A filter that refuses clone3(2), as containers have: programs must start all the same. */
+/* Containers may block clone3(2) with a seccomp filter. Programs must still be able to start. */
 TEST(blocked_clone3_is_detected, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
@@ -56,7 +57,7 @@ TEST(blocked_clone3_is_detected, proc_fixture_setup, proc_fixture_teardown)
 	assert_int_equal(status, 0);
 }
 
-/* Its daemon has left its session, and is found all the same. */
+/* The daemon has left the program's session, but is still found. */
 TEST(watch_tracks_detached_daemon, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
@@ -72,10 +73,10 @@ TEST(watch_tracks_detached_daemon, proc_fixture_setup, proc_fixture_teardown)
 	assert_true(proc_succeeded(&f->end) && f->end.left_processes);
 	watch = proc_job_watch_cgroup(f->jobs, "db", on_job_done, f);
 	assert_true(watch > 0);
-	assert_true(run_script(f, "exit 0") > 0); /* something else that ends */
+	assert_true(run_script(f, "exit 0") > 0); /* an unrelated job exits */
 	wait_for_completions(f, 3);
 	assert_int_not_equal(f->job, watch);
-	/* as a killed agent, and its successor */
+	/* Simulate that the agent is killed and restarted. */
 	f->jobs = proc_jobs_free(f->jobs);
 	assert_int_equal(proc_jobs_new(f->event, 0, f->dir, &f->jobs), 0);
 	assert_true(is_process_alive(atoi(read_first_line(f, "pid"))));
@@ -84,12 +85,13 @@ TEST(watch_tracks_detached_daemon, proc_fixture_setup, proc_fixture_teardown)
 	wait_for_completions(f, 4);
 	assert_int_equal(f->job, watch);
 	assert_true(proc_succeeded(&f->end));
-	assert_true(proc_job_watch_cgroup(f->jobs, "db", on_job_done, f) > 0); /* nothing is there */
+	/* the cgroup is empty */
+	assert_true(proc_job_watch_cgroup(f->jobs, "db", on_job_done, f) > 0);
 	wait_for_completions(f, 5);
 	assert_int_equal(proc_jobs_count_running(f->jobs), 0);
 }
 
-/* As su(1) does by its PAM modules: that is no end. */
+/* su(1) moves its process to another cgroup through PAM. That must not count as an exit. */
 TEST(process_moved_out_is_not_an_exit, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
@@ -103,7 +105,7 @@ TEST(process_moved_out_is_not_an_exit, proc_fixture_setup, proc_fixture_teardown
 	assert_true(run_in_cgroup(f, DAEMON_AND_WAIT "exit 0", false) > 0);
 	wait_for_completions(f, 1);
 	assert_true(proc_job_watch_cgroup(f->jobs, "db", on_job_done, f) > 0);
-	assert_true(run_script(f, "exit 0") > 0); /* the watch has begun before this */
+	assert_true(run_script(f, "exit 0") > 0); /* ensures that the watch has started */
 	wait_for_completions(f, 2);
 	assert_true(dprintf(parent_fd, "%s", read_first_line(f, "pid")) > 0);
 	wait_for_completions(f, 3);
@@ -111,7 +113,7 @@ TEST(process_moved_out_is_not_an_exit, proc_fixture_setup, proc_fixture_teardown
 	assert_int_equal(kill(atoi(read_first_line(f, "pid")), SIGKILL), 0);
 }
 
-/* As an agent that systemd has started, and a next one by hand; and the reverse. */
+/* Simulates an agent started by systemd followed by one started manually, and the reverse. */
 TEST(agent_in_other_cgroup_finds_processes, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
@@ -137,12 +139,13 @@ TEST(agent_in_other_cgroup_finds_processes, proc_fixture_setup, proc_fixture_tea
 		assert_true(proc_job_watch_cgroup(f->jobs, "db", on_job_done, f) > 0);
 		assert_true(run_script(f, "exit 7") > 0);
 		wait_for_completions(f, i + 2);
-		assert_int_equal(f->end.code, 7); /* the other one is found, and goes on */
+		assert_int_equal(f->end.code, 7); /* the daemon was found and is still running */
 	}
 	assert_int_equal(kill(atoi(read_first_line(f, "pid")), SIGKILL), 0);
 	wait_for_completions(f, 4);
 	assert_true(proc_succeeded(&f->end) && !f->end.left_processes);
-	while (unlinkat(parent_fd, elsewhere, AT_REMOVEDIR) < 0) /* who forked there is about to end */
+	/* the fork helper in it is about to exit */
+	while (unlinkat(parent_fd, elsewhere, AT_REMOVEDIR) < 0)
 		assert_int_equal(errno, EBUSY);
 }
 
@@ -161,7 +164,10 @@ TEST(termination_kills_whole_cgroup, proc_fixture_setup, proc_fixture_teardown)
 	assert_false(is_process_alive(atoi(read_first_line(f, "pid"))));
 }
 
-/* What a good stop leaves is ended before it counts; a bad one has stopped nothing. */
+/*
+ * After a successful stop, remaining processes are killed before the job completes. After a failed
+ * stop they are left running.
+ */
 TEST(successful_stop_kills_remaining, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
@@ -204,8 +210,8 @@ static pid_t start_escaped(struct fixture *f, const char *cgroup, const char *pr
 		       "mv $D/p $D/pid; exec env -i %s 1000' &); "
 		       "while ! [ -e $D/pid ]; do sleep 0.01; done",
 		       cgroup_escape_command(f), program);
-	assert_true(run_script_with(f, script, (struct proc_program){.cgroup = cgroup, .tracked = true}) >
-		    0);
+	assert_true(run_script_with(f, script,
+				    (struct proc_program){.cgroup = cgroup, .tracked = true}) > 0);
 	wait_for_completions(f, f->completions + 1);
 	assert_true(proc_succeeded(&f->end) && f->end.left_processes);
 	return atoi(read_first_line(f, "pid"));
@@ -215,15 +221,19 @@ static pid_t start_escaped(struct fixture *f, const char *cgroup, const char *pr
 static void stop_tracked(struct fixture *f, const char *cgroup)
 {
 	unsigned int answers = f->completions + 1;
-	int job = run_script_with(f, "exit 0",
-			   (struct proc_program){.cgroup = cgroup, .kill_remaining = true, .tracked = true});
+	int job = run_script_with(
+		f, "exit 0",
+		(struct proc_program){.cgroup = cgroup, .kill_remaining = true, .tracked = true});
 
 	assert_true(job > 0);
 	wait_for_completions(f, answers);
 	assert_true(proc_succeeded(&f->end));
 }
 
-/* Case ocf-1. The stop also works after a restart of the daemon, and spares other resources. */
+/*
+ * A stop kills escaped processes even after a restart of the agent, and spares those of other
+ * resources (case ocf-1).
+ */
 TEST(stop_kills_escaped_processes, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
@@ -268,10 +278,11 @@ TEST(stop_spares_shared_helper, proc_fixture_setup, proc_fixture_teardown)
 	assert_int_equal(kill(helper, SIGKILL), 0);
 }
 
-/* The proxy and the reaper do not change how a program ends. */
+/* The proxy and reaper processes do not alter a program's exit status. */
 TEST(tracking_preserves_exit_status, proc_fixture_setup, proc_fixture_teardown)
 {
-	const struct proc_program tracked = {.cgroup = "db", .tracked = true, .dies_with_parent = true};
+	const struct proc_program tracked = {
+		.cgroup = "db", .tracked = true, .dies_with_parent = true};
 	struct proc_program missing = tracked;
 	struct fixture *f = *state;
 	ha_time until = ha_time_add(clock_boottime(), TEST_TIMEOUT_US);
@@ -289,7 +300,8 @@ TEST(tracking_preserves_exit_status, proc_fixture_setup, proc_fixture_teardown)
 	assert_true(start_job(f, &missing) > 0);
 	wait_for_completions(f, 3);
 	assert_int_equal(f->end.outcome, PROC_NOT_RUN);
-	assert_true(run_script_with(f, "sleep 1000 & echo $! >$D/p; mv $D/p $D/pid; wait", tracked) > 0);
+	assert_true(run_script_with(f, "sleep 1000 & echo $! >$D/p; mv $D/p $D/pid; wait",
+				    tracked) > 0);
 	wait_for_file(f, "pid");
 	f->jobs = proc_jobs_free(f->jobs);
 	while (is_process_alive(atoi(read_first_line(f, "pid"))))
@@ -298,7 +310,10 @@ TEST(tracking_preserves_exit_status, proc_fixture_setup, proc_fixture_teardown)
 	stop_tracked(f, "db");
 }
 
-/* What a systemd unit leaves in its cgroup. The cgroup of the caller is never a unit's. */
+/*
+ * Finds and terminates the processes that a systemd unit leaves in its cgroup. The caller's own
+ * cgroup is never treated as a unit's.
+ */
 TEST(processes_left_in_unit_cgroup, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;

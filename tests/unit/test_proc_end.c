@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* How programs end that do not end by themselves, and with whom. */
+/* Tests how programs are terminated, and which processes exit with them. */
 #include "tests/unit/proc_world.h"
 
 #define SLEEPER "echo $$ >$D/p; mv $D/p $D/pid; exec sleep 1000"
@@ -14,14 +14,14 @@ static void wait_dead(pid_t pid)
 	}
 }
 
-/* The child, its child in the background, and a third one that ignores SIGTERM. */
+/* Kills the child, its background child, and a third process that ignores SIGTERM. */
 TEST(timeout_kills_group, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
 	pid_t grandchild, ignores_term;
 	int job = run_script(f, "(trap '' TERM; sh -c 'echo $PPID >$D/s; mv $D/s $D/stubborn'; "
-			 "while :; do sleep 1; done) & "
-			 "sleep 1000 & echo $! >$D/g; mv $D/g $D/grandchild; wait");
+				"while :; do sleep 1; done) & "
+				"sleep 1000 & echo $! >$D/g; mv $D/g $D/grandchild; wait");
 
 	assert_true(job > 0);
 	wait_for_file(f, "grandchild");
@@ -30,7 +30,7 @@ TEST(timeout_kills_group, proc_fixture_setup, proc_fixture_teardown)
 	ignores_term = atoi(read_first_line(f, "stubborn"));
 	assert_true(is_process_alive(grandchild) && is_process_alive(ignores_term));
 	proc_job_abort(f->jobs, (uint32_t)job);
-	proc_job_abort(f->jobs, (uint32_t)job); /* once is enough */
+	proc_job_abort(f->jobs, (uint32_t)job); /* a second call is harmless */
 	wait_for_completions(f, 1);
 	assert_int_equal(f->job, job);
 	assert_true(f->end.aborted);
@@ -39,12 +39,12 @@ TEST(timeout_kills_group, proc_fixture_setup, proc_fixture_teardown)
 	assert_int_equal(proc_jobs_count_running(f->jobs), 0);
 }
 
-/* SIGTERM comes first: a program may clean up within the grace. */
+/* SIGTERM is sent first, so that a program can clean up during the grace period. */
 TEST(sigterm_precedes_sigkill, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
 	int job = run_script(f, "trap 'echo x >$D/term; exit 0' TERM; echo >$D/ready; "
-			 "while :; do sleep 0.01; done");
+				"while :; do sleep 0.01; done");
 
 	wait_for_file(f, "ready");
 	proc_job_abort(f->jobs, (uint32_t)job);
@@ -53,7 +53,7 @@ TEST(sigterm_precedes_sigkill, proc_fixture_setup, proc_fixture_teardown)
 	assert_true(output_exists(f, "term"));
 }
 
-/* The leader ignores SIGTERM: SIGKILL follows after the grace. */
+/* If the group leader ignores SIGTERM, SIGKILL follows after the grace period. */
 TEST(kill_after_grace, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
@@ -68,7 +68,7 @@ TEST(kill_after_grace, proc_fixture_setup, proc_fixture_teardown)
 	assert_string_equal(f->end.text, "killed by signal 9");
 }
 
-/* Its time is over: nobody has to end it. */
+/* A program that exceeds its time limit is terminated automatically. */
 TEST(time_limit_terminates_program, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
@@ -80,11 +80,11 @@ TEST(time_limit_terminates_program, proc_fixture_setup, proc_fixture_teardown)
 	wait_for_completions(f, 1);
 	assert_true(f->end.aborted);
 	assert_true(f->end.elapsed_us >= program.timeout_us);
-	/* 15, or 9 on a busy machine */
+	/* The signal is 15, or 9 on a busy machine. */
 	assert_memory_equal(f->end.text, "killed by signal ", 17);
 }
 
-/* The child of this process that forks; 0: it has not got its name yet. */
+/* Returns the PID of the child that forks programs, or 0 if it has not set its name yet. */
 static pid_t find_exec_helper(void)
 {
 	char path[64], name[32];
@@ -119,18 +119,23 @@ static pid_t wait_for_exec_helper(void)
 	return helper;
 }
 
-/* Its programs count as failed, for they may be running; the next one gets a new helper. */
+/*
+ * If the helper dies, its jobs count as failed, because their state is unknown. The next job starts
+ * a new helper.
+ */
 TEST(helper_death_fails_running_jobs, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
 	pid_t helper = wait_for_exec_helper(), program;
 
 	assert_true(run_script(f, SLEEPER) > 0);
-	assert_true(run_script(f, "exec sleep 5") > 0); /* nobody can end this one */
+	/* exits by itself; the test cannot kill it */
+	assert_true(run_script(f, "exec sleep 5") > 0);
 	wait_for_file(f, "pid");
 	program = atoi(read_first_line(f, "pid"));
 	assert_int_equal(kill(helper, SIGKILL), 0);
-	wait_dead(helper); /* its socket closes earlier, and find_helper() would still see it */
+	/* its socket closes first, when wait_for_exec_helper() would still find it */
+	wait_dead(helper);
 	wait_for_completions(f, 2);
 	assert_false(proc_succeeded(&f->end) || f->end.aborted);
 	assert_string_equal(f->end.text, "the process that starts programs has ended");
@@ -142,7 +147,7 @@ TEST(helper_death_fails_running_jobs, proc_fixture_setup, proc_fixture_teardown)
 	assert_int_not_equal(wait_for_exec_helper(), helper);
 }
 
-/* With the agent its helper ends, and what it was still running. */
+/* The helper and its running programs exit together with the agent. */
 TEST(programs_exit_with_agent, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
@@ -162,7 +167,8 @@ TEST(program_can_outlive_agent, proc_fixture_setup, proc_fixture_teardown)
 	struct fixture *f = *state;
 	pid_t helper = wait_for_exec_helper(), program;
 
-	assert_true(run_script_with(f, SLEEPER, (struct proc_program){.survives_shutdown = true}) > 0);
+	assert_true(run_script_with(f, SLEEPER, (struct proc_program){.survives_shutdown = true}) >
+		    0);
 	wait_for_file(f, "pid");
 	program = atoi(read_first_line(f, "pid"));
 	f->jobs = proc_jobs_free(f->jobs);
@@ -171,13 +177,15 @@ TEST(program_can_outlive_agent, proc_fixture_setup, proc_fixture_teardown)
 	assert_int_equal(kill(program, SIGKILL), 0);
 }
 
-/* What has left its group for a session of its own is found by its parents. */
+/* A process that has moved to its own session is found through its ancestors. */
 TEST(kill_tree_finds_other_sessions, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
 	pid_t detached;
 
-	assert_true(run_script(f, "setsid sh -c 'echo $$ >$D/p; mv $D/p $D/away; sleep 1000' & wait") > 0);
+	assert_true(
+		run_script(f, "setsid sh -c 'echo $$ >$D/p; mv $D/p $D/away; sleep 1000' & wait") >
+		0);
 	wait_for_file(f, "away");
 	detached = atoi(read_first_line(f, "away"));
 	assert_true(is_process_alive(detached));

@@ -7,7 +7,7 @@
 #include <sys/mman.h>
 #include <sys/resource.h>
 
-static struct rlimit *limits; /* by resource; shared with children */
+static struct rlimit *limits; /* indexed by resource; shared with children */
 
 int getrlimit(__rlimit_resource_t resource, struct rlimit *ret)
 {

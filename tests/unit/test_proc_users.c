@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Killing the users of a file system while their PIDs are reused. */
+/* Tests killing the processes that use a file system while their PIDs are reused. */
 #include "include/proc.h"
 #include "tests/unit/test.h"
 
@@ -17,10 +17,10 @@
 #define MAJOR 4000 /* no such device exists */
 
 static pid_t user;     /* its working directory appears to be on that device */
-static bool reuse_pid; /* it exits as soon as that has been seen */
+static bool reuse_pid; /* the process exits right after it has been found */
 static pid_t bystander;
 
-/* `pid` 0: any. */
+/* Forks an idle process with the given PID, or with any PID if `pid` is 0. */
 static pid_t spawn_sleeper(pid_t pid)
 {
 	struct clone_args args = {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Programs that the process watches itself that starts them, and processes of ours. */
+/* Tests programs that the calling process supervises directly, and forked helper processes. */
 #include "proc/program.h"
 #include "tests/unit/proc_world.h"
 
@@ -46,7 +46,8 @@ TEST(exit_status_and_captured_output)
 
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		char data[8];
-		struct proc_output output = {.data = data, .size = sizeof data, .max_total = 100000};
+		struct proc_output output = {
+			.data = data, .size = sizeof data, .max_total = 100000};
 		struct proc_watch watch;
 
 		watch_shell(&watch, cases[i].script, &output);
@@ -61,7 +62,7 @@ TEST(exit_status_and_captured_output)
 	}
 }
 
-/* Several at once, by a process that polls; one is ended by hand. */
+/* A polling process runs several programs at once, and kills one of them explicitly. */
 TEST(poll_and_kill_watched_program)
 {
 	char *argv[] = {(char[]){"/bin/sleep"}, (char[]){"1000"}, NULL};
@@ -82,7 +83,7 @@ TEST(poll_and_kill_watched_program)
 	assert_string_equal(b.text, "cannot execute the program: No such file or directory");
 }
 
-/* The process between, which forks it, is gone before it becomes the program. */
+/* The parent exits before its child executes the program. */
 static _Noreturn void start_orphaned_program(const struct proc_program *program, int output)
 {
 	const int fds[3] = {-1, output, STDERR_FILENO};
@@ -118,9 +119,9 @@ TEST(program_does_not_start_if_parent_died)
 	}
 }
 
-/* ---- processes of ours ---- */
+/* ---- forked helper processes ---- */
 
-/* Begins with proc_reset(), and says what it finds. */
+/* The state that a child observes after proc_reset_attributes(). */
 struct child_report {
 	mode_t mask;
 	bool kept, others;
@@ -131,14 +132,14 @@ static void report_child_state(int fd, void *userdata)
 {
 	const int *fds = userdata;
 	struct child_report report = {.kept = fcntl(fds[0], F_GETFD) >= 0,
-			    .others = fcntl(fds[1], F_GETFD) >= 0};
+				      .others = fcntl(fds[1], F_GETFD) >= 0};
 	char end;
 
 	report.mask = umask(0);
 	(void)prctl(PR_GET_NAME, report.name);
 	if (send(fd, &report, sizeof report, 0) < 0)
 		_exit(2);
-	_exit(recv(fd, &end, 1, 0) == 0 ? 0 : 3); /* until its parent closes the socket */
+	_exit(recv(fd, &end, 1, 0) == 0 ? 0 : 3); /* waits until the parent closes the socket */
 }
 
 TEST(forked_child_is_reset)
@@ -150,12 +151,12 @@ TEST(forked_child_is_reset)
 
 	(void)umask(077);
 	pid = proc_fork_helper(&(struct proc_child){.name = "a-child",
-					     .run = report_child_state,
-					     .userdata = fds,
-					     .keep_fds = {fds[0]},
-					     .reset_attributes = true,
-					     .ignore_signals = true},
-			&fd);
+						    .run = report_child_state,
+						    .userdata = fds,
+						    .keep_fds = {fds[0]},
+						    .reset_attributes = true,
+						    .ignore_signals = true},
+			       &fd);
 	(void)umask(022);
 	assert_true(pid > 0);
 	pfd.fd = fd;
@@ -164,14 +165,14 @@ TEST(forked_child_is_reset)
 	assert_string_equal(report.name, "a-child");
 	assert_int_equal(report.mask, 022);
 	assert_true(report.kept && !report.others);
-	assert_int_equal(kill(pid, SIGTERM), 0); /* it is deaf to that */
+	assert_int_equal(kill(pid, SIGTERM), 0); /* the child ignores SIGTERM */
 	assert_int_equal(close(fd), 0);
 	assert_int_equal(waitpid(pid, &status, 0), pid);
 	assert_true(WIFEXITED(status) && WEXITSTATUS(status) == 0);
 	assert_int_equal(close(fds[0]) + close(fds[1]), 0);
 }
 
-/* Programs of the system, found by PATH. */
+/* System programs are looked up in PATH. */
 TEST(run_program_from_path)
 {
 	static const struct {
@@ -188,15 +189,17 @@ TEST(run_program_from_path)
 
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		const uint64_t limit_ms = cases[i].status == -ETIME ? 300 : 30000;
-		const struct proc_program program = {.argv = (char *const *)(uintptr_t)cases[i].argv,
-						     .timeout_us = limit_ms * USEC_PER_MSEC};
+		const struct proc_program program = {
+			.argv = (char *const *)(uintptr_t)cases[i].argv,
+			.timeout_us = limit_ms * USEC_PER_MSEC};
 
 		assert_int_equal(proc_run_command(&program, NULL), cases[i].status);
-		assert_int_equal(proc_find_in_path(cases[i].argv[0], path), cases[i].status != -ENOENT);
+		assert_int_equal(proc_find_in_path(cases[i].argv[0], path),
+				 cases[i].status != -ENOENT);
 	}
 }
 
-/* A disk that stays in use, though no process is found: it is the kernel. */
+/* If a disk stays busy although no process uses it, the kernel holds it and the search ends. */
 TEST(device_without_user_processes)
 {
 	struct proc_users users = {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Our own programs, and what is told to who may not run them. */
+/* Tests locating Holdfast's own programs, and the error for a user who cannot run them. */
 #include "util/program.h"
 #include "tests/unit/test.h"
 
@@ -12,7 +12,7 @@
 #include <string.h>
 #include <unistd.h>
 
-/* As the gateway does: started by root, and a stranger from then on. */
+/* Like the API server, this process starts as root and then drops its privileges. */
 static int find_program_as_nobody(void)
 {
 	char path[PATH_MAX], reason[PROGRAM_REASON_SIZE];
@@ -31,7 +31,7 @@ TEST(inaccessible_directory_is_named)
 
 	if (getuid() != 0)
 		skip();
-	assert_non_null(mkdtemp(dir)); /* mode 0700, as root's home */
+	assert_non_null(mkdtemp(dir)); /* mode 0700, like root's home directory */
 	(void)snprintf(command, sizeof command,
 		       "cd %s && mkdir bin && cp /proc/%d/exe bin/test && cp /bin/true bin && "
 		       "bin/test stranger",
@@ -42,8 +42,8 @@ TEST(inaccessible_directory_is_named)
 	(void)pclose(f);
 	(void)snprintf(command, sizeof command, "rm -r %s", dir);
 	assert_int_equal(system(command), 0);
-	(void)snprintf(expected, sizeof expected, "%d this user may not enter the folder %s\n", -EACCES,
-		       dir);
+	(void)snprintf(expected, sizeof expected, "%d this user may not enter the folder %s\n",
+		       -EACCES, dir);
 	assert_string_equal(actual, expected);
 }
 

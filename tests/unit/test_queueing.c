@@ -15,8 +15,8 @@
 
 static struct {
 	struct dm_map map[MAPS];
-	bool configured[MAPS]; /* multipath.conf asks for queueing */
-	bool disabled[MAPS];   /* multipathd was told not to queue */
+	bool configured[MAPS]; /* multipath.conf enables queueing */
+	bool disabled[MAPS];   /* queueing was disabled in multipathd */
 	bool multipathd_down, dmsetup_missing, removed;
 	unsigned int calls;
 	char directory[64], state_file[80], journal[96], text[DISK_ERRMSG_SIZE];
@@ -53,7 +53,7 @@ int proc_run_command(const struct proc_program *spec, struct proc_output *)
 
 	sys.calls++;
 	assert_true(spec->timeout_us > 0);
-	assert_true(journal_size() > 0); /* a kill at this point must not lose the map */
+	assert_true(journal_size() > 0); /* the journal is written first, in case of a crash here */
 	if (kernel ? sys.dmsetup_missing : sys.multipathd_down)
 		return 1;
 	if (kernel) {
@@ -114,7 +114,7 @@ TEST(disables_only_own_maps_without_paths, setup, teardown)
 	assert_int_equal(restore(true), 1);
 	simulate_path_check();
 	assert_true(sys.map[1].queueing);
-	/* a round that began before the stop ended must not turn it off again */
+	/* A poll cycle that started before the stop ended must not disable queueing again. */
 	assert_int_equal(disable(), 0);
 	assert_true(sys.map[1].queueing);
 	assert_int_equal(journal_size(), -1);
@@ -145,7 +145,7 @@ TEST(falls_back_to_dmsetup, setup, teardown)
 	sys.map[0].working_paths = 0;
 	assert_int_equal(disable(), 1);
 	assert_false(sys.map[0].queueing);
-	simulate_path_check(); /* it was only busy */
+	simulate_path_check(); /* multipathd was only busy */
 	assert_int_equal(disable(), 0);
 	assert_false(sys.map[0].queueing);
 

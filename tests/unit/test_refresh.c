@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* pytest, all cases: root */
 /*
- * What a start refreshes, and how reservations follow a volume group (docs/storage-changes.md).
- * Each test has its own /sys, /dev and /etc, with the fake tools of fake_storage.sh. The logical
- * volume vg/data is a loop device, so that it can really be mounted.
+ * Tests which storage state a start refreshes, and how reservations follow changes to a volume
+ * group (docs/storage-changes.md). Each test has its own /sys, /dev and /etc, with the fake tools
+ * of fake_storage.sh. The logical volume vg/data is a loop device, so that it can really be
+ * mounted.
  */
 #include "disk/mount.h"
 #include "disk/refresh.h"
@@ -21,7 +22,7 @@
 #include <scsi/sg_cmds_extra.h>
 #include <scsi/sg_pt.h>
 
-/* The wrappers below give each disk its own target. */
+/* The wrappers below give each disk its own simulated SCSI target. */
 static int one_target_out(int, int, int, unsigned int, void *, int, bool, int);
 static int one_target_do(struct sg_pt_base *, int, int, int);
 #define sg_ll_persistent_reserve_out one_target_out
@@ -40,7 +41,7 @@ static struct lun {
 	uint64_t sectors;
 	enum { ACCEPTS, DEAD_SESSION, CONFLICTS, PROTECTED, STANDBY } writes;
 	unsigned int write_checks;
-} luns[4]; /* sda, sdb, sdc; every other device */
+} luns[4]; /* sda, sdb, sdc, and one for all other devices */
 static struct lun *const sda = &luns[0], *const sdb = &luns[1];
 
 static char directory[32], state_file[64], mount_point[64], errmsg[MOUNT_ERRMSG_SIZE];
@@ -132,14 +133,15 @@ static int run_storage_script(const char *script)
 {
 	char command[1024];
 
-	snprintf(command, sizeof command, "set -e; cd %s; . ./fake_storage.sh; %s", directory, script);
+	snprintf(command, sizeof command, "set -e; cd %s; . ./fake_storage.sh; %s", directory,
+		 script);
 	return system(command);
 }
 
-#define run(script)    assert_int_equal(run_storage_script(script), 0)
-#define start()	       mount_start(&mount_config, errmsg)
-#define stop()	       mount_stop(&mount_config, errmsg)
-#define check_mount()	       mount_check_health(&mount_config, false, errmsg)
+#define run(script)	  assert_int_equal(run_storage_script(script), 0)
+#define start()		  mount_start(&mount_config, errmsg)
+#define stop()		  mount_stop(&mount_config, errmsg)
+#define check_mount()	  mount_check_health(&mount_config, false, errmsg)
 #define assert_errmsg(is) assert_string_equal(errmsg, is)
 
 static char *saved_path;
@@ -166,13 +168,13 @@ static int setup(void **state)
 	snprintf(state_file, sizeof state_file, "%s/note", directory);
 	snprintf(mount_point, sizeof mount_point, "%s/mnt", directory);
 	mount_config = (struct mount_spec){.device = "/dev/vg/data",
-				.mount_point = mount_point,
-				.filesystem = "ext4",
-				.options = "",
-				.record_path = state_file,
-				.quorum = "",
-				.node = {"c", "n1", 7, "n1,n2", ""},
-				.lvm = true};
+					   .mount_point = mount_point,
+					   .filesystem = "ext4",
+					   .options = "",
+					   .record_path = state_file,
+					   .quorum = "",
+					   .node = {"c", "n1", 7, "n1,n2", ""},
+					   .lvm = true};
 	target_reset();
 	for (size_t i = 0; i < sizeof luns / sizeof *luns; i++)
 		luns[i] = (struct lun){.target = target, .sectors = SECTORS};
@@ -217,7 +219,7 @@ TEST(stale_lvm_mapping_is_refreshed, setup, teardown)
 	assert_int_equal(start(), MOUNT_FAILED);
 	assert_errmsg("cannot remove the old LVM mapping vg-data: is it open in a program?");
 
-	/* the same for a volume that Holdfast does not activate */
+	/* The same applies to a volume that Holdfast does not activate. */
 	mount_config.lvm = false;
 	run("touch lvchange.fails");
 	assert_int_equal(start(), MOUNT_FAILED);
@@ -273,7 +275,7 @@ TEST(resized_lun_is_rescanned, setup, teardown)
 	run("grep -qx 2000 $B/map/size; touch kpartx.fails");
 	assert_int_equal(refresh_sizes_and_partitions(&map, errmsg), -ESTALE);
 
-	/* nothing is mounted from a disk whose size is wrong, with or without a reservation */
+	/* A disk with a stale size is never mounted, with or without a reservation. */
 	sda->sectors = 3 * SECTORS;
 	assert_int_equal(start(), MOUNT_FAILED);
 	assert_non_null(strstr(errmsg, "sda has changed its size"));
@@ -319,12 +321,12 @@ TEST(reservations_follow_volume_group, setup, teardown)
 	assert_int_equal(check_mount(), MOUNT_DONE);
 	assert_true(sda->target.key[0] == 0 && is_reserved(sdb));
 
-	/* without LVM's backup file, a new disk is reserved when the volume begins to use it */
+	/* Without LVM's backup file, a new disk is reserved when the volume begins to use it. */
 	run("echo sda >extents; lvchange --refresh");
 	assert_int_equal(check_mount(), MOUNT_DONE);
 	assert_true(is_reserved(sda));
 
-	/* a disk that has lost its reservation is not mistaken for a new one (rule E7) */
+	/* A disk that has lost its reservation is not mistaken for a new one (E7). */
 	sda->target = (struct target){.holder = -1};
 	assert_int_equal(check_mount(), MOUNT_GONE);
 	assert_int_equal(sda->target.key[0], 0);
@@ -343,7 +345,7 @@ TEST(new_disk_of_other_node_is_not_reserved, setup, teardown)
 	assert_errmsg("n2 has taken the disk");
 	assert_true(sdb->target.key[1] == other && sdb->target.key[0] == 0);
 
-	/* another node may have had the volume group if the old disk has lost its reservation */
+	/* If the old disk has lost its reservation, another node may have used the volume group. */
 	sda->target = sdb->target = (struct target){.holder = -1};
 	assert_int_equal(check_mount(), MOUNT_GONE);
 	assert_int_equal(sdb->target.key[0], 0);

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Tests the rate-limited log message about dropped heartbeat packets. */
 #include "agent/refusals.h"
 #include "tests/unit/test.h"
 
@@ -27,7 +28,7 @@ TEST(logged_at_once_then_once_a_minute)
 	assert_string_equal(text, "ignored 9 invalid packets on the heartbeat port: 2 size 7 key");
 	now = ha_time_add(now, DROP_LOG_INTERVAL_US);
 	assert_false(drop_log_format_if_due(&refusals, counts, now, text));
-	counts[HB_DROP_PROBE] = 100; /* a peer whose kernel path is ahead of ours */
+	counts[HB_DROP_PROBE] = 100; /* probes from a peer whose BPF programs loaded first */
 	assert_false(drop_log_format_if_due(&refusals, counts, now, text));
 }
 

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Several journals in memory converge through a network that loses, repeats and reorders. */
+/*
+ * Tests that in-memory event journals converge over a network that loses, duplicates and reorders
+ * packets.
+ */
 #include "agent/peers/replicate.h"
 #include "store/internal.h"
 
@@ -20,8 +23,8 @@ struct node {
 	struct cluster_sim *sim;
 	uint8_t id;
 	bool down;
-	bool old;		     /* of a version that knows plain blobs only */
-	size_t n, capacity, dropped; /* the ring of a real store, as a list with a start */
+	bool old;		     /* an older version that knows only the plain format */
+	size_t n, capacity, dropped; /* models the store's ring as a list with a start index */
 	struct event_record records[RECORDS_MAX];
 };
 
@@ -121,7 +124,10 @@ static void start_node(struct cluster_sim *w, uint8_t id, size_t capacity)
 		.self = id,
 		.n_nodes = N,
 		.message_max = HB_EVENT_MSG_MAX,
-		.storage = {.newest = journal_newest, .next = journal_next, .prepare_copy = journal_prepare_send, .append = journal_append},
+		.storage = {.newest = journal_newest,
+			    .next = journal_next,
+			    .prepare_copy = journal_prepare_send,
+			    .append = journal_append},
 		.send = send_lossy,
 		.userdata = node,
 	};
@@ -172,7 +178,7 @@ static void emit_event(struct cluster_sim *w, uint8_t id, unsigned int arg)
 			  .node = NODE_NONE,
 			  .arg = {arg}},
 		.number = node->n + 1,
-		/* numbers of a real store have gaps */
+		/* As in a real store, the numbers have gaps. */
 		.origin_number = journal_newest(node, id) + 1 + (arg % 7 == 0 ? 1000 : 0),
 		.origin_incarnation = 1,
 		.wall_us = 1700000000000000 + w->now.us,
@@ -189,7 +195,7 @@ static void deliver_packets(struct cluster_sim *w)
 
 	memcpy(now, w->in_flight, n * sizeof *now);
 	w->n_in_flight = 0;
-	for (size_t i = 0; i < n; i++) { /* reordered: a packet may change places */
+	for (size_t i = 0; i < n; i++) { /* randomly reorder some packets */
 		if (random_below(w, 20) != 0)
 			continue;
 		size_t k = random_below(w, (unsigned int)n);
@@ -204,7 +210,7 @@ static void deliver_packets(struct cluster_sim *w)
 
 		for (unsigned int t = 0; t < times && !to->down; t++)
 			assert_int_equal(event_sync_receive(to->re, now[i].from, now[i].data,
-							   now[i].n, w->now),
+							    now[i].n, w->now),
 					 0);
 	}
 }
@@ -232,8 +238,10 @@ static bool journals_match(const struct cluster_sim *w, uint8_t a, uint8_t b)
 	return true;
 }
 
-/* Each record of every origin is there once, in the order of its origin, and at its time, which is
- * the same on all clocks here. */
+/*
+ * Each record must be present once, in the order of its origin, and with its original time. All
+ * simulated nodes share one clock.
+ */
 static void check_journal(const struct node *node)
 {
 	uint64_t last[N] = {0};
@@ -261,7 +269,8 @@ TEST(journals_converge_despite_loss)
 		}
 		for (; seconds < 300; seconds++) {
 			run_sim_for(w, USEC_PER_SEC);
-			if (journals_match(w, 0, 1) && journals_match(w, 0, 2) && journals_match(w, 0, 3))
+			if (journals_match(w, 0, 1) && journals_match(w, 0, 2) &&
+			    journals_match(w, 0, 3))
 				break;
 		}
 		assert_true(seconds < 300);
@@ -273,7 +282,7 @@ TEST(journals_converge_despite_loss)
 	}
 }
 
-/* While a cluster is being upgraded all the same comes to all. */
+/* During a rolling upgrade, all events still reach all nodes. */
 TEST(mixed_versions_converge)
 {
 	struct cluster_sim *w = sim_new(10, RECORDS_MAX);
@@ -298,7 +307,7 @@ TEST(mixed_versions_converge)
 	sim_free(w);
 }
 
-/* Most of a record is zeros: many go in one datagram. */
+/* Records consist mostly of zeros, so many fit into one datagram. */
 TEST(records_are_packed_into_few_datagrams)
 {
 	struct cluster_sim *w = sim_new(0, RECORDS_MAX);
@@ -314,7 +323,7 @@ TEST(records_are_packed_into_few_datagrams)
 	sim_free(w);
 }
 
-/* Without loss the peers have an event within milliseconds, not at the next gossip. */
+/* Without loss, peers receive an event within milliseconds, before the next gossip. */
 TEST(new_event_is_sent_immediately)
 {
 	struct cluster_sim *w = sim_new(0, RECORDS_MAX);
@@ -337,7 +346,7 @@ static void set_down(struct cluster_sim *w, uint8_t id, bool down)
 		}
 }
 
-/* Node 0 told node 1 only, then died: node 1 tells the others. */
+/* Node 0 sends its events only to node 1 and dies. Node 1 relays them to the others. */
 TEST(events_of_dead_node_are_relayed)
 {
 	struct cluster_sim *w = sim_new(0, RECORDS_MAX);
@@ -347,7 +356,7 @@ TEST(events_of_dead_node_are_relayed)
 	run_sim_for(w, 2 * USEC_PER_SEC);
 	for (unsigned int i = 1; i <= 30; i++)
 		emit_event(w, 0, i);
-	run_sim_for(w, 4 * USEC_PER_SEC); /* what was reordered is sent again after the next gossip */
+	run_sim_for(w, 4 * USEC_PER_SEC); /* reordered records are resent after the next gossip */
 	assert_int_equal(w->nodes[1].n, 30);
 	set_down(w, 0, true);
 	w->nodes[2].down = w->nodes[3].down = false;
@@ -361,7 +370,7 @@ TEST(events_of_dead_node_are_relayed)
 	sim_free(w);
 }
 
-/* A link between two nodes is dead while everybody hears everybody else: a third one helps. */
+/* If only the link between two nodes is dead, a third node relays their events. */
 TEST(third_node_relays_around_dead_link)
 {
 	struct cluster_sim *w = sim_new(0, RECORDS_MAX);
@@ -375,7 +384,7 @@ TEST(third_node_relays_around_dead_link)
 	sim_free(w);
 }
 
-/* After a long absence only what is still in the ring comes. */
+/* After a long absence, a node receives only the records that are still in the ring. */
 TEST(late_node_gets_only_retained_events)
 {
 	struct cluster_sim *w = sim_new(0, 100);
@@ -394,7 +403,7 @@ TEST(late_node_gets_only_retained_events)
 	sim_free(w);
 }
 
-/* A long history comes in bounded portions and does not flood. */
+/* A long backlog is sent in bounded bursts and does not flood the network. */
 TEST(backlog_is_sent_in_bounded_bursts)
 {
 	struct cluster_sim *w = sim_new(0, RECORDS_MAX);
@@ -414,12 +423,12 @@ TEST(backlog_is_sent_in_bounded_bursts)
 	assert_true(w->nodes[3].n > before);
 	run_sim_for(w, 20 * USEC_PER_SEC);
 	assert_int_equal(w->nodes[3].n, 1000);
-	/* Nothing is sent over and over: 250 blobs of records, each once, and the gossip. */
+	/* Nothing is sent repeatedly: the total is 250 messages with records, plus the gossip. */
 	assert_true(w->sent_messages < 250 + 100 + 21 * N * N * 4);
 	sim_free(w);
 }
 
-/* Nothing is known of a peer before its first gossip: nothing is sent blindly. */
+/* An idle cluster sends only gossip. No records are sent to a peer before its first gossip. */
 TEST(idle_cluster_sends_only_gossip)
 {
 	struct cluster_sim *w = sim_new(0, RECORDS_MAX);
@@ -432,7 +441,7 @@ TEST(idle_cluster_sends_only_gossip)
 	set_down(w, 3, true);
 	w->sent_messages = 0;
 	run_sim_for(w, 16 * USEC_PER_SEC);
-	/* three nodes among themselves, and now and then to the silent one */
+	/* Three nodes gossip with each other, and occasionally with the unreachable one. */
 	assert_in_range(w->sent_messages, 15 * 6, 17 * 6 + 3 * 3 + 3);
 	sim_free(w);
 }
@@ -449,8 +458,10 @@ static void count_message(void *userdata, uint8_t peer, const void *, size_t)
 	node->sim->sent_messages++;
 }
 
-/* Each node of many that start together has hundreds of events in a second: they go out together,
- * and who gets a few answers none of them to everybody. */
+/*
+ * When many nodes start together, each logs hundreds of events within a second. These are sent in
+ * batches, and receiving a message does not trigger a broadcast.
+ */
 TEST(large_cluster_batches_events)
 {
 	struct cluster_sim *w = sim_new(0, RECORDS_MAX);
@@ -458,7 +469,10 @@ TEST(large_cluster_batches_events)
 	const struct event_sync_config config = {
 		.n_nodes = LARGE_CLUSTER,
 		.message_max = HB_EVENT_MSG_MAX,
-		.storage = {.newest = journal_newest, .next = journal_next, .prepare_copy = journal_prepare_send, .append = journal_append},
+		.storage = {.newest = journal_newest,
+			    .next = journal_next,
+			    .prepare_copy = journal_prepare_send,
+			    .append = journal_append},
 		.send = count_message,
 		.userdata = node,
 	};
@@ -469,7 +483,8 @@ TEST(large_cluster_batches_events)
 	for (unsigned int i = 0; i < 200; i++) {
 		if (i % 6 == 0 && i / 6 + 1 < LARGE_CLUSTER)
 			event_sync_set_peer_reachable(node->re, (uint8_t)(i / 6 + 1), true);
-		for (uint8_t p = 1; i % 100 == 50 && p < LARGE_CLUSTER; p++) { /* it has all */
+		/* the peer has all records */
+		for (uint8_t p = 1; i % 100 == 50 && p < LARGE_CLUSTER; p++) {
 			uint64_t has = htobe64(journal_newest(node, 0));
 
 			memcpy(gossip + 3, &has, sizeof has);
@@ -481,7 +496,7 @@ TEST(large_cluster_batches_events)
 		if (ha_time_reached(event_sync_deadline(node->re), w->now))
 			event_sync_run_timers(node->re, w->now);
 	}
-	/* few more than it takes to hold them */
+	/* Only a few more messages are sent than the records require. */
 	assert_in_range(w->sent_messages, LARGE_CLUSTER, 22 * LARGE_CLUSTER);
 	sim_free(w);
 }
@@ -493,12 +508,12 @@ TEST(lost_own_events_are_not_fetched_back)
 	for (unsigned int i = 1; i <= 10; i++)
 		emit_event(w, 0, i);
 	run_sim_for(w, 2 * USEC_PER_SEC);
-	w->nodes[0].n = 0; /* its event file is lost, and its agent starts again */
+	w->nodes[0].n = 0; /* the event file is lost and the agent restarts */
 	start_node(w, 0, RECORDS_MAX);
 	for (uint8_t p = 1; p < N; p++)
 		event_sync_set_peer_reachable(w->nodes[0].re, p, true);
 	run_sim_for(w, 2 * USEC_PER_SEC);
-	assert_int_equal(w->nodes[0].n, 0); /* it does not take its own story back */
+	assert_int_equal(w->nodes[0].n, 0); /* it does not fetch its own events back */
 	assert_true(event_sync_highest_at_peers(w->nodes[0].re) == journal_newest(&w->nodes[1], 0));
 	sim_free(w);
 }
@@ -518,10 +533,10 @@ TEST(malformed_messages_are_rejected)
 	for (size_t i = 0; i < w->n_in_flight; i++)
 		if (w->in_flight[i].to == 1 && w->in_flight[i].data[1] == 2)
 			good = w->in_flight[i];
-	assert_in_range(good.n, 50, 2 * EVENT_RECORD_BYTES / 2); /* both records */
+	assert_in_range(good.n, 50, 2 * EVENT_RECORD_BYTES / 2); /* holds both records */
 	for (size_t n = 0; n < good.n; n++)			 /* every truncation */
 		assert_int_equal(event_sync_receive(re, 0, good.data, n, w->now), -EBADMSG);
-	for (size_t i = 0; i < good.n; i++) { /* every flipped byte: refused, or harmless */
+	for (size_t i = 0; i < good.n; i++) { /* a flipped byte is rejected or harmless */
 		memcpy(message, good.data, good.n);
 		message[i] ^= 0xff;
 		if (event_sync_receive(re, 0, message, good.n, w->now) < 0)
@@ -536,7 +551,7 @@ TEST(malformed_messages_are_rejected)
 	sim_free(w);
 }
 
-/* ---- how much of the ring a turn looks at ---- */
+/* ---- work per loop iteration ---- */
 
 static uint64_t ring_newest(void *userdata, uint8_t origin)
 {
@@ -563,8 +578,10 @@ static void discard_message(void *userdata, uint8_t peer, const void *data, size
 	(void)userdata, (void)peer, (void)data, (void)n;
 }
 
-/* Of a node that was restarted now and then, the ring has a few records, with gaps between. The
- * peer has numbers that are in none of them. */
+/*
+ * Returns the most records scanned in one iteration. The ring has only a few records of one origin,
+ * with gaps as after restarts. The peer reports numbers that match none of them.
+ */
 static uint64_t max_records_scanned(uint32_t capacity)
 {
 	const uint8_t gossip[] = {1, 1, 2, 0, 0, 0, 0, 0, 0, 0, 7, 0, 0, 0, 0, 0, 0, 0, 7};
@@ -581,13 +598,13 @@ static uint64_t max_records_scanned(uint32_t capacity)
 		event_memory_append(memory, &record);
 	}
 	const struct event_sync_config config = {.n_nodes = 2,
-						.message_max = HB_EVENT_MSG_MAX,
-						.storage = {.newest = ring_newest,
-							    .next = ring_next,
-							    .prepare_copy = ring_prepare_send,
-							    .append = ring_append},
-						.send = discard_message,
-						.userdata = memory};
+						 .message_max = HB_EVENT_MSG_MAX,
+						 .storage = {.newest = ring_newest,
+							     .next = ring_next,
+							     .prepare_copy = ring_prepare_send,
+							     .append = ring_append},
+						 .send = discard_message,
+						 .userdata = memory};
 
 	assert_int_equal(event_sync_new(&config, now, &re), 0);
 	event_sync_set_peer_reachable(re, 1, true);
@@ -608,7 +625,7 @@ static uint64_t max_records_scanned(uint32_t capacity)
 
 TEST(work_per_iteration_is_bounded)
 {
-	/* each record that is sent costs the halving of the ring and one or two blocks of it */
+	/* Each record sent costs a binary search of the ring and a scan of one or two blocks. */
 	assert_in_range(max_records_scanned(8192), 1, 2000);
 	assert_in_range(max_records_scanned(1 << 18), 1, 2000);
 }

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Who can write to a disk (docs/disk.md, E1 to E12), while any command goes wrong. */
+/*
+ * Tests which node can write to a disk under SCSI persistent reservations, including when any
+ * single command fails (docs/disk.md, E1 to E12).
+ */
 #include "include/reserve.h"
 
 #include <stdarg.h>
@@ -9,26 +12,29 @@
 #include "scsi_target.h"
 #include "tests/unit/test.h"
 
-#define MAX_COMMANDS 40 /* more than any of it takes */
+#define MAX_COMMANDS 40 /* more than any operation issues */
 
-static const struct disk_list disk = {.n = 1, .name = {"null"}}; /* any that can be opened */
+static const struct disk_list disk = {.n = 1, .name = {"null"}}; /* any device that can be opened */
 static char errmsg[DISK_ERRMSG_SIZE];
 
-/* In the place of the system's. */
+/* Replaces the C library's function, so that retries do not wait. */
 int nanosleep(const struct timespec *time, struct timespec *left)
 {
 	(void)time, (void)left;
 	return 0;
 }
 
-/* Host i is node i + 1. */
+/* Makes host `i` the initiator, and returns its description as node i + 1. */
 static struct scsi_pr_node act_as_node(int i, uint32_t epoch)
 {
 	static const char *const names[] = {"n1", "n2", "n3", "n4"};
 
 	target.host = i;
-	return (struct scsi_pr_node){
-		.cluster = "c", .name = names[i], .epoch = epoch, .nodes = "n1,n2,n3", .fenced = ""};
+	return (struct scsi_pr_node){.cluster = "c",
+				     .name = names[i],
+				     .epoch = epoch,
+				     .nodes = "n1,n2,n3",
+				     .fenced = ""};
 }
 
 static enum scsi_pr_result reserve_as(int i, uint32_t epoch)
@@ -52,7 +58,7 @@ static enum scsi_pr_result release_as(int i)
 	return scsi_pr_release(&disk, &n, errmsg);
 }
 
-/* Only host i can write. */
+/* Returns true if host `i` holds the reservation and no other host is registered. */
 static bool is_sole_holder(int i)
 {
 	for (int k = 0; k < TARGET_HOSTS; k++)
@@ -76,7 +82,7 @@ TEST(reserve_and_release, setup)
 	assert_true(is_sole_holder(0));
 	assert_int_equal(target.key[0], scsi_pr_make_key("c", "n1", 7));
 	assert_int_equal(check_as(0), SCSI_PR_OK);
-	assert_int_equal(reserve_as(0, 9), SCSI_PR_OK); /* another resource of the group */
+	assert_int_equal(reserve_as(0, 9), SCSI_PR_OK); /* for another resource of the group */
 	assert_true(is_sole_holder(0));
 	assert_int_equal(release_as(0), SCSI_PR_OK);
 	assert_int_equal(target.key[0], 0);
@@ -84,7 +90,10 @@ TEST(reserve_and_release, setup)
 	assert_int_equal(release_as(0), SCSI_PR_OK);
 }
 
-/* Who was cut off finds out, and does not take it back: the cluster has gone on without it. */
+/*
+ * A preempted node detects the loss and does not reclaim the disk, because the cluster has moved on
+ * without it.
+ */
 TEST(preempted_node_cannot_reclaim, setup)
 {
 	assert_int_equal(reserve_as(0, 7), SCSI_PR_OK);
@@ -100,8 +109,7 @@ TEST(preempted_node_cannot_reclaim, setup)
 	assert_true(is_sole_holder(0));
 }
 
-/* A disk that is not reached has not said that the reservation is gone, nor that somebody is cut
- * off. */
+/* An unreachable disk proves neither that the reservation is gone nor that a node is fenced. */
 TEST(unreachable_disk_proves_nothing, setup)
 {
 	struct scsi_pr_node n;
@@ -118,7 +126,7 @@ TEST(unreachable_disk_proves_nothing, setup)
 	assert_int_equal(check_as(0), SCSI_PR_OK);
 }
 
-/* Epochs are compared as serial numbers; whoever is off has no say. */
+/* Epochs are compared as serial numbers. The key of a node that is known to be off is ignored. */
 TEST(preemption_depends_on_epoch_and_cluster, setup)
 {
 	struct scsi_pr_node n;
@@ -132,7 +140,7 @@ TEST(preemption_depends_on_epoch_and_cluster, setup)
 	assert_true(is_sole_holder(2));
 
 	target_reset();
-	target.key[3] = 0x123abc; /* what fence_scsi makes is as short */
+	target.key[3] = 0x123abc; /* a short key, like those of fence_scsi */
 	assert_int_equal(reserve_as(0, 5), SCSI_PR_TAKEN);
 	assert_string_equal(
 		errmsg, "another cluster or program (key 0x0000000000123abc) has taken the disk");
@@ -140,7 +148,7 @@ TEST(preemption_depends_on_epoch_and_cluster, setup)
 	assert_int_equal(target.key[3], 0x123abc);
 }
 
-/* Whatever length an answer claims, nothing is read beyond it. */
+/* The parser never reads beyond the buffer, whatever length a reply claims. */
 TEST(bogus_reply_lengths, setup)
 {
 	static const uint32_t lengths[] = {1, 7, 15, 17, 8000, 8001, 65536, UINT32_MAX};
@@ -153,8 +161,10 @@ TEST(bogus_reply_lengths, setup)
 	}
 }
 
-/* After a reboot the node has a new session, while the old one holds the reservation under the same
- * key. A stop could never release that one. */
+/*
+ * After a reboot the node has a new session, while the old session holds the reservation under the
+ * same key. A stop could never release that one, so the start must take it over.
+ */
 TEST(session_from_before_a_reboot, setup)
 {
 	struct scsi_pr_node n = act_as_node(0, 7);
@@ -167,7 +177,7 @@ TEST(session_from_before_a_reboot, setup)
 	assert_int_equal(target.holder, -1);
 }
 
-/* Rule E34: a new disk gets the key that this node already has, and only while it has one. */
+/* A new disk gets the key that this node already has, and only while it has one (E34). */
 TEST(extend_needs_existing_key, setup)
 {
 	struct scsi_pr_node n = act_as_node(0, 0);
@@ -179,7 +189,7 @@ TEST(extend_needs_existing_key, setup)
 	assert_int_equal(target.key[0], scsi_pr_make_key("c", "n1", 7));
 }
 
-/* It is told before the failover that would need it. */
+/* An unsuitable disk is reported before a failover depends on it. */
 TEST(missing_preempt_abort_is_detected, setup)
 {
 	assert_int_equal(scsi_pr_test_support(&disk, errmsg), SCSI_PR_OK);
@@ -190,8 +200,10 @@ TEST(missing_preempt_abort_is_detected, setup)
 	assert_int_equal(target.holder, -1);
 }
 
-/* Whatever goes wrong with one command: nobody is told that he has it who has not, and it is
- * overcome, but for an answer to a question that is an error of the disk. */
+/*
+ * Whichever command fails, success is reported only if the node really holds the disk. The
+ * operation recovers from every fault, except when a query returns a disk error.
+ */
 TEST(fault_in_each_command, setup)
 {
 	for (int fault = FAULT_NONE; fault < FAULT_COUNT_; fault++)
@@ -228,7 +240,7 @@ TEST(fault_in_all_out_commands, setup)
 	assert_true(is_sole_holder(0));
 }
 
-/* ---- two at once ---- */
+/* ---- concurrent reservations ---- */
 
 struct competitor {
 	int host;
@@ -246,8 +258,10 @@ static void reserve_concurrently(void *userdata)
 	target.host = host;
 }
 
-/* A node that was paused in the middle of it does not take the disk from who was given it since;
- * nor does one that comes too late take it from who is in the middle of it. */
+/*
+ * The node with the newer epoch gets the disk, whether it interrupts the other node or is
+ * interrupted by it.
+ */
 TEST(newer_epoch_wins_race, setup)
 {
 	for (unsigned int at = 1; at < MAX_COMMANDS; at++)
@@ -261,7 +275,7 @@ TEST(newer_epoch_wins_race, setup)
 			target.before = reserve_concurrently;
 			target.userdata = &other;
 			result = reserve_as(1, 9);
-			if (target.at) { /* it was done before that */
+			if (target.at) { /* finished before the competitor started */
 				assert_int_equal(result, SCSI_PR_OK);
 				assert_true(is_sole_holder(1));
 			} else if (epoch > 9) {
@@ -275,7 +289,7 @@ TEST(newer_epoch_wins_race, setup)
 		}
 }
 
-/* ---- for fence agents ---- */
+/* ---- operations for fence agents ---- */
 
 static enum scsi_pr_result register_as(int i)
 {
@@ -291,7 +305,7 @@ static enum scsi_pr_result fence_as(int i, const char *victim)
 	return scsi_pr_preempt_node(&disk, &n, victim, errmsg);
 }
 
-/* By the word of host i. */
+/* Returns whether `victim` can write, as seen from host `i`. */
 static bool can_write(int i, const char *victim)
 {
 	struct scsi_pr_node n = act_as_node(i, 0);
@@ -303,23 +317,23 @@ static bool can_write(int i, const char *victim)
 
 TEST(fencing_removes_registration, setup)
 {
-	assert_true(can_write(0, "n2")); /* everybody can */
+	assert_true(can_write(0, "n2")); /* there is no reservation yet */
 	assert_int_equal(register_as(0), SCSI_PR_OK);
 	assert_int_equal(register_as(1), SCSI_PR_OK);
 	assert_int_equal(register_as(2), SCSI_PR_OK);
 	assert_int_equal(target.holder, 0);
 	assert_true(can_write(2, "n1") && can_write(2, "n2"));
 
-	assert_int_equal(fence_as(2, "n1"), SCSI_PR_OK); /* who had the reservation */
+	assert_int_equal(fence_as(2, "n1"), SCSI_PR_OK); /* n1 was the reservation holder */
 	assert_false(can_write(1, "n1"));
 	assert_true(can_write(1, "n2"));
 	assert_int_equal(target.holder, 2);
 	assert_int_equal(fence_as(2, "n1"), SCSI_PR_OK);
-	assert_int_equal(fence_as(0, "n2"), SCSI_PR_OK); /* it has registered for that */
+	assert_int_equal(fence_as(0, "n2"), SCSI_PR_OK); /* n1 registers again in order to fence */
 	assert_false(can_write(0, "n2"));
 }
 
-/* Beside resources that have the disk for themselves. */
+/* Fencing also works on a disk that a resource has reserved exclusively. */
 TEST(fencing_an_exclusive_holder, setup)
 {
 	assert_int_equal(reserve_as(0, 7), SCSI_PR_OK);

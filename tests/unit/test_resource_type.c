@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * A type of resources is one file and one row: this one is a toy, and its row stands in a table of
- * the test's own. It is configured, checked, printed, compared, started, stopped, looked at and
- * lost by the code that does so for the real ones.
+ * Tests the resource type interface. A type consists of one file and one table entry, so this test
+ * defines a toy type in its own table. The generic code configures, validates, prints, compares,
+ * starts, stops and probes it as it does the real types.
  */
 #include "include/resource.h"
 #include "resource/held.h"
@@ -14,7 +14,7 @@
 #include <stddef.h>
 #include <string.h>
 
-/* ---- the toy ---- */
+/* ---- the toy type ---- */
 
 struct toy_config {
 	char *colour;
@@ -22,14 +22,16 @@ struct toy_config {
 	uint32_t size;
 };
 
-static int parse_colour(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
+static int parse_colour(const struct config_slot *slot, const char *text,
+			struct config_errmsg *errmsg)
 {
 	if (strcmp(text, "red") != 0 && strcmp(text, "blue") != 0)
 		return config_set_errmsg(errmsg, "toys are red or blue");
 	return config_set_text(slot, text);
 }
 
-static int parse_friend(const struct config_slot *slot, const char *text, struct config_errmsg *errmsg)
+static int parse_friend(const struct config_slot *slot, const char *text,
+			struct config_errmsg *errmsg)
 {
 	return *text ? config_append_string(slot, text) : config_set_errmsg(errmsg, "who?");
 }
@@ -46,15 +48,24 @@ static const struct config_type friends = {.expect = "a list of friends",
 					   .free = config_free_string_list};
 
 static const struct config_key keys[] = {
-	{.name = "colour", .type = &colour, PRIV_AT(toy_config, colour), .required = true, .help = "its"},
-	{.name = "friends", .type = &friends, PRIV_AT(toy_config, friends), .max = 3, .help = "of it"},
+	{.name = "colour",
+	 .type = &colour,
+	 PRIV_AT(toy_config, colour),
+	 .required = true,
+	 .help = "its"},
+	{.name = "friends",
+	 .type = &friends,
+	 PRIV_AT(toy_config, friends),
+	 .max = 3,
+	 .help = "of it"},
 	{KEY("size", number32), PRIV_AT(toy_config, size), .min = 1, .max = 9, .default_value = "5",
 	 .help = ""},
 	RESOURCE_TIMEOUT_KEYS(SECONDS(1), SECONDS(9), "3s"),
 	{.name = NULL},
 };
 
-static void toy_check_config(const struct config *config, uint16_t index, struct config_report *report)
+static void toy_check_config(const struct config *config, uint16_t index,
+			     struct config_report *report)
 {
 	const struct resource_config *r = &config->resources[index];
 	const struct toy_config *own = r->priv;
@@ -65,20 +76,20 @@ static void toy_check_config(const struct config *config, uint16_t index, struct
 }
 
 static bool toy_prerequisite(const struct resource_config *r, unsigned int i,
-		 char ret[static RESOURCE_PREREQ_SIZE])
+			     char ret[static RESOURCE_PREREQ_SIZE])
 {
 	(void)snprintf(ret, RESOURCE_PREREQ_SIZE, "program /toys/%s",
 		       ((const struct toy_config *)r->priv)->colour);
 	return i == 0;
 }
 
-/* What it was told last. */
+/* The last call that the toy type received, and its configured behaviour. */
 static struct {
 	struct resource_command order;
 	char last_call[16];
 	int result;
 	int states;
-	char *const *program; /* that it starts, stops and looks by; NULL: none */
+	char *const *program; /* runs starts, stops and probes; may be NULL */
 	bool may_abandon;
 } toy_state;
 
@@ -105,11 +116,13 @@ static int record_call(const struct resource_command *request, const char *name)
 
 static int toy_run(const struct resource_command *request)
 {
-	struct proc_program program = {
-		.argv = toy_state.program, .env = (char *[]){NULL}, .reason_prefix = "reason: ", .reason_on_success = true};
+	struct proc_program program = {.argv = toy_state.program,
+				       .env = (char *[]){NULL},
+				       .reason_prefix = "reason: ",
+				       .reason_on_success = true};
 
 	return toy_state.program ? resources_run_program(request, &program)
-			    : record_call(request, request->stop ? "stop" : "start");
+				 : record_call(request, request->stop ? "stop" : "start");
 }
 
 static int toy_kill(const struct resource_command *request)
@@ -122,7 +135,8 @@ static int toy_probe(const struct resource_command *request)
 {
 	struct proc_program program = {.argv = toy_state.program, .env = (char *[]){NULL}};
 
-	return toy_state.program ? resources_run_program(request, &program) : record_call(request, "look");
+	return toy_state.program ? resources_run_program(request, &program)
+				 : record_call(request, "look");
 }
 
 static enum resource_probe_result toy_evaluate_probe(const struct proc_result *end)
@@ -162,7 +176,7 @@ static struct resource_type toy = {
 	.dispatch = toy_dispatch,
 };
 
-/* The linker takes it before that of resource/types.c. */
+/* The linker prefers this definition to the one in resource/types.c. */
 const struct resource_type *const resource_types[] = {&toy, NULL};
 
 /* ---- configuration ---- */
@@ -215,7 +229,8 @@ TEST(invalid_config_is_rejected)
 
 TEST(config_print_round_trip)
 {
-	struct config *config = load_config(ONE("colour = \"red\"; friends = [ \"a\", \"b\" ];")), *again;
+	struct config *config = load_config(ONE("colour = \"red\"; friends = [ \"a\", \"b\" ];")),
+		      *again;
 	char *text = config_print(config), *more, ret[RESOURCE_PREREQ_SIZE];
 
 	assert_non_null(strstr(text, "\t\t\t\ttype = \"toy\";\n"));
@@ -239,7 +254,8 @@ TEST(config_differences)
 {
 	struct config *from = load_config(ONE("colour = \"red\"; size = 2;"));
 	struct config *to = load_config(ONE("colour = \"blue\"; friends = \"a\"; size = 2;"));
-	struct config *slower = load_config(ONE("colour = \"red\"; size = 2; start_timeout = \"9s\";"));
+	struct config *slower =
+		load_config(ONE("colour = \"red\"; size = 2; start_timeout = \"9s\";"));
 	char *text = config_format_differences(from, to);
 	uint8_t affected[GROUPS_MAX / 8];
 
@@ -247,9 +263,11 @@ TEST(config_differences)
 				  "resource t of group g: friends: [ \"a\" ] added\n");
 	config_find_affected_groups(from, to, affected);
 	assert_int_equal(affected[0], 1);
-	assert_int_equal(config_classify_change(from, to, 0), CONFIG_RESOURCE_REMOVED); /* it is another toy */
+	/* it becomes a different resource */
+	assert_int_equal(config_classify_change(from, to, 0), CONFIG_RESOURCE_REMOVED);
 	assert_int_equal(config_classify_change(from, slower, 0), CONFIG_RESOURCE_UNCHANGED);
-	config_find_affected_groups(from, slower, affected); /* how it is looked after, not what it is */
+	/* a timeout does not affect its identity */
+	config_find_affected_groups(from, slower, affected);
 	assert_int_equal(affected[0], 0);
 	free(text);
 	(void)config_free(from);
@@ -257,16 +275,16 @@ TEST(config_differences)
 	(void)config_free(slower);
 }
 
-/* ---- work ---- */
+/* ---- operations ---- */
 
 struct fixture {
 	struct config *config;
 	struct resources *resources;
 	char directory[32];
-	struct core_event event; /* the last one, and how many there were */
+	struct core_event event; /* the most recent event; `n` counts them */
 	char text[EVENT_TEXT_SIZE];
 	int n, iterations;
-	uint8_t found; /* enum found_state: told last, and not counted */
+	uint8_t found; /* last enum unmanaged_state reported; not counted in `n` */
 	enum event_id last_logged;
 	struct clone_input clone_input;
 	sd_event *loop;
@@ -312,14 +330,14 @@ static void get_clone_input(uint16_t resource, struct clone_input *ret, void *us
 static void open_resources(struct fixture *f)
 {
 	const struct resource_context host = {.types = resource_types,
-					   .config = f->config,
-					   .jobs = f->jobs,
-					   .userdata = f,
-					   .post = on_core_event,
-					   .process_events = on_loop_iteration,
-					   .log_event = on_log_event,
-					   .describe = describe_group,
-					   .instance = get_clone_input};
+					      .config = f->config,
+					      .jobs = f->jobs,
+					      .userdata = f,
+					      .post = on_core_event,
+					      .process_events = on_loop_iteration,
+					      .log_event = on_log_event,
+					      .describe = describe_group,
+					      .instance = get_clone_input};
 
 	assert_int_equal(resources_new(&host, f->directory, &f->resources), 0);
 }
@@ -360,12 +378,14 @@ static int teardown(void **state)
 static void send_action(struct fixture *f, enum core_action_type type, uint32_t operation)
 {
 	f->n = 0;
-	resources_execute_action(f->resources, &(struct core_action){.type = type,
-							     .resource = {.operation = operation,
-									  .resource = 1}});
+	resources_execute_action(
+		f->resources,
+		&(struct core_action){.type = type,
+				      .resource = {.operation = operation, .resource = 1}});
 }
 
-static void assert_done_event(struct fixture *f, uint32_t operation, uint8_t result, const char *text)
+static void assert_done_event(struct fixture *f, uint32_t operation, uint8_t result,
+			      const char *text)
 {
 	assert_int_equal(f->n, 1);
 	assert_int_equal(f->event.type, CORE_EVENT_RESOURCE_DONE);
@@ -374,7 +394,7 @@ static void assert_done_event(struct fixture *f, uint32_t operation, uint8_t res
 	assert_string_equal(f->text, text);
 }
 
-/* Rule K12: a floating IP counts as served until the other resources of its group have stopped. */
+/* A floating IP counts as served until the other resources of its group have stopped (K12). */
 TEST(fip_is_served_until_group_has_stopped, setup, teardown)
 {
 	const struct net_fip_config fip = {.family = AF_INET, .address.v4.s_addr = 7};
@@ -412,7 +432,7 @@ TEST(start_and_stop, setup, teardown)
 	resources_report_result(f->resources, 11, RESOURCE_RESULT_OK, NULL);
 	assert_done_event(f, 11, RESOURCE_RESULT_OK, "");
 
-	/* a successor knows that it must be stopped */
+	/* A new agent knows that the resource must be stopped. */
 	f->resources = resources_free(f->resources);
 	open_resources(f);
 	resources_find_orphans(f->resources);
@@ -434,7 +454,8 @@ TEST(failed_and_timed_out_operations, setup, teardown)
 
 	toy_state.result = -ENOENT;
 	send_action(f, CORE_ACTION_RESOURCE_START, 1);
-	assert_done_event(f, 1, RESOURCE_RESULT_FAILED, "cannot wind it up: No such file or directory");
+	assert_done_event(f, 1, RESOURCE_RESULT_FAILED,
+			  "cannot wind it up: No such file or directory");
 	toy_state.result = 0;
 	send_action(f, CORE_ACTION_RESOURCE_START, 2);
 	resources_report_result(f->resources, 2, RESOURCE_RESULT_FAILED, "ouch");
@@ -445,8 +466,8 @@ TEST(failed_and_timed_out_operations, setup, teardown)
 	assert_true(toy_state.order.pending);
 	assert_done_event(f, 3, RESOURCE_RESULT_TIMEOUT, "it plays for ever");
 	resources_find_orphans(f->resources);
-	assert_true(resources_get_orphans(f->resources)[1]); /* it may run */
-	/* its configuration changes: only a stop is ended */
+	assert_true(resources_get_orphans(f->resources)[1]); /* it may still be running */
+	/* When the configuration changes, only a stop in progress is aborted. */
 	send_action(f, CORE_ACTION_RESOURCE_STOP, 4);
 	resources_abort_stop(f->resources, 0);
 	assert_int_equal(f->n, 0);
@@ -454,7 +475,7 @@ TEST(failed_and_timed_out_operations, setup, teardown)
 	assert_done_event(f, 4, RESOURCE_RESULT_TIMEOUT, "it plays for ever");
 }
 
-/* What its next owner cuts off may go on here. */
+/* A stop may fail if the next owner will cut this node off from the resource anyway. */
 TEST(failed_stop_is_tolerated_if_safe, setup, teardown)
 {
 	struct fixture *f = *state;
@@ -465,11 +486,12 @@ TEST(failed_stop_is_tolerated_if_safe, setup, teardown)
 	assert_done_event(f, 1, RESOURCE_RESULT_FAILED, "ouch");
 	send_action(f, CORE_ACTION_RESOURCE_STOP, 2);
 	resources_report_result(f->resources, 2, RESOURCE_RESULT_FAILED, "ouch");
-	assert_done_event(f, 2, RESOURCE_RESULT_OK, "not completely, which harms no other node: ouch");
+	assert_done_event(f, 2, RESOURCE_RESULT_OK,
+			  "not completely, which harms no other node: ouch");
 	send_action(f, CORE_ACTION_RESOURCE_STOP, 3);
 	send_action(f, CORE_ACTION_RESOURCE_KILL, 3);
 	assert_done_event(f, 3, RESOURCE_RESULT_OK,
-		      "not completely, which harms no other node: it plays for ever");
+			  "not completely, which harms no other node: it plays for ever");
 }
 
 TEST(process_exit_maps_to_result)
@@ -500,18 +522,19 @@ TEST(failed_probe_reports_lost_resource, setup, teardown)
 	assert_int_equal(f->found, UNMANAGED_RUNNING);
 	assert_int_equal(f->n, 0);
 	resources_probe(f->resources, 1);
-	resources_report_result(f->resources, toy_state.order.operation, RESOURCE_RESULT_FAILED, "gone");
+	resources_report_result(f->resources, toy_state.order.operation, RESOURCE_RESULT_FAILED,
+				"gone");
 	assert_int_equal(f->n, 1);
 	assert_int_equal(f->event.type, CORE_EVENT_RESOURCE_LOST);
 	assert_int_equal(f->event.resource_lost.resource, 1);
 	assert_string_equal(f->text, "gone");
 	resources_dispatch_events(f->resources);
 	assert_string_equal(toy_state.last_call, "dispatch");
-	resources_stop_all_fips(f->resources); /* it has none */
+	resources_stop_all_fips(f->resources); /* the toy has no addresses */
 	assert_string_equal(toy_state.last_call, "dispatch");
 }
 
-/* Finds the resource running and stops it. Returns the operation of the look that follows. */
+/* Finds the resource running and stops it. Returns the operation ID of the probe that follows. */
 static uint32_t find_and_stop(struct fixture *f)
 {
 	resources_probe(f->resources, 1);
@@ -523,7 +546,10 @@ static uint32_t find_and_stop(struct fixture *f)
 	return toy_state.order.operation;
 }
 
-/* Rule G22a. The core hears nothing of the second look, or it would stop the resource forever. */
+/*
+ * The result of the second probe is not reported to the core, which would otherwise stop the
+ * resource again and again (G22a).
+ */
 TEST(always_running_probe_is_detected, setup, teardown)
 {
 	struct fixture *f = *state;
@@ -533,7 +559,7 @@ TEST(always_running_probe_is_detected, setup, teardown)
 	resources_report_result(f->resources, find_and_stop(f), RESOURCE_RESULT_FAILED, NULL);
 	assert_false(resources_monitor_is_blind(f->resources, 1));
 
-	/* A start overtakes the look, whose answer then means nothing. */
+	/* A start overtakes the probe, whose result is then meaningless. */
 	operation = find_and_stop(f);
 	send_action(f, CORE_ACTION_RESOURCE_START, 2);
 	resources_report_result(f->resources, operation, RESOURCE_RESULT_OK, NULL);
@@ -548,11 +574,12 @@ TEST(always_running_probe_is_detected, setup, teardown)
 	assert_int_equal(f->found, UNMANAGED_NONE);
 
 	resources_probe(f->resources, 1);
-	resources_report_result(f->resources, toy_state.order.operation, RESOURCE_RESULT_FAILED, NULL);
+	resources_report_result(f->resources, toy_state.order.operation, RESOURCE_RESULT_FAILED,
+				NULL);
 	assert_false(resources_monitor_is_blind(f->resources, 1));
 }
 
-/* What its program has mended, for one. */
+/* A successful program can report a message, for example that it has repaired something. */
 TEST(successful_program_can_report_text, setup, teardown)
 {
 	struct fixture *f = *state;
@@ -570,7 +597,7 @@ TEST(successful_program_can_report_text, setup, teardown)
 	toy_state.program = NULL;
 }
 
-/* Only what a program answers says that it is gone. */
+/* Only a conclusive exit status of the probe means that the resource is gone. */
 TEST(inconclusive_probe_is_no_loss, setup, teardown)
 {
 	static const struct {
@@ -580,7 +607,7 @@ TEST(inconclusive_probe_is_no_loss, setup, teardown)
 	} cases[] = {
 		{"/bin/sh", "exit 0", 0, UNMANAGED_RUNNING},
 		{"/bin/sh", "exit 7", 1, UNMANAGED_NONE},
-		{"/bin/sh", "exit 8", 0, UNMANAGED_RUNNING}, /* as the type says */
+		{"/bin/sh", "exit 8", 0, UNMANAGED_RUNNING}, /* the type treats 8 as running */
 		{"/bin/sh", "exit 3", 0, UNMANAGED_NONE},
 		{"/bin/sh", "kill -9 $$", 0, UNMANAGED_NONE},
 		{"/no/such/program", "", 0, UNMANAGED_NONE},
@@ -601,7 +628,9 @@ TEST(inconclusive_probe_is_no_loss, setup, teardown)
 	}
 }
 
-/* However often it is looked at: each watch takes descriptors for as long as the resource runs. */
+/*
+ * Repeated probes must not add watches, because each one holds descriptors while the resource runs.
+ */
 /* pytest: root */
 TEST(processes_are_watched_only_once, setup, teardown)
 {
@@ -614,17 +643,18 @@ TEST(processes_are_watched_only_once, setup, teardown)
 	assert_int_equal(run_marker_set_processes(marker_dir, "b"), 0);
 	for (int i = 0; i < 3; i++) {
 		resources_probe(f->resources, 1);
-		resources_report_result(f->resources, toy_state.order.operation, RESOURCE_RESULT_OK, NULL);
+		resources_report_result(f->resources, toy_state.order.operation, RESOURCE_RESULT_OK,
+					NULL);
 	}
 	assert_int_equal(proc_jobs_count_running(f->jobs), 1);
 }
 
-/* What a resource had stays with it when its index becomes another one. */
+/* A resource keeps its state when a reload changes its index. */
 TEST(reload_keeps_resource_identity, setup, teardown)
 {
 	struct fixture *f = *state;
-	struct config *config = load_config(HEAD "resources = ( " TOY("b", "colour = \"blue\";") ", " TOY(
-		"c", "colour = \"red\";") " ); } );\n");
+	struct config *config = load_config(HEAD "resources = ( " TOY(
+		"b", "colour = \"blue\";") ", " TOY("c", "colour = \"red\";") " ); } );\n");
 	uint16_t number;
 
 	send_action(f, CORE_ACTION_RESOURCE_START, 5);
@@ -644,13 +674,16 @@ static void get_clone_input(uint16_t resource, struct clone_input *ret, void *us
 	*ret = ((struct fixture *)userdata)->clone_input;
 }
 
-/* It runs without an order, which only promotes it, and the next agent goes on with it. */
+/*
+ * A clone instance starts by itself, a start action only promotes it, and the next agent adopts it.
+ */
 TEST(clone_life_cycle, setup, teardown)
 {
 	struct fixture *f = *state;
 
 	f->config->resources[1].everywhere = true;
-	f->clone_input = (struct clone_input){.may_act = true, .should_run = true, .lease_valid = true};
+	f->clone_input =
+		(struct clone_input){.may_act = true, .should_run = true, .lease_valid = true};
 	resources_advance_clones(f->resources);
 	assert_string_equal(toy_state.last_call, "start");
 	resources_report_result(f->resources, toy_state.order.operation, RESOURCE_RESULT_OK, NULL);
@@ -658,7 +691,7 @@ TEST(clone_life_cycle, setup, teardown)
 	assert_int_equal(f->last_logged, EVENT_INSTANCE_STARTED);
 	assert_true(resources_have_active_clones(f->resources));
 	toy_state.last_call[0] = '\0';
-	send_action(f, CORE_ACTION_RESOURCE_START, 21); /* toys are the same on all nodes */
+	send_action(f, CORE_ACTION_RESOURCE_START, 21); /* the toy has nothing to promote */
 	assert_done_event(f, 21, RESOURCE_RESULT_OK, "");
 	f->resources = resources_free(f->resources);
 	open_resources(f);
@@ -668,7 +701,7 @@ TEST(clone_life_cycle, setup, teardown)
 	assert_done_event(f, 22, RESOURCE_RESULT_OK, "");
 	assert_string_equal(toy_state.last_call, "");
 
-	resources_report_lost(f->resources, 1, "gone"); /* a standby: nobody else need know */
+	resources_report_lost(f->resources, 1, "gone"); /* a failed standby is handled locally */
 	assert_int_equal(f->n, 1);
 	assert_int_equal(f->last_logged, EVENT_INSTANCE_FAILED);
 	assert_int_equal(f->found, UNMANAGED_NONE);
@@ -676,7 +709,8 @@ TEST(clone_life_cycle, setup, teardown)
 	resources_report_result(f->resources, toy_state.order.operation, RESOURCE_RESULT_OK, NULL);
 	assert_string_equal(toy_state.last_call, "start");
 	assert_null(resources_clone_failure_reason(f->resources, 1));
-	resources_report_result(f->resources, toy_state.order.operation, RESOURCE_RESULT_FAILED, "no spring");
+	resources_report_result(f->resources, toy_state.order.operation, RESOURCE_RESULT_FAILED,
+				"no spring");
 	assert_string_equal(resources_clone_failure_reason(f->resources, 1), "no spring");
 	assert_string_equal(toy_state.last_call, "stop");
 	resources_report_result(f->resources, toy_state.order.operation, RESOURCE_RESULT_OK, NULL);
@@ -684,15 +718,16 @@ TEST(clone_life_cycle, setup, teardown)
 	assert_false(resources_have_active_clones(f->resources));
 }
 
-static const char *reconcile_script; /* a line of sh */
+static const char *reconcile_script; /* a shell command */
 
 static int toy_reconcile(const struct resource_command *request, bool)
 {
-	char *argv[] = {(char[]){"/bin/sh"}, (char[]){"-c"}, (char *)(uintptr_t)reconcile_script, NULL};
+	char *argv[] = {(char[]){"/bin/sh"}, (char[]){"-c"}, (char *)(uintptr_t)reconcile_script,
+			NULL};
 
-	return resources_run_program(
-		request,
-		&(struct proc_program){.argv = argv, .env = (char *[]){NULL}, .reason_prefix = "reason: "});
+	return resources_run_program(request, &(struct proc_program){.argv = argv,
+								     .env = (char *[]){NULL},
+								     .reason_prefix = "reason: "});
 }
 
 static bool toy_is_promotable(const struct resource_config *)
@@ -700,14 +735,14 @@ static bool toy_is_promotable(const struct resource_config *)
 	return true;
 }
 
-/* Until the one that is under way has ended, or the next one. */
+/* Waits until the current or the next reconcile run has finished. */
 static void await_reconcile(struct fixture *f)
 {
 	for (f->iterations = 0; f->iterations == 0; resources_advance_clones(f->resources))
 		assert_true(sd_event_run(f->loop, 10000) >= 0);
 }
 
-/* Rule G48. */
+/* The reconcile program decides when a clone instance may start and when it has failed (G48). */
 TEST(clone_reconcile_results, setup, teardown)
 {
 	static struct resource_type promotable;
@@ -719,7 +754,8 @@ TEST(clone_reconcile_results, setup, teardown)
 	promotable.kill = resources_kill_program;
 	f->config->resources[1].type = &promotable;
 	f->config->resources[1].everywhere = true;
-	f->clone_input = (struct clone_input){.may_act = true, .should_run = true, .lease_valid = true};
+	f->clone_input =
+		(struct clone_input){.may_act = true, .should_run = true, .lease_valid = true};
 	assert_non_null(resources_clone_wait_reason(f->resources, 1));
 	reconcile_script = "echo reason: too early >&2; exit 101";
 	await_reconcile(f);
@@ -738,7 +774,7 @@ TEST(clone_reconcile_results, setup, teardown)
 	while (f->last_logged != EVENT_INSTANCE_FAILED)
 		await_reconcile(f);
 	assert_string_equal(toy_state.last_call, "stop");
-	reconcile_script = "exec sleep 1000"; /* an order does not wait for it */
+	reconcile_script = "exec sleep 1000"; /* an action must not wait for this */
 	f->config->resources[1].start_timeout_us = HOURS(1);
 	resources_report_result(f->resources, toy_state.order.operation, RESOURCE_RESULT_OK, NULL);
 	send_action(f, CORE_ACTION_RESOURCE_STOP, 5);

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The certificate of the REST gateway: made once, kept, never replaced; or the user's own. */
+/*
+ * Tests the API server's certificate. A self-signed one is created once and never replaced, or the
+ * administrator provides one.
+ */
 
 #include "rest/certificate.h"
 #include "tests/unit/as_root.h"
@@ -28,8 +31,9 @@ static const char *test_path(const char *name)
 	return to;
 }
 
-/* What is logged while `certificate_load()` runs is *ret_said. */
-static int load_capturing_log(const struct rest_config *config, struct certificate *ret, char **ret_log)
+/* Calls certificate_load() and returns its log output in *ret_log. */
+static int load_capturing_log(const struct rest_config *config, struct certificate *ret,
+			      char **ret_log)
 {
 	int log = memfd_create("log", MFD_CLOEXEC), saved = dup(STDERR_FILENO), r;
 	size_t n;
@@ -45,8 +49,9 @@ static int load_capturing_log(const struct rest_config *config, struct certifica
 	return r;
 }
 
-/* `said`: part of the log, or "" for nothing at all. */
-static struct certificate expect_load(const struct rest_config *config, int result, const char *expected_log)
+/* `expected_log` must be part of the log. With "", the log must be empty. */
+static struct certificate expect_load(const struct rest_config *config, int result,
+				      const char *expected_log)
 {
 	struct certificate c = {0};
 	char *log = NULL;
@@ -120,7 +125,7 @@ TEST(self_signed_is_created_once)
 	assert_false(gnutls_x509_crt_check_hostname(crt, "192.0.2.77"));
 	assert_true(gnutls_x509_crt_get_activation_time(crt) < now - 3600);
 	assert_true(gnutls_x509_crt_get_expiration_time(crt) > now + 9 * 365 * 24 * 3600);
-	/* who trusts it and nothing else can verify it */
+	/* A client that trusts only this certificate can verify it. */
 	assert_int_equal(gnutls_x509_crt_verify(crt, &crt, 1, 0, &verify_status), 0);
 	assert_int_equal(verify_status, 0);
 	gnutls_x509_crt_deinit(crt);
@@ -132,7 +137,7 @@ TEST(self_signed_is_created_once)
 	certificate_cleanup(&second);
 }
 
-/* The first start of a machine without a clock. */
+/* Simulates the first start of a machine without a real-time clock. */
 TEST(validity_covers_wrong_clock)
 {
 	const time_t now = 1388534400, built = 1766400000, day = 24 * 3600;
@@ -154,7 +159,8 @@ TEST(damaged_self_signed_is_not_replaced)
 
 	write_text_file(certificate, "");
 	expect_error(&config, -EBADMSG, remove_it);
-	write_text_file(certificate, "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n");
+	write_text_file(certificate,
+			"-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n");
 	expect_error(&config, -EBADMSG, certificate);
 	write_text_file(certificate, c.certificate);
 	assert_int_equal(unlink(key), 0);
@@ -162,7 +168,10 @@ TEST(damaged_self_signed_is_not_replaced)
 	write_text_file(key, c.certificate);
 	expect_error(&config, -EBADMSG, key);
 
-	/* a power loss between the two files: nobody has seen the key */
+	/*
+	 * After a power loss between writing the two files, no client has seen the key, so it is
+	 * replaced.
+	 */
 	write_text_file(key, c.key);
 	assert_int_equal(unlink(certificate), 0);
 	other = expect_load(&config, 0, "fingerprint");
@@ -180,8 +189,9 @@ TEST(missing_parent_directory)
 	expect_error(&config, -ENOENT, "cannot make a certificate in ");
 }
 
-/* The same certificate and key with other dates. */
-static void write_with_validity(const char *path, const struct certificate *c, time_t from, time_t until)
+/* Writes the certificate of `c` again, with the same key but another validity period. */
+static void write_with_validity(const char *path, const struct certificate *c, time_t from,
+				time_t until)
 {
 	gnutls_datum_t text = {(unsigned char *)c->key, (unsigned int)strlen(c->key)}, out;
 	gnutls_x509_crt_t crt = import_certificate(c->certificate);

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Clients of other products through the whole gateway, with the program that understands them. What
- * real ones say is in tests/rest/test_rest_storage_apis.py. */
+/*
+ * Tests requests of other vendors' storage APIs through the whole API server and the helper that
+ * implements them. Real clients are tested in tests/rest/test_rest_storage_apis.py.
+ */
 #include <stdarg.h>
 
 #include "tests/unit/rest_gateway.h"

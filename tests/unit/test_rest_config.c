@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* holdfast-rest.conf: what is accepted, what is said about the rest; and the manual, the example
- * and the key table say the same. */
+/*
+ * Tests holdfast-rest.conf: valid settings, error messages, and that the manual page, the example
+ * and the key table agree.
+ */
 
 #include "include/config_key.h"
 #include "rest/config.h"
@@ -13,7 +15,7 @@
 #define EXAMPLE	  "packaging/holdfast-rest.conf.example"
 #define TEN_NAMES "\"a\",\"b\",\"c\",\"d\",\"e\",\"f\",\"g\",\"h\",\"i\",\"j\""
 
-/* What people see of `report`. */
+/* Returns `report` as the user sees it. */
 static char *format_report(const struct config_report *report, const char *name)
 {
 	char *text = NULL;
@@ -26,7 +28,7 @@ static char *format_report(const struct config_report *report, const char *name)
 	return keep_until_exit(text);
 }
 
-/* Of a text about which nothing is to be said. */
+/* Parses a text that must cause no errors or warnings. */
 static struct rest_config *parse_valid_config(const char *text)
 {
 	struct config_report report = {0};
@@ -80,14 +82,17 @@ TEST(valid_config_round_trip)
 
 	EACH (c, cases) {
 		assert_has(parse_and_print(c->text), c->expected);
-		assert_string_equal(parse_and_print(parse_and_print(c->text)), parse_and_print(c->text)); /* it is a file */
+		/* the output parses again */
+		assert_string_equal(parse_and_print(parse_and_print(c->text)),
+				    parse_and_print(c->text));
 	}
 }
 
 TEST(parsed_field_values)
 {
-	struct rest_config *c = parse_valid_config("scheme = \"http\"; api_version = \"1.2\";"
-				      "lockout_time = \"2s\"; operate_groups = [ \"a\", \"b\" ];");
+	struct rest_config *c =
+		parse_valid_config("scheme = \"http\"; api_version = \"1.2\";"
+				   "lockout_time = \"2s\"; operate_groups = [ \"a\", \"b\" ];");
 
 	assert_false(c->https);
 	assert_int_equal(c->api_version, 2);
@@ -138,7 +143,7 @@ TEST(invalid_config_messages)
 		{"port = 99999999999999999999;", "number 99999999999999999999 is too long"},
 		{"@include \"/etc/passwd\"", "t:1: error: @include is not supported"},
 		{"/* port = 80;", "t:1: error: comment is not closed"},
-		/* all of them, by one look */
+		/* All errors are reported in one pass. */
 		{"port = 0;\nx = 1;\nuser = 5; key = \"/k\";",
 		 "t:1: error: gateway: port = 0: must be a number from 1 to 65535\n"
 		 "t:2: error: gateway: unknown key \"x\". All keys are listed in "
@@ -190,7 +195,7 @@ TEST(config_file_checks, scratch_new, scratch_remove)
 
 /* ---- the manual and the example ---- */
 
-/* The file, with the escapes of manual pages replaced by what they show. */
+/* Reads the file and replaces roff escapes with the characters they represent. */
 static char *load_man_page(const char *name)
 {
 	char *text = read_text_file(name), *out = text;
@@ -205,7 +210,7 @@ static char *load_man_page(const char *name)
 	return text;
 }
 
-/* What follows the first `begin` in `text`, up to `end`. */
+/* Returns the text between the first `begin` and the following `end`. */
 static char *text_between(const char *text, const char *begin, const char *end)
 {
 	assert_has(text, begin);
@@ -220,17 +225,18 @@ static void expect_range(const char *entry, const struct config_key *key)
 
 	if (key->type == &config_type_duration)
 		assert_has(entry, format_text("\"%s\" to \"%s\"", format_duration(min, key->min),
-					  format_duration(max, key->max)));
+					      format_duration(max, key->max)));
 	else if (key->type == &config_type_number32)
 		assert_has(entry, format_text("%" PRIu64 " to %" PRIu64, key->min, key->max));
 	else if (key->type->kinds & KIND_LIST)
 		assert_has(entry, format_text("at most %" PRIu64 " ", key->max));
 }
 
-/* The value of a key that is not in the file, as it would stand there; "": none. */
+/* Returns the default of a key in configuration syntax, or "" if it has none. */
 static const char *default_value(const struct config_key *key)
 {
-	char *value = text_between(format_text("\n%s", parse_and_print("")), format_text("\n%s = ", key->name), ";");
+	char *value = text_between(format_text("\n%s", parse_and_print("")),
+				   format_text("\n%s = ", key->name), ";");
 
 	return strcmp(value, "\"\"") == 0 ? "" : value;
 }
@@ -249,14 +255,14 @@ TEST(manual_matches_key_table)
 		if (*default_value(key))
 			assert_has(entry, format_text("default %s", default_value(key)));
 	}
-	for (char *p = text_between(page, "\n.SH KEYS", "\n.SH EXAMPLE"); (p = strstr(p, "\n.TP\n.B "));
-	     p++)
+	for (char *p = text_between(page, "\n.SH KEYS", "\n.SH EXAMPLE");
+	     (p = strstr(p, "\n.TP\n.B ")); p++)
 		n--;
-	assert_int_equal(n, 0); /* no other key is described */
+	assert_int_equal(n, 0); /* the manual describes no other key */
 	rest_config_free(parse_valid_config(text_between(page, "\n.EX\n", "\n.EE")));
 }
 
-/* Each key stands in the example with its default, in a comment. */
+/* The example has each key with its default, commented out. */
 TEST(example_lists_all_defaults)
 {
 	expect_file(EXAMPLE, 0, "");

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What depends on the order in which things come to the gateway. */
+/* Tests behaviour of the API server that depends on the order of events. */
 #include <stdarg.h>
 
 #include "tests/unit/rest_gateway.h"
@@ -12,12 +12,15 @@
 #include <time.h>
 
 #define LOGIN		   "Authorization: Basic dXNlcjpwYXNzd29yZA==\r\n"
-#define BUFFER_SIZE		   (256 * 1024)
+#define BUFFER_SIZE	   (256 * 1024)
 #define HEAD(method, path) method " " path " HTTP/1.1\r\nHost: x\r\n" LOGIN
 
 static char received[BUFFER_SIZE];
 
-/* What is there once nothing happens any more: no time passes that could help. */
+/*
+ * Returns all data received once the server is idle. It does not wait, so no timer can help the
+ * server along.
+ */
 static const char *receive_all(int fd)
 {
 	size_t n = 0;
@@ -46,7 +49,10 @@ static void hang_up(int fd)
 	expect_no_leftovers();
 }
 
-/* It rests twice, for its login and for the status, and goes on each time without a tick. */
+/*
+ * The request is suspended twice, for the login and for the status, and resumes each time without
+ * waiting for a timer.
+ */
 TEST(suspended_request_resumes_immediately)
 {
 	int fd = send_request("GET /api/v1/cluster HTTP/1.1\r\nHost: x\r\n" LOGIN "\r\n");
@@ -54,12 +60,12 @@ TEST(suspended_request_resumes_immediately)
 	assert_non_null(strstr(receive_all(fd), "HTTP/1.1 200 OK"));
 	hang_up(fd);
 	fd = send_request("POST /api/v1/groups/failover1/move HTTP/1.1\r\nHost: x\r\n" LOGIN
-		 "Content-Length: 0\r\n\r\n");
+			  "Content-Length: 0\r\n\r\n");
 	assert_non_null(strstr(receive_all(fd), "HTTP/1.1 200 OK"));
 	hang_up(fd);
 }
 
-/* As if the agent had been asked just now, or never. */
+/* Marks the cached status as just fetched, or as never fetched. */
 static void set_status_cache_valid(bool valid)
 {
 	gateway_lock();
@@ -78,7 +84,7 @@ static const char *get_groups_body(void)
 	return body;
 }
 
-/* The agent is asked once for many, and nothing is shown when there is something newer. */
+/* One status query serves many requests, but a stale status is never returned. */
 TEST(status_is_cached_until_stale)
 {
 	json_t *saved = json_deep_copy(json_object_get(status, "groups"));
@@ -94,7 +100,10 @@ TEST(status_is_cached_until_stale)
 	set_status_cache_valid(false);
 }
 
-/* Who has sent his last may still read, also what others had to be asked for. */
+/*
+ * A client that has shut down its sending side still gets the reply, even if the agent must be
+ * queried first.
+ */
 TEST(half_closed_client_gets_reply)
 {
 	int other = send_request(HEAD("GET", "/api/v1/groups") "\r\n"), fd;
@@ -125,7 +134,7 @@ static gnutls_session_t tls_handshake(int fd, gnutls_certificate_credentials_t c
 	return session;
 }
 
-/* Until it ends so. */
+/* Reads until the received text ends with `end`. */
 static void receive_reply(gnutls_session_t session, const char *end)
 {
 	size_t at = 0;
@@ -171,7 +180,10 @@ TEST(requests_over_tls)
 	hang_up(fd);
 }
 
-/* In our form. Since version 1 libmicrohttpd answers some by itself, in HTML, and hangs up. */
+/*
+ * Checks for a result in the API's JSON format. Since version 1, libmicrohttpd answers some bad
+ * requests itself in HTML and closes the connection.
+ */
 static bool has_result(const char *reply, bool closes)
 {
 	return strstr(reply, "\r\n\r\n{\"result\"") ||
@@ -182,8 +194,10 @@ static bool has_result(const char *reply, bool closes)
 #define STOP HEAD("POST", "/api/v1/groups/none/stop")
 #define BODY "2\r\n{}\r\n0\r\n\r\n"
 
-/* What HTTP wants of a server, in this order on one connection: the next request shows where the
- * one before has ended. */
+/*
+ * Tests HTTP conformance with consecutive requests on one connection, so that each request also
+ * verifies where the previous one ended.
+ */
 TEST(http_conformance)
 {
 	static const struct {
@@ -228,8 +242,10 @@ TEST(http_conformance)
 	}
 }
 
-/* More events at once than are kept for a client: the last ones are in no socket any more when
- * there is room for them. */
+/*
+ * More events arrive at once than are buffered for a client. The last ones must be delivered when
+ * there is space, although no socket becomes readable again.
+ */
 TEST(event_backlog_is_delivered)
 {
 	static char text[1000];
@@ -238,16 +254,19 @@ TEST(event_backlog_is_delivered)
 	memset(text, 'x', sizeof text - 1);
 	event_text = text;
 	n_events = 70;
-	fd = send_request("GET /api/v1/events HTTP/1.1\r\nHost: x\r\nAccept: text/event-stream\r\n" LOGIN
-		 "\r\n");
+	fd = send_request(
+		"GET /api/v1/events HTTP/1.1\r\nHost: x\r\nAccept: text/event-stream\r\n" LOGIN
+		"\r\n");
 	(void)receive_all(fd);
 	assert_non_null(strstr(received, "id: 1\n"));
 	assert_non_null(strstr(received, "id: 70\n"));
 	hang_up(fd);
 }
 
-/* A browser that has had no event yet can say where it was, and an agent that starts again is none
- * of its business. */
+/*
+ * A browser gets an event ID to resume from even before its first event, and does not notice a
+ * restart of the agent.
+ */
 TEST(event_stream_survives_agent_restart)
 {
 	ha_time end = ha_time_add(clock_boottime(), TEST_TIMEOUT_US);
@@ -256,8 +275,9 @@ TEST(event_stream_survives_agent_restart)
 	event_text = "";
 	n_events = 1;
 	events_end = true;
-	fd = send_request("GET /api/v1/events HTTP/1.1\r\nHost: x\r\nAccept: text/event-stream\r\n" LOGIN
-		 "\r\n");
+	fd = send_request(
+		"GET /api/v1/events HTTP/1.1\r\nHost: x\r\nAccept: text/event-stream\r\n" LOGIN
+		"\r\n");
 	assert_non_null(strstr(receive_all(fd), "id: 1\n"));
 	assert_null(strstr(received, "data:"));
 	assert_non_null(strstr(received, "Connection: close\r\n"));
@@ -268,7 +288,7 @@ TEST(event_stream_survives_agent_restart)
 	hang_up(fd);
 }
 
-/* Nobody may be busy with waiting for the rest of it. */
+/* Waiting for the rest of a TLS handshake must not busy-loop. */
 TEST(partial_handshake_uses_no_cpu)
 {
 	int fd = send_request("\x16-");
@@ -281,7 +301,10 @@ TEST(partial_handshake_uses_no_cpu)
 	hang_up(fd);
 }
 
-/* The agent has so many places for this user: who may only read leaves those of operations. */
+/*
+ * The agent limits the connections of the API server's user, so queries must leave some free for
+ * commands.
+ */
 TEST(concurrent_queries_are_limited)
 {
 	int fd[8];
@@ -303,8 +326,10 @@ TEST(concurrent_queries_are_limited)
 	expect_no_leftovers();
 }
 
-/* Who was cut off while his request was on its way does not wait for his login: he would keep his
- * place until then. */
+/*
+ * A connection that was evicted while its request was in transit does not wait for the login,
+ * because it would occupy its slot meanwhile.
+ */
 TEST(evicted_client_does_not_wait_for_login)
 {
 	int fd = send_request(HEAD("GET", "/api/v1/cluster") "\r\n");
@@ -322,8 +347,10 @@ TEST(evicted_client_does_not_wait_for_login)
 	hang_up(fd);
 }
 
-/* One source has all places, and waits in each for its login: the next one is sent away at once,
- * for who lets connections in also hears the answers to logins. */
+/*
+ * One source occupies all slots with pending logins. Further connections must be rejected
+ * immediately, because the thread that accepts them also receives the login results.
+ */
 TEST(excess_connections_are_rejected_at_once)
 {
 	int fd[8 + CONNECTIONS_MORE + 20];
@@ -331,8 +358,9 @@ TEST(excess_connections_are_rejected_at_once)
 
 	logins_wait = true;
 	for (size_t i = 0; i < sizeof fd / sizeof *fd; i++) {
-		fd[i] = send_request("GET /api/v1/cluster HTTP/1.1\r\nHost: x\r\nAuthorization: Basic "
-			    "b3RoZXI6cGFzc3dvcmQ=\r\n\r\n");
+		fd[i] = send_request(
+			"GET /api/v1/cluster HTTP/1.1\r\nHost: x\r\nAuthorization: Basic "
+			"b3RoZXI6cGFzc3dvcmQ=\r\n\r\n");
 		run_until_idle();
 	}
 	assert_in_range(ha_time_since(clock_boottime(), before), 0, 10 * USEC_PER_SEC);

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* pytest, all cases: root */
-/* The privileged half of the REST gateway as a process, with a gateway made here, which does what a
- * client tells it: one line, one answer. */
+/*
+ * Tests the privileged parent process of the API server. Its child is a fake server that executes
+ * one command per connection and sends one reply.
+ */
 #include "tests/unit/rest_users.h"
 
 #include "rest/keeper_internal.h"
@@ -14,13 +16,14 @@
 
 #define PORT 29009
 
-/* Numbers of `connections` that the gateway below takes for orders. */
-#define FAIL_AT_STARTUP	 1001 /* before it is ready */
-#define IGNORE_SIGTERM 1002 /* does not end when it is told to */
+/* Values of `connections` that select a behaviour of the fake server. */
+#define FAIL_AT_STARTUP 1001 /* exit before becoming ready */
+#define IGNORE_SIGTERM	1002
 
-/* ---- the gateway ---- */
+/* ---- the fake server ---- */
 
-static uint32_t request_login(const struct gateway_params *s, const char *user, const char *password)
+static uint32_t request_login(const struct gateway_params *s, const char *user,
+			      const char *password)
 {
 	struct login_request q = {.id = 7, .source = "::1"};
 	struct login_reply a = {0};
@@ -34,7 +37,7 @@ static uint32_t request_login(const struct gateway_params *s, const char *user, 
 	return a.id == q.id ? a.bits : 1001;
 }
 
-/* What a gateway must not ask. */
+/* Sends requests that the parent must ignore. */
 static void send_invalid_requests(const struct gateway_params *s)
 {
 	struct login_request good = {
@@ -53,7 +56,7 @@ static void send_invalid_requests(const struct gateway_params *s)
 	send(s->parent_fd, &late, sizeof late, 0);
 }
 
-/* "none", or what this process may that it should not. */
+/* Returns "none", or a description of a privilege that this process should not have. */
 static const char *find_excess_privileges(const struct gateway_params *s)
 {
 	const char *status = read_text_file("/proc/self/status");
@@ -62,7 +65,7 @@ static const char *find_excess_privileges(const struct gateway_params *s)
 
 	for (int i = 3; i < 1024; i++)
 		files += fcntl(i, F_GETFD) >= 0;
-	if (files != 3) /* listener, keeper, client */
+	if (files != 3) /* listener, parent, client */
 		return "has other descriptors";
 	if (getuid() != GATEWAY_UID || setuid(0) >= 0 || setgid(0) >= 0)
 		return "root";
@@ -111,7 +114,7 @@ static void on_term(int)
 	got_sigterm = 1;
 }
 
-/* Ends between two clients, never within one. */
+/* Exits on SIGTERM only between clients, never while serving one. */
 static int fake_server_main(const struct gateway_params *s)
 {
 	const struct login_reply ready = {0};
@@ -134,14 +137,14 @@ static int fake_server_main(const struct gateway_params *s)
 			continue;
 		client = accept(s->listen_fd[0], NULL, NULL);
 		if (client < 0)
-			continue; /* another gateway was quicker */
+			continue; /* another server process accepted it */
 		serve_client(s, client);
 		close(client);
 	}
 	return 0;
 }
 
-/* ---- its client ---- */
+/* ---- the client ---- */
 
 static bool is_connection_refused(const char *address)
 {
@@ -173,7 +176,7 @@ static const char *send_command(const char *line)
 	return send_command_to("127.0.0.1", PORT, line);
 }
 
-/* Which process serves; *ret: its `connections`. */
+/* Returns the PID of the serving process, and its `connections` setting in *ret. */
 static pid_t query_server_pid(int *ret)
 {
 	int pid = 0;
@@ -182,11 +185,11 @@ static pid_t query_server_pid(int *ret)
 	return pid;
 }
 
-/* ---- the keeper ---- */
+/* ---- the privileged parent ---- */
 
 static int notifications = -1;
 static struct privsep_options options;
-static pid_t parent_pid; /* 0: none */
+static pid_t parent_pid; /* 0 if it is not running */
 
 static int open_notifications(void)
 {
@@ -216,21 +219,22 @@ static void await_notification(const char *part)
 static int setup_long_timeouts(void **)
 {
 	options = (struct privsep_options){.config_path = format_text("%s", users_path("conf")),
-					  .gateway = fake_server_main,
-					  .ready_us = WAIT_LIMIT_MS * USEC_PER_MSEC,
-					  .drain_us = WAIT_LIMIT_MS * USEC_PER_MSEC,
-					  .backoff_min_us = USEC_PER_MSEC,
-					  .backoff_max_us = 4 * USEC_PER_MSEC,
-					  .login_us = WAIT_LIMIT_MS * USEC_PER_MSEC};
+					   .gateway = fake_server_main,
+					   .ready_us = WAIT_LIMIT_MS * USEC_PER_MSEC,
+					   .drain_us = WAIT_LIMIT_MS * USEC_PER_MSEC,
+					   .backoff_min_us = USEC_PER_MSEC,
+					   .backoff_max_us = 4 * USEC_PER_MSEC,
+					   .login_us = WAIT_LIMIT_MS * USEC_PER_MSEC};
 	return 0;
 }
 
 static void write_config(const char *settings)
 {
-	write_users_file("conf", format_text("state_directory = \"%s\";\n%s\n", users_path("state"), settings));
+	write_users_file("conf", format_text("state_directory = \"%s\";\n%s\n", users_path("state"),
+					     settings));
 }
 
-/* Its log goes to the file `log`. */
+/* Starts the parent, which logs to the file `log`. */
 static void start_parent(const char *settings)
 {
 	assert_int_equal(parent_pid, 0);
@@ -242,7 +246,7 @@ static void start_parent(const char *settings)
 	parent_pid = must_fork();
 	if (parent_pid == 0) {
 		dup2(open(users_path("log"), O_WRONLY | O_APPEND), STDERR_FILENO);
-		exit(privsep_run_with_options(&options)); /* and tell what has leaked */
+		exit(privsep_run_with_options(&options)); /* exit() runs the leak check */
 	}
 }
 
@@ -280,7 +284,7 @@ static const char *read_log(void)
 	return read_text_file(users_path("log"));
 }
 
-/* After a test that has failed; its gateways go with it. */
+/* Cleans up after a failed test. The server processes exit with the parent. */
 static int kill_parent(void **)
 {
 	if (parent_pid)
@@ -295,13 +299,15 @@ TEST(server_is_unprivileged_and_checks_logins, setup_long_timeouts, kill_parent)
 {
 	start_parent_and_wait("");
 	assert_string_equal(send_command("rights"), "none");
-	assert_string_equal(send_command("key"), "-----BEGIN CERTIFICATE----- -----BEGIN EC PRIVATE KEY--");
+	assert_string_equal(send_command("key"),
+			    "-----BEGIN CERTIFICATE----- -----BEGIN EC PRIVATE KEY--");
 	assert_string_equal(send_command("login first " PASSWORD), "7");
 	assert_string_equal(send_command("login viewer " PASSWORD), "3");
 	assert_string_equal(send_command("login guest " PASSWORD), "1");
 	assert_string_equal(send_command("login first wrong"), "0");
 	assert_string_equal(send_command("noise"), "");
-	assert_string_equal(send_command("login first " PASSWORD), "7"); /* none of the noise is answered */
+	/* no invalid request was answered */
+	assert_string_equal(send_command("login first " PASSWORD), "7");
 	assert_has(read_log(), "sent an invalid request, which is ignored");
 	assert_lacks(read_log(), PASSWORD);
 	stop_parent();
@@ -318,22 +324,22 @@ TEST(reload_replaces_server_without_gap, setup_long_timeouts, kill_parent)
 	assert_int_equal(connections, 10);
 	assert_string_equal(send_command("login first " PASSWORD), "3");
 
-	reload_parent("connections = 0;"); /* an error */
+	reload_parent("connections = 0;"); /* an invalid setting */
 	assert_has(read_log(), "conf:2: gateway: connections = 0: must be a number from 1 to 4096");
 	assert_has(read_log(), "the old settings stay in use");
 	assert_int_equal(query_server_pid(&connections), first);
 
-	reload_parent("connections = 1001;"); /* a gateway that does not come to life */
+	reload_parent("connections = 1001;"); /* the new server fails to start */
 	assert_has(read_log(), "has ended with status 3 before it was ready");
 	assert_int_equal(query_server_pid(&connections), first);
 
 	write_config("connections = 11;");
 	kill(parent_pid, SIGHUP);
-	do /* no client is refused or without an answer at any time */
+	do /* every client is served during the reload */
 		now = query_server_pid(&connections);
 	while (now == first);
 	assert_int_equal(connections, 11);
-	/* till then the former one serves, too, by its own settings */
+	/* Until the notification, the old server may still serve with its old settings. */
 	await_notification("READY=1");
 	assert_string_equal(send_command("login first " PASSWORD), "7");
 	stop_parent();
@@ -362,7 +368,7 @@ TEST(crashed_server_is_restarted, setup_long_timeouts, kill_parent)
 	last = query_server_pid(&connections);
 	for (int i = 0; i < 5; i++) {
 		assert_string_equal(send_command("die"), "");
-		now = query_server_pid(&connections); /* it waits, and is served by the next one */
+		now = query_server_pid(&connections); /* waits until the next server accepts */
 		assert_int_not_equal(now, last);
 		last = now;
 	}
@@ -381,12 +387,12 @@ TEST(server_ignoring_sigterm_is_killed, setup_long_timeouts, kill_parent)
 	start_parent_and_wait("connections = 1002;");
 	kill(parent_pid, SIGTERM);
 	await_notification("STOPPING=1");
-	kill(parent_pid, SIGTERM); /* twice: at once */
+	kill(parent_pid, SIGTERM); /* a second signal kills the server at once */
 	assert_int_equal(wait_for_parent_exit(), 0);
 	assert_lacks(read_log(), "did not end in time");
 }
 
-/* Without its keeper a gateway is of no use, and has the port. */
+/* A server without its parent would be useless and would keep the port bound. */
 TEST(server_exits_with_parent, setup_long_timeouts, kill_parent)
 {
 	int r;
@@ -428,7 +434,7 @@ TEST(exit_codes, setup_long_timeouts, kill_parent)
 	assert_int_equal(seteuid(0), 0);
 }
 
-/* ---- modules that hang ---- */
+/* ---- PAM modules that hang ---- */
 
 static bool accepts_login_requests(const struct gateway_process *g)
 {
@@ -438,17 +444,19 @@ static bool accepts_login_requests(const struct gateway_process *g)
 	return enabled != SD_EVENT_OFF;
 }
 
-/* The script of `service` writes its number to the file `started`, then waits for ever. */
+/* Creates a PAM service whose script appends its PID to the file `started` and then hangs. */
 static void make_hanging_service(void)
 {
 	write_users_file_mode("hang",
-		 format_text("#!/bin/sh\necho $$ >>%s\nexec sleep infinity\n", users_path("started")),
-		 0755);
+			      format_text("#!/bin/sh\necho $$ >>%s\nexec sleep infinity\n",
+					  users_path("started")),
+			      0755);
 	write_users_file("started", "");
-	write_users_file("pam.d/hang", format_text("auth required pam_exec.so quiet %s\n", users_path("hang")));
+	write_users_file("pam.d/hang",
+			 format_text("auth required pam_exec.so quiet %s\n", users_path("hang")));
 }
 
-/* Its time is over; waits for its end. */
+/* Expires the deadline of login `i` and waits for its process to exit. */
 static void expire_login(struct privsep *k, size_t i)
 {
 	assert_true(sd_event_source_set_time(k->logins[i].deadline, 0) >= 0);
@@ -478,7 +486,7 @@ TEST(hanging_pam_module_times_out, setup_long_timeouts, kill_parent)
 		assert_true(accepts_login_requests(&g));
 		privsep_start_login_check(&g, &q);
 	}
-	assert_false(accepts_login_requests(&g)); /* more wait in the socket */
+	assert_false(accepts_login_requests(&g)); /* further requests wait in the socket */
 	WAIT_FOR(succeeds("test $(wc -l <%s) = %d", users_path("started"), PRIVSEP_LOGINS_MAX));
 
 	expire_login(&k, PRIVSEP_LOGINS_MAX - 1);
@@ -490,8 +498,8 @@ TEST(hanging_pam_module_times_out, setup_long_timeouts, kill_parent)
 	privsep_detach_logins(&k, &g);
 	for (size_t i = 0; i < PRIVSEP_LOGINS_MAX - 1; i++)
 		expire_login(&k, i);
-	assert_false(readable(fds[1], 0)); /* nobody is there to tell */
-					   /* the scripts have gone, too */
+	assert_false(readable(fds[1], 0)); /* the server is gone, so it gets no replies */
+					   /* The scripts have been killed too. */
 	for (char *pid = strtok(read_text_file(users_path("started")), "\n"); pid;
 	     pid = strtok(NULL, "\n"))
 		WAIT_FOR(waitpid(atoi(pid), NULL, WNOHANG) != 0);
@@ -507,9 +515,9 @@ int main(void)
 
 	if (!users_allowed() || unshare(CLONE_NEWNET) < 0 || !succeeds("ip link set lo up"))
 		return 77;
-	sigemptyset(&child); /* as the keeper does it for its event loop */
+	sigemptyset(&child); /* the parent's event loop needs SIGCHLD blocked */
 	sigaddset(&child, SIGCHLD);
 	sigprocmask(SIG_BLOCK, &child, NULL);
-	prctl(PR_SET_CHILD_SUBREAPER, 1); /* for scripts whose parent has gone */
+	prctl(PR_SET_CHILD_SUBREAPER, 1); /* to reap orphaned scripts */
 	return tests_run(users_setup, users_teardown);
 }

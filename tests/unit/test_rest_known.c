@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Logins that are remembered, and lock-outs. */
+/* Tests the login cache and lockouts. */
 #include "rest/known.h"
 #include "tests/unit/test.h"
 
@@ -20,9 +20,10 @@ static struct login_digest make_digest(unsigned int n)
 
 static void cache_login(struct login_cache *cache, unsigned int n, uint64_t user, ha_time until)
 {
-	login_cache_add(cache,
-		  &(struct login_cache_entry){
-			  .digest = make_digest(n), .user = user, .bits = n + 1, .until = until});
+	login_cache_add(cache, &(struct login_cache_entry){.digest = make_digest(n),
+							   .user = user,
+							   .bits = n + 1,
+							   .until = until});
 }
 
 static uint32_t find_cached_bits(struct login_cache *cache, unsigned int n, ha_time now)
@@ -43,18 +44,19 @@ TEST(cache_expiry_and_eviction)
 	cache_login(cache, 1, 6, AT(10));
 	assert_int_equal(find_cached_bits(cache, 0, AT(9)), 1);
 	assert_int_equal(find_cached_bits(cache, 0, AT(10)), 0);
-	cache_login(cache, 0, 5, AT(20)); /* anew, not beside it */
+	cache_login(cache, 0, 5, AT(20)); /* replaces the existing entry */
 	assert_int_equal(find_cached_bits(cache, 0, AT(19)), 1);
 	assert_true(login_cache_has_user(cache, 5));
 	login_cache_remove_user(cache, 5);
 	assert_false(login_cache_has_user(cache, 5));
 	assert_int_equal(find_cached_bits(cache, 0, AT(9)), 0);
 	assert_int_equal(find_cached_bits(cache, 1, AT(9)), 2);
-	/* full: those that end first give way */
+	/* When the cache is full, the entries that expire first are evicted. */
 	for (unsigned int n = 0; n < 2 * LOGIN_CACHE_MAX; n++)
 		cache_login(cache, n, n, AT(100 + n));
 	for (unsigned int n = 0; n < 2 * LOGIN_CACHE_MAX; n++)
-		assert_int_equal(find_cached_bits(cache, n, AT(50)), n < LOGIN_CACHE_MAX ? 0 : n + 1);
+		assert_int_equal(find_cached_bits(cache, n, AT(50)),
+				 n < LOGIN_CACHE_MAX ? 0 : n + 1);
 	free(cache);
 }
 
@@ -102,15 +104,19 @@ static struct lockout *lockout_new(void)
 	return l;
 }
 
-/* Another one each time. */
-static bool fail_with_new_password(struct lockout *l, const struct client_source *source, uint64_t user, ha_time now)
+/* Records a failed login with a different password on each call. */
+static bool fail_with_new_password(struct lockout *l, const struct client_source *source,
+				   uint64_t user, ha_time now)
 {
 	static uint32_t password;
 
 	return lockout_record_failure(l, source, user, password++, now);
 }
 
-/* A program that polls with an old password guesses once; many guesses in turn are many. */
+/*
+ * A program that polls with an outdated password counts as one guess. Different passwords each
+ * count.
+ */
 TEST(lockout_counts_distinct_passwords)
 {
 	struct client_source a = parse_source("10.0.0.1");
@@ -118,7 +124,8 @@ TEST(lockout_counts_distinct_passwords)
 
 	for (uint64_t t = 1; t < 50; t++) {
 		assert_false(lockout_record_failure(l, &a, 1, 77, AT(t)));
-		assert_int_equal(lockout_last_failure(l, &a).us, AT(t).us); /* slow it is all the same */
+		/* the client is still throttled */
+		assert_int_equal(lockout_last_failure(l, &a).us, AT(t).us);
 	}
 	assert_false(lockout_record_failure(l, &a, 1, 78, AT(50)));
 	assert_false(lockout_record_failure(l, &a, 1, 77, AT(51)));
@@ -126,7 +133,8 @@ TEST(lockout_counts_distinct_passwords)
 	l->failures = 1000;
 	for (uint32_t n = 3; n < 999; n++)
 		assert_false(lockout_record_failure(l, &a, 1, 100 + n, AT(53)));
-	assert_true(lockout_record_failure(l, &a, 1, 77, AT(54))); /* it was forgotten meanwhile */
+	/* this password is no longer remembered */
+	assert_true(lockout_record_failure(l, &a, 1, 77, AT(54)));
 	free(l);
 }
 
@@ -140,33 +148,38 @@ TEST(lockout_starts_and_expires)
 	assert_false(lockout_is_active(l, &a, 1, AT(111)));
 	assert_true(fail_with_new_password(l, &a, 1, AT(120)));
 	assert_true(lockout_is_active(l, &a, 1, AT(121)));
-	/* nobody else, and for the whole time from the last failure on */
+	/*
+	 * The lockout affects only this user and source, and lasts the full time from the last
+	 * failure.
+	 */
 	assert_false(lockout_is_active(l, &a, 2, AT(121)));
 	assert_false(lockout_is_active(l, &b, 1, AT(121)));
 	assert_true(lockout_is_active(l, &a, 1, AT(179)));
 	assert_false(lockout_is_active(l, &a, 1, AT(180)));
 	assert_int_equal(lockout_last_failure(l, &a).us, AT(120).us);
 	assert_int_equal(lockout_last_failure(l, &b).us, 0);
-	/* and it begins anew */
+	/* Afterwards the count restarts. */
 	assert_false(fail_with_new_password(l, &a, 1, AT(181)));
 	assert_false(lockout_is_active(l, &a, 1, AT(182)));
-	/* failures that lie too far apart do not add up */
+	/* Failures that are too far apart do not add up. */
 	assert_false(fail_with_new_password(l, &b, 1, AT(100)));
 	assert_false(fail_with_new_password(l, &b, 1, AT(101)));
 	assert_false(fail_with_new_password(l, &b, 1, AT(161)));
 	assert_false(fail_with_new_password(l, &b, 1, AT(162)));
-	/* a right one between them ends it */
+	/* A successful login resets the count. */
 	lockout_clear(l, &b, 1);
 	assert_false(fail_with_new_password(l, &b, 1, AT(163)));
-	l->failures = 0; /* off */
+	l->failures = 0; /* disables lockouts */
 	for (int i = 0; i < 10; i++)
 		assert_false(fail_with_new_password(l, &b, 1, AT(164)));
 	assert_false(lockout_is_active(l, &b, 1, AT(164)));
 	free(l);
 }
 
-/* One source that guesses any number of names neither ends the lock-out of another one nor of more
- * than its own. */
+/*
+ * A source that tries any number of user names evicts only its own entries, never the lockout of
+ * another source.
+ */
 TEST(full_table_keeps_other_lockouts)
 {
 	struct client_source good = parse_source("10.0.0.1"), bad = parse_source("10.0.0.2");
@@ -180,7 +193,7 @@ TEST(full_table_keeps_other_lockouts)
 	free(l);
 }
 
-/* With one entry a source the oldest of all gives way. */
+/* If every source has one entry, the oldest entry is evicted. */
 TEST(full_table_evicts_oldest_source)
 {
 	struct lockout *l = lockout_new();

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* pytest, all cases: root */
-/* What PAM says about a user, and what it means for the REST gateway. */
+/* Tests how the API server interprets the result of PAM authentication. */
 #include "tests/unit/rest_users.h"
 
 #include "rest/login.h"
@@ -48,7 +48,7 @@ TEST(account_states_and_groups)
 		{"expired", PASSWORD, LOGIN_PASSWORD_OK},
 		{"expired", "wrong", 0},
 		{"renew", PASSWORD, LOGIN_PASSWORD_OK},
-		{"open", "", 0}, /* though the service says nullok */
+		{"open", "", 0}, /* although the service has nullok */
 		{"open", PASSWORD, 0},
 		{"stranger", PASSWORD, LOGIN_NO_USER},
 		{"root", "*", 0},
@@ -65,7 +65,7 @@ TEST(account_states_and_groups)
 	}
 }
 
-/* Every answer of a module. */
+/* Uses pam_debug to return each result that a module can give. */
 TEST(pam_return_codes)
 {
 	static const struct {
@@ -109,36 +109,41 @@ TEST(pam_service_configurations)
 {
 	char text[300];
 
-	assert_int_equal(try_login("missing", "first", PASSWORD), 0); /* by the rules of "other" */
-	write_users_file("pam.d/broken", "auth required pam_no_such_module.so\naccount required pam_unix.so\n");
+	/* falls back to the service "other" */
+	assert_int_equal(try_login("missing", "first", PASSWORD), 0);
+	write_users_file("pam.d/broken",
+			 "auth required pam_no_such_module.so\naccount required pam_unix.so\n");
 	assert_int_equal(try_login("broken", "first", PASSWORD), LOGIN_UNKNOWN);
 
-	/* modules learn where the client is, and get the password */
-	write_users_file_mode("look",
-		 "#!/bin/sh\nread password\n"
-		 "[ \"$PAM_RHOST $PAM_USER $password\" = '192.0.2.1 first right horse' ]\n",
-		 0755);
+	/* Modules receive the client's address and the password. */
+	write_users_file_mode(
+		"look",
+		"#!/bin/sh\nread password\n"
+		"[ \"$PAM_RHOST $PAM_USER $password\" = '192.0.2.1 first right horse' ]\n",
+		0755);
 	snprintf(text, sizeof text,
 		 "auth required pam_exec.so quiet expose_authtok %s\n"
 		 "account required pam_permit.so\n",
 		 users_path("look"));
 	write_users_file("pam.d/look", text);
 	assert_int_equal(try_login("look", "first", PASSWORD), OPERATE);
-	assert_int_equal(try_login("look", "second", PASSWORD), LOGIN_UNKNOWN); /* its way of a no */
+	/* pam_exec denies with a system error */
+	assert_int_equal(try_login("look", "second", PASSWORD), LOGIN_UNKNOWN);
 }
 
 TEST(result_survives_exit_status_encoding)
 {
-	static const uint32_t results[] = {0,	    LOGIN_PASSWORD_OK,   READ,
-					   OPERATE, LOGIN_NO_USER, LOGIN_UNKNOWN};
+	static const uint32_t results[] = {0,	    LOGIN_PASSWORD_OK, READ,
+					   OPERATE, LOGIN_NO_USER,     LOGIN_UNKNOWN};
 	unsigned int good = 0;
 
 	for (size_t i = 0; i < sizeof results / sizeof *results; i++)
-		assert_int_equal(login_from_exit_status(login_to_exit_status(results[i])), results[i]);
+		assert_int_equal(login_from_exit_status(login_to_exit_status(results[i])),
+				 results[i]);
 	for (int status = 0; status < 256; status++)
 		good += login_from_exit_status(status) != LOGIN_UNKNOWN;
 	assert_int_equal(good, 5);
-	/* what shells, programs and sanitizers end with */
+	/* Exit statuses of shells, programs and sanitizers must not be taken for a result. */
 	for (int status = 0; status < 80; status++)
 		assert_int_equal(login_from_exit_status(status), LOGIN_UNKNOWN);
 }

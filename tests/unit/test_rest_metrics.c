@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Metrics of a real status, against tests/golden/rest/status.metrics; after a change that is meant:
- * UPDATE_GOLDEN=1 build/test/test_rest_metrics, then read the difference. And the rules of the
- * format, which hold for any status.
+ * Compares the metrics of a real status with tests/golden/rest/status.metrics, and checks the rules
+ * of the exposition format. After an intended change, run this and review the diff:
+ * UPDATE_GOLDEN=1 build/test/test_rest_metrics
  */
 #include "rest/metrics.h"
 #include "tests/unit/test.h"
@@ -73,11 +73,11 @@ TEST(metrics_match_golden_file)
 	json_decref(status);
 }
 
-/* ---- the format ---- */
+/* ---- the exposition format ---- */
 
 #define NAME_LETTERS "abcdefghijklmnopqrstuvwxyz_0123456789"
 
-/* Behind the labels that begin at `s`; NULL: they are wrong. */
+/* Returns the position after the labels that begin at `s`, or NULL if they are malformed. */
 static const char *skip_labels(const char *s)
 {
 	do {
@@ -106,11 +106,13 @@ static bool is_number(const char *s)
 struct exposition {
 	char *line[16384];
 	size_t n;
-	char family[64]; /* whose samples follow */
-	size_t first;	 /* of them */
+	char family[64]; /* the current metric family */
+	size_t first;	 /* the line of its first sample */
 };
 
-/* Whether a line from `first` on, before the newest, begins with these `n` bytes. */
+/*
+ * Returns whether a line from `first` up to, but excluding, the newest begins with these `n` bytes.
+ */
 static bool has_earlier_line(const struct exposition *t, size_t first, const char *start, size_t n)
 {
 	for (size_t i = first; i + 1 < t->n; i++)
@@ -119,7 +121,7 @@ static bool has_earlier_line(const struct exposition *t, size_t first, const cha
 	return false;
 }
 
-/* A family has its head once, and a counter is known by its name. */
+/* Each family has exactly one header, and only counters have the suffix _total. */
 static void check_family_header(struct exposition *t, const char *line)
 {
 	char want[128], kind[16], name[64];
@@ -174,12 +176,9 @@ static void check_format(char *text)
 TEST(output_follows_exposition_format)
 {
 	static const char *const files[] = {
-		GOLDEN_DIR "status.json",
-		"tests/golden/cli/kernel.json",
-		"tests/golden/cli/fencing.json",
-		"tests/golden/cli/monitors.json",
-		"tests/golden/cli/no-quorum.json",
-		"tests/golden/cli/nodes-32.json",
+		GOLDEN_DIR "status.json",	   "tests/golden/cli/kernel.json",
+		"tests/golden/cli/fencing.json",   "tests/golden/cli/monitors.json",
+		"tests/golden/cli/no-quorum.json", "tests/golden/cli/nodes-32.json",
 	};
 
 	for (size_t i = 0; i < sizeof files / sizeof *files; i++) {

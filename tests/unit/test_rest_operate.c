@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* From bodies of POSTs to calls of the agent. JSON is written with ' for " in the tables. */
+/*
+ * Tests the translation of POST bodies into calls to the agent. The tables write JSON with single
+ * instead of double quotes.
+ */
 #include "rest/operate.h"
 
 #include "tests/unit/test.h"
@@ -14,7 +17,10 @@
 
 #define TEXT_SIZE 1024
 
-/* Three servers, of which n1 is ours; one group online, one offline, one online elsewhere. */
+/*
+ * Three nodes, of which n1 is local. One group is online locally, one is offline, and one is online
+ * on another node.
+ */
 static const char healthy_status[] =
 	"{'self': 'n1', 'quorate': true, 'mode': 'running', 'servers': ["
 	"{'name': 'n1', 'status': 'Online', 'mode': 'online', 'links': []},"
@@ -50,14 +56,17 @@ static json_t *parse_json(const char *text)
 	return json;
 }
 
-/* "400 there is no ...", "409 busy group web: ..." */
+/* Formats a failure, for example "400 there is no ..." or "409 busy group web: ...". */
 static void format_failure(const struct failure *f, char ret[TEXT_SIZE])
 {
 	(void)snprintf(ret, TEXT_SIZE, "%u%s%s %s", failure_http_status(f), *f->reason ? " " : "",
 		       f->reason, f->detail);
 }
 
-/* "GroupStart {'group':'db'}", joined by "; "; with "@n2" behind who is asked. */
+/*
+ * Formats the calls as "GroupStart {'group':'db'}", joined by "; ". A suffix such as "@n2" names
+ * the node that is called.
+ */
 static void format_plan(const struct operate_plan *plan, char ret[TEXT_SIZE])
 {
 	size_t n = 0;
@@ -79,7 +88,7 @@ static void format_plan(const struct operate_plan *plan, char ret[TEXT_SIZE])
 }
 
 static void plan_and_format(const struct route *route, const json_t *body, const json_t *status,
-		      char ret[TEXT_SIZE])
+			    char ret[TEXT_SIZE])
 {
 	struct operate_plan plan = {0};
 	struct failure f = {0};
@@ -303,12 +312,15 @@ TEST(script_parameters)
 	CHECK_PLANS(table);
 }
 
-/* It shows no address of its own: who is asked by one is found by the channel. */
+/*
+ * A single node's status lists no addresses, so a target address is left to the proxy to resolve.
+ */
 TEST(script_on_single_node)
 {
-	json_t *status = parse_json("{'self': 'n1', 'quorate': true, 'mode': 'running', 'servers': ["
-			       "{'name': 'n1', 'links': []}], 'groups': [], 'resources': [],"
-			       "'monitors': []}");
+	json_t *status =
+		parse_json("{'self': 'n1', 'quorate': true, 'mode': 'running', 'servers': ["
+			   "{'name': 'n1', 'links': []}], 'groups': [], 'resources': [],"
+			   "'monitors': []}");
 
 	check_plan(ENDPOINT_SCRIPT_RUN, "", SCRIPT("'target': '10.0.0.2'"), status,
 		   "ScriptRun@10.0.0.2 {'script':'s','timeout_s':180}");
@@ -348,9 +360,9 @@ TEST(call_timeouts)
 	json_decref(status);
 }
 
-/* ---- all groups of a server ---- */
+/* ---- all groups of a node ---- */
 
-/* The healthy status, with `patch` in row `i` of `list`. */
+/* Returns the healthy status with `patch` applied to entry `i` of `list`. */
 static json_t *make_patched_status(const char *list, size_t i, const char *patch)
 {
 	json_t *status = parse_json(healthy_status), *json = parse_json(patch);
@@ -406,7 +418,7 @@ TEST(start_and_stop_all_groups)
 		 0,
 		 "{'status': 'Offline', 'current': null, 'owner': null}",
 		 {START("n1"), GROUP_START("web", "n1") "; " GROUP_START("db", "n1")}},
-		/* failed there, and is to be tried again there only */
+		/* A group that has failed on a node is retried only on that node. */
 		{"groups",
 		 2,
 		 "{'status': 'Error'}",
@@ -430,7 +442,8 @@ TEST(start_and_stop_all_groups)
 	CHECK_PATCHED(table);
 	assert_int_equal(operate_build_plan(&route, body, status, &plan, &f), 0);
 	assert_true(plan.any);
-	assert_false(plan.calls[0].already_requested); /* it is to run: if it is busy, that is no success */
+	/* the group should be online, so "busy" is no success */
+	assert_false(plan.calls[0].already_requested);
 	operate_plan_cleanup(&plan);
 	assert_int_equal(json_object_set_new(json_array_get(json_object_get(status, "groups"), 0),
 					     "wanted", json_string("offline")),
@@ -442,7 +455,10 @@ TEST(start_and_stop_all_groups)
 	json_decref(status);
 }
 
-/* Most operations need no status: the agent knows what there is, and what is under way. */
+/*
+ * Most commands need no status, because the agent itself checks the objects and the operations in
+ * progress.
+ */
 TEST(status_lists_needed_by_endpoint)
 {
 	static const struct {
@@ -469,9 +485,9 @@ TEST(status_lists_needed_by_endpoint)
 	}
 }
 
-/* ---- bodies ---- */
+/* ---- request bodies ---- */
 
-/* What is wrong is said by jansson, in words of its own: compared as far as it is expected. */
+/* The error text comes from jansson, so only the expected prefix is compared. */
 static void check_body(const char *body, size_t n, const char *expected)
 {
 	char *text = NULL, failed[TEXT_SIZE];
@@ -520,14 +536,17 @@ TEST(unescaped_backslashes_are_accepted)
 	static const struct {
 		const char *body, *expected;
 	} table[] = {
-		/* none has a meaning if one has none; "\\" below is one of them */
+		/*
+		 * If one backslash is not a valid escape, all backslashes in the string are
+		 * literal. Below, "\\" is one backslash.
+		 */
 		{"{\"a\":\"C:\\tmp\\script.log\"}", "{\"a\":\"C:\\\\tmp\\\\script.log\"}"},
 		{"{\"a\":\"\\\\host\\share\\x\"}", "{\"a\":\"\\\\\\\\host\\\\share\\\\x\"}"},
 		{"{\"a\":\"C:\\users\\new\"}", "{\"a\":\"C:\\\\users\\\\new\"}"},
-		/* all have theirs */
+		/* All backslashes are valid escapes. */
 		{"{\"a\":\"C:\\\\tmp\\\\x\"}", "{\"a\":\"C:\\\\tmp\\\\x\"}"},
 		{"{\"a\":\"C:\\tmp\"}", "{\"a\":\"C:\\tmp\"}"},
-		/* a string ends where JSON says it does */
+		/* A string still ends where JSON says it does. */
 		{"{\"a\":\"x\\\",\\s\",\"b\":1}", "{\"a\":\"x\\\",\\\\s\",\"b\":1}"},
 		{"{\"a\":\"\\s\\\\\",\"b\":1}", "{\"a\":\"\\\\s\\\\\\\\\",\"b\":1}"},
 		{"{\"a\":\"C:\\s\\\"}", NO_JSON "1, column "},
@@ -538,7 +557,7 @@ TEST(unescaped_backslashes_are_accepted)
 		check_body(table[i].body, strlen(table[i].body), table[i].expected);
 }
 
-/* The guide's request, byte for byte. */
+/* The example request from the API guide, byte for byte. */
 TEST(example_of_guide)
 {
 	static const char text[] =
@@ -570,7 +589,7 @@ TEST(deeply_nested_body_is_rejected)
 	assert_null(body);
 }
 
-/* ---- answers ---- */
+/* ---- replies from the agent ---- */
 
 TEST(agent_errors_map_to_http_errors)
 {
@@ -625,7 +644,7 @@ TEST(agent_errors_map_to_http_errors)
 	}
 }
 
-/* Which of the two 500 it is. */
+/* Several kinds of failure share the HTTP status 500. */
 TEST(agent_errors_map_to_failure_kinds)
 {
 	struct failure f;
@@ -641,7 +660,7 @@ TEST(agent_errors_map_to_failure_kinds)
 TEST(script_results)
 {
 	static const struct {
-		const char *reply, *expected; /* NULL: a success */
+		const char *reply, *expected; /* expected is NULL for success */
 	} table[] = {
 		{"{'exit_code': 0, 'timed_out': false}", NULL},
 		{"{'exit_code': 3, 'timed_out': false}",
@@ -668,7 +687,7 @@ TEST(script_results)
 	}
 }
 
-/* What clients show people of a POST is the reason. */
+/* For a POST, the message holds the specific reason, because clients show it to the user. */
 TEST(result_object_format)
 {
 	static const struct {

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What the page of the gateway rests on: logins that browsers keep, the other nodes' addresses, and
- * what is news. */
+/*
+ * Tests the building blocks of the web UI: login tokens, the URLs of other nodes, and the detection
+ * of status changes.
+ */
 #include "rest/live.h"
 #include "rest/neighbour.h"
 #include "rest/seal.h"
@@ -12,7 +14,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* ---- seal ---- */
+/* ---- login tokens ---- */
 
 static const uint8_t key[TOKEN_KEY_SIZE] = "a key that all nodes have";
 static const char login[] = "alice:p:\xc3\xa4 \xc3\x9f";
@@ -57,7 +59,7 @@ TEST(forged_tokens_are_rejected)
 	gnutls_free(text.data);
 }
 
-/* ---- neighbours ---- */
+/* ---- peer URLs and origins ---- */
 
 static const char status_text[] =
 	"{\"self\": \"n1\", \"servers\": [{\"name\": \"n1\", \"self\": true, \"links\": []},"
@@ -66,7 +68,7 @@ static const char status_text[] =
 	"{\"address\": \"fd00::1\", \"peer_address\": \"fd00::2\"}]}]}";
 
 static const struct {
-	const char *host, *url; /* of n2; NULL: it cannot be told */
+	const char *host, *url; /* the URL of n2, or NULL if it cannot be derived */
 } urls[] = {
 	{"n1:29009", "https://n2:29009"},
 	{"N1.example.com", "https://n2.example.com"},
@@ -115,7 +117,7 @@ TEST(origin_classification)
 	json_decref(status);
 }
 
-/* ---- news ---- */
+/* ---- status changes ---- */
 
 static void check_same_status(const char *a, const char *b, bool same)
 {
@@ -131,7 +133,8 @@ static void check_same_status(const char *a, const char *b, bool same)
 
 TEST(change_detection_ignores_uptime)
 {
-	check_same_status("{\"a\": [1, {\"uptime_us\": 3}]}", "{\"a\": [1, {\"uptime_us\": 4}]}", true);
+	check_same_status("{\"a\": [1, {\"uptime_us\": 3}]}", "{\"a\": [1, {\"uptime_us\": 4}]}",
+			  true);
 	check_same_status("{\"a\": [1, {\"b\": 3}]}", "{\"a\": [1, {\"b\": 4}]}", false);
 	check_same_status("{\"a\": [1]}", "{\"a\": [1, 2]}", false);
 	check_same_status("{\"a\": 1}", "{\"a\": 1, \"b\": 2}", false);

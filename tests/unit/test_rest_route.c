@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Paths, methods, versions and queries. */
+/* Tests request routing by path, method, API version and query string. */
 #include "rest/openapi.h"
 #include "rest/route.h"
 #include "tests/unit/test.h"
@@ -15,7 +15,7 @@
 
 static const struct valid_request {
 	const char *method, *path, *select;
-	unsigned int version; /* and all later ones */
+	unsigned int version; /* the first API version that has it */
 	enum endpoint endpoint;
 	enum permission right;
 	enum select selected;
@@ -31,9 +31,11 @@ static const struct valid_request {
 	 SELECT_RESOURCES, "failover1"},
 	{"GET", API "groups/failover1", "name", 0, ENDPOINT_GROUPS, PERMISSION_READ, SELECT_NAME,
 	 "failover1"},
-	{"GET", API "resources/fip1", NULL, 0, ENDPOINT_RESOURCES, PERMISSION_READ, SELECT_ALL, "fip1"},
+	{"GET", API "resources/fip1", NULL, 0, ENDPOINT_RESOURCES, PERMISSION_READ, SELECT_ALL,
+	 "fip1"},
 	{"GET", API "monitors", "name", 0, ENDPOINT_MONITORS, PERMISSION_READ, SELECT_NAME, ""},
-	{"GET", API "metrics/groups/uptime", NULL, 3, ENDPOINT_UPTIMES, PERMISSION_READ, SELECT_ALL, ""},
+	{"GET", API "metrics/groups/uptime", NULL, 3, ENDPOINT_UPTIMES, PERMISSION_READ, SELECT_ALL,
+	 ""},
 	{"GET", API "metrics/groups/uptime/uptime", NULL, 3, ENDPOINT_UPTIMES, PERMISSION_READ,
 	 SELECT_ALL, "uptime"},
 	{"GET", API "metrics/config/last-applied-date", NULL, 3, ENDPOINT_APPLIED, PERMISSION_READ,
@@ -43,26 +45,28 @@ static const struct valid_request {
 	{"GET", "/openapi.json", NULL, 0, ENDPOINT_OPENAPI, PERMISSION_NONE, SELECT_ALL, ""},
 	{"GET", "/", NULL, 0, ENDPOINT_PAGE, PERMISSION_NONE, SELECT_ALL, ""},
 	{"GET", "/page/main.js", NULL, 0, ENDPOINT_PAGE, PERMISSION_NONE, SELECT_ALL, "main.js"},
-	{"POST", API "servers/n1/fence/off", NULL, 0, ENDPOINT_FENCE_OFF, PERMISSION_OPERATE, SELECT_ALL,
-	 "n1"},
+	{"POST", API "servers/n1/fence/off", NULL, 0, ENDPOINT_FENCE_OFF, PERMISSION_OPERATE,
+	 SELECT_ALL, "n1"},
 	{"GET", API "events", NULL, 0, ENDPOINT_EVENTS, PERMISSION_READ, SELECT_ALL, ""},
-	{"POST", API "cluster/toratio/set", NULL, 2, ENDPOINT_RATIO_SET, PERMISSION_OPERATE, SELECT_ALL,
+	{"POST", API "cluster/toratio/set", NULL, 2, ENDPOINT_RATIO_SET, PERMISSION_OPERATE,
+	 SELECT_ALL, ""},
+	{"POST", API "scripts/run", NULL, 2, ENDPOINT_SCRIPT_RUN, PERMISSION_OPERATE, SELECT_ALL,
 	 ""},
-	{"POST", API "scripts/run", NULL, 2, ENDPOINT_SCRIPT_RUN, PERMISSION_OPERATE, SELECT_ALL, ""},
-	{"POST", API "groups/start", NULL, 0, ENDPOINT_GROUPS_START, PERMISSION_OPERATE, SELECT_ALL, ""},
+	{"POST", API "groups/start", NULL, 0, ENDPOINT_GROUPS_START, PERMISSION_OPERATE, SELECT_ALL,
+	 ""},
 	{"POST", API "groups/failover1/move", NULL, 0, ENDPOINT_GROUP_MOVE, PERMISSION_OPERATE,
 	 SELECT_ALL, "failover1"},
-	/* names that are also words of paths */
+	/* Object names that are also path keywords. */
 	{"GET", API "groups/start", NULL, 0, ENDPOINT_GROUPS, PERMISSION_READ, SELECT_ALL, "start"},
-	{"POST", API "groups/start/stop", NULL, 0, ENDPOINT_GROUP_STOP, PERMISSION_OPERATE, SELECT_ALL,
-	 "start"},
-	/* one slash at the end is let pass */
+	{"POST", API "groups/start/stop", NULL, 0, ENDPOINT_GROUP_STOP, PERMISSION_OPERATE,
+	 SELECT_ALL, "start"},
+	/* One trailing slash is accepted. */
 	{"GET", API "groups/", NULL, 0, ENDPOINT_GROUPS, PERMISSION_READ, SELECT_ALL, ""},
 	{"GET", API "groups/failover1/", NULL, 0, ENDPOINT_GROUPS, PERMISSION_READ, SELECT_ALL,
 	 "failover1"},
-	{"POST", API "cluster/stop/", NULL, 0, ENDPOINT_CLUSTER_STOP, PERMISSION_OPERATE, SELECT_ALL,
-	 ""},
-	/* the longest name */
+	{"POST", API "cluster/stop/", NULL, 0, ENDPOINT_CLUSTER_STOP, PERMISSION_OPERATE,
+	 SELECT_ALL, ""},
+	/* The longest valid name. */
 	{"GET", API "servers/a234567890123456789012345678901", NULL, 0, ENDPOINT_SERVERS,
 	 PERMISSION_READ, SELECT_ALL, "a234567890123456789012345678901"},
 };
@@ -151,7 +155,7 @@ TEST(invalid_requests_are_rejected)
 	}
 }
 
-/* What a path of a later version takes does not matter: it is not there. */
+/* A path of a later API version does not exist, so its allowed methods are irrelevant. */
 TEST(version_is_checked_before_method)
 {
 	struct route_request request = {"POST", API "cluster/toratio", NULL, 1};
@@ -175,9 +179,9 @@ TEST(allowed_methods)
 	assert_null(route_allowed_methods("/nowhere", 3));
 }
 
-/* ---- the description ---- */
+/* ---- the OpenAPI document ---- */
 
-/* "{groupname}" becomes "x". */
+/* Replaces each placeholder such as "{groupname}" with "x". */
 static void fill_path_template(const char *pattern, char path[128])
 {
 	size_t n = 0;
@@ -193,7 +197,7 @@ static void fill_path_template(const char *pattern, char path[128])
 }
 
 static enum endpoint check_openapi_operation(const char *pattern, const char *method,
-				     const json_t *operation)
+					     const json_t *operation)
 {
 	const char *since = json_string_value(json_object_get(operation, "x-since"));
 	unsigned int minor = since ? (unsigned int)atoi(since + 2) : 0;
@@ -206,14 +210,15 @@ static enum endpoint check_openapi_operation(const char *pattern, const char *me
 	fill_path_template(pattern, path);
 	request.path = path;
 	for (request.version = 0; request.version <= API_VERSION_MAX; request.version++)
-		if ((route_resolve_request(&request, &route, &f) >= 0) != (request.version >= minor))
+		if ((route_resolve_request(&request, &route, &f) >= 0) !=
+		    (request.version >= minor))
 			fail_msg("%s %s in 1.%u", method, pattern, request.version);
 	assert_int_equal(route.right == PERMISSION_NONE, open);
 	assert_int_equal(*route.name != '\0', strchr(pattern, '{') != NULL);
 	return route.endpoint;
 }
 
-/* Every endpoint is described, and nothing that is none. */
+/* The OpenAPI document describes every endpoint and nothing else. */
 TEST(openapi_matches_routes)
 {
 	json_t *document = json_loads(rest_openapi_json, 0, NULL), *operations, *operation;

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Replies to GET, byte by byte, made of the status of a real agent (tests/golden/rest/status.json):
- * server2 is dead, group idle is stopped, monitor genw1 is in error on server3. */
+/*
+ * Compares replies to GET requests byte for byte. They are built from the status of a real agent
+ * (tests/golden/rest/status.json), in which server2 is dead, the group idle is stopped, and the
+ * monitor genw1 has failed on server3.
+ */
 #include "rest/show.h"
 #include "tests/unit/test.h"
 
@@ -86,7 +89,7 @@ static const struct reply {
 	 OK "\"resources\":[{\"name\":\"idle1\",\"type\":\"exec\",\"status\":\"Offline\","
 	    "\"current\":\"None\",\"group\":\"idle\"}]}"},
 	{API "monitors/genw1", NULL, 3, OK "\"monitors\":[" GENW1 "]}"},
-	/* on all that host groups: server4 is a witness */
+	/* Only nodes that host groups are listed. server4 is a witness. */
 	{API "monitors/fipw1", NULL, 0,
 	 OK "\"monitors\":[{\"name\":\"fipw1\",\"type\":\"fipw\",\"status\":\"Normal\",\"servers\":"
 	    "[" ON("server1", "Normal") "," ON("server2", "Unknown") "," ON("server3",
@@ -207,8 +210,10 @@ TEST(unknown_objects_are_rejected)
 	json_decref(status);
 }
 
-/* A status that lacks `key` in the first object of `array` (NULL: at its top), or has it with
- * another type. */
+/*
+ * Describes a status in which `key` is missing or has the wrong type, either in the first object of
+ * `array` or, if that is NULL, at the top level.
+ */
 static const struct missing_field {
 	const char *path, *array, *key;
 } missing_fields[] = {
@@ -245,9 +250,11 @@ TEST(missing_status_field_is_an_error)
 {
 	for (size_t i = 0; i < sizeof missing_fields / sizeof *missing_fields; i++) {
 		json_t *status = load_status();
-		json_t *from = missing_fields[i].array
-				       ? json_array_get(json_object_get(status, missing_fields[i].array), 0)
-				       : status;
+		json_t *from =
+			missing_fields[i].array
+				? json_array_get(json_object_get(status, missing_fields[i].array),
+						 0)
+				: status;
 
 		assert_int_equal(json_object_set_new(from, missing_fields[i].key, json_true()), 0);
 		assert_status_rejected(&missing_fields[i], status);
@@ -303,7 +310,8 @@ TEST(blank_reply_bodies)
 	};
 
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-		struct route route = find_get_route(cases[i].path, cases[i].select, cases[i].version);
+		struct route route =
+			find_get_route(cases[i].path, cases[i].select, cases[i].version);
 		char *text = dump_and_free(rest_build_blank_reply(&route, cases[i].version));
 
 		assert_string_equal(text, cases[i].text);

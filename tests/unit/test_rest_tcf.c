@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Which of two sites is active, for load balancers: rest/tcf.c in a whole gateway. */
+/*
+ * Tests the endpoints that tell load balancers which of two sites is active (rest/tcf.c), through
+ * the whole API server.
+ */
 #include <stdarg.h>
 
 #include "tests/unit/rest_gateway.h"
@@ -11,7 +14,7 @@
 	"[{\"status\":\"active\",\"name\":\"cluster1\",\"id\":\"cluster_1\"}," \
 	"{\"status\":\"passive\",\"name\":\"cluster2\",\"id\":\"cluster_2\"}]"
 
-/* What the agent says from now on, as it does after a change. */
+/* Sets the state that the fake agent reports, and signals a status change as the agent would. */
 static void set_site_state(const char *state, int valid_ms)
 {
 	json_decref(roles);
@@ -22,7 +25,8 @@ static void set_site_state(const char *state, int valid_ms)
 	gateway_unlock();
 }
 
-static void expect_reply(const char *method, const char *path, const char *headers, const char *parts[2])
+static void expect_reply(const char *method, const char *path, const char *headers,
+			 const char *parts[2])
 {
 	char request[512];
 	const char *reply;
@@ -53,7 +57,8 @@ TEST(site_state_maps_to_http_status)
 		set_site_state(cases[i].site_state, cases[i].valid_ms);
 		expect_reply("GET", "status", "", (const char **)cases[i].shown);
 		expect_reply("GET", "is_active", "", (const char **)cases[i].checked);
-		expect_reply("HEAD", "is_active?from=lb1", "", (const char *[]){cases[i].checked[0], ""});
+		expect_reply("HEAD", "is_active?from=lb1", "",
+			     (const char *[]){cases[i].checked[0], ""});
 		expect_reply("OPTIONS", "is_active", "", (const char **)cases[i].checked);
 	}
 }
@@ -69,7 +74,8 @@ TEST(federation_requests)
 		{"POST", "promote", LOGIN, {" 500 ", "{\"error\":\"site \\\"b\\\" is away\"}"}},
 		{"POST", "promote?accept_data_loss=true", LOGIN, {" 200 ", "\r\n\r\nactive"}},
 		{"POST", "promote?accept=true", LOGIN, {" 400 ", "no parameter"}},
-		{"POST", "toggle", LOGIN, {" 500 ", "{\"error\":"}}, /* an agent without it */
+		/* the fake agent lacks this method */
+		{"POST", "toggle", LOGIN, {" 500 ", "{\"error\":"}},
 		{"GET", "toggle", LOGIN, {" 405 ", "Allow: POST"}},
 		{"GE", "status", "", {" 405 ", "Allow: GET, HEAD, OPTIONS"}},
 		{"GET", "", "", {" 400 ", "{\"error\":\"there is no path"}},
@@ -78,10 +84,10 @@ TEST(federation_requests)
 	set_site_state("active", 9000);
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
 		expect_reply(cases[i].method, cases[i].path, cases[i].headers,
-		       (const char **)cases[i].parts);
+			     (const char **)cases[i].parts);
 }
 
-/* Many checks are few questions. */
+/* Many health checks cause only a few queries to the agent. */
 TEST(frequent_checks_are_served_from_cache)
 {
 	ha_time started_at = clock_boottime();
@@ -95,7 +101,7 @@ TEST(frequent_checks_are_served_from_cache)
 	expect_no_leftovers();
 }
 
-/* What the agent has said is repeated while it holds, and no longer. */
+/* The agent's last reply is served while it is valid, and no longer. */
 TEST(cached_state_expires_without_agent)
 {
 	char request[256];

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* `holdfastd --script`: what is run, and what is not. */
+/* Tests which scripts `holdfastd --script` runs, and which it rejects. */
 #include "agent/api/script.h"
 #include "tests/unit/as_root.h"
 #include "tests/unit/test.h"
@@ -74,16 +74,17 @@ static int teardown(void **state)
 	return 0;
 }
 
-static int run_script_with_log_user(struct fixture *p, const char *name, const char *log_user, const char *log)
+static int run_script_with_log_user(struct fixture *p, const char *name, const char *log_user,
+				    const char *log)
 {
 	static const gid_t groups[] = {1, 2};
 	char *argv[] = {(char *)"--script", p->directory, (char *)name,
-			(char *)log_user,	    (char *)log,  NULL};
+			(char *)log_user,   (char *)log,  NULL};
 	int status = 0;
 	pid_t pid = fork();
 
 	if (pid == 0) {
-		/* Needs root. log_of_nobody, which depends on these groups, verifies them. */
+		/* This needs root. The only test that depends on these groups verifies them. */
 		(void)!setgroups(2, groups);
 		_exit(script_main(log ? 5 : 3, argv));
 	}
@@ -119,7 +120,7 @@ TEST(only_safe_scripts_are_run, setup, teardown)
 		assert_int_equal(run_script(*state, table[i].name, NULL), table[i].code);
 }
 
-/* Who can change the folder can put any script there. */
+/* Any user who can write to the directory could put a script there. */
 TEST(writable_directory_is_rejected, setup, teardown)
 {
 	struct fixture *p = *state;
@@ -160,7 +161,7 @@ TEST(output_is_appended_to_log, setup, teardown)
 	assert_int_equal(st.st_mode & 0777, 0600);
 }
 
-/* Neither through a link nor into something that is no file. */
+/* The log must be a regular file, and not a symbolic link. */
 TEST(unsafe_log_is_rejected, setup, teardown)
 {
 	struct fixture *p = *state;
@@ -174,11 +175,11 @@ TEST(unsafe_log_is_rejected, setup, teardown)
 	assert_int_equal(run_script(p, "good", "/nonexistent/log"), SCRIPT_ERROR_LOG);
 }
 
-/* ---- logs that somebody names who is not root ---- */
+/* ---- log files named by a user other than root ---- */
 
 #define NOBODY 65534
 
-/* A folder in which anybody may make files, like /tmp. */
+/* Returns a path in a world-writable sticky directory like /tmp, which it creates. */
 static const char *public_dir_path(struct fixture *p, const char *name, char ret[128])
 {
 	(void)mkdir(fixture_path(p, "open"), 0700);
@@ -197,7 +198,7 @@ static void read_file(const char *path, char *ret, size_t size)
 	assert_int_equal(fclose(f), 0);
 }
 
-/* The file is of nobody, and the script as much root as without it. */
+/* The log belongs to the user `nobody`, but the script keeps all of root's privileges. */
 /* pytest: root */
 TEST(unprivileged_log, setup, teardown)
 {
@@ -241,10 +242,10 @@ static void make_bad_logs(struct fixture *p)
 TEST(unsafe_unprivileged_log_is_rejected, setup, teardown)
 {
 	static const char *const names[] = {
-		"log",					 /* its folder is root's */
-		"other",				 /* a file of root */
-		"open/theirs",				 /* one that anybody may write, too */
-		"open/link",   "open/pipe", "open/name", /* has two names */
+		"log",	       /* in a directory owned by root */
+		"other",       /* a file owned by root */
+		"open/theirs", /* owned by root, although world-writable */
+		"open/link",   "open/pipe", "open/name", /* open/name has two hard links */
 		"open/none/x", "open",
 	};
 	struct fixture *p = *state;
@@ -262,11 +263,15 @@ TEST(unsafe_unprivileged_log_is_rejected, setup, teardown)
 	assert_int_equal(lstat(fixture_path(p, "log"), &st), -1);
 	assert_int_equal(stat(fixture_path(p, "open/theirs"), &st), 0);
 	assert_int_equal(st.st_size, 0);
-	/* a word that is not known is no right */
-	assert_int_equal(run_script_with_log_user(p, "good", "", public_dir_path(p, "theirs", log)), SCRIPT_ERROR_LOG);
+	/* An unknown keyword grants no privileges. */
+	assert_int_equal(run_script_with_log_user(p, "good", "", public_dir_path(p, "theirs", log)),
+			 SCRIPT_ERROR_LOG);
 }
 
-/* What it says of a process of nobody is a file of nobody, and no place for a log. */
+/*
+ * The /proc files of a process of the user `nobody` belong to that user, but must not be used as a
+ * log.
+ */
 /* pytest: root */
 TEST(log_in_proc_is_rejected, setup, teardown)
 {

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What a new cluster is made of: codes, links, the configuration. */
+/*
+ * Tests the building blocks of cluster creation: join codes, link selection and the generated
+ * configuration.
+ */
 #include "ctl/internal.h"
 #include "include/config.h"
 #include "setup/internal.h"
@@ -31,7 +34,7 @@ TEST(join_code_format_and_key)
 	assert_memory_not_equal(key, other, sizeof key);
 }
 
-/* "eth0=10.0.0.1/24 ..." */
+/* `addresses` has the form "eth0=10.0.0.1/24 ...". */
 static void set_machine(struct machine *m, const char *name, const char *addresses)
 {
 	int n = 0;
@@ -48,7 +51,8 @@ static void set_machine(struct machine *m, const char *name, const char *address
 
 static struct cluster_plan plan;
 
-static const char *plan_and_format_links(const char *first, const char *second, const char *here, const char *there)
+static const char *plan_and_format_links(const char *first, const char *second, const char *here,
+					 const char *there)
 {
 	static char text[256];
 
@@ -56,37 +60,48 @@ static const char *plan_and_format_links(const char *first, const char *second, 
 	set_machine(&plan.node[0], "n1", first);
 	set_machine(&plan.node[1], "n2", second);
 	(void)snprintf(plan.node[1].local_address, sizeof plan.node[1].local_address, "%s", here);
-	(void)snprintf(plan.node[1].remote_address, sizeof plan.node[1].remote_address, "%s", there);
+	(void)snprintf(plan.node[1].remote_address, sizeof plan.node[1].remote_address, "%s",
+		       there);
 	text[0] = '\0';
 	if (plan_choose_links(&plan) < 0)
 		return "none";
 	for (uint8_t k = 0; k < plan.n_links; k++)
 		(void)snprintf(text + strlen(text), sizeof text - strlen(text), "%s%s-%s",
-			       k ? " " : "", plan_get_link_address(&plan, 0, k), plan_get_link_address(&plan, 1, k));
+			       k ? " " : "", plan_get_link_address(&plan, 0, k),
+			       plan_get_link_address(&plan, 1, k));
 	return text;
 }
 
 TEST(heartbeat_link_selection)
 {
-	assert_string_equal(plan_and_format_links("a=10.0.0.1/24 b=10.1.0.1/24", "x=10.0.0.2/24 y=10.1.0.2/24",
-				  "10.0.0.1", "10.0.0.2"),
+	assert_string_equal(plan_and_format_links("a=10.0.0.1/24 b=10.1.0.1/24",
+						  "x=10.0.0.2/24 y=10.1.0.2/24", "10.0.0.1",
+						  "10.0.0.2"),
 			    "10.0.0.1-10.0.0.2 10.1.0.1-10.1.0.2");
-	/* that by which it came is the first */
-	assert_string_equal(plan_and_format_links("a=10.0.0.1/24 b=10.1.0.1/24", "x=10.0.0.2/24 y=10.1.0.2/24",
-				  "10.1.0.1", "10.1.0.2"),
+	/* The link over which the node joined comes first. */
+	assert_string_equal(plan_and_format_links("a=10.0.0.1/24 b=10.1.0.1/24",
+						  "x=10.0.0.2/24 y=10.1.0.2/24", "10.1.0.1",
+						  "10.1.0.2"),
 			    "10.1.0.1-10.1.0.2 10.0.0.1-10.0.0.2");
-	/* two addresses of one interface; the same bridge for containers on both */
-	assert_string_equal(plan_and_format_links("a=10.0.0.1/24 docker0=172.17.0.1/16 a=fd00::1/64",
-				  "a=10.0.0.2/24 docker0=172.17.0.1/16 a=fd00::2/64", "10.0.0.1",
-				  "10.0.0.2"),
-			    "10.0.0.1-10.0.0.2");
-	/* routed */
-	assert_string_equal(plan_and_format_links("a=10.0.0.1/32", "a=10.9.0.2/32", "10.0.0.1", "10.9.0.2"),
-			    "10.0.0.1-10.9.0.2");
-	assert_string_equal(plan_and_format_links("a=10.0.0.1/24", "a=10.9.0.2/24", "10.0.0.1", "192.0.2.1"),
-			    "none");
-	assert_string_equal(plan_and_format_links("a=10.0.0.1/24 b=10.1.0.129/25", "a=10.0.0.2/24 b=10.1.0.3/25",
-				  "10.0.0.1", "10.0.0.2"),
+	/*
+	 * A second address on the same interface, and a container bridge present on both nodes, are
+	 * skipped.
+	 */
+	assert_string_equal(
+		plan_and_format_links("a=10.0.0.1/24 docker0=172.17.0.1/16 a=fd00::1/64",
+				      "a=10.0.0.2/24 docker0=172.17.0.1/16 a=fd00::2/64",
+				      "10.0.0.1", "10.0.0.2"),
+		"10.0.0.1-10.0.0.2");
+	/* The nodes are in different subnets, connected by a router. */
+	assert_string_equal(
+		plan_and_format_links("a=10.0.0.1/32", "a=10.9.0.2/32", "10.0.0.1", "10.9.0.2"),
+		"10.0.0.1-10.9.0.2");
+	assert_string_equal(
+		plan_and_format_links("a=10.0.0.1/24", "a=10.9.0.2/24", "10.0.0.1", "192.0.2.1"),
+		"none");
+	assert_string_equal(plan_and_format_links("a=10.0.0.1/24 b=10.1.0.129/25",
+						  "a=10.0.0.2/24 b=10.1.0.3/25", "10.0.0.1",
+						  "10.0.0.2"),
 			    "10.0.0.1-10.0.0.2");
 }
 
@@ -95,7 +110,8 @@ TEST(links_on_one_device)
 	json_t *json;
 
 	(void)plan_and_format_links("a=10.0.0.1/24 b=10.1.0.1/24 c=10.2.0.1/24",
-		    "bond0=10.0.0.2/24 bond0.10=10.1.0.2/24 c=10.2.0.2/24", "10.0.0.1", "10.0.0.2");
+				    "bond0=10.0.0.2/24 bond0.10=10.1.0.2/24 c=10.2.0.2/24",
+				    "10.0.0.1", "10.0.0.2");
 	assert_int_equal(plan.n_links, 3);
 	assert_string_equal(plan.skipped, "");
 
@@ -110,15 +126,15 @@ TEST(links_on_one_device)
 	assert_non_null(strstr(plan.skipped, "bond0.10 of n2"));
 }
 
-/* What is written is accepted, and says what was planned. */
+/* The generated configuration is accepted and matches the plan. */
 TEST(generated_config_is_valid)
 {
 	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
 	struct config *config = NULL;
 	char *text;
 
-	(void)plan_and_format_links("a=10.0.0.1/24 b=10.1.0.1/24", "a=10.0.0.2/24 b=10.1.0.2/24", "10.0.0.1",
-		    "10.0.0.2");
+	(void)plan_and_format_links("a=10.0.0.1/24 b=10.1.0.1/24", "a=10.0.0.2/24 b=10.1.0.2/24",
+				    "10.0.0.1", "10.0.0.2");
 	(void)snprintf(plan.address, sizeof plan.address, "10.0.0.100/24");
 	(void)snprintf(plan.arbiter, sizeof plan.arbiter, "10.0.0.254");
 	plan.arbiter_is_fast = true;
@@ -171,14 +187,14 @@ TEST(machine_description_round_trip)
 	(void)json_object_set_new(json, "name", json_string("../n1"));
 	assert_int_equal(machine_from_json(json, &again), -EINVAL);
 	json_decref(json);
-	m.bmc.username[1] = '"'; /* it would end a string of the configuration */
+	m.bmc.username[1] = '"'; /* would terminate a string in the configuration */
 	json = machine_to_json(&m);
 	assert_int_equal(machine_from_json(json, &again), -EINVAL);
 	json_decref(json);
 	assert_int_equal(machine_from_json(NULL, &again), -EINVAL);
 }
 
-/* The first words of a connection that somebody else has made. */
+/* The client reads the greeting on a connection that another process has established. */
 TEST(client_reads_greeting_of_connection)
 {
 	char error[VARLINK_HOST_ERROR_SIZE] = "";
@@ -198,7 +214,7 @@ TEST(client_reads_greeting_of_connection)
 	client = varlink_client_free(client);
 }
 
-/* Another machine names them. */
+/* The file names come from another machine, so only expected ones are accepted. */
 TEST(received_file_names_are_restricted)
 {
 	static const char *const good[] = {"key", "holdfast.conf", "bmc1.secret", "bmc.secret",

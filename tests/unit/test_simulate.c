@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What would happen: from a status as the socket tells it to decisions of the real core. */
+/* Tests the simulator, from a status as the agent reports it to the decisions of the real core. */
 #include "tools/simulate/simulate.h"
 #include "tests/unit/test.h"
 
@@ -105,7 +105,7 @@ static unsigned int count_events(const struct fixture *w, enum event_id id)
 	return n;
 }
 
-/* A cluster that nothing is done to stays as it is: the seed is a state of rest. */
+/* Without any fault the cluster does not change, which shows that the initial state is stable. */
 TEST(idle_cluster_is_stable, setup, teardown)
 {
 	struct fixture *w = *state;
@@ -130,16 +130,16 @@ TEST(node_failure_causes_failover, setup, teardown)
 	assert_int_equal(w->result.after[0], 1);
 	assert_true(w->result.outage_us[0] >= w->config->timing.timeout_us);
 	assert_true(w->result.outage_us[0] < 2 * w->config->timing.timeout_us);
-	assert_int_equal(w->result.after[1], NODE_NONE); /* its failover is manual */
+	assert_int_equal(w->result.after[1], NODE_NONE); /* db has manual failover */
 	assert_int_equal(w->result.outage_us[1], UINT64_MAX);
 	assert_int_equal(w->result.up, 6);
 	assert_int_equal(count_events(w, EVENT_PROOF), 1);
 	assert_true(w->result.settled);
-	for (size_t i = 1; i < w->result.n; i++) /* in order */
+	for (size_t i = 1; i < w->result.n; i++) /* events are in chronological order */
 		assert_true(w->result.lines[i].at_us >= w->result.lines[i - 1].at_us);
 }
 
-/* The same question twice has the same answer. */
+/* Simulating the same scenario twice gives the same result. */
 TEST(simulation_is_deterministic, setup, teardown)
 {
 	struct fixture *w = *state;
@@ -190,7 +190,7 @@ TEST(graceful_leave_moves_group, setup, teardown)
 	assert_true(w->result.outage_us[0] < w->config->timing.timeout_us);
 }
 
-/* By command, to the node that it names. */
+/* A move command moves the group to the node that it names. */
 TEST(move_command, setup, teardown)
 {
 	struct fixture *w = *state;
@@ -204,7 +204,7 @@ TEST(move_command, setup, teardown)
 	assert_int_equal(w->result.after[1], 0);
 }
 
-/* Restarted in place once, then moved. */
+/* The resource is restarted locally once, and then the group fails over. */
 TEST(monitor_failure_restarts_then_moves, setup, teardown)
 {
 	struct fixture *w = *state;
@@ -219,7 +219,7 @@ TEST(monitor_failure_restarts_then_moves, setup, teardown)
 	assert_int_equal(w->result.after[1], 0);
 }
 
-/* Programs take the time that they are said to take. */
+/* The configured run time of programs is added to the outage. */
 TEST(program_time_adds_to_outage, setup, teardown)
 {
 	struct fixture *w = *state;
@@ -270,7 +270,7 @@ TEST(invalid_status_is_rejected, setup, teardown)
 	free(seed);
 }
 
-/* A seed for the core itself: what core_new() refuses, it refuses too. */
+/* core_new_from_sim_state() rejects a configuration that core_new() would reject. */
 TEST(invalid_core_config_is_rejected, setup, teardown)
 {
 	struct fixture *w = *state;

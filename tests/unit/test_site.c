@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Two real processes that connect sites, with small agents: how they find each other, what a site
- * may ask for, and who is sent away. What the agents hear stands in a file. */
+/*
+ * Tests two real site proxy processes with minimal fake agents: how they connect, which calls a
+ * site may make, and which clients are rejected. The agents log the calls they receive to a file.
+ */
 #include "include/site.h"
 #include "tests/unit/as_root.h"
 #include "tests/unit/test.h"
@@ -26,18 +28,18 @@
 struct site {
 	struct site_settings settings;
 	pid_t agent, process;
-	int control; /* settings go in here */
+	int control; /* socket for sending settings */
 };
 
 struct fixture {
 	char directory[64], log[96];
 	uint16_t port;
-	struct site site[2]; /* the first one has made the key */
+	struct site site[2]; /* site 0 issued the pairing key */
 };
 
 static const uint8_t seed[SITE_SECRET_BYTES] = {7, 7, 7}, tag[SITE_TAG_BYTES] = {1, 2, 3};
 
-/* ---- agents ---- */
+/* ---- fake agents ---- */
 
 static void log_call(const char *label, const char *me, const json_t *parameters)
 {
@@ -53,10 +55,10 @@ static void agent_talk(struct varlink_call *call, json_t *parameters, void *user
 	bool first = s->site[0].state == SITE_USING && !json_object_get(parameters, "heard");
 
 	log_call("heard", s->cluster, parameters);
-	varlink_reply(call,
-		  json_pack("{s:s, s:{s:s}, s:i}", "method",
-			    first ? "io.holdfast.Agent.PeerPair" : "io.holdfast.Agent.PeerHello",
-			    "say", "name", s->cluster, "wait_ms", 20));
+	varlink_reply(call, json_pack("{s:s, s:{s:s}, s:i}", "method",
+				      first ? "io.holdfast.Agent.PeerPair"
+					    : "io.holdfast.Agent.PeerHello",
+				      "say", "name", s->cluster, "wait_ms", 20));
 }
 
 static void agent_hello(struct varlink_call *call, json_t *parameters, void *userdata)
@@ -64,15 +66,17 @@ static void agent_hello(struct varlink_call *call, json_t *parameters, void *use
 	const struct site_settings *s = userdata;
 
 	(void)parameters;
-	varlink_reply(call, json_pack("{s:s, s:s, s:i}", "me", s->cluster, "you", varlink_call_origin(call),
-				  "access", varlink_call_access(call)));
+	varlink_reply(call,
+		      json_pack("{s:s, s:s, s:i}", "me", s->cluster, "you",
+				varlink_call_origin(call), "access", varlink_call_access(call)));
 }
 
 static const struct varlink_method agent_methods[] = {
 	{"io.holdfast.Agent.Lower", VARLINK_ACCESS_NONE, varlink_handle_lower_access},
 	{"io.holdfast.Agent.PeerTalk", VARLINK_ACCESS_NONE, agent_talk},
 	{"io.holdfast.Agent.PeerHello", VARLINK_ACCESS_NONE, agent_hello},
-	{"io.holdfast.Agent.PeerPair", VARLINK_ACCESS_VIEW, agent_hello}, /* a site has no such right */
+	/* a remote site lacks this permission */
+	{"io.holdfast.Agent.PeerPair", VARLINK_ACCESS_VIEW, agent_hello},
 	{NULL, VARLINK_ACCESS_NONE, NULL},
 };
 
@@ -94,7 +98,7 @@ static _Noreturn void run_agent(const struct site_settings *s, int ready)
 	_exit(0);
 }
 
-/* ---- the world ---- */
+/* ---- the fixture ---- */
 
 static void init_child_process(const struct fixture *w)
 {
@@ -134,14 +138,14 @@ static void start_site(struct fixture *w, struct site *site)
 		init_child_process(w);
 		(void)signal(SIGPIPE, SIG_IGN);
 		(void)close(control[0]);
-		exit(site_proxy_run(control[1])); /* with exit(): leaks are looked for */
+		exit(site_proxy_run(control[1])); /* exit() runs the leak check */
 	}
 	(void)close(control[1]);
 	site->control = control[0];
 	send_settings(site);
 }
 
-/* It ends with the socket that its settings came from, and ends well. */
+/* Closes the settings socket, upon which the proxy must exit successfully. */
 static void stop_site(struct site *site)
 {
 	int status = -1;
@@ -180,7 +184,7 @@ static uint16_t free_port(void)
 	return ntohs(in.sin_port);
 }
 
-/* Site i is "city<i+1>" at 127.6.0.<i+1>, and knows the other one as number i+5. */
+/* Site i is "city<i+1>" at 127.6.0.<i+1>, and knows the other site by the ID i+5. */
 static void init_site_settings(struct fixture *w, int i)
 {
 	struct site_settings *s = &w->site[i].settings;
@@ -260,7 +264,7 @@ static void wait_for_log(const struct fixture *w, const char *needle)
 
 /* ---- tests ---- */
 
-/* Each reaches the other one, is known by its number there, and has no right at all. */
+/* Each site reaches the other, is identified there by its ID, and has no permissions. */
 TEST(paired_sites_call_each_other, setup, teardown)
 {
 	struct fixture *w = *state;
@@ -273,7 +277,9 @@ TEST(paired_sites_call_each_other, setup, teardown)
 			"\"you\":\"site-5\"}},\"latency_us\":");
 }
 
-/* The key is not used yet: who has it may ask for a secret, and with that he is known. */
+/*
+ * The holder of an unused pairing key may request a secret, which identifies the site from then on.
+ */
 TEST(pairing_key_is_exchanged_for_secret, setup, teardown)
 {
 	struct fixture *w = *state;
@@ -288,7 +294,7 @@ TEST(pairing_key_is_exchanged_for_secret, setup, teardown)
 	memset(here->bootstrap_secret, 3, sizeof here->bootstrap_secret);
 	start_site(w, &w->site[0]);
 	start_site(w, &w->site[1]);
-	/* the test's agent has that method for others only */
+	/* The fake agent denies this method to sites. */
 	wait_for_log(w, "city2 heard {\"heard\":{\"error\":\"io.holdfast.Agent.PermissionDenied\"");
 	wait_for_log(w, "\"me\":\"city1\",\"you\":\"first-5\"");
 	here->state = SITE_PAIRED;
@@ -304,7 +310,7 @@ TEST(wrong_key_is_rejected, setup, teardown)
 	start_site(w, &w->site[0]);
 	start_site(w, &w->site[1]);
 	wait_for_log(w, "its key of this id is another one");
-	/* another secret altogether */
+	/* Now the secret is entirely different. */
 	memset(w->site[0].settings.site[0].secret, 9, SITE_SECRET_BYTES);
 	send_settings(&w->site[0]);
 	wait_for_log(w, "it has no key of a site that is paired with this cluster");
@@ -312,7 +318,7 @@ TEST(wrong_key_is_rejected, setup, teardown)
 		     "it is not paired with this cluster any more\",\"site\":6,\"unknown\":true");
 }
 
-/* The first address does not answer, the second one does; then the site is gone. */
+/* The first address is unreachable and the second one works. Then the pairing is removed. */
 TEST(falls_back_to_second_address, setup, teardown)
 {
 	struct fixture *w = *state;
@@ -331,7 +337,7 @@ TEST(falls_back_to_second_address, setup, teardown)
 	wait_for_log(w, "it is not paired with this cluster any more");
 }
 
-/* Of a process: its real, effective, saved and file system user are this one. */
+/* Returns whether the real, effective, saved and file system UIDs of the process are all `uid`. */
 static bool runs_as_user(long pid, unsigned int uid)
 {
 	char path[64], line[128] = "";
@@ -348,7 +354,7 @@ static bool runs_as_user(long pid, unsigned int uid)
 	return is[0] == uid && is[1] == uid && is[2] == uid && is[3] == uid;
 }
 
-/* Whoever takes over the process that reads what strangers send is not root. */
+/* An attacker who compromises the process that reads untrusted input must not gain root. */
 /* pytest: root */
 TEST(connection_handler_drops_root, setup, teardown)
 {
@@ -361,7 +367,7 @@ TEST(connection_handler_drops_root, setup, teardown)
 
 	if (geteuid() != 0)
 		skip();
-	w->site[0].settings.site[0].n_addresses = 0; /* it calls nobody itself */
+	w->site[0].settings.site[0].n_addresses = 0; /* no outgoing connections */
 	start_site(w, &w->site[0]);
 	while (connect(fd, (struct sockaddr *)&to, sizeof(struct sockaddr_in)) < 0)
 		(void)poll(NULL, 0, 10);
@@ -382,7 +388,7 @@ TEST(connection_handler_drops_root, setup, teardown)
 	(void)close(fd);
 }
 
-/* Strangers are sent away, whatever they say. */
+/* Unauthenticated clients are disconnected, and do not disturb the paired site. */
 TEST(non_tls_clients_are_rejected, setup, teardown)
 {
 	struct fixture *w = *state;
@@ -404,7 +410,7 @@ TEST(non_tls_clients_are_rejected, setup, teardown)
 	wait_for_log(w, "\"me\":\"city1\",\"you\":\"site-5\"");
 }
 
-/* ---- data of volumes, with plain connections in the place of DRBD ---- */
+/* ---- volume data, with plain TCP connections instead of DRBD ---- */
 
 #define CHUNK_SIZE 65536
 
@@ -427,10 +433,11 @@ static int listen_as_drbd(const struct site *site)
 	return fd;
 }
 
-/* As the kernel does it: again and again, until the connection goes through. */
+/* Like DRBD in the kernel, retries until the connection reaches the other site. */
 static int connect_through_proxy(const struct fixture *w, int listener, int *ret_remote)
 {
-	struct sockaddr_storage to = volume_loopback_address(&w->site[0], w->site[0].settings.volume[0].proxy_port);
+	struct sockaddr_storage to =
+		volume_loopback_address(&w->site[0], w->site[0].settings.volume[0].proxy_port);
 	ha_time end = ha_time_add(clock_boottime(), GENEROUS_US);
 
 	while (ha_time_before(clock_boottime(), end)) {
@@ -444,7 +451,7 @@ static int connect_through_proxy(const struct fixture *w, int listener, int *ret
 			assert_true(*ret_remote >= 0);
 			return fd;
 		}
-		(void)close(fd); /* the other site was not there yet */
+		(void)close(fd); /* the other site was not connected yet */
 		(void)poll(NULL, 0, 20);
 	}
 	fail();
@@ -464,9 +471,9 @@ static void add_volume(struct fixture *w)
 	}
 }
 
-/* The next word about the volume for which `done` holds. */
-static struct site_transfer_stats wait_for_stream_report(const struct site *site,
-					 bool (*done)(const struct site_transfer_stats *report))
+/* Returns the next report about the volume that satisfies `done`. */
+static struct site_transfer_stats wait_for_stream_report(
+	const struct site *site, bool (*done)(const struct site_transfer_stats *report))
 {
 	ha_time end = ha_time_add(clock_boottime(), GENEROUS_US);
 	struct pollfd p = {.fd = site->control, .events = POLLIN};
@@ -490,7 +497,7 @@ static bool is_full(const struct site_transfer_stats *report)
 	return report->full;
 }
 
-/* Byte i of a stream is the same wherever it is looked at. */
+/* Each byte of a stream depends only on its offset, so that the receiver can verify it. */
 static char byte_at(uint64_t i)
 {
 	return (char)(i * 31 + (i >> 12));
@@ -519,8 +526,10 @@ static void expect_chunk(int fd, uint64_t from, size_t n)
 		assert_int_equal(part[i], byte_at(from + i));
 }
 
-/* Two connections at once, as DRBD has them, both ways, in pieces of all sizes; then both sides
- * know that nothing is missing. */
+/*
+ * Uses two connections like DRBD, in both directions and with chunks of many sizes. Afterwards both
+ * sites report that all data has arrived.
+ */
 TEST(drbd_streams_are_relayed, setup, teardown)
 {
 	struct fixture *w = *state;
@@ -548,7 +557,7 @@ TEST(drbd_streams_are_relayed, setup, teardown)
 	}
 	(void)wait_for_stream_report(&w->site[0], is_complete);
 	(void)wait_for_stream_report(&w->site[1], is_complete);
-	/* the end of one side is that of the other */
+	/* Closing one end closes the other. */
 	(void)close(local[0]);
 	assert_int_equal(recv(remote[0], &(char){0}, 1, 0), 0);
 	(void)close(local[1]);
@@ -557,8 +566,10 @@ TEST(drbd_streams_are_relayed, setup, teardown)
 	(void)close(listener);
 }
 
-/* Nobody reads there: what is written is taken until the buffer is full, then the link is cut. It
- * is not tried again at once. */
+/*
+ * If the remote side does not read, data is accepted until the buffer is full, and then the
+ * connection is closed. An immediate reconnect is rejected.
+ */
 TEST(full_buffer_disconnects_stream, setup, teardown)
 {
 	struct fixture *w = *state;
@@ -587,7 +598,7 @@ TEST(full_buffer_disconnects_stream, setup, teardown)
 	(void)close(listener);
 }
 
-/* The other site goes, and comes back. */
+/* The other site stops and starts again. */
 TEST(stream_reconnects_after_site_restart, setup, teardown)
 {
 	struct fixture *w = *state;

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The frames in which DRBD's data go to another site, without TLS. test_site.c has whole sites. */
+/*
+ * Tests the framing of DRBD data sent to another site, without TLS. tests/unit/test_site.c tests
+ * complete sites.
+ */
 #include "ctl/site/internal.h"
 #include "tests/unit/test.h"
 
@@ -10,11 +13,14 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define BURST (2 << 20) /* more than a socket takes */
+#define BURST (2 << 20) /* larger than a socket buffer */
 
 static char bytes[BURST];
 
-/* carry() in a process of its own, between what DRBD writes to and what the other site reads. */
+/*
+ * Runs site_forward_drbd() in a child process, between the socket that DRBD writes to and the one
+ * that the other site reads.
+ */
 static pid_t spawn_relay(struct conn_slot *shared, int *ret_drbd, int *ret_site)
 {
 	static struct site_proxy sites = {.settings.buffer_mib = 4};
@@ -40,7 +46,7 @@ static pid_t spawn_relay(struct conn_slot *shared, int *ret_drbd, int *ret_site)
 	return pid;
 }
 
-/* Returns when all of it has been taken. */
+/* Returns once the relay has read all `n` bytes. */
 static void write_data(int drbd, const volatile struct conn_slot *shared, size_t n)
 {
 	uint64_t end = shared->stats.written + n;
@@ -50,7 +56,10 @@ static void write_data(int drbd, const volatile struct conn_slot *shared, size_t
 		(void)poll(NULL, 0, 1);
 }
 
-/* At least `n` bytes; says how many. For the other site a frame without bytes is a fault. */
+/*
+ * Reads at least `n` data bytes and returns the actual number. The other site would treat an empty
+ * frame as a protocol error.
+ */
 static size_t read_data(int site, size_t n)
 {
 	size_t got = 0;
@@ -68,11 +77,11 @@ static size_t read_data(int site, size_t n)
 	return got;
 }
 
-/* The link is slow for a moment, and catches up: then a mark is due with no data before it. */
+/* The link is briefly slow and then catches up, so that a marker is due with no data before it. */
 TEST(no_empty_frame_after_catching_up)
 {
 	struct conn_slot *shared = mmap(NULL, sizeof *shared, PROT_READ | PROT_WRITE,
-				   MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+					MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	int drbd, site;
 	pid_t pid = spawn_relay(shared, &drbd, &site);
 
@@ -80,8 +89,8 @@ TEST(no_empty_frame_after_catching_up)
 		size_t burst = BURST - i * 16384, got;
 
 		write_data(drbd, shared, burst);
-		got = read_data(site, BURST / 3); /* now a mark waits at the end of the burst, */
-		write_data(drbd, shared, 4096);	  /* and these bytes go out together with it */
+		got = read_data(site, BURST / 3); /* a marker now waits at the end of the burst */
+		write_data(drbd, shared, 4096); /* these bytes are sent together with the marker */
 		(void)read_data(site, burst + 4096 - got);
 		write_data(drbd, shared, 1);
 		(void)read_data(site, 1);

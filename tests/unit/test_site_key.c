@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The keys that pair sites and volumes: only what is whole is read, and secrets are what they
- * should be. */
+/*
+ * Tests the pairing keys of sites and volumes. Only intact keys are accepted, and secrets are
+ * derived correctly.
+ */
 #include "include/site.h"
 #include "tests/unit/test.h"
 
@@ -11,9 +13,8 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Of the document that the interface is made after: a key of another product, and one of its volume
- * keys, which is a cluster key that lost its beginning. */
-#define FOREIGN_KEY                                                                                   \
+/* A pairing key of another product, taken from the document on which this interface is modelled. */
+#define FOREIGN_KEY                                                                               \
 	"7b22636c7573746572506169724944223a312c22636c75737465725061697255554944223a223163656131"  \
 	"3336322d346338662d343631612d626537322d373435363661393533643266222c22636c7573746572556e"  \
 	"697175654944223a2278736d36222c226d766970223a223139322e3136382e3133392e313232222c226e61"  \
@@ -54,7 +55,7 @@ TEST(key_round_trip)
 	assert_memory_equal(key.username, "__SF_pair_", 10);
 	assert_int_equal(site_key_parse(text, &again), 0);
 	assert_equal_and_free(site_key_format(&again), text);
-	/* its JSON begins as clients know it */
+	/* The hex-encoded JSON begins as clients expect. */
 	assert_memory_equal(text, "7b22636c7573746572506169724944223a372c22", 40);
 	site_derive_bootstrap_secret(&key, a);
 	site_derive_bootstrap_secret(&again, b);
@@ -62,8 +63,9 @@ TEST(key_round_trip)
 	free(text);
 }
 
-/* Each digit changed, left out, or there twice: all of it is noticed here, not at the other site.
- * */
+/*
+ * Any changed, missing or duplicated digit is detected locally, before the other site is contacted.
+ */
 TEST(damaged_key_is_rejected)
 {
 	struct site_key key = make_sample_key(), out = {.id = 99};
@@ -88,8 +90,8 @@ TEST(damaged_key_is_rejected)
 TEST(foreign_and_swapped_keys_are_rejected)
 {
 	static const char *const bad[] = {
-		"",	" ",  "7",     "7b7d", /* {} */
-		"5b5d",			       /* [] */
+		"",	" ",  "7",	   "7b7d", /* {} */
+		"5b5d",				   /* [] */
 		"7B7D", "zz", FOREIGN_KEY,
 	};
 	struct pair_key pair = {.address = "192.0.2.10",
@@ -106,7 +108,7 @@ TEST(foreign_and_swapped_keys_are_rejected)
 	}
 	assert_int_equal(pair_key_parse(of_pair, &read), 0);
 	assert_equal_and_free(pair_key_format(&read), of_pair);
-	/* each is told from the other */
+	/* A site key and a volume key cannot be confused. */
 	assert_int_equal(site_key_parse(of_pair, &out), -EBADMSG);
 	assert_int_equal(pair_key_parse(of_site, &read), -EBADMSG);
 	free(of_pair);
@@ -132,13 +134,13 @@ TEST(site_address_parsing)
 {
 	static const struct {
 		const char *text;
-		int port; /* 0: refused */
+		int port; /* 0 if the text is invalid */
 	} cases[] = {
 		{"192.0.2.10", SITE_PORT},
 		{"192.0.2.10:7500", 7500},
 		{"2001:db8::1", SITE_PORT},
 		{"[2001:db8::1]:1", 1},
-		{"192.0.2.10:7412", 0}, /* one way to write each */
+		{"192.0.2.10:7412", 0}, /* the default port must be omitted */
 		{"[2001:db8::1]", 0},
 		{"192.0.2.10:", 0},
 		{"192.0.2.10:0", 0},
@@ -163,7 +165,7 @@ TEST(site_address_parsing)
 	}
 }
 
-/* Who used the key too has another secret, but its beginning says which. */
+/* Two users of the same key get different secrets. Each secret begins with its tag. */
 TEST(secret_depends_on_tag)
 {
 	static const uint8_t one[SITE_TAG_BYTES] = {1}, two[SITE_TAG_BYTES] = {2};
@@ -191,7 +193,7 @@ TEST(secret_encryption)
 	assert_int_equal(strlen(text), SITE_ENCRYPTED_SIZE - 1);
 	assert_int_equal(site_decrypt_secret(&old, text, out), 0);
 	assert_memory_equal(out, seed, sizeof out);
-	/* while a key is rotated it is known that the old one goes */
+	/* During a key rotation, the result indicates that the old key was used. */
 	assert_int_equal(site_decrypt_secret(&both, text, out), 1);
 	assert_int_equal(site_decrypt_secret(&other, text, out), -EINVAL);
 	for (size_t i = 0; i < strlen(text); i++) {

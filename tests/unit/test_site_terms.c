@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* pytest, all cases: compute */
 /*
- * Two sites that tell each other their terms, in every order of events: messages that are lost,
- * late or repeated, a link that is cut, crashes between any two steps, orders that are given up.
- * Never two have the volume in use, never none for good. Then the same with persons who decide.
+ * Explores every interleaving of two sites that exchange their terms, with lost, late and repeated
+ * messages, link failures, crashes between any two steps, and cancelled switchovers. The volume
+ * must never be in use at both sites, and must eventually be in use at one. A second run adds
+ * manual decisions by administrators.
  */
 #include "include/site.h"
 #include "tests/unit/test.h"
@@ -16,19 +17,19 @@
 
 struct site_model {
 	struct pair_local_state own;
-	bool serves; /* programs may write */
+	bool serves; /* services may write to the volume */
 	bool asked, wants, resigns;
-	bool has_received, has_sent;	      /* there is a `heard`, a `word` */
-	struct pair_remote_state received, sent; /* the latter is on its way, or was: it may come again */
+	bool has_received, has_sent;		 /* whether `received` and `sent` are valid */
+	struct pair_remote_state received, sent; /* `sent` may be delivered late or repeatedly */
 };
 
 struct model {
 	struct site_model site[2];
 	bool link;
-	bool admin_intervened; /* has decided something */
+	bool admin_intervened; /* an administrator has overridden the protocol */
 };
 
-/* ---- a state as a number ---- */
+/* ---- encoding a state as an integer ---- */
 
 struct bit_codec {
 	uint64_t value;
@@ -95,7 +96,7 @@ static uint64_t pack_state(struct model w)
 {
 	struct bit_codec b = {0};
 
-	for (int i = 0; i < 2; i++) { /* what is not known counts for nothing */
+	for (int i = 0; i < 2; i++) { /* normalize unused fields */
 		if (!w.site[i].has_received)
 			w.site[i].received = (struct pair_remote_state){0};
 		if (!w.site[i].has_sent)
@@ -114,9 +115,9 @@ static struct model unpack_state(uint64_t value)
 	return w;
 }
 
-/* ---- what the data do ---- */
+/* ---- data replication ---- */
 
-/* Each end decides by what it has heard, be it old. */
+/* Each site decides by the last message it has received, however old that is. */
 static bool is_connected(const struct model *w)
 {
 	return w->link && w->site[0].has_received && w->site[1].has_received &&
@@ -124,7 +125,7 @@ static bool is_connected(const struct model *w)
 	       pair_may_resync(&w->site[1].own, &w->site[1].received);
 }
 
-/* The kernel sees to it at once: who writes without the other one says so. */
+/* The kernel immediately marks a replica that is written to without its peer. */
 static void mark_standalone_writes(struct model *w)
 {
 	bool connected = is_connected(w);
@@ -140,7 +141,7 @@ static void check_invariants(const struct model *w)
 
 	if (!w->admin_intervened)
 		assert_false(w->site[0].serves && w->site[1].serves);
-	/* what is overwritten has nothing that is missed */
+	/* The replica that is overwritten must have no data that is still needed. */
 	if (is_connected(w))
 		assert_true(!target->term.source && (!target->diverged || over));
 }
@@ -149,7 +150,8 @@ static void check_invariants(const struct model *w)
 
 static bool has_stopped(const struct model *w, int i)
 {
-	return !w->site[i].serves && is_connected(w) && !w->site[0].own.diverged && !w->site[1].own.diverged;
+	return !w->site[i].serves && is_connected(w) && !w->site[0].own.diverged &&
+	       !w->site[1].own.diverged;
 }
 
 static void send_message(struct model *w, int i)
@@ -157,10 +159,10 @@ static void send_message(struct model *w, int i)
 	struct site_model *e = &w->site[i];
 
 	e->sent = (struct pair_remote_state){.term = e->own.term,
-				     .eligible = true,
-				     .wants_source = e->wants,
-				     .diverged = e->own.diverged,
-				     .resigns = e->resigns};
+					     .eligible = true,
+					     .wants_source = e->wants,
+					     .diverged = e->own.diverged,
+					     .resigns = e->resigns};
 	e->has_sent = true;
 }
 
@@ -182,7 +184,7 @@ static void advance_term(struct model *w, int i)
 	e->own.stopped = has_stopped(w, i);
 	next = pair_next_step(&e->own, &e->received);
 	e->own.stopped = false;
-	if (next == PAIR_PROMOTE && !w->admin_intervened) /* it misses nothing that was acknowledged */
+	if (next == PAIR_PROMOTE && !w->admin_intervened) /* no acknowledged write may be lost */
 		assert_false(w->site[!i].own.diverged || w->site[!i].serves);
 	pair_apply_step(&e->own, &e->received, next);
 	e->wants = e->wants && !e->own.term.source;
@@ -225,14 +227,17 @@ static void cancel_switchover(struct model *w, int i)
 	pair_apply_step(&w->site[i].own, NULL, PAIR_CANCEL_LEAVE);
 }
 
-/* Somebody who does not know of us: `drbdadm primary`. */
+/* An administrator bypasses Holdfast with `drbdadm primary`. */
 static void promote_outside_cluster(struct model *w, int i)
 {
 	if (!w->site[i].own.term.source)
 		w->site[i].own.diverged = w->admin_intervened = true;
 }
 
-/* Each says it where he is: take it without the other site, and for a split `heal`. */
+/*
+ * An administrator at site `i` takes the volume over without the other site, or resolves a split
+ * brain with `heal`.
+ */
 static void apply_admin_decision(struct model *w, int i, bool resign)
 {
 	struct site_model *e = &w->site[i];
@@ -249,7 +254,7 @@ static void apply_admin_decision(struct model *w, int i, bool resign)
 
 #define N_MODEL_EVENTS 26
 
-/* False: there is no such event. */
+/* Applies event number `event`, whose lowest bit selects the site, and checks the invariants. */
 static void apply_event(struct model *w, int event, uint64_t max_term, bool with_admin)
 {
 	int i = event & 1;
@@ -283,7 +288,7 @@ static void apply_event(struct model *w, int event, uint64_t max_term, bool with
 		w->link = i;
 		break;
 	case 9:
-		w->site[i].asked = true; /* it has waited long enough */
+		w->site[i].asked = true; /* the start-up wait has expired */
 		break;
 	case 10:
 		if (with_admin)
@@ -299,10 +304,10 @@ static void apply_event(struct model *w, int event, uint64_t max_term, bool with
 	check_invariants(w);
 }
 
-/* ---- all of them ---- */
+/* ---- exhaustive search ---- */
 
 struct state_set {
-	uint64_t *slot; /* 0: free; no state is 0 */
+	uint64_t *slot; /* 0 marks a free slot; no state encodes to 0 */
 	uint64_t *queue;
 	size_t size, n;
 };
@@ -320,7 +325,10 @@ static void add_state(struct state_set *set, uint64_t value)
 	assert_true(set->n < set->size / 2);
 }
 
-/* Nothing fails any more, and what was ordered is done. Returns how many of them see a split. */
+/*
+ * Runs without further faults until pending switchovers are complete. Returns the number of sites
+ * that see a split brain.
+ */
 static int run_without_faults(struct model *w)
 {
 	int split = 0;
@@ -344,13 +352,17 @@ static int run_without_faults(struct model *w)
 	return split;
 }
 
-/* One has it in use, or both see a split, and a person ends it from either site. */
+/*
+ * Either exactly one site uses the volume, or both see a split brain, which an administrator can
+ * resolve from either site.
+ */
 static void check_convergence(struct model w)
 {
 	int split = run_without_faults(&w);
 
 	if (split) {
-		assert_true(split == 2 && w.admin_intervened && (w.site[0].serves || w.site[1].serves));
+		assert_true(split == 2 && w.admin_intervened &&
+			    (w.site[0].serves || w.site[1].serves));
 		apply_admin_decision(&w, 1, w.site[0].serves);
 		split = run_without_faults(&w);
 	}

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Between the core and the monitors: programs before steps of a recovery, verdicts. The agent is
- * only as much of one as this needs; what would be stepped is looked at in its queue. */
+/*
+ * Tests the glue between the core and the monitors: pre-recovery hooks and monitor results. The
+ * agent is a minimal fixture, and the tests inspect the events queued for the core.
+ */
 #include "monitor_world.h"
 
 #include "agent/stage.h"
@@ -45,7 +47,7 @@ static struct monitor_config *monitor_config_entry(struct fixture *f)
 	return &f->config.monitors[0];
 }
 
-/* One node, which has restarted nothing so far. */
+/* Creates a single-node core with no restarts so far. */
 static void make_core(struct daemon_context *host)
 {
 	struct core_config *c = calloc(1, sizeof *c);
@@ -77,7 +79,8 @@ static int setup(void **state)
 	(void)strcpy(monitor_config_entry(f)->name, "web");
 	monitor_config_entry(f)->type = MONITOR_SCRIPT;
 	monitor_config_entry(f)->interval_us = 100 * USEC_PER_MSEC;
-	monitor_config_entry(f)->timeout_us = monitor_config_entry(f)->script_timeout_us = 20 * USEC_PER_SEC;
+	monitor_config_entry(f)->timeout_us = monitor_config_entry(f)->script_timeout_us =
+		20 * USEC_PER_SEC;
 	monitor_config_entry(f)->command = make_shell_argv(f, "echo broken; exit 1");
 	context_fixture_init(&f->w, &f->config);
 	f->stages.ctx = &f->w.host;
@@ -107,7 +110,7 @@ static int teardown(void **state)
 	return 0;
 }
 
-/* Runs the loop, as loop.c does it, until something is posted. */
+/* Runs the event loop as loop.c does, until an event is posted. */
 static const struct pending_event *await_event(struct fixture *f)
 {
 	ha_time until = ha_time_add(clock_boottime(), TEST_TIMEOUT_US);
@@ -124,9 +127,9 @@ static const struct pending_event *await_event(struct fixture *f)
 static void run_hook(struct fixture *f, uint32_t operation, enum recovery_step stage)
 {
 	recovery_hook_run(&f->stages, &(struct core_action){.type = CORE_ACTION_SCRIPT,
-						    .script = {.operation = operation,
-							       .monitor = 0,
-							       .step = (uint8_t)stage}});
+							    .script = {.operation = operation,
+								       .monitor = 0,
+								       .step = (uint8_t)stage}});
 }
 
 static void expect_done(struct fixture *f, uint32_t operation, bool ok, const char *text)
@@ -144,11 +147,13 @@ TEST(hooks_get_environment_and_report_result, setup, teardown)
 {
 	struct fixture *f = *state;
 
-	monitor_config_entry(f)->before_restart = make_shell_argv(f, "test $CLP_MONITORNAME-$CLP_ACTION = web-RESTART &&"
-						"test $CLP_RESTARTCOUNT-$CLP_FAILOVERCOUNT = 0-0");
+	monitor_config_entry(f)->before_restart =
+		make_shell_argv(f, "test $CLP_MONITORNAME-$CLP_ACTION = web-RESTART &&"
+				   "test $CLP_RESTARTCOUNT-$CLP_FAILOVERCOUNT = 0-0");
 	monitor_config_entry(f)->before_failover =
 		make_shell_argv(f, "test $CLP_MONITORNAME-$CLP_ACTION = web-FAILOVER");
-	monitor_config_entry(f)->before_final = make_shell_argv(f, "test $CLP_ACTION = FINALACTION && exit 7");
+	monitor_config_entry(f)->before_final =
+		make_shell_argv(f, "test $CLP_ACTION = FINALACTION && exit 7");
 	run_hook(f, 1, RECOVERY_RESTART);
 	expect_done(f, 1, true, NULL);
 	run_hook(f, 2, RECOVERY_FAILOVER);
@@ -184,7 +189,7 @@ TEST(missing_hook_fails, setup, teardown)
 {
 	struct fixture *f = *state;
 
-	run_hook(f, 9, RECOVERY_RESTART); /* none is configured */
+	run_hook(f, 9, RECOVERY_RESTART); /* no hook is configured */
 	expect_done(f, 9, false, "cannot start a process: No such file or directory");
 	monitor_config_entry(f)->before_restart = make_shell_argv(f, "");
 	(void)strcpy(monitor_config_entry(f)->before_restart[0], "/bin/xx");

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The formats of the store on disk: states, event records, ring header. */
+/* Tests the store's on-disk formats: the state, event records and the ring header. */
 #include "tests/unit/store_sample.h"
 #include "tests/unit/test.h"
 #include "util/hash.h"
@@ -14,7 +14,7 @@ static void put_u32(uint8_t *p, uint32_t v)
 		p[i] = (uint8_t)(v >> (24 - 8 * i));
 }
 
-/* Makes the checksum of a changed sector right again. */
+/* Recomputes the checksum of a modified sector. */
 static void update_sector_checksum(uint8_t slot[STATE_SLOT_BYTES], unsigned int sector)
 {
 	uint8_t *p = slot + (size_t)sector * STATE_SECTOR_BYTES;
@@ -39,7 +39,7 @@ TEST(crc32c_test_vectors)
 	assert_true(crc32c(5, bytes, 0) == 5);
 }
 
-/* Bit by bit, as it is defined. */
+/* A bit-by-bit reference implementation. */
 static uint32_t slow_crc32c(uint32_t crc, const uint8_t *p, size_t n)
 {
 	for (crc = ~crc; n > 0; n--) {
@@ -86,7 +86,7 @@ TEST(state_round_trip)
 	}
 }
 
-/* As a trace has it, without a slot around. */
+/* A trace contains the payload without the surrounding slot. */
 TEST(payload_without_slot)
 {
 	static uint8_t payload[STATE_PAYLOAD_BYTES];
@@ -102,7 +102,7 @@ TEST(payload_without_slot)
 	codec_durable_state(&c, &out);
 	assert_false(c.failed);
 	assert_memory_equal(&in, &out, sizeof in);
-	payload[sizeof payload - 1] = 1; /* what is not used has to be zero */
+	payload[sizeof payload - 1] = 1; /* unused bytes must be zero */
 	c = codec_reader(payload, sizeof payload);
 	codec_durable_state(&c, &out);
 	assert_true(c.failed);
@@ -146,7 +146,7 @@ TEST(full_state_fits)
 	assert_memory_equal(&in, &out, sizeof in);
 }
 
-/* The bytes of one small state, so that the format cannot change by accident. */
+/* The exact bytes of a small state, so that the format cannot change by accident. */
 static const uint8_t layout_header[] = {
 	'H', 'F', 's', 't', 0, 0, 0, 0, /* magic, sector 0 */
 	0,   0,	  0,   0,   0, 0, 0, 9, /* generation */
@@ -158,37 +158,37 @@ static const uint8_t layout_body[] = {
 	0,    0,   0,	0,  0, 0, 0x10, 0,		  /* epoch reserve */
 	0,    0,   0,	0,  0, 1, 0x86, 0xa0,		  /* longest lease */
 	0,    1,   0,	0,  0, 1, 0,	1,		  /* groups, nodes, monitors, resources */
-	0,    0,   0,	0,  0, 0, 0,	99,		  /* ratio left */
-	0,    0,   0,	0,  0, 0, 0,	4,    0, 0, 0, 3, /* cluster row: version */
-	0,    0,   0,	0,  0, 0, 0,	0,    0, 0, 0, 0, 255, /* its request */
+	0,    0,   0,	0,  0, 0, 0,	99,		  /* remaining time of the timeout ratio */
+	0,    0,   0,	0,  0, 0, 0,	4,    0, 0, 0, 3, /* cluster record: version */
+	0,    0,   0,	0,  0, 0, 0,	0,    0, 0, 0, 0, 255, /* cluster record: request */
 	0x21, 0,   10,					       /* active, suspended, ratio */
 	0,    0,   0,	0,  0, 0, 0,	12,		       /* configuration: generation */
-	0xa0, 0,   0,	0,  0, 0, 0,	13,		       /* and hash */
-	0,    0,   0,	14,				       /* switch between sites */
-	'd',  'b', 0,	0,  0, 0, 0,	0,		       /* its name */
+	0xa0, 0,   0,	0,  0, 0, 0,	13,		       /* configuration: hash */
+	0,    0,   0,	14,				       /* site term */
+	'd',  'b', 0,	0,  0, 0, 0,	0,		       /* group name */
 	0,    0,   0,	0,  0, 0, 0,	0,    0, 0, 0, 0, 0,   0, 0, 0,
-	0,    0,   0,	0,  0, 0, 0,	0,    0, 0, 0, 0, 0,   0, 0, 5, /* its epoch */
+	0,    0,   0,	0,  0, 0, 0,	0,    0, 0, 0, 0, 0,   0, 0, 5, /* group record: epoch */
 	0,    0,   0,	6,						/* counter */
 	0,    0,   0,	0,  0, 0, 0,	3,				/* request: incarnation */
 	0,    0,   0,	2,						/* number */
 	1,								/* node */
 	1,    2,   255, 3,  4,		   /* wanted, owner, target, cause, attempt */
-	8,    2,   0,	1,		   /* failovers, two bytes of stopped bits */
-	'i',  'p', 0,	0,  0, 0, 0,	0, /* name of the resource */
+	8,    2,   0,	1,		   /* failovers; two bytes of "stopped" bits */
+	'i',  'p', 0,	0,  0, 0, 0,	0, /* resource name */
 	0,    0,   0,	0,  0, 0, 0,	0,    0, 0, 0, 0, 0,   0, 0, 0,
-	0,    0,   0,	0,  0, 0, 0,	0,    0, 0, /* its group */
-	'm',  0,   0,	0,  0, 0, 0,	0,	    /* name of the monitor */
+	0,    0,   0,	0,  0, 0, 0,	0,    0, 0, /* the resource's group */
+	'm',  0,   0,	0,  0, 0, 0,	0,	    /* monitor name */
 	0,    0,   0,	0,  0, 0, 0,	0,    0, 0, 0, 0, 0,   0, 0, 0,
-	0,    0,   0,	0,  0, 0, 0,	0,    0, 0, 0, 0, 0,   0, 0, 5, /* its epoch */
+	0,    0,   0,	0,  0, 0, 0,	0,    0, 0, 0, 0, 0,   0, 0, 5, /* monitor record: epoch */
 	0,    0,   0,	6,						/* counter */
 	0,    0,   0,	0,  0, 0, 0,	3,				/* request: incarnation */
 	0,    0,   0,	2,						/* number */
 	1,								/* node */
-	0,    0,   0,	3,  0, 0, 0,	4, /* suspended and failing on */
+	0,    0,   0,	3,  0, 0, 0,	4, /* node masks: suspended, failing */
 	0,
 };
 
-#define MODE_AT 65 /* in layout_body */
+#define MODE_AT 65 /* offsets in layout_body */
 #define TERM_AT 84
 
 TEST(state_layout)
@@ -212,19 +212,19 @@ TEST(state_layout)
 				  .resource_names[0] = "ip",
 				  .monitor_names[0] = "m",
 				  .desired_monitors[0] = {.version = {5, 6},
-							 .request = {3, 2, 1},
-							 .suspended = 3,
-							 .failing = 4},
+							  .request = {3, 2, 1},
+							  .suspended = 3,
+							  .failing = 4},
 				  .group_names[0] = "db",
 				  .desired_groups[0] = {.version = {5, 6},
-						       .request = {3, 2, 1},
-						       .target_state = TARGET_ONLINE,
-						       .owner = 2,
-						       .target = NODE_NONE,
-						       .cause = CAUSE_FAILOVER,
-						       .attempt = 4,
-						       .failovers = 8,
-						       .stopped = {0, 1}}};
+							.request = {3, 2, 1},
+							.target_state = TARGET_ONLINE,
+							.owner = 2,
+							.target = NODE_NONE,
+							.cause = CAUSE_FAILOVER,
+							.attempt = 4,
+							.failovers = 8,
+							.stopped = {0, 1}}};
 	uint8_t slot[STATE_SLOT_BYTES], version5[sizeof layout_body - 4];
 	struct durable_state decoded;
 
@@ -233,7 +233,7 @@ TEST(state_layout)
 	assert_memory_equal(slot + sizeof layout_header + 4, layout_body, sizeof layout_body);
 	assert_int_equal(slot[STATE_SECTOR_BYTES + 5], 1); /* index of the second sector */
 
-	/* without sites it is as version 5 had it, which an older program can read */
+	/* Without sites the state is written in version 5, which older programs can read. */
 	s.cluster.site = SITE_PASSIVE;
 	s.cluster.site_term = 0;
 	memcpy(version5, layout_body, TERM_AT);
@@ -267,7 +267,9 @@ TEST(every_damaged_byte_is_noticed)
 	assert_int_equal(state_decode_slot(slot, &out), -EBADMSG);
 }
 
-/* A write that a power cut ended at any sector is torn, not damaged and not whole. */
+/*
+ * A write interrupted at any sector by a power cut is classified as torn, not as damaged or valid.
+ */
 TEST(torn_slot_is_detected)
 {
 	uint8_t old[STATE_SLOT_BYTES], new[STATE_SLOT_BYTES], slot[STATE_SLOT_BYTES];
@@ -287,7 +289,7 @@ TEST(torn_slot_is_detected)
 		assert_int_equal(info.base, 11);
 		assert_int_equal(state_decode_slot(slot, &out), -EBADMSG);
 	}
-	/* two writes of one generation: every sector fits, the whole does not */
+	/* Sectors from two writes of the same generation are each valid, but the slot is not. */
 	sample_state(13, &s);
 	s.generation = 12;
 	state_encode_slot(&s, 11, slot);
@@ -299,7 +301,7 @@ TEST(torn_slot_is_detected)
 TEST(values_out_of_range)
 {
 	static const struct {
-		unsigned int at; /* of the payload of sector 0 */
+		unsigned int at; /* offset in the payload of sector 0 */
 		uint8_t value;
 	} cases[] = {
 		{3, 7},	     /* version 7 */
@@ -310,32 +312,32 @@ TEST(values_out_of_range)
 		{35, 33},    /* 33 nodes */
 		{36, 3},     /* 769 monitors */
 		{38, 3},     /* 769 resources */
-		{41, 0x10},  /* ratio for too long */
-		{48, 0x40},  /* epoch of the cluster row */
-		{72, 32},    /* node of its request */
+		{41, 0x10},  /* ratio time too long */
+		{48, 0x40},  /* epoch of the cluster record */
+		{72, 32},    /* requesting node of the cluster record */
 		{73, 2},     /* mode */
 		{73, 0x40},  /* role of the site */
 		{74, 0x28},  /* ratio */
 		{76, 0x40},  /* generation of the configuration */
-		{96, 0},     /* a row without a name */
-		{127, 'x'},  /* a name without an end */
-		{128, 0x40}, /* epoch of a row */
-		{152, 32},   /* node of its request */
+		{96, 0},     /* a group without a name */
+		{127, 'x'},  /* an unterminated name */
+		{128, 0x40}, /* epoch of a group record */
+		{152, 32},   /* requesting node of a group record */
 		{153, 2},    /* wanted */
 		{154, 32},   /* owner */
 		{155, 200},  /* target */
 		{156, 200},  /* cause */
-		{159, 65},   /* 65 bytes of stopped bits */
-		{159, 1},    /* a byte of them that is 0 */
+		{159, 65},   /* 65 bytes of "stopped" bits */
+		{159, 1},    /* the last byte of those bits is 0 */
 		{160, 0},    /* a resource without a name */
-		{193, 1},    /* its group */
+		{193, 1},    /* the resource's group */
 		{194, 0},    /* a monitor without a name */
-		{226, 0x40}, /* its epoch */
-		{250, 32},   /* node of its request */
-		{259, 2},    /* whether it is forgetful */
+		{226, 0x40}, /* epoch of a monitor record */
+		{250, 32},   /* requesting node of a monitor record */
+		{259, 2},    /* the state loss flag */
 		{260, 1},    /* 256 volumes */
-		{261, 1},    /* one without a name */
-		{262, 1},    /* behind the last row */
+		{261, 1},    /* a volume without a name */
+		{262, 1},    /* data after the last record */
 	};
 	uint8_t clean[STATE_SLOT_BYTES], slot[STATE_SLOT_BYTES], payload[STATE_SECTORS * 484];
 	struct durable_state s = {.generation = 1,
@@ -373,10 +375,10 @@ TEST(invalid_states_are_detected)
 	s.resource_groups[0] = 0;
 	(void)snprintf(s.resource_names[0], NAME_SIZE, "resource-0");
 	(void)snprintf(s.monitor_names[0], NAME_SIZE, "monitor-0");
-#define ASSERT_INVALID(field, value)                       \
-	do {                                        \
-		struct durable_state broken = s;    \
-		broken.field = (value);             \
+#define ASSERT_INVALID(field, value)                   \
+	do {                                           \
+		struct durable_state broken = s;       \
+		broken.field = (value);                \
 		assert_false(state_is_valid(&broken)); \
 	} while (0)
 	ASSERT_INVALID(generation, 0);
@@ -488,7 +490,7 @@ TEST(every_damaged_byte_of_a_record_is_noticed)
 	assert_int_equal(event_record_decode(bytes, &record), 0);
 }
 
-/* Sound by checksum, but with values that no store writes. */
+/* These records have valid checksums, but values that the store never writes. */
 TEST(record_values_out_of_range)
 {
 	static const struct {

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The table of the status against the documented interface; writing and reading by it. */
+/*
+ * Compares the table of status fields with the varlink interface, and tests encoding and reading a
+ * status.
+ */
 #include "include/status.h"
 #include "tests/unit/test.h"
 
@@ -9,7 +12,7 @@
 
 extern const char agent_varlink[]; /* ctl/io.holdfast.Agent.varlink */
 
-/* ---- the table ---- */
+/* ---- the field table ---- */
 
 static const struct {
 	const char *type;
@@ -36,7 +39,7 @@ static const struct {
 	{"Counters", fields_of_counters},
 };
 
-/* "string", "int", "bool" or what else */
+/* Returns the varlink type of the field, or NULL if any type is allowed. */
 static const char *expected_type(const struct status_field *field)
 {
 	switch (field->type) {
@@ -65,7 +68,10 @@ static const struct status_field *find_field(const struct status_field *fields, 
 	return fields->name ? fields : NULL;
 }
 
-/* Returns how many members the type has. The lists of objects are added to the status later. */
+/*
+ * Returns the number of members of the type. The object lists are skipped, because they are added
+ * to the status separately.
+ */
 static size_t check_varlink_type(const char *type, const struct status_field *fields)
 {
 	static const char *const lists[] = {"servers",	  "groups",  "resources", "monitors",
@@ -126,9 +132,9 @@ TEST(encode_status_objects)
 	assert_true(json_equal(json, want));
 	json_decref(json);
 	json_decref(want);
-	/* Without memory for a list there is no object, and nothing is lost. */
-	assert_null(
-		status_encode_object(fields_of_exclusion, &(struct status_exclusion){.name = "apart"}));
+	/* If a list could not be allocated, no object is returned and nothing leaks. */
+	assert_null(status_encode_object(fields_of_exclusion,
+					 &(struct status_exclusion){.name = "apart"}));
 	json = status_json(view, .epoch = STATUS_NONE, .members = json_array());
 	assert_true(json_is_null(json_object_get(json, "epoch")));
 	json_decref(json);
@@ -160,7 +166,7 @@ TEST(json_field_accessors)
 	assert_false(string_array_contains(field_get_array(json, "names"), "z"));
 	assert_true(field_get_bool(json, "yes"));
 	assert_non_null(field_get_object(json, "object"));
-	/* What is missing, or something else, is empty. */
+	/* A field that is missing or has another type reads as empty. */
 	assert_null(field_get_object(json, "rows"));
 	assert_null(field_get_array(json, "object"));
 	assert_string_equal(field_get_string(json, "yes"), "");

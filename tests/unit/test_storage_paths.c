@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Replies to probes, reports, and what the status makes of path counts (rule E20). */
+/*
+ * Tests replies to path probes, storage reports, and how path counts affect the health status
+ * (E20).
+ */
 #include "agent/machine/storage.h"
 #include "disk/paths.h"
 #include "report/verdict.h"
@@ -21,8 +24,8 @@ static bool is_sense_good(uint8_t key, uint8_t asc, uint8_t ascq)
 TEST(only_a_refusal_fails_a_path)
 {
 	assert_true(path_reply_is_good(RESERVATION_CONFLICT, NULL, 0));
-	assert_true(is_sense_good(0x06, 0x29, 0x00));	 /* unit attention after a reset */
-	assert_true(is_sense_good(0x02, 0x04, 0x0b));	 /* ALUA standby */
+	assert_true(is_sense_good(0x06, 0x29, 0x00));  /* unit attention after a reset */
+	assert_true(is_sense_good(0x02, 0x04, 0x0b));  /* ALUA standby */
 	assert_false(is_sense_good(0x02, 0x04, 0x0c)); /* ALUA unavailable */
 	assert_false(is_sense_good(0x05, 0x25, 0x00)); /* the LUN is not mapped any more */
 }
@@ -61,12 +64,12 @@ static void reset_fixture(void)
 	health_input.n_nodes = 2;
 	for (uint8_t n = 0; n < 2; n++)
 		health_input.nodes[n] = (struct health_node){.name = {'n', (char)('0' + n)},
-						       .member = true,
-						       .disks = storage.nodes[n].disks,
-						       .n_disks = NODE_DISKS_MAX};
+							     .member = true,
+							     .disks = storage.nodes[n].disks,
+							     .n_disks = NODE_DISKS_MAX};
 }
 
-/* NULL: the status is healthy. */
+/* With NULL, the status must be healthy. */
 static void expect_health(const char *reason)
 {
 	struct health_report health = {0};

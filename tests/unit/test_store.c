@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The store with its real process on real files, and with a disk that hangs or is full. */
+/*
+ * Tests the store with its real helper process on real files, and on a simulated disk that hangs or
+ * is full.
+ */
 #include "store/parent.h"
 #include "tests/unit/store_sim.h"
 #include "util/log.h"
@@ -7,13 +10,14 @@
 #include <pthread.h>
 #include <sched.h>
 
-#define RING	    256
-#define EVENT_NUMBER(run, i) ((uint64_t)(run)*STORE_NUMBERS_PER_RUN + (i)) /* the i-th number of a run */
+#define RING 256
+/* the i-th event number of an incarnation */
+#define EVENT_NUMBER(run, i) ((uint64_t)(run)*STORE_NUMBERS_PER_RUN + (i))
 
 struct fixture {
 	struct sim *sim;
 	struct store *store;
-	struct durable_state state; /* what the last start found */
+	struct durable_state state; /* as loaded by the last start */
 	char error[STORE_ERROR_SIZE];
 };
 
@@ -24,7 +28,7 @@ static uint64_t store_first_number(const struct store *store)
 	return record ? record->number : store_next_event_number(store);
 }
 
-/* NULL: it is not in memory. */
+/* Returns NULL if the event is not in memory. */
 static const struct event_record *store_event(const struct store *store, uint64_t number)
 {
 	const struct event_record *record = store_event_after(store, number - 1);
@@ -32,7 +36,7 @@ static const struct event_record *store_event(const struct store *store, uint64_
 	return record && record->number == number ? record : NULL;
 }
 
-/* What the next start would find. */
+/* Loads the state that the next start would find. */
 static int state_load(const char *directory, struct durable_state *ret,
 		      char error[STORE_ERROR_SIZE])
 {
@@ -51,7 +55,7 @@ static void close_store(struct fixture *f)
 	f->store = store_free(f->store, WAIT_LIMIT_MS * USEC_PER_MSEC);
 }
 
-/* A start of the agent; the one before it ends first. */
+/* Simulates a start of the agent, after closing the previous store. */
 static int open_store_with(struct fixture *f, const struct store_io *io, uint32_t records)
 {
 	const struct store_config config = {
@@ -88,7 +92,7 @@ static int next_reply(struct fixture *f, struct store_result *reply)
 	return r;
 }
 
-/* Answers until the one about a state. */
+/* Skips replies until one for a state write arrives, and returns its result. */
 static int wait_for_state_reply(struct fixture *f, uint64_t generation)
 {
 	struct store_result reply = {0};
@@ -154,7 +158,7 @@ static struct stat stat_store_file(const char *name)
 	return st;
 }
 
-/* When the store has ended. */
+/* Closes the store before modifying the file. */
 static void flip_byte(struct fixture *f, const char *name, off_t at)
 {
 	int fd = open(in_scratch(name), O_RDWR | O_CLOEXEC);
@@ -167,7 +171,7 @@ static void flip_byte(struct fixture *f, const char *name, off_t at)
 	(void)close(fd);
 }
 
-/* A process of this test that is gone (not even a zombie of somebody else counts). */
+/* Returns whether the process has exited. A zombie counts as exited. */
 static bool has_exited(pid_t pid)
 {
 	const char *stat = read_text_file(format_text("/proc/%d/stat", pid));
@@ -240,12 +244,12 @@ STORE_TEST(bad_states_are_not_written)
 
 	open_store(f);
 	write_state(f, 7);
-	assert_int_equal(submit_state(f, 7), -EINVAL); /* not newer */
+	assert_int_equal(submit_state(f, 7), -EINVAL); /* not a newer generation */
 	sample_state(8, &s);
 	s.epoch_reserve = UINT64_MAX;
 	assert_int_equal(store_write_state(f->store, &s), -EINVAL);
 	assert_int_equal(submit_state(f, 8), 0);
-	assert_int_equal(submit_state(f, 9), -EBUSY); /* one at a time */
+	assert_int_equal(submit_state(f, 9), -EBUSY); /* only one write at a time */
 	assert_int_equal(wait_for_state_reply(f, 8), 0);
 	write_state(f, 9);
 }
@@ -273,7 +277,7 @@ STORE_TEST(damaged_state_stops_the_start)
 	open_with_state(f);
 	write_state(f, 2);
 	flip_byte(f, STATE_FILE, 3 * 512 + 17);
-	for (int i = 0; i < 2; i++) { /* refusing changes nothing */
+	for (int i = 0; i < 2; i++) { /* a failed start modifies nothing */
 		check_open_fails(f, -EBADMSG, scratch);
 		assert_has(f->error, "slot 0, sector 3 (byte 1536)");
 		assert_has(f->error, "--reset-state");
@@ -288,9 +292,9 @@ STORE_TEST(damaged_state_stops_the_start)
 STORE_TEST(missing_state_with_events_is_rejected)
 {
 	open_store(f);
-	append_events(f, 3); /* waits for the first state */
+	append_events(f, 3); /* held back until the first state is written */
 	assert_int_equal(f->store->in_flight, 0);
-	open_store(f); /* so nothing was left: still the first start */
+	open_store(f); /* nothing was written, so this is still a first start */
 	assert_int_equal(f->state.generation, 0);
 	assert_int_equal(store_next_event_number(f->store), EVENT_NUMBER(1, 1));
 	append_events(f, 3);
@@ -311,7 +315,7 @@ STORE_TEST(reset_of_damaged_state)
 
 	open_store(f);
 	sample_state(4, &s);
-	s.epoch_reserve = 5000; /* more than the operator will know */
+	s.epoch_reserve = 5000; /* higher than the administrator's value */
 	s.incarnation = 2;
 	s.lease_max_us = 9000000;
 	s.lost_state = false;
@@ -335,13 +339,13 @@ STORE_TEST(reset_of_damaged_state)
 	write_state(f, 6);
 	close_store(f);
 
-	/* once more, now with a file of which nothing is left */
+	/* Reset again, this time with an empty file. */
 	assert_int_equal(truncate(in_scratch(STATE_FILE), 0), 0);
 	assert_int_equal(state_reset(scratch, NULL, &options, &out, f->error), 0);
 	assert_int_equal(out.epoch_reserve, 1000 + STATE_RESET_EPOCHS);
 	stat_store_file(STATE_FILE ".damaged-2");
 
-	/* and with none at all, as after a new disk */
+	/* Reset without any file, as after replacing the disk. */
 	assert_int_equal(unlink(in_scratch(STATE_FILE)), 0);
 	assert_int_equal(state_reset(scratch, NULL, &options, &out, f->error), 0);
 	open_store(f);
@@ -385,11 +389,12 @@ STORE_TEST(events_survive_restart)
 	wait_for_events(f);
 	open_store(f);
 	check_numbers(f, EVENT_NUMBER(1, 1), EVENT_NUMBER(2, 1));
-	store_events(f, RING - 20); /* round once */
+	store_events(f, RING - 20); /* the ring wraps around once */
 	open_store(f);
-	/* no state of the second run was written: the gap it is */
+	/* The second incarnation wrote no state, so numbering continues after a safety gap. */
 	check_numbers(f, EVENT_NUMBER(1, 81), EVENT_NUMBER(2, RING - 20 + STORE_NUMBER_GAP + 1));
-	for (uint64_t number = EVENT_NUMBER(1, 81); number <= EVENT_NUMBER(2, RING - 20); number++) {
+	for (uint64_t number = EVENT_NUMBER(1, 81); number <= EVENT_NUMBER(2, RING - 20);
+	     number++) {
 		const struct event_record *record = store_event(f->store, number);
 		struct event_record want = {.event = sample_event(number),
 					    .number = number,
@@ -427,7 +432,10 @@ STORE_TEST(events_by_origin)
 			const struct event_record *record =
 				store_next_from_origin(f->store, (uint8_t)(i % 3), 10 * i - 1);
 
-			/* of what has left the ring, the oldest that is still there */
+			/*
+			 * For an event that has left the ring, the oldest remaining one is
+			 * returned.
+			 */
 			uint64_t want = i > RING ? i : RING + 1;
 
 			while (want % 3 != i % 3)
@@ -446,10 +454,10 @@ STORE_TEST(events_by_origin)
 
 struct reader {
 	const struct event_ring *ring;
-	uint64_t last, read; /* the number that ends it; how many it has read */
+	uint64_t last, read; /* the number to stop at; records read so far */
 };
 
-/* Follows them: what it reads is whole, and in order, whatever is written meanwhile. */
+/* Follows the ring. Despite concurrent writes, every record read must be intact and in order. */
 static void *read_events(void *userdata)
 {
 	struct reader *reader = userdata;
@@ -494,8 +502,7 @@ STORE_TEST(concurrent_reader_sees_intact_events)
 	first = event_ring_first_position(reader.ring);
 	end = event_ring_end_position(reader.ring);
 	next = store_next_event_number(f->store);
-	assert_int_equal(end - first,
-			 RING - 1); /* the oldest one's place is the next to be written */
+	assert_int_equal(end - first, RING - 1); /* the oldest slot is the next to be overwritten */
 	assert_true(event_ring_read(reader.ring, end - 1, &record));
 	assert_int_equal(record.number, next - 1);
 	assert_false(event_ring_read(reader.ring, first - 1, &record));
@@ -534,11 +541,12 @@ STORE_TEST(damaged_events_stop_the_start)
 	check_open_fails(f, -EBADMSG, scratch);
 	assert_has(f->error, "record 40 (byte 24576)");
 	assert_has(f->error, "Move it away");
-	assert_int_equal(unlink(in_scratch(EVENTS_FILE)), 0); /* as the message says */
+	assert_int_equal(unlink(in_scratch(EVENTS_FILE)), 0); /* as the message advises */
 	open_store(f);
 	assert_int_equal(f->state.generation, 1);
 	assert_int_equal(f->store->memory->next, 0);
-	assert_int_equal(store_next_event_number(f->store), EVENT_NUMBER(2, 1)); /* none is used again */
+	/* event numbers are never reused */
+	assert_int_equal(store_next_event_number(f->store), EVENT_NUMBER(2, 1));
 }
 
 /* ---- lock ---- */
@@ -554,7 +562,7 @@ STORE_TEST(second_agent_is_locked_out)
 	open_store(f);
 }
 
-/* ---- a disk that hangs, fails, is full ---- */
+/* ---- a disk that hangs, fails or is full ---- */
 
 STORE_TEST(hanging_disk_does_not_block_agent)
 {
@@ -565,7 +573,7 @@ STORE_TEST(hanging_disk_does_not_block_agent)
 	f->sim->hang = true;
 	start = clock_boottime();
 	assert_int_equal(submit_state(f, 2), 0);
-	append_events(f, 10000); /* bounded: the ring is all there is */
+	append_events(f, 10000); /* memory use is bounded by the ring */
 	assert_int_equal(submit_state(f, 3), -EBUSY);
 	assert_true(us_since(start) < 10 * USEC_PER_SEC);
 	assert_int_equal(store_next_event_number(f->store), EVENT_NUMBER(1, 10001));
@@ -578,7 +586,7 @@ STORE_TEST(hanging_disk_does_not_block_agent)
 	open_simulated(f);
 	assert_int_equal(f->state.generation, 2);
 	assert_non_null(store_event(f->store, EVENT_NUMBER(1, 10000)));
-	/* the end does not wait longer than it is told to */
+	/* Closing the store waits no longer than the given timeout. */
 	f->sim->hang = true;
 	append_events(f, 1);
 	start = clock_boottime();
@@ -593,7 +601,7 @@ STORE_TEST(recovery_after_full_disk)
 
 	open_simulated(f);
 	write_state(f, 1);
-	sim_inject_fault(f->sim, 3, SIM_ENOSPC); /* open, size, write */
+	sim_inject_fault(f->sim, 3, SIM_ENOSPC); /* the write, after open and size */
 	assert_int_equal(submit_state(f, 2), 0);
 	assert_int_equal(wait_for_state_reply(f, 2), -ENOSPC);
 	write_state(f, 3);
@@ -602,7 +610,7 @@ STORE_TEST(recovery_after_full_disk)
 	assert_int_equal(next_reply(f, &reply), 1);
 	assert_int_equal(reply.generation, 0);
 	assert_int_equal(reply.result, -EIO);
-	assert_int_equal(f->store->in_flight, 0); /* no retry in a circle */
+	assert_int_equal(f->store->in_flight, 0); /* no retry loop */
 	store_events(f, 1);
 	assert_int_equal(store_count_lost_events(f->store), 0);
 	open_simulated(f);
@@ -611,7 +619,7 @@ STORE_TEST(recovery_after_full_disk)
 	assert_non_null(store_event(f->store, EVENT_NUMBER(1, 2)));
 }
 
-/* ---- the process ---- */
+/* ---- the store process ---- */
 
 STORE_TEST(store_process_is_restarted)
 {
@@ -632,7 +640,7 @@ STORE_TEST(store_process_is_restarted)
 	assert_int_equal(store_dispatch(f->store, &reply), 0);
 	f->sim->hang = false;
 	f->sim->open = -1;
-	write_state(f, 3); /* starts a new one */
+	write_state(f, 3); /* starts a new process */
 	store_events(f, 1);
 	assert_int_equal(store_fd(f->store), fd);
 	assert_int_equal(store_count_lost_events(f->store), 0);
@@ -641,7 +649,7 @@ STORE_TEST(store_process_is_restarted)
 	assert_non_null(store_event(f->store, EVENT_NUMBER(1, 6)));
 }
 
-/* Noticed by a write too, before anybody looks for answers; and it is not started for ever. */
+/* A write also detects the exit, before any reply is read. The number of restarts is limited. */
 STORE_TEST(store_process_restarts_are_limited)
 {
 	uint64_t generation = 1;
@@ -674,24 +682,25 @@ STORE_TEST(store_process_inherits_nothing)
 	int pipe_fds[2];
 	pid_t child;
 
-	assert_int_equal(pipe(pipe_fds), 0); /* something of the agent's */
+	assert_int_equal(pipe(pipe_fds), 0); /* descriptors that must not be inherited */
 	if (sched_setscheduler(0, SCHED_FIFO, &realtime) < 0)
 		print_message("not allowed to be real-time: that part is not tested\n");
-	open_with_state(f); /* it has become what it is */
+	open_with_state(f); /* ensures that the process has initialized */
 	child = f->store->child;
 	assert_int_equal(sched_setscheduler(0, SCHED_OTHER, &(struct sched_param){0}), 0);
 	assert_int_equal(sched_getscheduler(child), SCHED_OTHER);
-	assert_string_equal(read_text_file(format_text("/proc/%d/comm", child)), "holdfast-store\n");
+	assert_string_equal(read_text_file(format_text("/proc/%d/comm", child)),
+			    "holdfast-store\n");
 	shell("test $(ls /proc/%d/fd | grep -cvx '[012]') = 3",
 	      child); /* socket, directory, lock */
 	(void)close(pipe_fds[0]);
 	(void)close(pipe_fds[1]);
-	/* what systemd or a terminal sends to all processes is for the agent to act on */
+	/* Signals that systemd or a terminal sends to all processes are left to the agent. */
 	shell("for signal in TERM INT HUP USR2; do kill -s $signal %d || exit; done", child);
 	write_state(f, 2);
 }
 
-/* The agent of a process of its own: hands out a state and some events, and waits. */
+/* Acts as the agent in a child process: submits a state and some events, and then waits. */
 static void __attribute__((noreturn)) run_fake_agent(struct fixture *f, int ready)
 {
 	if (open_store_with(f, &f->sim->io, RING / 2) < 0)
@@ -706,7 +715,7 @@ static void __attribute__((noreturn)) run_fake_agent(struct fixture *f, int read
 		(void)pause();
 }
 
-/* Killed without warning: the write on its way is finished, and only then may the next start. */
+/* If the agent is killed, the write in progress completes before the next agent can start. */
 STORE_TEST(pending_write_survives_agent_death)
 {
 	pid_t agent, child = 0, releaser;
@@ -721,7 +730,7 @@ STORE_TEST(pending_write_survives_agent_death)
 		run_fake_agent(f, ready[1]);
 	assert_int_equal(read(ready[0], &child, sizeof child), sizeof child);
 	kill_child(agent);
-	assert_false(has_exited(child)); /* it hangs in its write */
+	assert_false(has_exited(child)); /* still blocked in its write */
 	releaser = fork();
 	if (releaser == 0) {
 		(void)usleep(200000);
@@ -732,7 +741,7 @@ STORE_TEST(pending_write_survives_agent_death)
 	assert_false(f->sim->hang);
 	assert_int_equal(f->state.generation, 2);
 	WAIT_FOR(has_exited(child));
-	assert_int_equal(f->store->memory->next, 1); /* the one on its way */
+	assert_int_equal(f->store->memory->next, 1); /* only the event that was already in flight */
 	wait_exit_code(releaser);
 	(void)close(ready[0]);
 	(void)close(ready[1]);

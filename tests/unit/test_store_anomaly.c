@@ -1,28 +1,29 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* pytest, all cases: compute */
 /*
- * A failing disk. The real store on a simulated disk, the part of the store process played here:
- * the k-th call fails for every k, in every way, and then power is cut. What the next start reads
- * is the state that was last confirmed or a later one that was handed out, never an older or a
- * mixed one, and all confirmed events. No such start is ever refused as damaged.
+ * Runs the real store on a simulated failing disk, with the store process inside this one. For
+ * every k, the k-th I/O call fails in every possible way, and then the power is cut.
+ *
+ * The next start must find the last confirmed state or a later submitted one, never an older or a
+ * mixed one, and all confirmed events. It must never reject the files as damaged.
  */
 #include "store/parent.h"
 #include "tests/unit/store_sim.h"
 #include "util/log.h"
 
-#define VARIANTS   16 /* of run() */
-#define VARIANT_LOSE_UNSYNCED	   1  /* the one that loses all that was not synced */
-#define VARIANT_RESTART   14 /* the one with a restart after the fault, and a random cut later */
-#define INCARNATIONS	   4
-#define ROUNDS	   3
-#define RING	   STORE_RING_MIN
-#define SUBMITTED_MAX 64
-#define EVENTS_MAX 1024
+#define VARIANTS	      16 /* see run_with_fault() */
+#define VARIANT_LOSE_UNSYNCED 1	 /* a power cut loses all unsynced data */
+#define VARIANT_RESTART	      14 /* a restart after the fault, and a random cut later */
+#define INCARNATIONS	      4
+#define ROUNDS		      3
+#define RING		      STORE_RING_MIN
+#define SUBMITTED_MAX	      64
+#define EVENTS_MAX	      1024
 
 static struct sim *sim;
 static char error[STORE_ERROR_SIZE];
 
-/* In place of store/spawn.c: the store process is this one. */
+/* Replaces store/spawn.c, so that this process acts as the store process. */
 static struct store_child store_process = {.socket = -1};
 
 pid_t store_spawn_child(const struct store_child *child, int *ret_fd)
@@ -40,27 +41,27 @@ pid_t store_spawn_child(const struct store_child *child, int *ret_fd)
 	return 0;
 }
 
-/* What the outside world was told. */
+/* Records the writes and confirmations that the outside world has seen. */
 struct oracle {
 	struct store *store;
-	struct durable_state state; /* scratch */
-	/* every state that was handed out, in order */
+	struct durable_state state; /* scratch space */
+	/* Every submitted state, in order. */
 	struct {
 		uint64_t generation, seed, incarnation;
 	} submitted[SUBMITTED_MAX];
 	unsigned int n_submitted;
-	unsigned int confirmed; /* handed[confirmed - 1] was confirmed; 0: none yet */
-	/* every event, in order */
+	unsigned int confirmed; /* submitted[confirmed - 1] is confirmed; 0 if none */
+	/* Every event, in order. */
 	struct {
 		uint64_t number, seed;
 	} events[EVENTS_MAX];
 	unsigned int n_events;
-	uint64_t newest_published;	       /* number of an event that peers may have seen */
-	bool may_send;		       /* this life's state is on disk: it sends (rule P1) */
-	unsigned int events_confirmed; /* the first so many are surely on disk */
+	uint64_t newest_published;     /* the newest event that peers may have seen */
+	bool may_send;		       /* this incarnation's state is on disk (P1) */
+	unsigned int events_confirmed; /* this many events are known to be on disk */
 	uint64_t seed;
-	uint64_t incarnation; /* of this life */
-	unsigned int failed_starts; /* starts with another error than damage */
+	uint64_t incarnation;	    /* the current incarnation */
+	unsigned int failed_starts; /* starts that failed for reasons other than damage */
 	const char *scenario;
 };
 
@@ -68,7 +69,7 @@ struct oracle {
 	do {                                                                            \
 		if (!(condition))                                                       \
 			fail_msg("%s: fault %d at call %u, seed %llu: not " #condition, \
-				 (witness)->scenario, (int)sim->fault, sim->fail_at,       \
+				 (witness)->scenario, (int)sim->fault, sim->fail_at,    \
 				 (unsigned long long)(witness)->seed);                  \
 	} while (0)
 
@@ -90,7 +91,7 @@ static void check_state(struct oracle *w, const struct durable_state *found)
 		if (!sample_same_state(&w->state, found))
 			continue;
 		check(w, i + 1 >= w->confirmed);
-		w->confirmed = i + 1; /* the agent goes on from it and tells it to others */
+		w->confirmed = i + 1; /* the agent continues from it and publishes it */
 		return;
 	}
 	check(w, !"the state was ever handed out");
@@ -108,7 +109,10 @@ static bool same_event(uint64_t seed, uint64_t number, const struct event_record
 	return sample_same_record(&want, record);
 }
 
-/* What is in memory after a start: the tail of a prefix of all events, with all confirmed ones. */
+/*
+ * After a start, memory must hold the tail of a prefix of all events, and that prefix must include
+ * all confirmed events.
+ */
 static void check_events(struct oracle *w)
 {
 	uint64_t first = w->store->memory->first;
@@ -116,7 +120,8 @@ static void check_events(struct oracle *w)
 	unsigned int at = w->n_events, kept = (unsigned int)(next - first);
 
 	if (kept) {
-		const struct event_record *last = event_memory_get_record(w->store->memory, next - 1);
+		const struct event_record *last =
+			event_memory_get_record(w->store->memory, next - 1);
 
 		while (at > 0 && w->events[at - 1].number != last->number)
 			at--;
@@ -125,7 +130,7 @@ static void check_events(struct oracle *w)
 		at = 0;
 	}
 	check(w, at >= w->events_confirmed);
-	/* a torn batch may cost as many of the oldest as it was to overwrite */
+	/* A torn batch may destroy the oldest records that it was about to overwrite. */
 	check(w, kept + STORE_BATCH >= RING || kept == at);
 	for (unsigned int i = 0; i < kept; i++) {
 		unsigned int k = at - kept + i;
@@ -142,7 +147,7 @@ static bool events_waiting(const struct oracle *w)
 	return w->store->unconfirmed < w->store->memory->next;
 }
 
-/* Waits for the answers to what is on its way. */
+/* Waits for the replies to all writes in flight. */
 static void collect_replies(struct oracle *w)
 {
 	for (int i = 0; (w->store->sent_generation || w->store->in_flight) && i < 1000; i++) {
@@ -188,7 +193,7 @@ static void append_events(struct oracle *w, unsigned int n)
 	}
 }
 
-/* One run of the agent, from start to power cut or end. */
+/* Runs the agent once, from its start until a power cut or its exit. */
 static void run_incarnation(struct oracle *w, unsigned int rounds, bool states, unsigned int burst)
 {
 	const struct store_config config = {
@@ -221,12 +226,13 @@ static void run_incarnation(struct oracle *w, unsigned int rounds, bool states, 
 }
 
 /*
- * Lives with one fault at call `fail_at` (0: none). The first one ends by a power cut or (`cuts`
- * false) only its process does; the second one is cut off, in half of the variants as soon as it
- * has started: what it has read, it may have told to others. Returns the number of calls.
+ * Runs several incarnations with one fault at call `fail_at` (0 for none). The first one ends with
+ * a power cut or, if `cuts` is false, with a process exit. The second one loses power, in half of
+ * the variants right after its start, when it may already have published the data it read. Returns
+ * the number of I/O calls.
  */
 static unsigned int run_with_fault(struct oracle *w, unsigned int fail_at, enum sim_fault fault,
-			uint64_t variant, bool states)
+				   uint64_t variant, bool states)
 {
 	bool cuts = variant % 2;
 
@@ -236,12 +242,13 @@ static unsigned int run_with_fault(struct oracle *w, unsigned int fail_at, enum 
 	sim_reset(sim, variant * 1000 + fail_at);
 	sim->fail_at = fail_at;
 	sim->fault = fault;
-	if (fail_at && sample_next(&sim->random) % 2) /* and soon after it power goes, too */
+	if (fail_at && sample_next(&sim->random) % 2) /* cut the power soon after the fault */
 		sim->cut_syncs = 1 + (unsigned int)(sample_next(&sim->random) % 3);
 	for (unsigned int incarnation = 0; incarnation < INCARNATIONS; incarnation++) {
 		unsigned int burst = states ? 3 : (unsigned int)(5 + variant % 40);
 
-		run_incarnation(w, incarnation == 1 && variant < VARIANTS / 2 ? 0 : ROUNDS, states, burst);
+		run_incarnation(w, incarnation == 1 && variant < VARIANTS / 2 ? 0 : ROUNDS, states,
+				burst);
 		if (sim->crashed || cuts || incarnation > 0)
 			sim_power_cut(
 				sim, (enum sim_cut)(variant / 2 % SIM_CUTS),
@@ -251,7 +258,9 @@ static unsigned int run_with_fault(struct oracle *w, unsigned int fail_at, enum 
 	return sim->calls;
 }
 
-/* Any: neither calls nor faults with a period may always meet the same ones. */
+/*
+ * The choice is pseudo-random, so that periodic calls or faults do not always get the same variant.
+ */
 static unsigned int pick_variant(unsigned int call, unsigned int fault)
 {
 	struct sample_random random = sample_seed(call * SIM_FAULTS + fault + 1);
@@ -260,8 +269,8 @@ static unsigned int pick_variant(unsigned int call, unsigned int fault)
 }
 
 /*
- * Each call with each fault, in one of the ways to end (I/O errors: in three); HOLDFAST_LONG: in
- * all of them.
+ * Combines every call with every fault in one variant, and I/O errors in three. With HOLDFAST_LONG,
+ * all variants are used.
  */
 static void inject_fault_at_every_call(bool states)
 {
@@ -276,9 +285,11 @@ static void inject_fault_at_every_call(bool states)
 		for (unsigned int at = 1; at <= n; at++)
 			for (unsigned int fault = 0; fault < SIM_FAULTS; fault++)
 				if (all || pick_variant(at, fault) == variant ||
-				    ((variant == VARIANT_LOSE_UNSYNCED || variant == VARIANT_RESTART) &&
+				    ((variant == VARIANT_LOSE_UNSYNCED ||
+				      variant == VARIANT_RESTART) &&
 				     fault == SIM_EIO)) {
-					(void)run_with_fault(w, at, (enum sim_fault)fault, variant, states);
+					(void)run_with_fault(w, at, (enum sim_fault)fault, variant,
+							     states);
 					runs++;
 				}
 	}
@@ -295,9 +306,9 @@ TEST(events_when_every_call_fails)
 	inject_fault_at_every_call(false);
 }
 
-/* ---- the files alone ---- */
+/* ---- the file layer on its own ---- */
 
-#define SYNC 4 /* the calls of a state's write are open, size, write and sync */
+#define SYNC 4 /* a state write calls open, size, write and sync */
 
 static struct state_position position;
 
@@ -320,7 +331,7 @@ static int write_sample(uint64_t generation)
 	return r;
 }
 
-/* A new disk, on which all generations up to `last` are confirmed. */
+/* Resets the disk and writes generations 1 to `last` successfully. */
 static void write_samples(uint64_t seed, uint64_t last)
 {
 	sim_reset(sim, seed);
@@ -329,7 +340,10 @@ static void write_samples(uint64_t seed, uint64_t last)
 		assert_int_equal(write_sample(generation), 0);
 }
 
-/* What a start finds is a whole sample. Returns its generation. */
+/*
+ * Loads the state as a start would, asserts that it is an intact sample, and returns its
+ * generation.
+ */
 static uint64_t load_sample(void)
 {
 	struct durable_state got, sample;
@@ -342,7 +356,7 @@ static uint64_t load_sample(void)
 	return got.generation;
 }
 
-/* Power is cut in the sync of this generation, when `sectors` of it are on the platter. */
+/* Cuts the power during the sync of this generation, when `sectors` of it have reached the disk. */
 static void tear_state_write(uint64_t generation, unsigned int sectors)
 {
 	sim_inject_fault(sim, SYNC, SIM_CRASH_BEFORE);
@@ -351,7 +365,7 @@ static void tear_state_write(uint64_t generation, unsigned int sectors)
 	sim_power_cut(sim, SIM_CUT_PREFIX, sectors);
 }
 
-/* The sync of a state write is cut after each of its sectors. */
+/* The sync of a state write is interrupted after each sector in turn. */
 TEST(state_torn_at_each_sector)
 {
 	for (unsigned int prefix = 0; prefix <= STATE_SECTORS; prefix++) {
@@ -361,7 +375,10 @@ TEST(state_torn_at_each_sector)
 	}
 }
 
-/* Generation 4 fails at `call` of its write, then 5 is cut off in its sync. */
+/*
+ * The write of generation 4 fails at `call`, and then the power is cut while generation 5 is
+ * synced.
+ */
 static void fail_then_cut(enum sim_fault fault, unsigned int call, unsigned int prefix)
 {
 	write_samples(prefix, 3);
@@ -382,28 +399,31 @@ TEST(write_after_a_failed_one_is_cut)
 		}
 }
 
-/* A promise that only the page cache has must not be built upon (state_file_settle). */
+/*
+ * A state that exists only in the page cache must be made durable before it is relied on; see
+ * state_file_resync_slot().
+ */
 TEST(unsynced_state_is_synced_at_start)
 {
 	struct state_target target;
 	uint8_t *platter;
 
 	write_samples(1, 1);
-	/* generation 2 reaches the cache; its sync fails and leaves clean pages */
+	/* Generation 2 reaches the page cache. Its sync fails but leaves the pages marked clean. */
 	state_choose_write_target(&position, &target);
 	sim_inject_fault(sim, SYNC, SIM_ENOSPC);
 	assert_int_equal(write_sample(2), -ENOSPC);
 	platter = sim_file(STATE_FILE)->platter;
 	memcpy(platter + (size_t)target.slot * STATE_SLOT_BYTES,
 	       platter + (size_t)(target.slot ^ 1U) * STATE_SLOT_BYTES, STATE_SLOT_BYTES);
-	/* the next agent reads it, settles, and is cut off in its first write */
+	/* The next agent reads it, makes it durable, and loses power during its first write. */
 	assert_int_equal(load_sample(), 2);
 	assert_int_equal(state_file_resync_slot(&sim->io, &position), 0);
 	tear_state_write(3, 7);
 	assert_int_equal(load_sample(), 2);
 }
 
-/* Damage is not a power cut: any flipped bit of either slot stops the start. */
+/* Corruption is distinguished from a power cut: a flipped bit in either slot prevents the start. */
 TEST(damage_of_state_is_noticed)
 {
 	struct durable_state s;
@@ -423,14 +443,14 @@ TEST(damage_of_state_is_noticed)
 		error[0] = '\0';
 		assert_int_equal(state_file_load(&sim->io, &s, NULL, error), -EBADMSG);
 		assert_has(error, format_text("slot %u, sector %u ", at / STATE_SLOT_BYTES,
-					  at % STATE_SLOT_BYTES / STATE_SECTOR_BYTES));
+					      at % STATE_SLOT_BYTES / STATE_SECTOR_BYTES));
 		assert_has(error, "Do not delete it");
-		/* not cut off, and with room for the directory before it */
+		/* The message is complete, and leaves space for the directory prefix. */
 		assert_has(error, "('holdfastd --reset-state')");
 		assert_true(strlen("/var/lib/holdfast: ") + strlen(error) < STORE_ERROR_SIZE);
 		file[at] ^= 0x01;
 	}
-	/* a disk that lost a confirmed write: an old slot beside a torn newer one */
+	/* The disk has lost a confirmed write, leaving an old slot and a torn, much newer one. */
 	sample_state(9, &s);
 	state_encode_slot(&s, 8, file);
 	memcpy(file + STATE_SECTOR_BYTES, file + STATE_SLOT_BYTES + STATE_SECTOR_BYTES,
@@ -439,7 +459,7 @@ TEST(damage_of_state_is_noticed)
 	state_encode_slot(&s, 2, file + STATE_SLOT_BYTES);
 	assert_int_equal(state_file_load(&sim->io, &s, NULL, error), -EBADMSG);
 	assert_has(error, "generation 8 is lost");
-	/* two states of one generation */
+	/* Two different states have the same generation. */
 	sample_state(4, &s);
 	state_encode_slot(&s, 3, file);
 	s.incarnation++;
@@ -447,7 +467,7 @@ TEST(damage_of_state_is_noticed)
 	assert_int_equal(state_file_load(&sim->io, &s, NULL, error), -EBADMSG);
 }
 
-/* A ring of `total` records in batches of `size`; all confirmed. */
+/* Writes `total` records to a new ring in batches of `size`, all successfully. */
 static void fill_ring(uint64_t total, uint32_t size)
 {
 	struct ring_batch batch = {.records = RING};
@@ -462,13 +482,13 @@ static void fill_ring(uint64_t total, uint32_t size)
 	}
 }
 
-/* Damage anywhere but in the places of the last batch is told, with the place. */
+/* Damage anywhere except in the slots of the last batch is reported with its position. */
 TEST(damage_of_events_is_noticed)
 {
 	static const uint64_t totals[] = {50, 130, 300};
 
 	for (size_t i = 0; i < 3; i++) {
-		uint64_t confirmed = totals[i] - 5; /* as the last batch tells */
+		uint64_t confirmed = totals[i] - 5; /* as recorded in the last batch */
 		unsigned int refused = 0;
 
 		fill_ring(totals[i], 5);
@@ -497,7 +517,7 @@ TEST(damage_of_events_is_noticed)
 	}
 }
 
-/* Each byte of the last batch torn at each sector: the confirmed ones are all there. */
+/* The last batch is torn at each sector in turn. All confirmed records must survive. */
 TEST(batch_torn_at_each_sector)
 {
 	for (uint64_t total = 96; total <= 256; total += 32) {
@@ -508,8 +528,12 @@ TEST(batch_torn_at_each_sector)
 			fill_ring(total, 32);
 			for (batch.n = 0; batch.n < STORE_BATCH; batch.n++)
 				sample_record(batch.first + batch.n, &batch.items[batch.n]);
-			/* open, size, one write or two if it wraps round, sync */
-			sim_inject_fault(sim, total % RING + STORE_BATCH <= RING ? 4 : 5, SIM_CRASH_BEFORE);
+			/*
+			 * The calls are open, size, one write (two if the batch wraps around), and
+			 * sync.
+			 */
+			sim_inject_fault(sim, total % RING + STORE_BATCH <= RING ? 4 : 5,
+					 SIM_CRASH_BEFORE);
 			assert_int_equal(ring_file_write_batch(&sim->io, &batch), -EIO);
 			sim_power_cut(sim, SIM_CUT_PREFIX, prefix);
 			sim->fail_at = 0;
@@ -542,7 +566,7 @@ TEST(damaged_ring_header)
 
 int main(void)
 {
-	log_set_level(LOG_LEVEL_ERR); /* dropped torn records are told as warnings */
+	log_set_level(LOG_LEVEL_ERR); /* dropping torn records logs warnings */
 	sim = sim_new();
 	return tests_run(scratch_new, scratch_remove);
 }

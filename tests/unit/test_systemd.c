@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The driver of units against a manager made here: a real D-Bus connection over a socket, with the
- * few methods of org.freedesktop.systemd1 that the driver calls. */
+/*
+ * Tests the systemd resource driver against a fake systemd. It uses a real D-Bus connection and
+ * implements the few methods of org.freedesktop.systemd1 that the driver calls.
+ */
 #include "resource/mounts.h"
 #include "resource/systemd.h"
 #include "resource/types.h"
@@ -14,7 +16,7 @@
 #define UNIT	  "nginx.service"
 #define UNIT_PATH "/org/freedesktop/systemd1/unit/nginx_2eservice"
 
-/* An hour passes when a test says so. */
+/* Tests advance the boot clock by raising this offset. */
 static uint64_t clock_offset_s;
 
 int clock_gettime(clockid_t id, struct timespec *ts)
@@ -26,16 +28,16 @@ int clock_gettime(clockid_t id, struct timespec *ts)
 	return r;
 }
 
-/* What the manager does with the next job. */
+/* How the fake systemd handles the next job. */
 enum job_behaviour {
 	JOB_SUCCEEDS,
-	JOB_ENDS_EARLY,   /* JobRemoved before the reply */
-	JOB_FAILS,   /* the job ends "failed", the unit too */
-	JOB_WRONG_STATE,    /* the job ends "done", but the unit is not what was asked for */
+	JOB_ENDS_EARLY,	  /* JobRemoved before the reply */
+	JOB_FAILS,	  /* the job ends "failed", and so does the unit */
+	JOB_WRONG_STATE,  /* the job ends "done", but the unit is in the wrong state */
 	JOB_NO_SUCH_UNIT, /* NoSuchUnit */
-	JOB_DENIED, /* access denied */
-	JOB_HANGS,   /* the job never ends */
-	JOB_DISCONNECTS     /* the connection goes */
+	JOB_DENIED,	  /* access denied */
+	JOB_HANGS,	  /* the job never ends */
+	JOB_DISCONNECTS	  /* the connection is closed */
 };
 
 struct fixture {
@@ -47,15 +49,16 @@ struct fixture {
 	enum job_behaviour behaviour;
 	unsigned int jobs, cancelled, subscribed;
 	const char *state, *detail; /* ActiveState, SubState */
-	bool start_limit_hit;		    /* it has failed so often that it is not started again */
+	bool start_limit_hit;	    /* the unit has hit its start rate limit */
 	unsigned int completions;
 	uint32_t operation;
 	uint8_t result;
 	char text[EVENT_TEXT_SIZE];
 	unsigned int lost;
-	/* of a unit under lease */
-	const char *trigger, *program, *isolation_error; /* `loose`: why it is not held */
-	bool overrides_filter;			       /* another file takes the program away again */
+	/* State of a unit that is isolated by the lease filter. */
+	/* isolation_error is NULL if the unit is isolated */
+	const char *trigger, *program, *isolation_error;
+	bool overrides_filter; /* another drop-in removes the filter program */
 	unsigned int isolation_checks, reloads;
 };
 
@@ -88,9 +91,9 @@ static bool check_isolation(uint32_t process, char errmsg[static EVENT_TEXT_SIZE
 	return !w->isolation_error && w->program;
 }
 
-/* ---- the manager ---- */
+/* ---- the fake systemd ---- */
 
-/* As the bus would pass it on: the client cannot tell names apart, and trusts it. */
+/* Sets a sender as the bus would. The client cannot resolve names here, and accepts it. */
 static void send_signal(struct fixture *w, sd_bus_message *m)
 {
 	assert_true(sd_bus_message_set_sender(m, ":1.0") >= 0);
@@ -161,7 +164,7 @@ static void set_unit_state(struct fixture *w, const char *state)
 	send_signal(w, m);
 }
 
-/* What the unit's own folder says. */
+/* Reads the unit's drop-in directory, as a daemon reload would. */
 static void reload_drop_in(struct fixture *w)
 {
 	bool named =
@@ -242,8 +245,11 @@ static int setup(void **state)
 	static struct fixture world;
 	struct fixture *w = *state = &world;
 	struct sockaddr_un address = {.sun_family = AF_UNIX};
-	struct systemd_config config = {
-		.directory = scratch, .done = on_operation_done, .lost = on_unit_lost, .is_isolated = check_isolation, .userdata = w};
+	struct systemd_config config = {.directory = scratch,
+					.done = on_operation_done,
+					.lost = on_unit_lost,
+					.is_isolated = check_isolation,
+					.userdata = w};
 
 	*w = (struct fixture){.state = "inactive", .trigger = "web.path"};
 	scratch_new(state);
@@ -280,7 +286,7 @@ static void run_loop_once(struct fixture *w, uint64_t within_ms)
 	assert_true(sd_event_run(w->event, within_ms * USEC_PER_MSEC) >= 0);
 }
 
-/* Enough for what is on its way between the two. */
+/* Runs the loop long enough to deliver all pending D-Bus messages. */
 static void flush_bus(struct fixture *w)
 {
 	for (int i = 0; i < 20; i++)
@@ -300,7 +306,7 @@ static void stay_in_state(struct fixture *w, const char *state, uint64_t ms)
 		run_loop_once(w, 20);
 }
 
-/* Runs the loop until there are so many answers. */
+/* Runs the loop until `completions` operations have completed in total. */
 static void wait_for_completions(struct fixture *w, unsigned int completions)
 {
 	UNTIL (w->completions >= completions)
@@ -318,14 +324,14 @@ static void run_operation(struct fixture *w, bool stop, uint8_t result)
 	assert_int_equal(w->result, result);
 }
 
-/* The manager has the first job, which never ends. */
+/* Starts the first job, which the fake systemd never finishes. */
 static void start_hanging_job(struct fixture *w, uint32_t operation, bool stop)
 {
 	w->behaviour = JOB_HANGS;
 	assert_int_equal(systemd_start_stop_unit(w->systemd, operation, UNIT, stop), 0);
 	UNTIL (w->jobs > 0)
 		run_loop_once(w, 100);
-	flush_bus(w); /* the reply, too */
+	flush_bus(w); /* also deliver the method reply */
 	assert_int_equal(w->jobs, 1);
 }
 
@@ -335,7 +341,7 @@ UNIT_TEST(every_outcome)
 		enum job_behaviour play;
 		bool stop;
 		uint8_t result;
-		const char *text; /* part of it */
+		const char *text; /* a substring of the message */
 	} cases[] = {
 		{JOB_SUCCEEDS, false, RESOURCE_RESULT_OK, ""},
 		{JOB_SUCCEEDS, true, RESOURCE_RESULT_OK, ""},
@@ -361,8 +367,10 @@ UNIT_TEST(every_outcome)
 	assert_int_equal(w->subscribed, 1);
 }
 
-/* Its cause was mended, and somebody has it started; but right after it has failed systemd is the
- * one to know whether another try is of use. */
+/*
+ * A later start resets the start rate limit, because the cause may have been fixed. Immediately
+ * after a failure, systemd's limit still applies.
+ */
 UNIT_TEST(start_after_failures)
 {
 	w->state = "failed";
@@ -375,7 +383,7 @@ UNIT_TEST(start_after_failures)
 	run_operation(w, false, RESOURCE_RESULT_OK);
 }
 
-/* Found running where it is to start, while it reads its configuration again. */
+/* A start succeeds if the unit is already running and is reloading its configuration. */
 UNIT_TEST(start_while_it_reloads)
 {
 	w->behaviour = JOB_WRONG_STATE;
@@ -388,7 +396,7 @@ UNIT_TEST(kill_cancels_the_job)
 {
 	start_hanging_job(w, 9, false);
 	assert_int_equal(w->completions, 0);
-	systemd_cancel_operation(w->systemd, 8); /* not one of ours */
+	systemd_cancel_operation(w->systemd, 8); /* an unknown operation */
 	assert_int_equal(w->completions, 0);
 	systemd_cancel_operation(w->systemd, 9);
 	assert_int_equal(w->completions, 1);
@@ -396,13 +404,16 @@ UNIT_TEST(kill_cancels_the_job)
 	UNTIL (w->cancelled)
 		run_loop_once(w, 100);
 	assert_int_equal(w->cancelled, 1);
-	/* the late end of the job belongs to nobody any more */
+	/* The late end of the cancelled job is ignored. */
 	emit_job_removed(w, "canceled");
 	w->behaviour = JOB_SUCCEEDS;
 	run_operation(w, true, RESOURCE_RESULT_OK);
 }
 
-/* A manager that goes away may have done it or not: never a success; and the next one is used. */
+/*
+ * If the connection is lost, the job's outcome is unknown and never counts as a success. The next
+ * operation reconnects.
+ */
 UNIT_TEST(lost_connection)
 {
 	w->state = "active";
@@ -423,7 +434,7 @@ UNIT_TEST(no_bus)
 	assert_int_equal(w->completions, 0);
 }
 
-/* A unit that stops by itself is lost; one that is restarted, or stopped by order, is not. */
+/* A unit that stops by itself is lost. One that is restarted, or stopped by Holdfast, is not. */
 UNIT_TEST(unit_that_stops_itself_is_lost)
 {
 	systemd_watch_unit(w->systemd, 5, UNIT);
@@ -442,8 +453,10 @@ UNIT_TEST(unit_that_stops_itself_is_lost)
 	assert_int_equal(w->lost, 1);
 }
 
-/* A unit that systemd restarts for ever, and that never runs for long, is lost; one that recovers
- * for as long is not. */
+/*
+ * A unit that systemd keeps restarting and that never runs for long is lost. One that runs for a
+ * long time between restarts is not.
+ */
 UNIT_TEST(restart_loop_counts_as_lost)
 {
 	systemd_watch_unit(w->systemd, 5, UNIT);
@@ -454,13 +467,13 @@ UNIT_TEST(restart_loop_counts_as_lost)
 	enter_state(w, "activating");
 	enter_state(w, "active");
 	w->detail = "auto-restart";
-	for (int i = 0; i < 3; i++) { /* it has run for an hour before each */
+	for (int i = 0; i < 3; i++) { /* an hour of uptime before each restart */
 		enter_state(w, "activating");
 		enter_state(w, "active");
 		clock_offset_s += 3600;
 	}
 	assert_int_equal(w->lost, 0);
-	for (int i = 0; i < 4; i++) { /* it has run for a moment before each */
+	for (int i = 0; i < 4; i++) { /* a few seconds of uptime before each restart */
 		enter_state(w, "activating");
 		assert_int_equal(w->lost, i == 3);
 		clock_offset_s += 7;
@@ -468,14 +481,14 @@ UNIT_TEST(restart_loop_counts_as_lost)
 	}
 	assert_string_equal(w->text, "nginx.service is restarted by systemd again and again");
 	clock_offset_s += 3600;
-	enter_state(w, "activating"); /* and then systemd waits for long, and says nothing */
+	enter_state(w, "activating"); /* systemd then stays in this state without a signal */
 	assert_int_equal(w->lost, 1);
 	clock_offset_s += 21;
 	flush_bus(w);
 	assert_int_equal(w->lost, 2);
 }
 
-/* ---- under lease (rule K18) ---- */
+/* ---- units isolated by the lease filter (K18) ---- */
 
 static void run_isolated(struct fixture *w, bool stop, uint8_t result, const char *text)
 {
@@ -487,7 +500,7 @@ static void run_isolated(struct fixture *w, bool stop, uint8_t result, const cha
 	assert_has(w->text, text);
 }
 
-/* Systemd reads its files once, at best when the agent starts. */
+/* systemd is reloaded only once, ideally when the agent starts. */
 UNIT_TEST(isolation_drop_in_is_loaded_once)
 {
 	assert_int_equal(systemd_probe_isolated_unit(w->systemd, 7, UNIT, PROGRAM), 0);
@@ -521,10 +534,10 @@ UNIT_TEST(start_fails_without_isolation)
 	w->overrides_filter = false;
 	w->isolation_error = "it can write to /mnt (nfs4)";
 	run_isolated(w, false, RESOURCE_RESULT_FAILED, "isolated: it can write to /mnt (nfs4)");
-	assert_true(w->isolation_checks > 10); /* its process may still be on its way there */
+	assert_true(w->isolation_checks > 10); /* retried, as the process may still be starting */
 }
 
-/* Somebody mounts something while it runs. */
+/* A network file system is mounted while the unit is running. */
 UNIT_TEST(loss_of_isolation_is_detected)
 {
 	run_isolated(w, false, RESOURCE_RESULT_OK, "");
@@ -540,7 +553,7 @@ UNIT_TEST(loss_of_isolation_is_detected)
 			run_loop_once(w, 100);
 	}
 	flush_bus(w);
-	/* one that is just being restarted is not held for a moment */
+	/* One failed check is tolerated, because a restarting unit is briefly not isolated. */
 	assert_int_equal(w->lost, 0);
 	clock_offset_s += 3;
 	UNTIL (w->lost)
@@ -552,7 +565,7 @@ UNIT_TEST(loss_of_isolation_is_detected)
 TEST(writable_network_mounts_are_detected)
 {
 	static const struct {
-		const char *line, *where; /* NULL: nobody else has it */
+		const char *line, *where; /* where is NULL if the mount is not shared */
 	} cases[] = {
 		{"30 1 8:1 / / rw,relatime shared:1 - ext4 /dev/sda1 rw", NULL},
 		{"31 30 0:41 / /mnt/backup rw,relatime shared:9 - nfs4 nas:/b rw,vers=4.2",
@@ -578,7 +591,7 @@ TEST(writable_network_mounts_are_detected)
 	}
 }
 
-/* ---- as a type of resources ---- */
+/* ---- the resource type ---- */
 
 static void on_core_event(const struct core_event *event, void *userdata)
 {
@@ -594,7 +607,7 @@ static void describe_nothing(uint16_t, struct exec_context *, void *)
 {
 }
 
-/* What was watched for a resource that has gone says nothing of the one that has its place. */
+/* The watch of a removed resource must not affect the resource that takes over its index. */
 UNIT_TEST(reload_drops_watch_of_removed_unit)
 {
 	static const struct resource_type *const types[] = {&resource_systemd, &resource_exec,
@@ -606,12 +619,12 @@ UNIT_TEST(reload_drops_watch_of_removed_unit)
 	static struct config before, after;
 	struct resources *resources = NULL;
 	const struct resource_context host = {.types = types,
-					   .config = &before,
-					   .event = w->event,
-					   .userdata = w,
-					   .post = on_core_event,
-					   .process_events = count_iteration,
-					   .describe = describe_nothing};
+					      .config = &before,
+					      .event = w->event,
+					      .userdata = w,
+					      .post = on_core_event,
+					      .process_events = count_iteration,
+					      .describe = describe_nothing};
 
 	before.n_groups = after.n_groups = before.n_resources = after.n_resources = 1;
 	before.resources[0] =
@@ -628,7 +641,7 @@ UNIT_TEST(reload_drops_watch_of_removed_unit)
 	assert_int_equal(rmdir(in_scratch("held")), 0);
 }
 
-/* Freed with a job in progress: nothing is answered, nothing is leaked. */
+/* Freeing the driver with a job in progress calls no callback and leaks nothing. */
 UNIT_TEST(free_with_job_in_progress)
 {
 	start_hanging_job(w, 1, false);

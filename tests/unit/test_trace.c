@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What a trace holds is what the core was given; a replay gives the same actions. */
+/*
+ * Tests that a trace records exactly the core's input, and that a replay produces the same actions.
+ */
 #include "tests/trace_read.h"
 #include "tests/unit/test.h"
 
@@ -10,7 +12,7 @@
 #define STEPS_MAX 4000
 
 static char path[64];
-static struct trace_start written, read_back; /* what a trace begins with, and what is read of that */
+static struct trace_start written, read_back; /* the start entry as written and as read */
 static struct trace *trace;
 static struct trace_reader *reader;
 static struct trace_entry entry;
@@ -93,14 +95,16 @@ static void make_durable(struct trace_start *start)
 	(void)strcpy(start->durable.node_names[0], "alpha");
 	(void)strcpy(start->durable.node_names[1], "a-name-with-31-characters-in-it");
 	start->durable.desired_groups[0] = (struct group_desired){.version = {3, 4},
-								.request = {6, 7, 1},
-								.target_state = TARGET_ONLINE,
-								.owner = 1,
-								.target = NODE_NONE,
-								.cause = CAUSE_ADMIN,
-								.attempt = 9};
-	start->durable.desired_nodes[1] = (struct node_desired){
-		.version = {3, 5}, .request = {6, 8, 0}, .incarnation = 6, .target_state = TARGET_ONLINE};
+								  .request = {6, 7, 1},
+								  .target_state = TARGET_ONLINE,
+								  .owner = 1,
+								  .target = NODE_NONE,
+								  .cause = CAUSE_ADMIN,
+								  .attempt = 9};
+	start->durable.desired_nodes[1] = (struct node_desired){.version = {3, 5},
+								.request = {6, 8, 0},
+								.incarnation = 6,
+								.target_state = TARGET_ONLINE};
 	start->durable.desired_nodes[0].request.node = NODE_NONE;
 }
 
@@ -177,7 +181,7 @@ static void begin_trace(void)
 	assert_int_equal(trace_new(path, &written, &trace), 0);
 }
 
-/* Ends the trace, and returns what trace_open() says of it. */
+/* Finishes the trace and returns the result of trace_open(). */
 static int finish_and_reopen(void)
 {
 	trace_free(trace);
@@ -207,7 +211,7 @@ TEST(start_entry_round_trip, setup, teardown)
 	assert_int_equal(finish_and_reopen(), -EBADMSG);
 }
 
-/* The largest one there can be fits into an entry. */
+/* The largest possible configuration fits into one entry. */
 TEST(largest_config_fits, setup, teardown)
 {
 	struct core_config *c = &written.config;
@@ -240,7 +244,10 @@ TEST(largest_config_fits, setup, teardown)
 	check_start_round_trip();
 }
 
-/* The queue of the agent keeps the text of each event that has one. */
+/*
+ * The agent's event queue uses trace_event_text_field() to copy the text of every event that has
+ * one.
+ */
 TEST(event_text_field_is_located)
 {
 	struct core_event event = {.type = CORE_EVENT_TICK};
@@ -252,8 +259,8 @@ TEST(event_text_field_is_located)
 	assert_ptr_equal(trace_event_text_field(&event), &event.site_record.text);
 }
 
-/* Each field of its own value, so that none can stand for another. */
-#define PROBE_REPLY_FIELDS                                                                          \
+/* Every field has a distinct value, so that swapped fields are detected. */
+#define PROBE_REPLY_FIELDS                                                              \
 	.incarnation = 1, .stamp = {2}, .from_incarnation = 3, .token = UINT64_MAX - 4, \
 	.lease_us = 5, .lease_epoch = 6, .progress = 7, .age_us = 8, .from = 1
 static const struct qdisk_heartbeat disk_heartbeats[2] = {
@@ -301,7 +308,8 @@ static const struct core_event samples[] = {
 	{.type = CORE_EVENT_PREREQ, .prereq = {0, PREREQ_NO_LINK, 300000, "no carrier"}},
 	{.type = CORE_EVENT_UNMANAGED, .unmanaged = {1, UNMANAGED_RUNNING, "by hand"}},
 	{.type = CORE_EVENT_ARBITER, .arbiter = {{5}}},
-	{.type = CORE_EVENT_ADDRESS_PROBED, .asked = {7, ADDRESS_PROBE_REPLIED, "02:00:00:00:00:01"}},
+	{.type = CORE_EVENT_ADDRESS_PROBED,
+	 .asked = {7, ADDRESS_PROBE_REPLIED, "02:00:00:00:00:01"}},
 	{.type = CORE_EVENT_PROBE_REPLY, .probe = {{PROBE_REPLY_FIELDS, .grant = true}, 7}},
 	{.type = CORE_EVENT_PROBE_REPLY, .probe = {{PROBE_REPLY_FIELDS, .daemon_gone = true}, 0}},
 	{.type = CORE_EVENT_PROBE_REPLY, .probe = {{PROBE_REPLY_FIELDS, .lease_valid = true}, 0}},
@@ -309,7 +317,8 @@ static const struct core_event samples[] = {
 	{.type = CORE_EVENT_BPF_STATE, .kernel = {12, {{13}, {14}}, 0, NODE_NONE}},
 	{.type = CORE_EVENT_DELEGATION_REVOKED, .revoked = {15, {{16}, {17}}}},
 	{.type = CORE_EVENT_DISK_RECORDS, .disk_records = {&written.durable}},
-	{.type = CORE_EVENT_DISK, .disk = {.round = 10, .slots = disk_heartbeats, .poison_pill = {11, 1}}},
+	{.type = CORE_EVENT_DISK,
+	 .disk = {.round = 10, .slots = disk_heartbeats, .poison_pill = {11, 1}}},
 	{.type = CORE_EVENT_DISK, .disk = {.round = 12, .result = -EIO, .text = "gone"}},
 	{.type = CORE_EVENT_VOLUME,
 	 .volume = {.state = REPLICA_PARTIAL,
@@ -324,7 +333,10 @@ static const struct core_event samples[] = {
 };
 #define SAMPLES (sizeof samples / sizeof *samples)
 
-/* What `got` points to is compared first, and the pointer is then that of `sample`. */
+/*
+ * Compares the data that `got` points to, then copies the pointers from `sample` so that the
+ * structs can be compared.
+ */
 static void assert_same_event(struct core_event *got, const struct core_event *sample)
 {
 	const char **text = trace_event_text_field(got);
@@ -337,12 +349,14 @@ static void assert_same_event(struct core_event *got, const struct core_event *s
 		*text = expected;
 	}
 	if (got->type == CORE_EVENT_DISK_RECORDS) {
-		assert_memory_equal(got->disk_records.state, &written.durable, sizeof written.durable);
+		assert_memory_equal(got->disk_records.state, &written.durable,
+				    sizeof written.durable);
 		got->disk_records = sample->disk_records;
 	}
 	if (got->type == CORE_EVENT_DISK) {
 		if (sample->disk.slots)
-			assert_memory_equal(got->disk.slots, disk_heartbeats, sizeof disk_heartbeats);
+			assert_memory_equal(got->disk.slots, disk_heartbeats,
+					    sizeof disk_heartbeats);
 		got->disk.slots = sample->disk.slots;
 	}
 	assert_memory_equal(got, sample, sizeof *got);
@@ -363,7 +377,7 @@ TEST(events_round_trip, setup, teardown)
 	assert_int_equal(trace_read_entry(reader, &entry), 0);
 }
 
-/* What no agent records is not let through. */
+/* Values that an agent never records are rejected. */
 TEST(out_of_range_events_are_rejected, setup, teardown)
 {
 	static const struct qdisk_heartbeat bad[2] = {{.mode = NODE_MODE_COUNT_}};
@@ -387,9 +401,11 @@ TEST(out_of_range_events_are_rejected, setup, teardown)
 		{.type = CORE_EVENT_FENCE_CHECK, .fence_check = {0, FENCE_CHECK_COUNT_, NULL}},
 		{.type = CORE_EVENT_PREREQ, .prereq = {GROUPS_MAX, PREREQ_NO_LINK, 0, NULL}},
 		{.type = CORE_EVENT_PREREQ, .prereq = {0, PREREQ_COUNT_, 0, NULL}},
-		{.type = CORE_EVENT_UNMANAGED, .unmanaged = {RESOURCES_MAX, UNMANAGED_RUNNING, NULL}},
+		{.type = CORE_EVENT_UNMANAGED,
+		 .unmanaged = {RESOURCES_MAX, UNMANAGED_RUNNING, NULL}},
 		{.type = CORE_EVENT_UNMANAGED, .unmanaged = {0, UNMANAGED_STANDBY + 1, NULL}},
-		{.type = CORE_EVENT_ADDRESS_PROBED, .asked = {1, ADDRESS_PROBE_RESULT_COUNT_, NULL}},
+		{.type = CORE_EVENT_ADDRESS_PROBED,
+		 .asked = {1, ADDRESS_PROBE_RESULT_COUNT_, NULL}},
 		{.type = CORE_EVENT_DISK, .disk = {.round = 1, .slots = bad}},
 		{.type = CORE_EVENT_VOLUME, .volume = {.volume = 1}},
 		{.type = CORE_EVENT_VOLUME, .volume = {.state = REPLICA_STATE_COUNT_}},
@@ -407,11 +423,11 @@ TEST(out_of_range_events_are_rejected, setup, teardown)
 	}
 }
 
-/* From there on indexes mean what the new configuration says. */
+/* After a reconfiguration, indexes refer to the new configuration. */
 TEST(reconfiguration_changes_index_limits, setup, teardown)
 {
 	const struct core_event monitor_result = {.type = CORE_EVENT_MONITOR,
-					   .monitor = {2, MONITOR_NORMAL, NULL}};
+						  .monitor = {2, MONITOR_NORMAL, NULL}};
 	struct core_config *c = &written.config;
 
 	begin_trace();
@@ -434,14 +450,14 @@ TEST(reconfiguration_changes_index_limits, setup, teardown)
 	assert_int_equal(trace_read_entry(reader, &entry), 0);
 }
 
-/* ---- replay: two cores that talk, one of them recorded ---- */
+/* ---- replay: two communicating cores, one of which is traced ---- */
 
 struct history {
 	size_t n;
 	uint64_t hash[STEPS_MAX];
 };
 
-/* Of what a step decided; pointers and padding do not take part. */
+/* Appends a hash of the actions of one step. Pointers and padding are excluded. */
 static void record_actions_hash(struct history *h, const struct core_actions *actions)
 {
 	uint64_t hash = 1469598103934665603ULL;
@@ -462,8 +478,8 @@ static void record_actions_hash(struct history *h, const struct core_actions *ac
 struct sim_node {
 	struct core *core;
 	struct core_actions *actions;
-	struct trace *trace;	 /* NULL: not recorded */
-	struct history *history; /* likewise */
+	struct trace *trace;	 /* NULL if the node is not traced */
+	struct history *history; /* NULL if its actions are not recorded */
 	bool persist, send;
 	uint32_t operation, fencing;
 	struct durable_state durable;
@@ -497,24 +513,26 @@ static void service_node(struct sim_node *s, struct sim_node *other, ha_time now
 	if (s->persist) {
 		s->persist = false;
 		step_node(s, now,
-		     &(struct core_event){.type = CORE_EVENT_PERSISTED,
-					  .persisted = {s->durable.generation, 0}});
+			  &(struct core_event){.type = CORE_EVENT_PERSISTED,
+					       .persisted = {s->durable.generation, 0}});
 	}
 	if (s->operation) {
 		uint32_t operation = s->operation;
 
 		s->operation = 0;
 		step_node(s, now,
-		     &(struct core_event){.type = CORE_EVENT_RESOURCE_DONE,
-					  .resource_done = {operation, RESOURCE_RESULT_OK, NULL}});
+			  &(struct core_event){
+				  .type = CORE_EVENT_RESOURCE_DONE,
+				  .resource_done = {operation, RESOURCE_RESULT_OK, NULL}});
 	}
 	if (s->send) {
 		s->send = false;
 		if (s->trace)
 			trace_record_heartbeat_sent(s->trace, now);
-		step_node(other, now,
-		     &(struct core_event){.type = CORE_EVENT_HEARTBEAT,
-					  .heartbeat = {core_build_heartbeat(s->core, now), 0}});
+		step_node(
+			other, now,
+			&(struct core_event){.type = CORE_EVENT_HEARTBEAT,
+					     .heartbeat = {core_build_heartbeat(s->core, now), 0}});
 	}
 	if (ha_time_reached(core_next_deadline(s->core), now))
 		step_node(s, now, &(struct core_event){.type = CORE_EVENT_TICK});
@@ -525,7 +543,7 @@ static void init_node(struct sim_node *s, const struct trace_start *start, uint8
 	struct core_config config = start->config;
 
 	config.self = self;
-	config.arbiter = false; /* the votes of its two nodes differ */
+	config.arbiter = false; /* the two nodes have different votes */
 	config.disk_timeout_us = 0;
 	s->actions = calloc(1, sizeof *s->actions);
 	assert_non_null(s->actions);
@@ -557,7 +575,8 @@ TEST(replay_reproduces_actions, setup, teardown)
 		service_node(&b, &a, now);
 	}
 	core_get_self_info(b.core, now, &info);
-	assert_int_equal(info.view.members, 3); /* something happened that is worth a replay */
+	/* the cluster has formed, so the replay is not trivial */
+	assert_int_equal(info.view.members, 3);
 	assert_true(history.n > 50);
 
 	assert_int_equal(finish_and_reopen(), 0);
@@ -578,8 +597,9 @@ TEST(replay_reproduces_actions, setup, teardown)
 }
 
 /*
- * The seed of the fuzz target: two nodes, one falls silent and is fenced. It must be read to its
- * end, or nothing is fuzzed but the magic. If the format changes:
+ * The fuzzer's seed is a trace of two nodes, one of which becomes unreachable and is fenced. It
+ * must be readable to its end, or the fuzzer would get no further than the magic. After a format
+ * change, regenerate it with:
  * HB_WRITE_SEEDS=1 build/test/test_trace
  */
 #define SEED "tests/fuzz/corpus/trace/agent"
@@ -602,8 +622,8 @@ static void write_seed(struct trace_start *start)
 	init_node(&b, start, 1);
 	assert_int_equal(trace_new(SEED, start, &b.trace), 0);
 	step_node(&b, now,
-	     &(struct core_event){.type = CORE_EVENT_FENCE_CHECK,
-				  .fence_check = {0, FENCE_CHECK_NORMAL, "on"}});
+		  &(struct core_event){.type = CORE_EVENT_FENCE_CHECK,
+				       .fence_check = {0, FENCE_CHECK_NORMAL, "on"}});
 	for (int i = 0; i < 1600 && !b.fencing; i++) {
 		now = ha_time_add(now, 1000);
 		if (i < 700)
@@ -612,8 +632,8 @@ static void write_seed(struct trace_start *start)
 	}
 	assert_true(b.fencing);
 	step_node(&b, now,
-	     &(struct core_event){.type = CORE_EVENT_FENCE_DONE,
-				  .fence_done = {b.fencing, RESOURCE_RESULT_OK, "off"}});
+		  &(struct core_event){.type = CORE_EVENT_FENCE_DONE,
+				       .fence_done = {b.fencing, RESOURCE_RESULT_OK, "off"}});
 	trace_free(b.trace);
 	free_node(&a);
 	free_node(&b);
@@ -649,7 +669,8 @@ TEST(truncated_and_corrupt_traces, setup, teardown)
 	for (size_t cut = 0; cut < n; cut++) {
 		if (trace_open_bytes(bytes, cut, &read_back, &reader) < 0)
 			continue;
-		assert_int_equal(trace_read_entry(reader, &entry), 0); /* cut off: the end */
+		/* a truncated entry ends the trace */
+		assert_int_equal(trace_read_entry(reader, &entry), 0);
 		reader = trace_close(reader);
 	}
 	assert_int_equal(trace_open("/nonexistent/trace", &read_back, &reader), -ENOENT);

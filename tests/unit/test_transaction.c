@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* A transaction with one agent, which is a thread here and replies as a table says. Whole clusters:
- * the scenarios config-* of tests/e2e. */
+/*
+ * Tests a configuration transaction against one fake agent, a thread that gives scripted replies.
+ * The config-* scenarios in tests/e2e test whole clusters.
+ */
 #include "include/transaction.h"
 #include "tests/unit/support.h"
 
@@ -11,12 +13,13 @@
 #define NEW	 "{'parameters':{'hash':'new','generation':5,'problem':'','stopped':false}}"
 #define DONE	 "{'parameters':{}}"
 #define READY(x) "{'parameters':{'hash':'new'," x "}}"
-#define REFUSED(answer) \
-	"{'error':'" VARLINK_INTERFACE "Refused','parameters':{'answer':'" answer "','message':'no'}}"
+#define REFUSED(answer)                                                           \
+	"{'error':'" VARLINK_INTERFACE "Refused','parameters':{'answer':'" answer \
+	"','message':'no'}}"
 
 static struct {
 	struct sockaddr_un address;
-	const char *const *script; /* a method and its reply, in turn; NULL ends it */
+	const char *const *script; /* pairs of method and reply, NULL-terminated */
 	int socket;
 } agent = {.address.sun_family = AF_UNIX};
 
@@ -26,7 +29,8 @@ static void *serve_scripted_replies(void *fd)
 	_cleanup_free_ char *call = NULL;
 	size_t size = 0;
 
-	while (getdelim(&call, &size, '\0', from) > 0 && *agent.script && strstr(call, *agent.script)) {
+	while (getdelim(&call, &size, '\0', from) > 0 && *agent.script &&
+	       strstr(call, *agent.script)) {
 		_cleanup_free_ char *reply = strdup(agent.script[1]);
 
 		for (char *quote = reply; (quote = strchr(quote, '\''));)
@@ -77,9 +81,9 @@ static void finish_transaction(struct transaction *t)
 
 TEST(commit_waits_until_config_is_active)
 {
-	struct transaction t =
-		START_TRANSACTION(PREPARE_CALLS, READY("'restart':[]"), "ConfigCommit", REFUSED("not-ready"),
-		      "ConfigCommit", DONE, "ConfigState", OLD, "ConfigState", NEW);
+	struct transaction t = START_TRANSACTION(
+		PREPARE_CALLS, READY("'restart':[]"), "ConfigCommit", REFUSED("not-ready"),
+		"ConfigCommit", DONE, "ConfigState", OLD, "ConfigState", NEW);
 
 	assert_int_equal(config_txn_prepare(&t), 0);
 	assert_false(config_txn_is_noop(&t));
@@ -90,8 +94,8 @@ TEST(commit_waits_until_config_is_active)
 
 TEST(offline_change_is_discarded_while_running)
 {
-	struct transaction t =
-		START_TRANSACTION(PREPARE_CALLS, READY("'restart':['port']"), "ConfigState", OLD, "ConfigForget", DONE);
+	struct transaction t = START_TRANSACTION(PREPARE_CALLS, READY("'restart':['port']"),
+						 "ConfigState", OLD, "ConfigForget", DONE);
 
 	assert_int_equal(config_txn_prepare(&t), 0);
 	assert_int_equal(config_txn_check_restart(&t), -EBUSY);
@@ -102,7 +106,8 @@ TEST(offline_change_is_discarded_while_running)
 TEST(only_permanent_rejection_is_final)
 {
 	for (int final = 0; final < 2; final++) {
-		struct transaction t = START_TRANSACTION(PREPARE_CALLS, final ? REFUSED("bad-value") : REFUSED("busy"));
+		struct transaction t = START_TRANSACTION(PREPARE_CALLS, final ? REFUSED("bad-value")
+									      : REFUSED("busy"));
 
 		assert_int_equal(config_txn_prepare(&t), -EINVAL);
 		assert_string_equal(t.errmsg, "n1: no");

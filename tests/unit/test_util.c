@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Tests the small utilities: parsers, the binary codec, hashes, time, logging and capabilities. */
 
 #include "util/codec.h"
 #include "tests/unit/test.h"
@@ -87,7 +88,7 @@ TEST(parse_duration)
 	}
 }
 
-/* What is printed reads back as the same. */
+/* Time spans are rounded to a unit that is easy to read. */
 TEST(format_time_span)
 {
 	static const struct {
@@ -145,7 +146,7 @@ TEST(parse_object_name)
 	assert_int_equal(parse_object_name("a/b"), -EINVAL);
 }
 
-/* One description of a record, both ways. */
+/* One function describes the record for both encoding and decoding. */
 struct sample_record {
 	uint8_t one, low;
 	uint16_t two;
@@ -177,8 +178,8 @@ TEST(codec_round_trip_and_truncation)
 {
 	static const uint8_t want[] = {'t', 'h', 1,  2,	 3,  4, 5,    6, 7, 8,	 9,   10,
 				       11,  12,	 13, 14, 15, 1, 0x0d, 0, 0, 'a', 'b', 'c'};
-	const struct sample_record record = {1,	  5,	0x0203,		0x04050607, 0x08090a0b0c0d0e0f,
-				    true, true, {'a', 'b', 'c'}};
+	const struct sample_record record = {
+		1, 5, 0x0203, 0x04050607, 0x08090a0b0c0d0e0f, true, true, {'a', 'b', 'c'}};
 	uint8_t data[sizeof want + 1];
 
 	for (size_t n = 0; n <= sizeof want; n++) {
@@ -188,7 +189,7 @@ TEST(codec_round_trip_and_truncation)
 		memset(data, 0xee, sizeof data);
 		code_sample_record(&w, codec_unconst(&record));
 		code_sample_record(&r, &decoded);
-		assert_int_equal(data[n], 0xee); /* nothing beyond the end */
+		assert_int_equal(data[n], 0xee); /* nothing is written past the end */
 		assert_int_equal(w.failed, n < sizeof want);
 		assert_int_equal(r.failed, n < sizeof want);
 		assert_int_equal(decoded.eight, n < 17 ? 0 : record.eight);
@@ -196,7 +197,7 @@ TEST(codec_round_trip_and_truncation)
 	assert_memory_equal(data, want, sizeof want);
 }
 
-/* What is not as it was written is refused. */
+/* Invalid magic, boolean, flag and padding bytes are rejected. */
 TEST(codec_rejects_invalid_bytes)
 {
 	const struct sample_record record = {.one = 1};
@@ -215,7 +216,7 @@ TEST(codec_rejects_invalid_bytes)
 	}
 }
 
-/* A whole record that is looked for once. */
+/* codec_reserve() checks the length of a whole record at once. */
 TEST(codec_reserve)
 {
 	uint8_t data[5] = {1, 2, 3, 4, 5}, one;
@@ -228,7 +229,7 @@ TEST(codec_reserve)
 	assert_true(codec_reserve(&r, 2));
 	codec_u8(&r, &one);
 	assert_int_equal(one, 3);
-	codec_u64(&r, &eight); /* more than that, and than there is */
+	codec_u64(&r, &eight); /* more than was checked, and more than remains */
 	assert_true(r.failed && eight == 0);
 	assert_int_equal(codec_get_u8(&r), 0);
 }
@@ -237,7 +238,8 @@ TEST(hashes)
 {
 	assert_int_equal(crc32c(0, "123456789", 9), 0xe3069283); /* RFC 3720's check value */
 	assert_int_equal(crc32c(crc32c(0, "1234", 4), "56789", 5), 0xe3069283);
-	assert_int_equal(hash64(HASH64_INIT, "a", 1), 0xaf63dc4c8601ec8c); /* FNV-1a's own */
+	/* an FNV-1a reference vector */
+	assert_int_equal(hash64(HASH64_INIT, "a", 1), 0xaf63dc4c8601ec8c);
 	assert_int_not_equal(hash64_u64(HASH64_INIT, 1), hash64_u64(HASH64_INIT, 256));
 }
 
@@ -248,7 +250,7 @@ TEST(node_masks)
 	node_mask_for_each (n, node_bit(0) | node_bit(5) | node_bit(31))
 		seen = seen * 100 + n;
 	assert_int_equal(seen, 531);
-	assert_false(node_mask_has(UINT32_MAX, 32)); /* also not NODE_NONE */
+	assert_false(node_mask_has(UINT32_MAX, 32)); /* out of range, like NODE_NONE */
 	assert_int_equal(node_mask_count(0xf0), 4);
 }
 
@@ -258,7 +260,8 @@ TEST(time_arithmetic)
 
 	assert_int_equal(ha_time_since(b, a), 200);
 	assert_int_equal(ha_time_since(a, b), 0);
-	assert_int_equal(ha_time_add(a, UINT64_MAX).us, UINT64_MAX); /* never, not wrapped */
+	/* saturates instead of wrapping */
+	assert_int_equal(ha_time_add(a, UINT64_MAX).us, UINT64_MAX);
 	assert_true(ha_time_reached(a, a));
 	assert_false(ha_time_before(a, a));
 	assert_true(clock_boottime().us <= clock_boottime().us);
@@ -295,13 +298,15 @@ TEST(utf8_prefix_length)
 {
 	assert_int_equal(utf8_prefix_length("abc", 3, 5), 3);
 	assert_int_equal(utf8_prefix_length("abc", 3, 2), 2);
-	assert_int_equal(utf8_prefix_length("a\xc3\xa4z", 4, 2), 1); /* not within the second one */
+	/* does not split the second character */
+	assert_int_equal(utf8_prefix_length("a\xc3\xa4z", 4, 2), 1);
 	assert_int_equal(utf8_prefix_length("a\xc3\xa4z", 4, 3), 3);
-	assert_int_equal(utf8_prefix_length("\xa4\xa4\xa4", 3, 2), 3); /* no character begins there */
+	/* there is no character boundary */
+	assert_int_equal(utf8_prefix_length("\xa4\xa4\xa4", 3, 2), 3);
 	assert_int_equal(utf8_prefix_length("", 0, 2), 0);
 }
 
-/* The line `name` of /proc/self/status, as a mask. */
+/* Returns the line `name` of /proc/self/status as a bit mask. */
 static uint64_t read_capability_mask(const char *name)
 {
 	FILE *f = fopen("/proc/self/status", "re");
@@ -317,7 +322,7 @@ static uint64_t read_capability_mask(const char *name)
 	return mask;
 }
 
-/* In a process of its own: they do not come back. */
+/* Runs in a child process, because dropped capabilities cannot be regained. */
 static int drop_all_but(uint64_t kept)
 {
 	int status;
@@ -325,8 +330,10 @@ static int drop_all_but(uint64_t kept)
 
 	if (pid == 0)
 		_exit(capability_limit_bounding_set(kept) < 0 || capability_drop_except(kept) < 0 ||
-		      read_capability_mask("CapEff") != kept || read_capability_mask("CapPrm") != kept ||
-		      read_capability_mask("CapInh") != 0 || read_capability_mask("CapBnd") != kept);
+		      read_capability_mask("CapEff") != kept ||
+		      read_capability_mask("CapPrm") != kept ||
+		      read_capability_mask("CapInh") != 0 ||
+		      read_capability_mask("CapBnd") != kept);
 	assert_int_equal(waitpid(pid, &status, 0), pid);
 	return status;
 }
@@ -335,7 +342,7 @@ static int drop_all_but(uint64_t kept)
 TEST(dropping_capabilities)
 {
 	if (geteuid() != 0)
-		skip(); /* there is nothing to give up */
+		skip(); /* there are no capabilities to drop */
 	assert_int_equal(drop_all_but(0), 0);
 	assert_int_equal(drop_all_but(CAPABILITY(CAP_NET_BIND_SERVICE)), 0);
 	assert_int_equal(drop_all_but(CAPABILITY(CAP_KILL) | CAPABILITY(CAP_BPF)), 0);
@@ -350,7 +357,7 @@ TEST(edit_distance)
 	assert_int_equal(edit_distance("kitten", "sitting"), 3);
 }
 
-/* A name or a path that somebody sends is no line of its own. */
+/* A name or path from a client must not be able to forge a log line. */
 TEST(log_sanitizes_control_characters)
 {
 	char text[128] = "";

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What holds of the verdict in every state. Single states: tests/stories/verdict.story. */
+/*
+ * Tests invariants of the health status in random states. Specific states are tested in
+ * tests/stories/verdict.story.
+ */
 #include "tests/stories/verdict.h"
 
 struct rng {
@@ -110,7 +113,9 @@ static void check_health_invariants(const struct health_input *f, const struct h
 	assert_true(v->level == HEALTH_HEALTHY || v->n_reasons > 0);
 }
 
-/* A service that is down is never said to be up, nor one that is served to be down. */
+/*
+ * A service that is down is never reported as up, and a running service is never reported as down.
+ */
 TEST(health_invariants_hold_in_random_states)
 {
 	static struct health_report health;

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The agent's side of this node's copies of volumes. Its program is this one. */
+/*
+ * Tests the agent's client for the helper that manages the local volume replicas. This program also
+ * acts as that helper.
+ */
 
 #include "agent/peers/volumes.h"
 #include "tests/unit/host_world.h"
@@ -16,9 +19,9 @@
 #include <unistd.h>
 
 #define TEST_TIMEOUT_US (20 * USEC_PER_SEC)
-#define GIB	    (1ULL << 30)
+#define GIB		(1ULL << 30)
 
-/* In the place of util/program.c. */
+/* Replaces the function in util/program.c. */
 int program_find_executable(const char *name, char ret[PATH_MAX])
 {
 	ssize_t n = readlink("/proc/self/exe", ret, PATH_MAX - 1);
@@ -28,7 +31,7 @@ int program_find_executable(const char *name, char ret[PATH_MAX])
 	return 0;
 }
 
-/* ---- the program ---- */
+/* ---- the fake helper ---- */
 
 static union {
 	uint8_t kind;
@@ -52,26 +55,30 @@ static struct volume_report report = {.kind = VOLUME_MESSAGE_REPORT,
 				      .in_sync = true,
 				      .percent = 100};
 
-/* All that it is told comes back in some way. */
+/* Reflects the content of each message in a reply, so that the tests can verify it. */
 static int run_fake_helper(void)
 {
 	while (recv(STDIN_FILENO, &received, sizeof received, 0) > 0) {
 		struct volume_done done = {.kind = VOLUME_MESSAGE_DONE};
 
 		if (received.kind == VOLUME_MESSAGE_SETTINGS && received.settings.n == 0) {
-			send_to_agent(&done, sizeof done); /* goodbye */
+			send_to_agent(&done, sizeof done); /* acknowledges the shutdown */
 		} else if (received.kind == VOLUME_MESSAGE_SETTINGS) {
 			report.id = received.settings.id;
 			report.bytes = received.settings.bytes;
 			report.pool_bytes = received.settings.replica[0].address.ss_family;
 			(void)snprintf(report.problem, sizeof report.problem, "%s%s %s %zu %s",
-				       received.settings.target_state == VOLUME_IN_USE ? "" : "deleted ",
-				       received.settings.replica[0].name, received.settings.replica[1].name,
+				       received.settings.target_state == VOLUME_IN_USE ? ""
+										       : "deleted ",
+				       received.settings.replica[0].name,
+				       received.settings.replica[1].name,
 				       strlen(received.settings.secret), received.settings.pool);
 			send_to_agent(&report, sizeof report);
 		} else if (received.kind == VOLUME_MESSAGE_PAIR) {
 			const struct volume_pair_report pair_report = {
-				.kind = VOLUME_MESSAGE_PAIR_REPORT, .id = received.pair.id, .up = true};
+				.kind = VOLUME_MESSAGE_PAIR_REPORT,
+				.id = received.pair.id,
+				.up = true};
 
 			send_to_agent(&pair_report, sizeof pair_report);
 		} else if (received.kind == VOLUME_MESSAGE_COMMAND) {
@@ -171,7 +178,7 @@ TEST(helper_reports_reach_core_and_log, setup, teardown)
 	assert_null(volumes_get_report(f->volumes, 1));
 	assert_int_equal(f->w.events[0].id, EVENT_VOLUME_PROBLEM);
 	assert_int_equal(f->w.events[0].arg[0], 1);
-	/* It has grown, and is no longer wanted. */
+	/* The volume has grown and is marked as deleted. */
 	f->config.volumes[1].bytes = 2 * GIB;
 	f->config.volumes[1].deleted_s = 1;
 	volumes_reload(f->volumes);
@@ -179,10 +186,10 @@ TEST(helper_reports_reach_core_and_log, setup, teardown)
 	assert_string_equal(volumes_get_report(f->volumes, 3)->problem, "deleted n1 n2 32 pool");
 	assert_int_equal(f->w.events[1].id, EVENT_VOLUME_GROWN);
 	assert_int_equal(f->w.events[1].arg[1], 2 * GIB);
-	assert_int_equal(f->w.n_events, 2); /* another problem is not told so soon */
+	assert_int_equal(f->w.n_events, 2); /* a second problem is rate-limited */
 	later = volumes_deadline(f->volumes);
 	assert_true(ha_time_since(later, clock_boottime()) <= 60 * USEC_PER_SEC);
-	volumes_run_timers(f->volumes, later); /* but then, if it lasts; and once */
+	volumes_run_timers(f->volumes, later); /* it is logged later, once, if it persists */
 	volumes_run_timers(f->volumes, ha_time_add(later, 600 * USEC_PER_SEC));
 	assert_int_equal(f->w.n_events, 3);
 	assert_string_equal(f->w.events[2].text, "deleted n1 n2 32 pool");
@@ -221,7 +228,7 @@ TEST(request_results_and_helper_restart, setup, teardown)
 	expect_snapshot_result(f, "dies", "its process has ended");
 	assert_non_null(strstr(volumes_helper_error(f->volumes), "has ended"));
 	assert_int_equal(f->w.events[f->w.n_events - 1].id, EVENT_VOLUMES_ENDED);
-	/* The next one hears everything anew. */
+	/* The restarted helper receives all settings again. */
 	assert_int_equal(next_core_event(f).type, CORE_EVENT_VOLUME);
 	assert_string_equal(volumes_helper_error(f->volumes), "");
 }
@@ -237,7 +244,9 @@ static void send_pair_and_await_report(struct fixture *f)
 	assert_non_null(volumes_get_pair_report(f->volumes, 3));
 }
 
-/* Rule U17: the copy here goes to n3, and comes back. The program has forgotten it meanwhile. */
+/*
+ * The local replica moves to n3 and back. The helper has dropped its state for it in between (U17).
+ */
 TEST(replica_moves_away_and_back, setup, teardown)
 {
 	struct fixture *f = *state;
@@ -257,7 +266,7 @@ TEST(replica_moves_away_and_back, setup, teardown)
 	       ha_time_before(clock_boottime(), end))
 		run_loop_once(f);
 	assert_memory_equal(volumes_get_report(f->volumes, 3)->problem, "deleted n1 n2", 13);
-	assert_false(event_queue_pop(&f->w.queue, &item)); /* the core knows nothing of it */
+	assert_false(event_queue_pop(&f->w.queue, &item)); /* the core gets no event */
 	assert_null(volumes_get_pair_report(f->volumes, 3));
 	v->from = v->to = NULL;
 	volumes_reload(f->volumes);
@@ -268,7 +277,7 @@ TEST(replica_moves_away_and_back, setup, teardown)
 	send_pair_and_await_report(f);
 }
 
-/* Rule U9b: the last agent had gone to the second link, and DRBD is still connected there. */
+/* The previous agent had switched to the second link, and DRBD is still connected over it (U9b). */
 TEST(new_agent_keeps_current_link, setup, teardown)
 {
 	static const struct hb_keys keys = {.n = 1};

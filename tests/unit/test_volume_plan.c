@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What DRBD prints, in whole texts. Events and next steps: tests/stories/copy.story. */
+/*
+ * Tests parsing complete DRBD output. Single events and the resulting steps are tested in
+ * tests/stories/copy.story.
+ */
 #include "volume/plan.h"
 #include "tests/unit/test.h"
 
@@ -12,7 +15,7 @@ static struct drbd_state *find_drbd_device(uint32_t id, bool site, void *userdat
 	return id == 7 && !site ? userdata : NULL;
 }
 
-/* As the module 8.4.11 prints it. */
+/* The text is /proc/drbd as printed by version 8.4.11 of the module. */
 TEST(parse_proc_drbd_of_8_4)
 {
 	static const char text[] =
@@ -34,22 +37,26 @@ TEST(parse_proc_drbd_of_8_4)
 	assert_false(drbd_parse_proc_entry("\n7201: cs:StandAlone ro:Secondary", "7201", &d));
 	assert_memory_equal(&d, &none, sizeof d);
 	assert_true(drbd_parse_proc_entry(text, "7201", &d));
-	assert_true(d.up && !d.promoted && d.peer_promoted && !d.frozen && d.link == DRBD_CONNECTED);
+	assert_true(d.up && !d.promoted && d.peer_promoted && !d.frozen &&
+		    d.link == DRBD_CONNECTED);
 	assert_true(d.disk == DRBD_INCONSISTENT && d.peer_disk == DRBD_UP_TO_DATE);
 	assert_int_equal(d.resync, RESYNC_TARGET);
 	assert_true(drbd_parse_proc_entry(text, "7202", &d));
-	assert_true(d.up && !d.promoted && !d.peer_promoted && !d.frozen && d.link == DRBD_STANDALONE);
+	assert_true(d.up && !d.promoted && !d.peer_promoted && !d.frozen &&
+		    d.link == DRBD_STANDALONE);
 	assert_true(d.disk == DRBD_UP_TO_DATE && d.peer_disk == DRBD_DISK_UNKNOWN);
 	assert_int_equal(d.resync, RESYNC_OFF);
 	assert_true(drbd_parse_proc_entry(text, "7203", &d));
 	assert_true(d.promoted && d.frozen && d.link == DRBD_CONNECTING);
 	assert_true(drbd_parse_proc_entry(text, "7204", &d));
-	assert_true(d.promoted && !d.frozen && d.link == DRBD_CONNECTED && d.resync == RESYNC_ESTABLISHED);
-	assert_true(drbd_parse_proc_entry(text, "7205", &d)); /* a start may come just then (U11c) */
+	assert_true(d.promoted && !d.frozen && d.link == DRBD_CONNECTED &&
+		    d.resync == RESYNC_ESTABLISHED);
+	/* a start can coincide with this state (U11c) */
+	assert_true(drbd_parse_proc_entry(text, "7205", &d));
 	assert_true(d.link == DRBD_CONNECTED && d.resync == RESYNC_OTHER);
 }
 
-/* As `drbdsetup show` of 8.4 and 9 prints it. */
+/* The texts are the output of `drbdsetup show` in versions 8.4 and 9. */
 TEST(parse_addresses_from_drbdsetup_show)
 {
 	char old[] = "resource hf-7 {\n    options {\n    }\n    net {\n        cram-hmac-alg   \t"
@@ -76,7 +83,7 @@ TEST(parse_addresses_from_drbdsetup_show)
 	assert_true(!*path.local && !*path.remote);
 }
 
-/* ---- as real machines said it ---- */
+/* ---- output recorded on real machines ---- */
 
 static void format_drbd_state(const struct drbd_state *d, char text[static 96])
 {

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* When the agent's own watchdog is fed (rules W1 to W5), over a device that exists only here: it
- * counts, and says when it would have reset the machine. */
+/*
+ * Tests when the agent feeds its watchdog (W1 to W5), using a simulated device that tracks when it
+ * would have reset the machine.
+ */
 #include "agent/guard/watchdog_guard.h"
 #include "tests/unit/test.h"
 
@@ -21,14 +23,14 @@
 #define MINUTE (60 * SECOND)
 
 struct device {
-	/* how it is */
+	/* Configured behaviour. */
 	bool nowayout, pretimeout, has_governor;
-	int min_timeout_s, max_timeout_s, step_s; /* times that it takes; 0: any */
+	int min_timeout_s, max_timeout_s, step_s; /* supported timeouts; 0 for no restriction */
 	int open_error, set_error, feed_error;
-	uint64_t feed_takes_us; /* this process is not run between the clock and the feeding */
+	uint64_t feed_takes_us; /* scheduling delay between reading the clock and feeding */
 	bool shows_countdown, stuck;
-	int hardware_s; /* the timeout that it really applies; 0: the one that it reports */
-	/* what it does */
+	int hardware_s; /* the timeout really applied; 0 if as reported */
+	/* Current state. */
 	bool running;
 	int timeout_s, pretimeout_s;
 	uint64_t fed_us;
@@ -58,7 +60,7 @@ static int fake_open(const char *path, int flags)
 	(void)flags;
 	if (device.open_error)
 		return fail_with_errno(device.open_error);
-	if (!device.running) /* one that ticks goes on as it is: so does the kernel's */
+	if (!device.running) /* as in the kernel, opening does not feed a running device */
 		device.fed_us = now.us;
 	device.running = true;
 	if (!device.timeout_s)
@@ -78,7 +80,7 @@ static int fake_set_timeout(int want_s)
 		want_s++;
 	device.timeout_s = want_s;
 	device.set++;
-	device.fed_us = now.us; /* as the kernel does */
+	device.fed_us = now.us; /* in the kernel, setting the timeout also feeds */
 	return 0;
 }
 
@@ -167,7 +169,7 @@ static const struct watchdog_io io = {.open = fake_open,
 				      .close = fake_close,
 				      .attribute = fake_attribute};
 
-/* The machine would have been reset by now. */
+/* Returns whether the device would have reset the machine by now. */
 static bool would_have_reset(void)
 {
 	return device.running &&
@@ -192,7 +194,8 @@ static void open_watchdog(struct watchdog_policy *g, unsigned int timeout_s)
 	watchdog_policy_init(g, &w, &times, fake_clock);
 }
 
-static enum watchdog_change run_policy(struct watchdog_policy *g, bool progress, bool quiet, uint64_t lease_until_us)
+static enum watchdog_change run_policy(struct watchdog_policy *g, bool progress, bool quiet,
+				       uint64_t lease_until_us)
 {
 	const struct watchdog_input input = {
 		.progress = progress, .all_offline = quiet, .lease_until = {lease_until_us}};
@@ -223,7 +226,7 @@ static void expect_failure_at_third_feeding(struct watchdog_policy *g)
 	assert_int_equal(device.fed, fed + 4);
 }
 
-/* W6: the device's own countdown shows an ignored timeout, and a timer that does not run. */
+/* The device's countdown reveals an ignored timeout and a timer that is not running (W6). */
 TEST(broken_countdown_is_detected, setup)
 {
 	struct watchdog_policy g;
@@ -242,7 +245,7 @@ TEST(broken_countdown_is_detected, setup)
 	expect_failure_at_third_feeding(&g);
 }
 
-/* W2: by progress and a lease, a quarter of its time apart. */
+/* With progress and a valid lease, the device is fed every quarter of its timeout (W2). */
 TEST(fed_every_quarter_timeout, setup)
 {
 	struct watchdog_policy g;
@@ -269,7 +272,7 @@ TEST(fed_every_quarter_timeout, setup)
 	}
 	assert_int_equal(device.fed, 11);
 	assert_int_equal(device.set, 1);
-	assert_int_equal(device.n, 0); /* it is never written to before its end */
+	assert_int_equal(device.n, 0); /* nothing is written before the close */
 }
 
 TEST(not_fed_without_progress, setup)
@@ -287,7 +290,10 @@ TEST(not_fed_without_progress, setup)
 	assert_int_equal(device.fed, 0);
 }
 
-/* Said once, until everything is OFFLINE, or was between two looks: a lease begins then (L8). */
+/*
+ * Stopping to feed is reported once. Feeding resumes when everything is OFFLINE, or when a new
+ * lease shows that it was OFFLINE between two checks (L8).
+ */
 TEST(not_fed_without_lease, setup)
 {
 	struct watchdog_policy g;
@@ -326,8 +332,10 @@ TEST(not_fed_without_lease, setup)
 	assert_true(would_have_reset());
 }
 
-/* The clock was looked at, then this process was not run: what it fed then was not its to feed.
- * The device gets what was left, to the second. */
+/*
+ * The process is descheduled after reading the clock, and feeds the device when it is no longer
+ * allowed to. The timeout is then cut to the time that was left, in whole seconds.
+ */
 TEST(late_feeding_shortens_timeout, setup)
 {
 	struct watchdog_policy g;
@@ -347,20 +355,20 @@ TEST(late_feeding_shortens_timeout, setup)
 	advance_clock(3 * SECOND);
 	device.feed_takes_us = 6 * SECOND + SECOND / 2;
 	assert_int_equal(run_policy(&g, true, false, now.us + SECOND), WATCHDOG_EXPIRING);
-	assert_int_equal(device.timeout_s, 1); /* it does not count less */
+	assert_int_equal(device.timeout_s, 1); /* the minimum timeout */
 
-	/* with everything OFFLINE nothing was too late; and then it has its time again */
+	/* Once everything is OFFLINE, feeding is safe again and the full timeout is restored. */
 	device.feed_takes_us = 0;
 	assert_int_equal(run_policy(&g, true, true, 0), WATCHDOG_FED_AGAIN);
 	assert_int_equal(device.timeout_s, 10);
 
-	/* a new lease ends the silence, but is over as well by the time of the feeding */
+	/* A new lease allows feeding again, but it too has expired by the time of the feeding. */
 	assert_int_equal(run_policy(&g, true, false, now.us), WATCHDOG_EXPIRING);
 	device.feed_takes_us = 2 * SECOND;
 	assert_int_equal(run_policy(&g, true, false, now.us + SECOND), WATCHDOG_EXPIRING);
 }
 
-/* W1, W3: what it really takes counts. */
+/* The timeout that the device actually accepts is the one that counts (W1, W3). */
 TEST(actual_timeout_is_validated, setup)
 {
 	const struct watchdog_times times = {.timeout_s = 5, .max_s = 6};
@@ -372,7 +380,7 @@ TEST(actual_timeout_is_validated, setup)
 	assert_int_equal(watchdog_open(&io, "/dev/watchdog9", times, &w, error), 0);
 	assert_int_equal(w.timeout_s, 6);
 	assert_string_equal(w.identity, "a test's");
-	/* and is fed like any other */
+	/* A device with a rounded timeout is fed normally. */
 	watchdog_policy_init(&g, &w, &times, fake_clock);
 	for (int i = 0; i < 20; i++) {
 		advance_clock(SECOND);
@@ -396,7 +404,7 @@ TEST(actual_timeout_is_validated, setup)
 	assert_int_equal(watchdog_open(&io, "/dev/watchdog9", times, &w, error), -EBUSY);
 }
 
-/* One that ticks is not fed by being taken over. */
+/* Opening a device that is already running does not feed it. */
 TEST(opening_running_device_does_not_feed, setup)
 {
 	struct watchdog_policy g;
@@ -407,12 +415,13 @@ TEST(opening_running_device_does_not_feed, setup)
 	open_watchdog(&g, 5);
 	assert_int_equal(device.set + device.fed, 0);
 	assert_int_equal(device.fed_us, now.us - 4 * SECOND);
-	assert_int_equal(run_policy(&g, true, false, 0), WATCHDOG_EXPIRING); /* leftovers */
+	/* orphaned resources, and no lease */
+	assert_int_equal(run_policy(&g, true, false, 0), WATCHDOG_EXPIRING);
 	advance_clock(SECOND);
 	assert_true(would_have_reset());
 }
 
-/* By its descriptor: not even its time is touched before it may be fed. */
+/* A device adopted by its descriptor keeps even its timeout until it may be fed. */
 TEST(adopted_device_is_untouched_until_fed, setup)
 {
 	struct watchdog_times times = {.timeout_s = 5, .max_s = 5};
@@ -432,7 +441,7 @@ TEST(adopted_device_is_untouched_until_fed, setup)
 	assert_int_equal(device.fed, 0);
 	assert_int_equal(device.timeout_s, 5);
 	assert_int_equal(watchdog_policy_deadline(&g).us, now.us + 5 * SECOND / 4);
-	/* nobody wants it any more: it goes when nothing can be lost */
+	/* A watchdog that is no longer configured is disarmed once that is safe. */
 	g.unwanted = true;
 	advance_clock(2 * SECOND);
 	assert_int_equal(run_policy(&g, true, false, now.us + 1), WATCHDOG_UNCHANGED);
@@ -444,7 +453,7 @@ TEST(adopted_device_is_untouched_until_fed, setup)
 	assert_int_equal(watchdog_policy_deadline(&g).us, HA_TIME_NEVER.us);
 }
 
-/* A device that fails is said once, and tried again sooner than it barks. */
+/* A feed error is reported once, and the feeding is retried before the timeout expires. */
 TEST(feed_error_is_reported_and_retried, setup)
 {
 	struct watchdog_policy g;
@@ -465,7 +474,7 @@ TEST(feed_error_is_reported_and_retried, setup)
 	assert_false(would_have_reset());
 }
 
-/* W4 */
+/* Closing disarms the device with the magic character, unless it has nowayout (W4). */
 TEST(close_disarms_unless_nowayout, setup)
 {
 	struct watchdog_policy g;
@@ -484,7 +493,7 @@ TEST(close_disarms_unless_nowayout, setup)
 	assert_true(device.running);
 }
 
-/* W5 */
+/* A requested reset sets the shortest timeout and stops feeding (W5). */
 TEST(reset_sets_shortest_timeout, setup)
 {
 	struct watchdog_policy g;
@@ -499,7 +508,7 @@ TEST(reset_sets_shortest_timeout, setup)
 	assert_true(would_have_reset());
 	assert_int_equal(device.fed, 0);
 
-	/* never later than without */
+	/* The request must never delay a reset that is due sooner anyway. */
 	(void)setup(NULL);
 	device.min_timeout_s = 3;
 	open_watchdog(&g, 10);
@@ -544,7 +553,7 @@ TEST(panic_needs_pretimeout_governor, setup)
 	assert_int_equal(device.fed, 0);
 }
 
-/* Another process has it: found by what it has open, not by a name that it may have had. */
+/* The process that holds the device is found by its open files, not by its name. */
 TEST(finds_process_holding_device, setup)
 {
 	char path[] = "/tmp/holdfast-watchdog-XXXXXX", holder[48] = "", expected[48];

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* A watchdog device that exists only here, as userspace feeds it. */
+/* Tests the watchdog device functions that the userspace monitor uses, with a simulated device. */
 #include "util/watchdog.h"
 #include "tests/unit/test.h"
 
@@ -11,11 +11,11 @@
 
 struct device {
 	int open_error;
-	bool not_a_watchdog;     /* not a watchdog */
-	bool no_magic; /* cannot be stopped */
-	int max_timeout_s;    /* longest time it takes; 0: any */
+	bool not_a_watchdog;
+	bool no_magic;	   /* no magic close, so it cannot be stopped */
+	int max_timeout_s; /* 0 for no limit */
 	int set_error, feed_error;
-	/* what was done to it */
+	/* Recorded calls. */
 	int timeout_s;
 	unsigned int opened, closed, fed;
 	char written[16];
@@ -100,7 +100,8 @@ static const struct watchdog_io io = {.open = fake_open,
 				      .close = fake_close,
 				      .attribute = no_attribute};
 
-static int open_fake_watchdog(unsigned int timeout_s, unsigned int least_s, struct watchdog *ret, char *error)
+static int open_fake_watchdog(unsigned int timeout_s, unsigned int least_s, struct watchdog *ret,
+			      char *error)
 {
 	const struct watchdog_times times = {.timeout_s = timeout_s, .min_s = least_s};
 
@@ -123,11 +124,11 @@ TEST(open_feed_and_close, setup)
 	assert_int_equal(device.timeout_s, 60);
 	assert_int_equal(watchdog_feed(&w), 0);
 	assert_int_equal(device.fed, 1);
-	assert_int_equal(device.n, 0); /* it is never written to before its end */
-	/* the ratio changes the time, back and forth */
+	assert_int_equal(device.n, 0); /* nothing is written before the close */
+	/* The timeout ratio can change the timeout in both directions. */
 	assert_int_equal(watchdog_set_timeout(&w, 120), 0);
 	assert_int_equal(device.timeout_s, 120);
-	device.set_error = EIO; /* not asked for when nothing has changed */
+	device.set_error = EIO; /* an unchanged timeout causes no ioctl */
 	assert_int_equal(watchdog_set_timeout(&w, 120), 0);
 	assert_int_equal(watchdog_set_timeout(&w, 60), -EIO);
 	device.feed_error = EIO;
@@ -151,13 +152,15 @@ TEST(open_errors, setup)
 	device = (struct device){.not_a_watchdog = true};
 	assert_int_equal(open_fake_watchdog(60, 4, &w, error), -ENOTTY);
 	assert_string_equal(error, "/dev/watchdog9 is not a watchdog");
-	/* whatever it is, nothing was written to it */
+	/* Nothing was written to the unknown device. */
 	assert_true(device.closed == 1 && device.n == 0);
 	assert_int_equal(w.fd, 7);
 }
 
-/* A device that cannot wait from one good check to the next would reset a machine that is well:
- * it is told to stop again. */
+/*
+ * A device whose timeout cannot span the time between two good checks would reset a healthy
+ * machine, so it is disarmed again.
+ */
 TEST(unsupported_timeout, setup)
 {
 	struct watchdog w;
@@ -168,11 +171,11 @@ TEST(unsupported_timeout, setup)
 	assert_string_equal(error, "/dev/watchdog9 takes 16 s at most, 61 s are needed");
 	assert_string_equal(device.written, "V");
 	assert_int_equal(device.closed, 1);
-	/* shorter than asked for, but long enough */
+	/* A timeout shorter than requested is accepted if it is long enough. */
 	device = (struct device){.max_timeout_s = 16};
 	assert_int_equal(open_fake_watchdog(300, 4, &w, error), 0);
 	assert_int_equal(w.timeout_s, 16);
-	device.set_error = EIO; /* not asked for again and again */
+	device.set_error = EIO; /* the same request is not repeated */
 	assert_int_equal(watchdog_set_timeout(&w, 300), 0);
 	device = (struct device){.set_error = EOPNOTSUPP};
 	assert_int_equal(open_fake_watchdog(300, 4, &w, error), -EOPNOTSUPP);

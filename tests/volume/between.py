@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The resource of a pair of volumes between two sites, for the stand-in: its other side is reached by TCP, as DRBD reaches it.
+"""The fake DRBD resource that replicates a volume between two sites.
 
-So holdfast-site can carry it. Both sides call; of two connections the one counts that was opened by the side with the higher number,
-which also decides who overwrites whom. Messages are lines of JSON; data follow theirs.
+Like real DRBD it connects over TCP, so holdfast-site can proxy it. Both sides connect. The
+connection opened by the side with the higher random number is kept, and that side also decides the
+direction of the resync. Each message is a line of JSON, optionally followed by data.
 """
 import contextlib
 import ctypes
@@ -24,7 +25,7 @@ CLONE_NEWNET = 0x40000000
 
 
 def socket_in_namespace(namespace):
-    """In the network namespace of that name."""
+    """Creates a socket in the named network namespace."""
     if not namespace:
         return socket.socket()
     libc = ctypes.CDLL(None, use_errno=True)
@@ -43,7 +44,7 @@ def parse_address(address):
 
 
 class PeerConnection:
-    """One connection, with a thread for what goes."""
+    """A connection with its own sender thread."""
 
     def __init__(self, connection):
         self.connection, self.input = connection, connection.makefile('rb')
@@ -60,7 +61,7 @@ class PeerConnection:
             self.connection.shutdown(socket.SHUT_RDWR)
 
     def close(self):
-        """What was put before still goes."""
+        """Closes the connection after all queued messages have been sent."""
         self.out.put(b'')
 
     def messages(self):
@@ -69,7 +70,9 @@ class PeerConnection:
                 yield json.loads(line)
 
     def settle(self, limit):
-        """The other side has all that was put."""
+        """Waits up to `limit` seconds until the peer has received all queued messages. Returns
+        whether it has.
+        """
         number, done = random.getrandbits(62), threading.Event()
         self.acks[number] = done
         self.put(settle=number)
@@ -82,9 +85,10 @@ class SiteResource(Resource):
         self.wire, self.seeks, self.severed = None, False, False
         self.number = random.getrandbits(62)
         self.secret, self.discard = '', False
-        self.theirs, self.written = [], 0  # checksums of their blocks; time of ours that were sent
+        # checksums of the peer's blocks; modification time of our data when it was last sent
+        self.theirs, self.written = [], 0
 
-    # ---- the connection ----
+    # ---- connection ----
     def place(self, far):
         return ('127.0.0.1', self.node.ports[far]) if self.node.ports else parse_address(self.there if far else self.here)
 
@@ -101,7 +105,7 @@ class SiteResource(Resource):
         with socket_in_namespace(self.node.netns) as listener:
             listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
             while self.is_up():
-                try:  # who had the port before is about to leave it
+                try:  # the previous owner of the port is about to release it
                     listener.bind(here)
                     break
                 except OSError:
@@ -154,7 +158,9 @@ class SiteResource(Resource):
             self.begin(wire, way)
 
     def judge(self):
-        """Above 0: ours are the data that count."""
+        """Returns the resync direction as compare() does. A positive value makes this side the
+        source.
+        """
         with self.kernel.lock:
             other = self.other
             if not other or not self.disk:
@@ -168,7 +174,7 @@ class SiteResource(Resource):
             target = self.role if way < 0 else other.role if 0 < way < 100 else ''
             return 1000 if target == 'Primary' or self.role == other.role == 'Primary' else way
 
-    # ---- both are the same, or one overwrites the other ----
+    # ---- resync ----
     def begin(self, wire, way):
         if way < 0 and abs(way) < 100:
             self.node.helper('before-resync-target', f'minor-{self.minor}')
@@ -197,7 +203,7 @@ class SiteResource(Resource):
             threading.Thread(target=self.follow, args=(self.wire,), daemon=True).start()
 
     def copy(self, wire):
-        """The other side waits for our data."""
+        """Resynchronizes the peer, which is waiting for our data."""
         with self.kernel.lock:
             if self.wire is not wire:
                 return
@@ -220,7 +226,7 @@ class SiteResource(Resource):
                 self.agree()
 
     def follow(self, wire):
-        """What is written is soon there."""
+        """Sends new writes to the peer periodically while this side is primary."""
         while self.wire is wire and self.role == 'Primary':
             with self.kernel.lock:
                 self.push()
@@ -245,7 +251,7 @@ class SiteResource(Resource):
                     packed = zlib.compress(data, 1)
                     self.wire.put(packed, at=at, bytes=len(packed))
 
-    # ---- what comes ----
+    # ---- incoming messages ----
     def listen(self, wire):
         for m in wire.messages():
             data = wire.input.read(m['bytes']) if 'bytes' in m else b''
@@ -289,7 +295,7 @@ class SiteResource(Resource):
         if self.wire and self.disk:
             self.wire.put(role=self.role, state=self.state, room=self.disk.usable())
 
-    # ---- the end of it ----
+    # ---- disconnection ----
     def lose(self, link='Connecting'):
         was, self.wire = self.wire, None
         if was:
@@ -318,7 +324,7 @@ class SiteResource(Resource):
         del self.node.resources[self.name]
 
     def sever(self):
-        """holdfast-site carries it no more."""
+        """Simulates that holdfast-site no longer proxies the connection."""
         with self.kernel.lock:
             self.severed = True
             self.lose()
@@ -361,7 +367,7 @@ class SiteResource(Resource):
         self.tell()
 
     def grow(self):
-        """The metadata move to the new end."""
+        """Moves the metadata to the new end of the device."""
         old, size = self.disk, self.node.tops[self.disk.top]['size']
         if size != old.size:
             del old.lower.uppers[old.size]

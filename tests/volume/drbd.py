@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What DRBD knows of a copy, for the stand-in: its numbers, its disk, and a resource that has it. The rules are those of the kernel's source."""
+"""The fake DRBD's model of a replica: its generation UUIDs, its disk and its resource. The rules
+follow the kernel source.
+"""
 import copy
 import os
 import random
@@ -15,7 +17,7 @@ def random_uuid():
 
 
 class CommandFailed(Exception):
-    """A command that fails: exit status, and what it says."""
+    """A failed command, with its exit status and error message."""
 
     def __init__(self, status, text):
         super().__init__(text)
@@ -23,7 +25,7 @@ class CommandFailed(Exception):
 
 
 class Metadata:
-    """At the end of a disk."""
+    """DRBD's metadata at the end of a disk."""
 
     def __init__(self, path, size):
         self.path, self.size = path, size
@@ -35,7 +37,7 @@ class Metadata:
         self.consistent = self.newest = self.peer_old = self.crashed = False
 
     def new_uuid(self):
-        """It goes on without the other copy."""
+        """Starts a new data generation, because this replica continues without its peer."""
         if not self.bitmap:
             self.bitmap = self.current
         else:
@@ -46,23 +48,25 @@ class Metadata:
         return {'current': self.current, 'bitmap': self.bitmap, 'history': self.history, 'crashed': self.crashed}
 
     def usable(self):
-        """What DRBD leaves for data."""
+        """Returns the size in bytes that remains for data after DRBD's metadata."""
         return (self.size // 512 - -(-self.size // 512 // (1 << 18)) * 8 - 72) * 512
 
 
 class UpperMetadata(Metadata):
-    """Those of the resource between sites. They are on a replicated volume, and copied with it."""
+    """The metadata of the resource between sites. It is stored on a replicated volume and
+    replicated with it.
+    """
     lower = top = None
 
 
 class Volume(Metadata):
-    """A logical volume, with the metadata that DRBD has on it."""
+    """A logical volume with its DRBD metadata."""
 
     def __init__(self, path, size, tags=(), origin=None):
         super().__init__(path, size)
         self.tags, self.origin = set(tags), origin
         self.time = int(time.time())
-        self.uppers = {}  # by the size of their disk
+        self.uppers = {}  # metadata of the upper layer, by the size of its disk
         os.makedirs(os.path.dirname(path), exist_ok=True)
         with open(path, 'ab') as f:
             f.truncate(size)
@@ -79,7 +83,11 @@ class Volume(Metadata):
 
 
 def compare_uuids(a, b, a_primary, b_primary):
-    """Who overwrites whom: above 0: `a` is the source; 2: all of it; 100: a split; 1000: unrelated."""
+    """Compares the generation UUIDs of two replicas and returns the resync direction.
+
+    Positive means that `a` is the source, negative `b`, and 0 that they are equal. The magnitude 2
+    requires a full resync. 100 is a split brain, and 1000 means unrelated data.
+    """
     if a.current == b.current == JUST_CREATED:
         return 0
     if JUST_CREATED in (a.current, b.current):
@@ -108,23 +116,24 @@ def compare_uuids(a, b, a_primary, b_primary):
 class Resource:
     def __init__(self, kernel, node, name):
         self.kernel, self.node, self.name = kernel, node, name
-        self.minor = self.disk = None   # its device; a Volume
+        self.minor = self.disk = None   # device minor number; backing Volume
         self.state = 'Diskless'
         self.role, self.frozen, self.opened = 'Secondary', False, 0
         self.link = 'StandAlone'
-        self.here = self.there = self.other = None  # addresses; the Resource that it is connected to
+        # local and remote address; the connected peer Resource
+        self.here = self.there = self.other = None
         self.secret = ''
         self.other_state, self.resync, self.left = 'DUnknown', 'Off', 0
         self.new_uuid_due = False
-        self.marked = 0  # KiB that were written here alone, though its numbers do not say so (rule U11c)
-        self.waits = False  # between sites: writes wait when it is cut
-        self.peer = False  # 9: it knows the other node
+        self.marked = 0  # KiB written only here, although the UUIDs do not show it (rule U11c)
+        self.waits = False  # between sites: suspend writes when the connection is lost
+        self.peer = False  # DRBD 9: the peer has been configured
         self.size = 0
         self.lines = {}
 
-    # ---- what is told ----
+    # ---- events ----
     def objects(self):
-        """key -> fields, as events2 prints them."""
+        """Maps each object to its fields, as `drbdsetup events2` prints them."""
         nine = self.kernel.nine
         peer = f'name:{self.name} peer-node-id:{1 if nine else 0} conn-name:{"other" if nine else "peer"}'
         out = {f'resource name:{self.name}': [('role', self.role), ('suspended', 'fencing' if self.frozen else 'no')]}
@@ -139,7 +148,7 @@ class Resource:
         return out
 
     def tell(self):
-        """Changes since the last time."""
+        """Emits events for the changes since the last call."""
         new = self.objects() if self.name in self.node.resources else {}
         for key in reversed([k for k in self.lines if k not in new]):
             self.node.event(self.name, f'destroy {key.rpartition(" minor:")[0] if key.startswith("device") else key}')
@@ -147,14 +156,14 @@ class Resource:
             old = self.lines.get(key)
             changed = [f for f in fields if not old or f not in old]
             if [k for k, _ in changed] == ['size'] and not self.kernel.nine:
-                continue  # 8.4 has no event for that
+                continue  # DRBD 8.4 has no event for a size change
             if changed:
                 self.node.event(self.name, f'{"change" if old else "create"} {key} ' + ' '.join(f'{k}:{v}' for k, v in changed))
         self.lines = new
 
-    # ---- the connection ----
+    # ---- connection ----
     def lose(self, link='Connecting'):
-        """The other copy is not there any more."""
+        """Handles the loss of the connection to the peer."""
         was, old = self.other, self.other_state in ('Inconsistent', 'Outdated')
         if was and self.resync == 'Established':
             self.kernel.replicate(self if self.role == 'Primary' else was)
@@ -167,7 +176,9 @@ class Resource:
         self.tell()
 
     def receive_late_peer_state(self):
-        """What the other copy said of itself when they met comes only now. It gets no writes from here any more."""
+        """Simulates that the peer's disk state from the handshake arrives late. The peer then
+        receives no more writes.
+        """
         self.other_state = 'Inconsistent'
         self.tell()
 
@@ -179,7 +190,7 @@ class Resource:
                 self.thaw()
 
     def thaw(self):
-        """Waiting writes are acknowledged, though the other copy has them not."""
+        """Acknowledges the suspended writes although the peer does not have them."""
         if self.new_uuid_due and self.disk and self.state not in ('Diskless', 'Failed'):
             self.disk.new_uuid()
         self.frozen = self.new_uuid_due = False
@@ -230,7 +241,9 @@ class Resource:
             self.agree(other)
 
     def agree(self, other):
-        """No difference. Whoever was frozen alone does not trust one that was attached anew."""
+        """Completes a connection without resync. A suspended primary does not trust a reattached
+        peer, and reconnects.
+        """
         for r, o in ((self, other), (other, self)):
             if r.frozen and o.state == 'Consistent':
                 r.thaw()
@@ -361,7 +374,7 @@ class Resource:
         self.tell()
 
     def vanish(self):
-        """Its node loses its power."""
+        """Simulates a power loss of the node."""
         if self.role == 'Primary' and self.resync == 'Established':
             self.kernel.replicate(self)
         other, self.other = self.other, None

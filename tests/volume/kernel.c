@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Linked into holdfast-volume: where the stand-in plays DRBD, generic netlink leads to it
- * (netlink.py), and not to the kernel. */
+/*
+ * Linked into holdfast-volume for tests with the fake DRBD. It redirects generic netlink sockets
+ * from the kernel to that fake (netlink.py).
+ */
 #include <linux/netlink.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
@@ -10,7 +12,7 @@
 int socket(int domain, int type, int protocol)
 {
 	static const struct sockaddr_un fake_address = {.sun_family = AF_UNIX,
-						   .sun_path = "/sys/module/drbd/netlink"};
+							.sun_path = "/sys/module/drbd/netlink"};
 	int fd;
 
 	if (domain != AF_NETLINK || protocol != NETLINK_GENERIC)

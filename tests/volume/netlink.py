@@ -1,21 +1,25 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""DRBD's generic netlink, for the stand-in: messages as linux/drbd_genl.h has them become commands of drbdsetup, and their end an answer."""
+"""DRBD's generic netlink interface for the fake DRBD.
+
+Messages in the format of linux/drbd_genl.h are translated into drbdsetup commands, and their result
+into a reply.
+"""
 import contextlib
 import re
 import socket
 import struct
 import threading
 
-CONTROL, DRBD, ERROR = 16, 31, 2  # types of messages
+CONTROL, DRBD, ERROR = 16, 31, 2  # message types
 GOOD, INVALID = 101, 162
-# by command: its name; by part and attribute: what it says
+# Names of the commands, and of the text and numeric network options, by their netlink numbers.
 COMMANDS = {10: 'connect', 29: 'net-options'}
 TEXTS = {1: 'shared-secret', 2: 'cram-hmac-alg'}
 NUMBERS = {7: 'connect-int', 8: 'timeout', 9: 'ping-int', 10: 'ping-timeout', 13: 'ko-count'}
 
 
 def attributes(data):
-    """By their types, without the flags that these may have."""
+    """Parses netlink attributes into a dictionary by type, with the flag bits masked off."""
     found = {}
     while data:
         n, kind = struct.unpack_from('=HH', data)
@@ -47,7 +51,7 @@ def address(data):
 
 
 def to_drbdsetup_args(command, data, nine):
-    """What drbdsetup would be told."""
+    """Returns the drbdsetup arguments that are equivalent to a request."""
     if struct.unpack_from('=I', data)[0] != 0xffffffff:
         raise ValueError('a device, where a connection is meant')
     parts = attributes(data[8:])
@@ -73,7 +77,9 @@ def message(kind, data):
 
 
 def handle_request(data, run, nine):
-    """`run`: does a command; its exit status, and what it says."""
+    """Returns the reply to a request. `run` executes a command and returns its exit status and
+    output.
+    """
     length, kind, flags = struct.unpack_from('=IHH', data)
     command = data[16]
     if length != len(data) or not flags & 1:
@@ -90,7 +96,7 @@ def handle_request(data, run, nine):
 
 
 def serve(path, run, nine):
-    """At a socket of this path, for as long as that is open."""
+    """Serves requests on a Unix socket at `path` until the returned socket is closed."""
     def attend(connection):
         with connection, contextlib.suppress(OSError):
             while data := connection.recv(65536):

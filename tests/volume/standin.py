@@ -1,9 +1,13 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A stand-in for DRBD (8.4 and 9), LVM and the device mapper on several nodes: the same commands, output and exit statuses.
+"""Fakes DRBD (8.4 and 9), LVM and the device mapper on several nodes, with the same commands,
+output and exit statuses.
 
-Its rules are those of the kernel's source: when writes are frozen, who may be promoted, who overwrites whom when two copies meet.
-Programs reach it through tests/volume/tool.c, and what is said to the kernel through kernel.c. The data of a copy are a file; what programs use is a loop device on it. They are
-copied to the other node at the moments that matter, so a write counts as replicated if the copies were in sync after it.
+The rules for suspending writes, for promotion and for the resync direction follow the kernel
+source. Commands reach the fake through tests/volume/tool.c, and kernel requests through kernel.c.
+
+The data of a replica is a file, which programs use through a loop device. The file is copied to the
+other node only at the moments that matter, so a write counts as replicated if the replicas were in
+sync after it.
 """
 import contextlib
 import glob
@@ -27,8 +31,12 @@ EXTENT = 4 << 20
 
 
 def lvm_reads_device(node, argv, *names):
-    """LVM reads a device that passes both filters; one that the command names takes the place of that in its files. A device passes
-    unless a name of it is rejected and none is accepted; for each name the first pattern that fits counts."""
+    """Returns whether LVM would read the device with these `names`.
+
+    A device must pass both filters, and a filter on the command line replaces the one in lvm.conf.
+    It passes unless one of its names is rejected and none is accepted. For each name the first
+    matching pattern decides.
+    """
     given = dict(re.findall(r'(\w*filter)=(\[.*?"\])', argv[argv.index('--config') + 1]))
     for text in (node.filters | given).values():
         patterns = re.findall(r'"([ar])\|(.*?)\|"', text)
@@ -46,19 +54,20 @@ def lvm_would_hang(node, argv):
 class Node:
     def __init__(self, kernel, name, netns=None):
         self.kernel, self.name, self.netns = kernel, name, netns
-        self.ports = None  # here and there, to reach another site without `holdfast-site`
+        self.ports = None  # local and remote port, to reach another site without `holdfast-site`
         self.folder = f'{kernel.folder}/{name}'
         self.volumes, self.resources, self.tops, self.listeners = {}, {}, {}, []
-        self.pools, self.pool_percent = {'pool'}, 12.5  # used
-        self.free = 512 << 20  # of the volume group
-        self.count, self.trouble = 0, None  # commands until now; (how, which of them)
-        self.disk_hangs = False  # /dev/sdx, which has nothing to do with volumes
-        self.filters = {}  # the administrator's, in lvm.conf
+        self.pools, self.pool_percent = {'pool'}, 12.5  # thin pools, and their usage in percent
+        self.free = 512 << 20  # free bytes in the volume group
+        # number of commands so far; fault to inject as (kind, command number)
+        self.count, self.trouble = 0, None
+        self.disk_hangs = False  # I/O to /dev/sdx hangs; that disk is unrelated to volumes
+        self.filters = {}  # the administrator's filters in lvm.conf
         self.group_fails = False  # LVM cannot read or lock the volume group
-        self.hangs = None  # a program that always does
+        self.hangs = None  # name of a program that always hangs
         self.hung = 0  # number of commands that have hung
-        self.waits = None  # a program that goes on only when this is None again
-        self.opened = set()  # logical volumes that somebody uses
+        self.waits = None  # name of a program that blocks until this is None again
+        self.opened = set()  # logical volumes that are in use
         self.log = []
         os.makedirs(f'{self.folder}/mapper')
         os.makedirs(f'{self.folder}/holdfast')
@@ -71,7 +80,7 @@ class Node:
         self.netlink = netlink.serve(f'{self.folder}/module/drbd/netlink', lambda argv: kernel.run(self, 'netlink', argv), kernel.nine)
 
     def mounts(self):
-        """Shell commands that let a process see the devices of this node, and find its programs."""
+        """Returns shell commands that give a process this node's devices and the fake programs."""
         return (f'mkdir -p /dev/mapper /dev/holdfast /dev/vg0; mount --bind {self.folder}/mapper /dev/mapper; mount --bind {self.folder}/vg0 /dev/vg0; '
                 f'mount --bind {self.folder}/holdfast /dev/holdfast; mount --bind {self.folder}/module /sys/module; '
                 f'mount --bind {self.kernel.program} {self.kernel.build}/bin/holdfast-volume; '
@@ -86,7 +95,9 @@ class Node:
                     self.listeners.remove((wanted, connection))
 
     def helper(self, what, argument):
-        """What the kernel has decided by others: the exit status; 0 if there is no such program."""
+        """Runs DRBD's usermode helper as the kernel would. Returns its exit status, or 0 if the
+        program is missing.
+        """
         with open(f'{self.folder}/module/drbd/parameters/usermode_helper', encoding='ascii') as f:
             program = f.read().strip()
         env = {'PATH': f'{self.kernel.folder}/bin:/usr/sbin:/usr/bin', 'STANDIN': self.kernel.path, 'STANDIN_NODE': self.name}
@@ -96,16 +107,16 @@ class Node:
         return 0
 
     def resource(self, name):
-        """By its name or the number of its device."""
+        """Finds a resource by its name or minor number."""
         for r in self.resources.values():
             if name in (r.name, r.minor):
                 return r
         raise CommandFailed(10, f'{name}: Failure: (158) Unknown resource')
 
     def power_off(self):
-        """And on again: what is on its disks stays."""
+        """Simulates a power cycle. Only the contents of the disks survive."""
         with self.kernel.lock:
-            for r in reversed(list(self.resources.values())):  # who stands on others goes first
+            for r in reversed(list(self.resources.values())):  # upper layers first
                 if r.role == 'Primary' and r.disk:
                     r.disk.crashed = True
                 r.vanish()
@@ -129,10 +140,10 @@ def send_output(connection, where, text):
 
 
 class FakeStorage:
-    """All nodes, and the links between them."""
+    """All fake nodes and the links between them."""
 
     def __init__(self, folder, names, version='8.4.11', build='build', loops=True, netns=None):
-        """`netns`: the network namespace of each node, for connections to another site."""
+        """`netns` maps each node to its network namespace, for connections to another site."""
         self.folder, self.version, self.nine, self.loops = folder, version, version.startswith('9'), loops
         self.path = f'{folder}/standin'
         self.lock = threading.RLock()
@@ -154,7 +165,7 @@ class FakeStorage:
         threading.Thread(target=self.accept, daemon=True).start()
 
     def make(self, name, *of):
-        """A program, if what it is made of is newer."""
+        """Builds a test program if it is older than its inputs, and returns its path."""
         made = f'{self.build}/test/{name}'
         if not os.path.exists(made) or any(os.path.getmtime(made) < os.path.getmtime(x) for x in of if x[0] != '-'):
             os.makedirs(os.path.dirname(made), exist_ok=True)
@@ -167,7 +178,8 @@ class FakeStorage:
             node.power_off()
             node.netlink.shutdown(socket.SHUT_RDWR)
             node.netlink.close()
-        self.server.shutdown(socket.SHUT_RDWR)  # else its thread would serve the next one that gets this descriptor
+        # otherwise the accept thread would serve the next socket that reuses this descriptor
+        self.server.shutdown(socket.SHUT_RDWR)
         self.server.close()
         self.closed.set()
 
@@ -184,7 +196,7 @@ class FakeStorage:
         return run
 
     def unlocked(self, act):
-        """While a helper runs, others go on."""
+        """Calls `act` without the lock, so that other commands can run while a helper does."""
         self.lock.release()
         try:
             return act()
@@ -195,7 +207,7 @@ class FakeStorage:
         return any(pair == frozenset((r.node.name, node)) and network in (r.here or '') for pair, network in self.cuts)
 
     def cut(self, a, b, network=''):
-        """All links between them, or that of the addresses with `network` in them."""
+        """Cuts all links between two nodes, or only the one whose addresses contain `network`."""
         with self.lock:
             self.cuts.add((frozenset((a, b)), network))
             for r in list(self.nodes[a].resources.values()):
@@ -211,7 +223,7 @@ class FakeStorage:
                 r.try_connect()
 
     def replicate(self, source):
-        """What is in the volume of one node is in that of the other, too."""
+        """Copies the volume's data from `source` to its peer."""
         target = source.other
         if target and not source.marked and source.disk and target.disk and os.path.exists(source.disk.path):
             for top in source.node.tops.values():
@@ -230,7 +242,8 @@ class FakeStorage:
             if end != '.':
                 return
             node = self.nodes[node]
-            if tool == 'drbdsetup-84' and not self.nine:  # the other one would do no more than begin it
+            # the real drbdsetup would only execute drbdsetup-84
+            if tool == 'drbdsetup-84' and not self.nine:
                 tool = 'drbdsetup'
             if tool == 'drbdsetup' and argv[0] == 'events2':
                 self.events(node, argv, connection)
@@ -333,7 +346,7 @@ class FakeStorage:
         r.here = r.there = None
 
     def show(self, r, *_):
-        """What it was told, in the language of its configuration."""
+        """Returns the resource's settings in the syntax of drbd.conf."""
         here, there = ((a or '').replace(':', ' ', 1) for a in (r.here, r.there))
         secret = f'    net {{\n        shared-secret   \t"{r.secret.partition("=")[2]}";\n    }}\n' if r.secret else ''
         if self.nine:
@@ -443,7 +456,7 @@ class FakeStorage:
 
     @staticmethod
     def dd(node, argv):
-        """A write that waits for the other site, or a snapshot that is restored."""
+        """Emulates a write that waits for the other site, or the restore of a snapshot."""
         words = dict(a.split('=', 1) for a in argv)
         r = node.resource(words['of'].removeprefix('/dev/drbd'))
         if words['if'] == words['of']:
@@ -466,7 +479,7 @@ class FakeStorage:
 
     @staticmethod
     def options(argv):
-        """Words, and options with their values."""
+        """Splits `argv` into positional arguments and a dictionary of options."""
         words, out, rest = [], {}, iter(argv)
         for a in rest:
             if a in ('--yes', '--noheadings', '--nosuffix', '--snapshot', '--ignoreactivationskip'):
@@ -547,7 +560,7 @@ class FakeStorage:
         os.unlink(self.volume(node, words[0]).path)
         del node.volumes[words[0]]
 
-    # ---- the device mapper ----
+    # ---- device mapper ----
     def dmsetup(self, node, argv):
         what, words = argv[0], [a for a in argv[1:] if not a.startswith('-')]
         if what == 'create':
@@ -588,7 +601,7 @@ class FakeStorage:
         if lower.role != 'Primary' or int(table.split()[1]) * 512 > lower.size:
             raise CommandFailed(1, f'device-mapper: reload ioctl on {name} failed: Wrong medium type\nCommand failed.')
         loop, size = None, int(table.split()[1]) * 512
-        if self.loops and lower.disk and '+' not in name:  # else only DRBD uses it
+        if self.loops and lower.disk and '+' not in name:  # otherwise only DRBD uses the device
             loop = loop_device.attach(lower.disk.path, '--sizelimit', str(size))
         os.symlink(loop or lower.disk.path, f'{node.folder}/mapper/{name}')
         lower.opened += 1
@@ -602,7 +615,7 @@ class FakeStorage:
 
     @staticmethod
     def users(loop):
-        """How often it is open, and mounted."""
+        """Counts the open descriptors and mounts of a loop device."""
         if not loop:
             return 0
         device, found = os.stat(loop).st_rdev, 0

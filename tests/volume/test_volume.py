@@ -54,7 +54,9 @@ def sites(version):
 
 
 def test_switchover(lab):
-    """Made, used on one node, then on the other with the same data; taken down in good order."""
+    """A volume is created, used on one node and then on the other with the same data, and shut down
+    gracefully.
+    """
     a, b = lab.up()
     assert a.run('find')[0] == 7, 'nobody uses it yet'
     a.start()
@@ -76,7 +78,9 @@ def test_switchover(lab):
 
 @pytest.mark.slow
 def test_settings_arrive_one_by_one(lab):
-    """Settings of several volumes come one by one: none of them is given up before the last one is there."""
+    """The settings of several volumes arrive one by one, and no volume is taken down before the
+    last has arrived.
+    """
     a, b = lab.up()
     a.start()
     for volumes in ((8, 7), (7, 8), (8, 7)):
@@ -90,7 +94,9 @@ def test_settings_arrive_one_by_one(lab):
 
 
 def test_link_loss(lab):
-    """Writes wait when the link is cut, until the row says that the other copy is old; then that is brought up to date."""
+    """After a link cut, writes block until the cluster has recorded the other replica as stale.
+    That replica is resynchronized later.
+    """
     a, b = lab.up()
     a.start()
     a.wait(promoted=1)
@@ -116,7 +122,9 @@ def test_link_loss(lab):
 
 
 def test_former_replica_returns(lab):
-    """A copy that was given to another node comes back: with new metadata, once for that move, also if it was never taken down."""
+    """A replica that was moved away and returns gets new metadata, exactly once per move, even if
+    it was never taken down.
+    """
     a, b = lab.up()
     a.start()
     a.wait(promoted=1)
@@ -130,13 +138,13 @@ def test_former_replica_returns(lab):
         if kept == KEPT:
             wait('it to be taken down', lambda: not b.resource())
             b.wait(copy=STALE)
-            a.wait(connected=0, frozen=0)  # it has left in good order
+            a.wait(connected=0, frozen=0)  # the peer has disconnected gracefully
         lab.write(a, b'newer %d' % moved)
         b.reports.clear()
         b.configure(moved=moved)
         wait('it to begin anew', lambda before=before: b.hear() and formatted() > before)
         b.wait(copy=CONSISTENT, in_sync=1)
-        copies = [r.copy for r in b.reports]  # the first may be from before that
+        copies = [r.copy for r in b.reports]  # the first report may predate the reconfiguration
         assert UNKNOWN in copies and CONSISTENT not in copies[copies.index(UNKNOWN):copies.index(INCONSISTENT)], \
             f'it was taken for whole: {copies}'
         b.configure(moved=moved)
@@ -150,7 +158,9 @@ def test_former_replica_returns(lab):
 
 
 def test_address_change(lab):
-    """The copies get other addresses while the volume is in use: DRBD is connected anew, and obeys when the other node is lost afterwards."""
+    """When the replicas get new addresses while the volume is in use, DRBD reconnects, and still
+    follows directives if the peer is then lost.
+    """
     a, b = lab.up()
     a.start()
     a.wait(promoted=1)
@@ -164,7 +174,9 @@ def test_address_change(lab):
     lab.write(a, b'written')
     a.end()
     a.allowed = {'link': 0}
-    a.watch(link=2)  # changed while nobody looked after it, and cut off at once: so by the addresses that DRBD has
+    # the link changed while no watch process ran, so the immediate disconnect must use DRBD's
+    # current addresses
+    a.watch(link=2)
     a.wait(connected=0)
     wait('the old link to be cut', lambda: a.resource().link == 'StandAlone')
     a.allow(link=1, go_on=1)
@@ -181,7 +193,7 @@ def test_address_change(lab):
 
 
 def test_outdated_directive_is_ignored(lab):
-    """A clearance for an older report is void."""
+    """A replica directive that refers to an older report is ignored."""
     a, _ = lab.up()
     a.start()
     a.wait(promoted=1)
@@ -195,7 +207,9 @@ def test_outdated_directive_is_ignored(lab):
 
 
 def test_lvm_skips_frozen_volume(lab):
-    """Rule U9c: LVM reads no volume whose writes wait, and does not begin to look at other disks then."""
+    """LVM does not read a volume whose writes are suspended, and starts no scan of other disks
+    meanwhile (rule U9c).
+    """
     a, _ = lab.up()
     a.start()
     a.wait(promoted=1)
@@ -221,7 +235,9 @@ def test_lvm_skips_frozen_volume(lab):
 
 
 def test_snapshot_in_use(lab):
-    """What LVM does not remove is not told as removed; what is gone already is."""
+    """A snapshot that LVM fails to remove is not reported as removed, but one that is already gone
+    is.
+    """
     a, _ = lab.up()
     assert a.order(MAKE_SNAPSHOT, 'monday')[0], 'no snapshot'
     a.node.opened.add('vg0/hf-7.monday')
@@ -236,7 +252,9 @@ def test_snapshot_in_use(lab):
 
 
 def test_missing_volume_group(lab):
-    """A volume that could never be made, since its volume group was misspelled, can be deleted."""
+    """A volume that could never be created, because its volume group was misspelled, can be
+    deleted.
+    """
     a = lab.agents['n1']
     a.watch(thin=False, group=b'vg9')
     wait('its problem', lambda: a.hear() and b'vg9' in a.report.problem)
@@ -245,7 +263,9 @@ def test_missing_volume_group(lab):
 
 
 def test_lvm_filters(lab):
-    """Rule U9c: LVM reads neither a disk that the administrator has filtered out, nor a volume whose writes wait."""
+    """LVM reads neither a disk that the administrator has filtered out nor a volume whose writes
+    are suspended (rule U9c).
+    """
     a, _ = lab.up()
     a.start()
     a.end()
@@ -261,7 +281,9 @@ def test_lvm_filters(lab):
 @pytest.mark.parametrize('thin, stops', [(True, False), (False, False), (True, True)],
                          ids=['thin', 'thick', 'thin-stopped'])
 def test_foreign_disk(lab, thin, stops):
-    """Rule U9c: LVM hangs at a disk that is none of ours when the other copy is lost. Writes go on, or the volume is let go, all the same."""
+    """If the peer is lost while LVM hangs on an unrelated disk, writes still resume or the volume
+    is still released (rule U9c).
+    """
     a, _ = lab.up(thin=thin)
     a.start()
     a.wait(promoted=1)
@@ -269,7 +291,7 @@ def test_foreign_disk(lab, thin, stops):
     a.node.disk_hangs = True
     a.node.log.clear()
     a.allowed = {'link': 1, 'go_on': not stops}
-    a.watch(thin=thin)  # a new one knows neither room nor size
+    a.watch(thin=thin)  # a new watch process must query LVM for the free space and the size
     wait('a look of LVM', lambda: a.hear() and any(words[0] in ('lvs', 'vgs') for words in a.node.log))
     lab.standin.cut('n1', 'n2')
     if stops:
@@ -281,7 +303,9 @@ def test_foreign_disk(lab, thin, stops):
 
 @pytest.mark.slow
 def test_unkillable_command(lab):
-    """Rule U9c: a program that waits for frozen writes cannot be killed. It keeps all from the volume but who lets the writes go on."""
+    """A command that is blocked by suspended writes cannot be killed. It locks out all operations
+    except the one that resumes writes (rule U9c).
+    """
     libc = ctypes.CDLL(None)
     a, _ = lab.up()
     a.start()
@@ -292,7 +316,8 @@ def test_unkillable_command(lab):
         wait('dmsetup', lambda: any(words[0] == 'dmsetup' for words in a.node.log))
         with open(f'/proc/{stop.pid}/task/{stop.pid}/children', encoding='ascii') as children:
             program = os.pidfd_open(int(children.read().split()[0]))
-        kept = libc.syscall(PIDFD_GETFD, program, 0, 0)  # its standard input, as if it lived on
+        # keep its stdin, which holds the lock, open as if the process had survived
+        kept = libc.syscall(PIDFD_GETFD, program, 0, 0)
         assert kept >= 0, 'cannot take over its lock'
         stop.kill()
     a.node.hangs = None
@@ -308,7 +333,9 @@ def test_unkillable_command(lab):
 
 @pytest.mark.parametrize('version, stale', [(DRBD_8, False), (DRBD_8, True), (DRBD_9, False)])
 def test_stale_peer_state_forces_resync(lab, stale):
-    """Rule U11c: two empty copies are declared complete, and then one hears that the other one is not. Else nothing is copied."""
+    """After two empty replicas are declared in sync, a full resync happens only if one then
+    receives a stale state of its peer (rule U11c).
+    """
     lab.standin.stale_state = stale
     a, b = lab.up()
     wait('both to be complete', lambda: a.hear() and b.hear() and a.resource().other_state == 'UpToDate' and a.report.in_sync)
@@ -318,7 +345,9 @@ def test_stale_peer_state_forces_resync(lab, stale):
 
 @drbd_8_only
 def test_stale_peer_is_resynced_before_promotion(lab):
-    """Rule U11c: nobody begins to write while DRBD would keep the writes from a copy that takes itself for complete."""
+    """The volume is not promoted while DRBD would withhold writes from a replica that considers
+    itself in sync (rule U11c).
+    """
     a, b = lab.up()
     a.end()
     lab.standin.resync_s = 1000
@@ -333,13 +362,16 @@ def test_stale_peer_is_resynced_before_promotion(lab):
 @pytest.mark.parametrize('resync, then', [('Established', 'back'), ('Established', 'away'),
                                           ('Established', 'stopped'), ('StartingSyncS', 'back')])
 def test_stale_peer_state_loses_no_write(lab, resync, then):
-    """Rule U11c: the late word comes while the volume is in use, and the link is lost before any step can run. No write is forgotten."""
+    """No write is lost if the stale peer state arrives while the volume is in use and the link
+    fails before any step can run (rule U11c).
+    """
     a, b = lab.up()
     a.start()
     a.wait(promoted=1)
     with open(f'{a.folder}/7.lock', 'w', encoding='ascii') as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)  # as a step that takes its time
-        a.resource().resync = resync  # StartingSyncS: a start has ordered it, and it has not begun
+        fcntl.flock(lock, fcntl.LOCK_EX)  # simulates a long-running step
+        # StartingSyncS: a start has requested the resync, which has not begun yet
+        a.resource().resync = resync
         lab.standin.locked(a.resource().receive_late_peer_state)()
         a.resource().marked = a.resource().left = 4
         lab.write(a, b'alone')
@@ -358,7 +390,7 @@ def test_stale_peer_state_loses_no_write(lab, resync, then):
             wait('the goodbye', lambda: a.hear() and 0 in a.done)
         else:
             a.wait(ahead=1)
-        a.end(kill=True)  # from now on DRBD has to remember it
+        a.end(kill=True)  # from now on only DRBD's metadata records the write
         lab.standin.mend('n1', 'n2')
         a.watch()
     a.wait(in_sync=1)
@@ -369,7 +401,9 @@ def test_stale_peer_state_loses_no_write(lab, resync, then):
 
 
 def test_takeover(lab):
-    """The owner loses its power: the other copy is promoted alone, once the row says so, and overwrites the first."""
+    """When the owner loses power, the other replica is promoted standalone once the cluster allows
+    it, and later overwrites the first.
+    """
     a, b = lab.up()
     a.start()
     a.wait(promoted=1)
@@ -394,7 +428,9 @@ def test_takeover(lab):
 
 
 def test_takeover_runs_minimal_commands(lab):
-    """While nobody is served nothing is done but what has to be, and nobody waits for udev. DRBD has not seen yet that the owner is gone."""
+    """A takeover runs only the essential commands and does not wait for udev, even if DRBD has not
+    yet noticed the owner's loss.
+    """
     a, b = lab.up()
     a.start()
     b.wait(there=1)
@@ -414,7 +450,11 @@ def test_takeover_runs_minimal_commands(lab):
 
 
 def test_standalone_writes_reported_after_restart(lab):
-    """Who went on alone and lost its power says so as soon as it has its copy: else the older one would be taken for as good."""
+    """A node that wrote standalone and then lost power reports that with its first report of the
+    replica.
+
+    Otherwise the older replica would be considered equally current.
+    """
     a, b = lab.up()
     a.start()
     a.wait(promoted=1)
@@ -434,7 +474,9 @@ def test_standalone_writes_reported_after_restart(lab):
 
 
 def test_isolated_owner_releases_its_device(lab):
-    """An owner that is frozen gives up its device with whoever waits in it, and becomes a copy like any other."""
+    """An owner with suspended writes kills the users of its device, releases it and becomes an
+    ordinary replica.
+    """
     a, b = lab.up()
     a.start()
     a.wait(promoted=1)
@@ -456,7 +498,7 @@ def test_isolated_owner_releases_its_device(lab):
 
 
 def test_resize(lab):
-    """Grows while it is in use; a copy that is made anew is filled from the other one."""
+    """A volume grows while it is in use, and a recreated replica is filled from the other one."""
     a, b = lab.up(thin=False)
     a.start()
     for agent in (a, b):
@@ -474,7 +516,7 @@ def test_resize(lab):
 
 
 def test_recreated_replicas_are_not_in_sync(lab):
-    """Two copies that are made anew are only complete if nobody ever used the volume."""
+    """Two recreated replicas count as in sync only if the volume was never used."""
     lab.allowed = {'link': 1, 'fresh': 0}
     for agent in lab.agents.values():
         agent.allowed = lab.allowed
@@ -488,7 +530,7 @@ def test_recreated_replicas_are_not_in_sync(lab):
 
 @pytest.mark.slow
 def test_snapshots(lab):
-    """Of both copies at one moment; purged with the volume."""
+    """Snapshots of both replicas are taken at the same moment, and are purged with the volume."""
     a, b = lab.up()
     a.start()
 
@@ -524,7 +566,8 @@ def test_snapshots(lab):
     assert 'moved meanwhile' in message, f'it is not said why writes cannot be held: {message}'
     os.rename(f'{a.node.folder}/moved', f'{a.node.folder}/mapper/holdfast-db')
     a.node.tops['holdfast-db']['suspended'] = True
-    with open(f'{a.folder}/7.hold', 'w', encoding='ascii'):  # who held them was killed
+    # simulates that the process that suspended the writes was killed
+    with open(f'{a.folder}/7.hold', 'w', encoding='ascii'):
         assert a.run('look')[0] == 0 and not a.node.tops['holdfast-db']['suspended'], \
             'writes wait for ever'
     a.stop()
@@ -538,7 +581,9 @@ def test_snapshots(lab):
 
 @pytest.mark.slow
 def test_snapshot_rollback(lab):
-    """The data of a snapshot are written back before anybody uses the volume, though who does it is killed; the other node has them, too."""
+    """A rollback completes before the volume is used, even if the watch process is killed, and
+    reaches the other node.
+    """
     a, b = lab.up()
     a.start()
     lab.write(a, b'old data')
@@ -573,7 +618,9 @@ def test_snapshot_rollback(lab):
 
 
 def test_split_brain(lab):
-    """Both were written without each other: told, and healed by the word of a person."""
+    """If both replicas were written independently, the split brain is reported, and resolved by the
+    administrator's command.
+    """
     a, b = lab.up()
     lab.standin.cut('n1', 'n2')
     for agent in (a, b):
@@ -599,7 +646,7 @@ def test_split_brain(lab):
 
 
 def test_new_watch_process_adopts_state(lab):
-    """The next process finds what the last one left, frozen or not."""
+    """A new watch process picks up the state that a killed one left, including suspended writes."""
     a, _ = lab.up()
     a.start()
     a.wait(promoted=1)
@@ -615,13 +662,15 @@ def test_new_watch_process_adopts_state(lab):
 # ---- two sites ----
 
 def test_site_switch(sites):
-    """A pair is put below a volume in use; its data reach the other site, and go on from there."""
+    """Site replication is inserted below a volume in use. The data reaches the other site, which
+    then takes over.
+    """
     a, b, c, d = sites
     a.start()
     c.start()
     a.lab.write(a, b'one')
     c.lab.write(c, b'else')
-    with open(f'{a.node.folder}/mapper/holdfast-db', 'rb'):  # somebody uses it
+    with open(f'{a.node.folder}/mapper/holdfast-db', 'rb'):  # keeps the volume in use
         for agent in (a, b):
             agent.pair(uuid=UUID, link=1)
         for agent in (c, d):
@@ -638,7 +687,7 @@ def test_site_switch(sites):
     d.start()
     b.wait_pair(connected=1, in_sync=1)
     b.lab.write(b, b'three')
-    for agent in (a, b):  # the volume is given to the other site
+    for agent in (a, b):  # hand the volume over to the other site
         agent.pair(serves=0)
     b.wait_pair(serves=0, in_sync=1, ahead=0)
     assert not b.is_device_available(), 'both can be used'
@@ -657,7 +706,9 @@ def test_site_switch(sites):
 
 @pytest.mark.slow
 def test_new_pairing_replaces_previous_one(sites):
-    """A pair follows another one of the same volume at once, under who uses it: nothing of the last one counts."""
+    """A new pairing can immediately replace the previous one while the volume is in use, and
+    inherits no state from it.
+    """
     a, b, c, d = sites
     a.start()
     c.start()
@@ -674,7 +725,9 @@ def test_new_pairing_replaces_previous_one(sites):
 
 @pytest.mark.slow
 def test_new_owner_takes_over_site_replication(sites):
-    """An owner that is cut off from the other node, and not from the other site, is followed there by the new one."""
+    """If the owner is cut off from its peer but not from the other site, the new owner takes over
+    the site replication.
+    """
     a, b, c, d = sites
     for agent in (a, b):
         agent.pair(uuid=UUID, link=1)
@@ -709,7 +762,8 @@ def test_new_owner_takes_over_site_replication(sites):
 
 @pytest.mark.slow
 def test_site_lost_during_resync(sites):
-    """The other site is lost while it brings this one up to date: the state before that is restored."""
+    """If the other site is lost during a resync of this one, the last consistent state is restored.
+    """
     a, b, c, d = sites
     for agent in (a, b):
         agent.pair(uuid=UUID, link=1)
@@ -741,7 +795,9 @@ def test_site_lost_during_resync(sites):
 
 @pytest.mark.slow
 def test_writes_wait_for_other_site(sites):
-    """Where people want it so writes wait while the other site cannot be reached, and nobody begins to write without it."""
+    """If so configured, writes block while the other site is unreachable, and the volume does not
+    start without it.
+    """
     a, b, c, d = sites
     for agent in (a, b):
         agent.pair(uuid=UUID, link=1, sync=1, wait=1)
@@ -757,7 +813,7 @@ def test_writes_wait_for_other_site(sites):
     assert b.run('start', limit=3)[0] is None, 'it begins without the other site'
     b.stop()
     for agent in (a, b):
-        agent.pair(link=0, wait=0)  # paused
+        agent.pair(link=0, wait=0)  # pause the replication
     b.start()
     b.wait_pair(serves=1, frozen=0, ahead=1)
 
@@ -765,7 +821,11 @@ def test_writes_wait_for_other_site(sites):
 @pytest.mark.parametrize('how', ['pause', 'stop'])
 @pytest.mark.slow
 def test_command_hangs_on_other_site(sites, how):
-    """Rule U9c: a program hangs in writes that wait for the other site. A pause and a stop end that wait; writes are not held meanwhile."""
+    """A pause or a stop ends the wait of a command that is blocked on writes to the other site
+    (rule U9c).
+
+    A request to hold writes is rejected meanwhile.
+    """
     a, b, c, d = sites
     for agent in (a, b):
         agent.pair(uuid=UUID, link=1, sync=1, wait=1)
@@ -779,9 +839,10 @@ def test_command_hangs_on_other_site(sites, how):
     a.wait_pair(connected=0, frozen=1)
     assert 'wait' in a.order(HOLD)[1], 'writes that wait are to be held'
     between = a.node.resources['hf-7-site']
-    wait('the pending steps', lambda: a.hear() and a.is_idle())  # else see the next test
+    # the next test covers the case in which steps are still pending
+    wait('the pending steps', lambda: a.hear() and a.is_idle())
     with open(f'{a.folder}/7.io-lock', 'w', encoding='ascii') as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)  # as dd has it until its write has ended
+        fcntl.flock(lock, fcntl.LOCK_EX)  # like dd, which holds the lock until its write completes
         if how == 'pause':
             a.pair(link=0, wait=0)
         else:
@@ -819,7 +880,9 @@ def test_pause_after_command_hung_before_site_loss(sites):
 
 @pytest.mark.slow
 def test_other_site_lost(sites):
-    """The other site takes over; the first one follows it if it has written nothing since, else only when a person says so."""
+    """The other site takes over. The first site becomes its replica automatically if it has not
+    written since, otherwise only on the administrator's command.
+    """
     a, b, c, d = sites
     for agent in (a, b):
         agent.pair(uuid=UUID, link=1)
@@ -849,7 +912,7 @@ def test_other_site_lost(sites):
     a.pair(link=1)
     for agent in (a, c):
         agent.wait_pair(in_sync=1)
-    for agent in (a, c):  # now both are written alone
+    for agent in (a, c):  # now write on both sites independently
         agent.pair(link=0)
     for agent in (a, c):
         agent.wait_pair(connected=0)
@@ -877,7 +940,11 @@ def test_other_site_lost(sites):
 
 @pytest.mark.slow
 def test_undetected_split_brain(sites):
-    """Cut off before it knew that its resync had ended, one site wrote on: DRBD takes it for an old copy of the other. It is kept."""
+    """Overwritten data is kept in a snapshot even if DRBD does not detect the split brain.
+
+    One site was disconnected before it learned that its resync had ended, and kept writing. DRBD
+    then mistakes it for a stale replica of the other site.
+    """
     a, b, c, d = sites
     a.start()
     for agent in (a, b):
@@ -904,12 +971,14 @@ def test_undetected_split_brain(sites):
     assert any('lost-' in name for name in a.node.volumes), 'what was overwritten is not kept'
 
 
-# ---- commands that fail ----
+# ---- failing commands ----
 
 @pytest.mark.parametrize('how', [
     'hang', *(pytest.param(how, marks=pytest.mark.slow) for how in ('fail', 'lost', 'late'))])
 def test_command_faults(lab, how):
-    """Each command of a start or stop fails, hangs, is late, or its answer is lost: what is said is always true."""
+    """The reported result of a start or stop is correct, whichever command fails, hangs, is late or
+    loses its reply.
+    """
     a, _ = lab.up()
     a.end()
     k, hit = 0, True
@@ -936,7 +1005,9 @@ def test_command_faults(lab, how):
 
 @pytest.mark.slow
 def test_interrupted_stop(lab):
-    """What a stop has done counts, also if its answer was lost; what it has left is done later, unless somebody has started it since."""
+    """The completed part of a stop counts even if a reply was lost. The rest is finished later,
+    unless the volume was started again.
+    """
     a, _ = lab.up()
     a.end()
     a.start()
@@ -954,7 +1025,7 @@ def test_interrupted_stop(lab):
         a.watch()
         if again:
             a.wait(promoted=1)
-            time.sleep(6)  # longer than it takes to be noticed
+            time.sleep(6)  # longer than the watch process needs to notice the unfinished stop
             assert a.is_device_available(), 'what was started again is given up'
             a.end()
             a.stop()

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* drbdsetup, drbdmeta, dmsetup and the programs of LVM, or dd with a device of DRBD, by the name
- * that it is started with: hands its arguments to the stand-in (standin.py), and what that answers
- * to whoever started it. */
+/*
+ * Replaces drbdsetup, drbdmeta, dmsetup, the LVM tools, and dd on a DRBD device, depending on the
+ * name under which it is run. It forwards its arguments to the fake DRBD (standin.py) and relays
+ * the output and exit status to its caller.
+ */
 #include <poll.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -19,8 +21,10 @@ static int report_broken_fake(const char *message)
 	return EXIT_BROKEN;
 }
 
-/* The node and each argument, with a NUL behind each; then a point: who is killed before has asked
- * for nothing. */
+/*
+ * Sends the node name and each argument, NUL-terminated, and then a dot. The fake ignores a request
+ * without the dot, whose sender was killed.
+ */
 static int send_arguments(int fd, int argc, char **argv)
 {
 	const char *node = getenv("STANDIN_NODE"), *name = strrchr(argv[0], '/');
@@ -36,8 +40,10 @@ static int send_arguments(int fd, int argc, char **argv)
 	return write(fd, ".", 1) < 0 ? -1 : shutdown(fd, SHUT_WR);
 }
 
-/* Blocks of text (1: for standard output, 2: for errors) with their length, and at last 0 and the
- * exit status. */
+/*
+ * The reply is a series of blocks: a descriptor (1 or 2), a length and text. It ends with a 0 and
+ * the exit status.
+ */
 int main(int argc, char **argv)
 {
 	struct sockaddr_un address = {.sun_family = AF_UNIX};

@@ -65,15 +65,17 @@ def wait(what, fact):
 
 
 class Agent:
-    """What holdfastd tells and hears of one volume on one node."""
+    """Takes the role of holdfastd for one volume on one node: sends commands to holdfast-volume and
+    receives its reports.
+    """
 
     def __init__(self, lab, name):
         self.lab, self.name, self.folder = lab, name, f'{lab.folder}/{name}/run/volumes'
         self.node = lab.standin.nodes[name]
         os.makedirs(os.path.dirname(self.folder))
         self.process = self.socket = self.report = self.paired = None
-        self.wanted = {'serves': 1}  # of the other site
-        self.secret = b'fedcba9876543210'  # between them
+        self.wanted = {'serves': 1}  # desired state of the site replication
+        self.secret = b'fedcba9876543210'  # shared secret of the two sites
         self.clearances = self.orders = 0
         self.allowed, self.done, self.snapshots, self.reports = {}, {}, [], []
 
@@ -81,7 +83,9 @@ class Agent:
         return ['unshare', '-m', 'sh', '-c', f'{self.node.mounts()} exec "$@"', 'sh', PROGRAM, *args]
 
     def run(self, action, *words, limit=TIMEOUT):
-        """Exit status and what it says; a status of None: it was killed after the limit."""
+        """Returns the exit status and the output. The status is None if the program was killed
+        after `limit` seconds.
+        """
         args = self.command(action, 'id=7', 'name=db', f'folder={self.folder}', *words)
         with subprocess.Popen(args, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, start_new_session=True) as p:
             try:
@@ -108,7 +112,7 @@ class Agent:
         assert self.is_used(), f'{self.name}: started, and not in use'
 
     def start_without_device(self):
-        """Its device is not to be used."""
+        """Starts the volume and asserts that its device is not made available."""
         status, output = self.run('start')
         assert status == 0 and not self.is_device_available(), f'{self.name}: start: {status}, {output}'
 
@@ -129,7 +133,7 @@ class Agent:
         return bool(r and r.role == 'Primary' and 'holdfast-db' in self.node.tops and
                     os.path.islink(f'{self.node.folder}/holdfast/volume/db'))
 
-    # ---- the process ----
+    # ---- the watch process ----
     def watch(self, **settings):
         self.socket, theirs = socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET)
         with open(f'{self.lab.folder}/{self.name}.log', 'ab') as log:
@@ -174,7 +178,7 @@ class Agent:
         self.socket.send(bytes(s))
 
     def pair(self, **wanted):
-        """What it is to do with the other site: all as before but for this."""
+        """Changes the given settings of the site replication and keeps the others."""
         self.wanted |= wanted
         self.socket.send(bytes(Pair(kind=PAIR, id=7, secret=self.secret, **self.wanted)))
 
@@ -190,7 +194,9 @@ class Agent:
             raise Failure(f'{e}. It told {told}') from None
 
     def hear(self):
-        """Takes what there is, and answers reports as the core does. Returns the newest."""
+        """Reads all pending messages, answers reports as the core does, and returns the newest
+        report.
+        """
         while self.process and select.select([self.socket], [], [], 0)[0]:
             data = self.socket.recv(4096)
             assert data, f'{self.name}: holdfast-volume watch has ended'
@@ -217,7 +223,7 @@ class Agent:
         self.answer()
 
     def cut_off(self):
-        """It is told so, and has done it."""
+        """Directs the replica to disconnect, and waits until it has."""
         self.allow(link=0)
         number = self.clearances
         wait(f'{self.name} to be cut off', lambda: self.hear().clearance >= number and not self.report.connected)
@@ -258,7 +264,7 @@ class Lab:
         for name in ('n1', 'n2'):
             self.agents[name] = Agent(self, name)
         self.allowed = {'link': 1, 'fresh': 1}
-        self.other = None  # site
+        self.other = None  # the Lab of the other site
 
     def close(self):
         for agent in self.agents.values():  # pytest shows this if the test has failed
@@ -269,7 +275,7 @@ class Lab:
         shutil.rmtree(self.folder, ignore_errors=True)
 
     def up(self, **settings):
-        """Both copies are there and complete."""
+        """Starts both watch processes and waits until the replicas are in sync."""
         for agent in self.agents.values():
             agent.allowed = self.allowed
             agent.watch(**settings)

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Resources of Pacemaker, by their agent: each becomes a resource of ours, or has a reason why not."""
+"""Converts Pacemaker primitives to Holdfast resources, or gives the reason why that is impossible.
+"""
 import ipaddress
 import re
 
@@ -8,7 +9,7 @@ from target import Settings, parse_unicast_address, sanitize_name, is_valid_conf
 CLUSTER_FS_REASON = 'file systems that several nodes mount at once are not supported, nor what they need'
 NEEDS_PACEMAKER_REASON = 'this agent needs a running Pacemaker'
 
-# Agents that do nothing without Pacemaker, by name.
+# Agents that do not work without Pacemaker, each with the reason that is reported.
 UNSUPPORTED_AGENTS = {
     **dict.fromkeys(('controld', 'o2cb', 'clvm', 'clvmd', 'cmirrord', 'lvmlockd', 'gfs2', 'EvmsSCC', 'Evmsd', 'dlm'),
                     CLUSTER_FS_REASON),
@@ -22,14 +23,16 @@ UNSUPPORTED_AGENTS = {
     'ClusterMon': "Holdfast reports by itself. Use 'holdfast events', or notify of a group",
     'remote': 'remote nodes are not supported. Install Holdfast there too, and add it to nodes',
 }
-HARMLESS_AGENTS = ('ClusterMon',)  # nothing needs them
+HARMLESS_AGENTS = ('ClusterMon',)  # no other resource depends on their function
 NETWORK_FS = {'nfs', 'nfs4', 'cifs', 'smb3', 'smbfs', 'glusterfs', 'ceph', 'lustre', 'tmpfs', 'none', 'bind', 'overlay', 'fuse'}
 UNIT_TYPES = ('service', 'socket', 'mount', 'automount', 'swap', 'target', 'path', 'timer')
 ROOT_ONLY = 'owner root, mode 0600'
 
 
 class NotImportable(Exception):
-    """Why a resource is not carried over. harmless: nothing that needs it misses it."""
+    """The reason why a resource is not imported. `harmless` means that its dependents work without
+    it.
+    """
 
     def __init__(self, why, harmless=False):
         super().__init__(why)
@@ -37,7 +40,7 @@ class NotImportable(Exception):
 
 
 def parse_duration(text):
-    """A duration as Pacemaker writes it, in seconds; or None."""
+    """Parses a duration in Pacemaker's syntax. Returns seconds, or None if the text is invalid."""
     text = (text or '').strip()
     plain = re.fullmatch(r'(\d{1,12}(?:\.\d{1,9})?)\s*(us|usec|ms|msec|s|sec|m|min|h|hr|)', text, re.I | re.A)
     if plain:
@@ -49,7 +52,7 @@ def parse_duration(text):
 
 
 def is_secret_name(name):
-    """As the configuration judges it (config/secret.c)."""
+    """Applies the same test as the configuration parser (config/secret.c)."""
     name = name.lower()
     if name.endswith(('_file', '_script', '_path', '-file', '-script', '-path')):
         return False
@@ -62,7 +65,8 @@ def contains_secret(value):
 
 
 def convert_parameters(made, owner, options, note):
-    """All options as parameters; secrets become files."""
+    """Converts all options to agent parameters. Secret values are replaced by references to files.
+    """
     parameters, secrets = Settings(), Settings()
     for name in list(options):
         node = options[name]
@@ -81,7 +85,7 @@ def convert_parameters(made, owner, options, note):
         made['secrets'] = secrets
 
 
-# ---- by agent ----
+# ---- converters for specific agents ----
 
 def parse_prefix_length(mask):
     try:
@@ -175,7 +179,7 @@ REFUSED_CLASSES = {
 
 
 def convert_primitive(name, kind, provider, agent, options, note):
-    """The resource without limits and dependencies; raises Lost."""
+    """Returns the converted resource, without timeouts and dependencies. Raises NotImportable."""
     made = Settings(type='', name=name)
     if kind == 'ocf':
         convert_ocf_resource(made, provider, agent, options, note)
@@ -193,16 +197,18 @@ def convert_primitive(name, kind, provider, agent, options, note):
 
 
 def convert_promotable_drbd(name, options):
-    """One that Pacemaker promotes."""
+    """Converts a DRBD resource that Pacemaker promotes to an exec resource that runs drbdadm."""
     resource = options.take('drbd_resource')
     if not re.fullmatch(r'[A-Za-z0-9_.-]+', resource or ''):
         raise NotImportable('the name of the DRBD resource is missing (drbd_resource)')
     options.take('drbdconf')
     return Settings(type='exec', name=name, start=['/usr/sbin/drbdadm', 'primary', resource],
-                    stop=['/usr/sbin/drbdadm', 'secondary', resource], start_retries=20)  # until it has noticed that the other node is gone
+                    # Retry until DRBD has noticed that the peer is gone.
+                    stop=['/usr/sbin/drbdadm', 'secondary', resource], start_retries=20)
 
 
-# Limits of ours, by type: start from, stop from, up to.
+# Holdfast's limits in seconds, by resource type: minimum start timeout, minimum stop timeout, and
+# maximum timeout.
 TIMEOUT_LIMITS = {'fip': (2, 1, 3600), 'exec': (1, 1, 86400), 'systemd': (1, 1, 86400), 'ocf': (1, 1, 86400), 'disk': (5, 5, 86400)}
 MONITOR_OP_REASONS = {
     'ocf': 'the resource agent is asked as often as it advises. For another interval use a monitor of type "script"',
@@ -214,7 +220,8 @@ MONITOR_OP_REASONS = {
 
 
 def convert_operation_timeouts(made, operations, default, fenced, note):
-    """Time limits of start and stop. All other operations are listed."""
+    """Converts the start and stop timeouts, and reports on-fail settings that have no equivalent.
+    """
     low_start, low_stop, high = TIMEOUT_LIMITS[made['type']]
     for name, low in (('start', low_start), ('stop', low_stop)):
         own = operations.get(name)
@@ -232,7 +239,9 @@ def convert_operation_timeouts(made, operations, default, fenced, note):
 
 
 def convert_promotable_operations(made, operations):
-    """Of one that is promoted: a promotion has the time of a start, a demotion that of a stop."""
+    """Makes the resource a promotable clone. Promotion uses the start timeout, and demotion the
+    stop timeout.
+    """
     made['everywhere'] = True
     intervals = []
     for operation in operations.values():

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""`holdfast beside`: follows the cluster that runs on this machine, and changes nothing."""
+"""`holdfast beside`: observes the old cluster that runs on this machine, without changing anything.
+"""
 import datetime
 import json
 import os
@@ -24,8 +25,8 @@ from target import ImportReport, ImportRejected, Commented, mask_control_chars
 
 EXIT_NO_FINDINGS, EXIT_FINDINGS, EXIT_DENIED = 0, 1, 77
 OCF_AGENT_DIR = '/usr/lib/ocf/resource.d'
-CHECK_TIMEOUT_S = 60  # seconds at most
-CHECK_USER = 'keepalived_script'  # who runs the checks of keepalived, if there is such a user
+CHECK_TIMEOUT_S = 60  # the longest time that a check may run
+CHECK_USER = 'keepalived_script'  # keepalived runs its checks as this user, if the user exists
 
 
 def unwrap_value(value):
@@ -33,12 +34,12 @@ def unwrap_value(value):
 
 
 def monotonic_to_datetime(at):
-    """Wall time of a monotonic one."""
+    """Converts a time from time.monotonic() to local wall-clock time."""
     return datetime.datetime.fromtimestamp(at - time.monotonic() + time.time()).astimezone()
 
 
 def keepalived_version():
-    """As (2, 3); or None."""
+    """Returns the installed version as a tuple such as (2, 3), or None."""
     try:
         done = subprocess.run(['/usr/sbin/keepalived', '--version'], stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=20,
                               check=False)
@@ -49,12 +50,13 @@ def keepalived_version():
 
 
 class HealthCheckAudit:
-    """Of the old cluster: which can never have worked here."""
+    """Finds health checks of the old cluster that cannot work on this node."""
 
     def __init__(self, source, config, run):
         self.run, self.found = run, []
         self.no_links = isinstance(source, Keepalived) and (keepalived_version() or (0, 0)) >= (2, 3)
-        if isinstance(source, Clusterpro):  # its scripts are looked for where they will be, not where they are
+        # The converted configuration has the future paths of its scripts, not the current ones.
+        if isinstance(source, Clusterpro):
             return
         default = next((line.value('script_user') for root in getattr(source, 'roots', []) for line in root.all('global_defs')
                         if line.value('script_user')), CHECK_USER)
@@ -69,7 +71,7 @@ class HealthCheckAudit:
         self.found.append({'name': unwrap_value(name), 'program': program, 'problem': problem})
 
     def merge_problems(self, problems):
-        """What Pacemaker itself knows of them."""
+        """Merges in the problems that Pacemaker itself reports."""
         for name, problem in problems.items():
             known = next((one for one in self.found if one['name'] == name), None)
             if known:
@@ -92,7 +94,9 @@ class HealthCheckAudit:
 
     @staticmethod
     def run_check_once(words, user):
-        """As keepalived does it."""
+        """Runs a check in the same way as keepalived. Returns a description of the failure, or
+        None.
+        """
         try:
             account = pwd.getpwnam(user)
             credentials = {'user': account.pw_uid, 'group': account.pw_gid, 'extra_groups': []}
@@ -139,7 +143,7 @@ class Observer:
         except PermissionError:
             raise command.Failed(EXIT_DENIED, 'this node', 'only root can see who has an address') from None
 
-    # ---- as it happens ----
+    # ---- live output ----
 
     def make_event_printer(self, what):
         def say(at, text):
@@ -152,14 +156,14 @@ class Observer:
         return lambda at, text, *machines: say(at, text.format(*map(self.machine_name, machines)))
 
     def machine_name(self, machine):
-        """Of a node, if it is known; else its address."""
+        """Returns the machine's node name if it is known, otherwise its address."""
         if machine is None or machine == listen.HERE:
             return machine and here.local_host_name()
-        if isinstance(machine, str):  # of Pacemaker
+        if isinstance(machine, str):  # a node name from Pacemaker
             return machine
         mac = ':'.join(f'{byte:02x}' for byte in machine)
         address = self.listener.stations.get(machine)
-        if not address:  # who speaks to this node is in its own table
+        if not address:  # a machine that talks to this node is in the ARP table
             with open('/proc/net/arp', encoding='ascii') as file:
                 known = [line.split()[0] for line in file if line.split()[3] == mac]
             address = next((one for one in known if one not in self.listener.floating), mac)
@@ -193,7 +197,7 @@ class Observer:
             self.foreseen = foresight.predict_holdfast_outcomes(self.tool, self.config, self.followed, self.groups.names)
         self.checks = self.checks.found
 
-    # ---- at the end ----
+    # ---- final report ----
 
     def as_json(self):
         def when(at):
@@ -250,14 +254,14 @@ class Observer:
 
 
 def format_count_and_longest(found, text):
-    """How often, and how long at most."""
+    """Formats the number of durations in `found` and the longest of them."""
     many = len(found) > 1
     return found and f'{len(found)} ' + text.format(s='s' if many else '', times='times' if many else 'time',
                                                     longest=('up to ' if many else '') + format_duration(max(found)))
 
 
 def main(argv):
-    """[--for SECONDS] [--run-checks] [--json] [--] [FILE...], as holdfast(8) calls it."""
+    """holdfast(8) passes these arguments: [--for SECONDS] [--run-checks] [--json] [--] [FILE...]"""
     seconds, run_checks, in_json = None, False, False
     while argv and argv[0].startswith('--'):
         option = argv.pop(0)

@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""`holdfast changeover`: from the old cluster that runs here to Holdfast, and back (docs/changeover.md). It writes nothing down: what
-runs where tells how far it is."""
+"""`holdfast changeover`: the cutover from the old cluster on this node to Holdfast, and back.
+
+The command keeps no state. It derives its progress from where the groups run. See
+docs/changeover.md.
+"""
 import fcntl
 import json
 import os
@@ -19,12 +22,13 @@ from repair import validate_and_repair
 from target import UNTIL_CUTOVER, ImportReport, ImportRejected, Commented, mask_control_chars
 
 EXIT_DONE, EXIT_NOT_DONE, EXIT_DENIED = 0, 1, 77
-TIMEOUT_S = 60  # seconds for what either cluster starts or stops
-LOCK_FILE = '/run/holdfast-changeover.lock'  # one at a time, also what goes on after its command was killed
+TIMEOUT_S = 60  # the time for either cluster to start or stop a group
+# Allows one cutover at a time, including steps that continue after the command was killed.
+LOCK_FILE = '/run/holdfast-changeover.lock'
 
 
 class HoldfastCli:
-    """By its own command."""
+    """Controls Holdfast through the holdfast command."""
 
     def __init__(self, socket):
         directory = os.path.dirname(os.path.abspath(sys.argv[0]))
@@ -42,13 +46,13 @@ class HoldfastCli:
             raise CutoverAborted(result.stderr.strip().removeprefix('holdfast: ') or 'holdfastd does not answer') from None
 
     def run_group_command(self, *words):
-        """Of groups, and waits for its end."""
+        """Runs a `holdfast group` command and waits until it has finished."""
         result = self.run('group', *words, '--wait', f'--timeout={TIMEOUT_S}')
         if result.returncode:
             raise CutoverAborted(f"'holdfast group {' '.join(words)}' failed: {(result.stderr.strip() or result.stdout.strip()).splitlines()[-1:]}")
 
     def run_remote_script(self, node, name):
-        """Its exit status on another node."""
+        """Runs a script on another node and returns its exit status."""
         result = self.run('--host', node, 'script', 'run', name, '--json')
         try:
             return json.loads(result.stdout)['exit_code']
@@ -58,7 +62,7 @@ class HoldfastCli:
 
 
 class OutageMeter(threading.Thread):
-    """Who has the addresses meanwhile."""
+    """Measures for how long each address has no owner, or two, during the cutover."""
 
     def __init__(self, addresses):
         super().__init__(daemon=True)
@@ -82,7 +86,8 @@ class OutageMeter(threading.Thread):
 
 class Changeover:
     def __init__(self, socket, names, lock):
-        notes = ImportReport()  # what Pacemaker leaves alone for our sake is imported as it was before
+        # The maintenance flags that a cutover has set in Pacemaker are removed before the import.
+        notes = ImportReport()
         loaded = [(path, re.sub(rb'<nvpair [^>]*name="maintenance"[^>]*/>', b'', data)) for path, data in command.load_local_cluster_config()]
         try:
             source = command.select_converter(loaded, notes, True)
@@ -101,7 +106,7 @@ class Changeover:
         missing = [name for name in names or groups if name not in known]
         if missing:
             raise CutoverAborted(f'Holdfast has no group {missing[0]}. First import this cluster: holdfast import --stopped')
-        # what lacks something starts only if it is named
+        # A group that was imported incompletely is only started if the user names it.
         self.groups = {name: group for name, group in groups.items() if (name in names if names else not self.is_autostart_blocked(group))}
         if not self.groups:
             raise CutoverAborted('something is missing in every group, so name those that are meant')
@@ -115,7 +120,8 @@ class Changeover:
         return isinstance(held, Commented) and held.comment != UNTIL_CUTOVER
 
     def locate_groups(self):
-        """{group: (who has it, node)}"""
+        """Returns {group: (manager, node)}, where manager is 'holdfast', 'old', 'both' or 'nobody'.
+        """
         known, state = self.holdfast.groups(), {}
         for name in self.groups:
             ours = known[name]['current']
@@ -145,7 +151,7 @@ class Changeover:
         meter.start()
         try:
             (self.old.roll_back_cutover if back else self.old.cut_over)(state)
-            time.sleep(1)  # what follows shows by now
+            time.sleep(1)  # let the measurement observe the after-effects
         finally:
             found = meter.stop_and_report()
         return self.print_result(self.locate_groups(), found, wanted, in_json, back)
@@ -181,7 +187,9 @@ class Changeover:
 
 
 def main(argv):
-    """--socket PATH [--back] [--dry-run] [--yes] [--json] [--] [GROUP...], as holdfast(8) calls it."""
+    """holdfast(8) passes these arguments:
+    --socket PATH [--back] [--dry-run] [--yes] [--json] [--] [GROUP...]
+    """
     options, socket = set(), ''
     while argv and argv[0].startswith('--'):
         option = argv.pop(0)

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A CIB of Pacemaker: its nodes, resources and constraints, as what they mean for each other. groups.py makes groups of it."""
+"""Parses a Pacemaker CIB into nodes, resources and the constraints between them.
+
+place.py turns the result into groups.
+"""
 import datetime
 import re
 
@@ -22,7 +25,7 @@ RESOURCE_TAGS = ('primitive', 'group', 'clone', 'master', 'bundle')
 
 
 class Options(dict):
-    """nvpairs by name. Who takes a value has carried it over."""
+    """The nvpairs of an element, by name. take() marks a value as imported, and peek() does not."""
 
     def peek(self, name, default=None):
         return (self[name].get('value') or '') if name in self else default
@@ -48,11 +51,14 @@ class Cib(Constraints):
                       'meta_attributes', 'operations', 'nvpair', 'resource_set', 'rule', 'tag')}
         self.names, self.of, self.units, self.devices = NameMapper(), {}, [], []
         self.followed = set()
-        self.watched = {}  # attributes that a ping or a link decides: name -> keys of a monitor
+        # For each node attribute that a ping or link agent sets: the equivalent monitor settings,
+        # and the agent's element.
+        self.watched = {}
         self.together, self.apart, self.orders, self.count = [], [], [], 0
         self.validate_cib()
         self.properties = self.read_nvpair_sets(self.conf.find('crm_config'), 'cluster_property_set')
-        for new in [name for name in self.properties if name.startswith('fencing-')]:  # as Pacemaker 3.1 calls them
+        # Pacemaker 3.1 has renamed stonith-* to fencing-*.
+        for new in [name for name in self.properties if name.startswith('fencing-')]:
             self.properties.setdefault('stonith-' + new[8:], self.properties.pop(new))
         self.defaults = self.read_nvpair_sets(self.conf, 'rsc_defaults', inner='meta_attributes')
         self.op_timeout = parse_duration(self.read_nvpair_sets(self.conf, 'op_defaults', inner='meta_attributes').take('timeout'))
@@ -69,7 +75,7 @@ class Cib(Constraints):
             if attribute not in self.followed:
                 self.report_not_imported(node, 'no constraint makes use of it. To move a group when a connection fails: a monitor with gate = true')
 
-    # ---- the list ----
+    # ---- import report ----
 
     def element_path(self, node):
         if node.tag in CONTAINERS:
@@ -99,10 +105,10 @@ class Cib(Constraints):
     def report_to_check(self, node, text):
         self.add_report_entry(node, text, False)
 
-    # ---- reading ----
+    # ---- parsing ----
 
     def validate_cib(self):
-        """What Pacemaker itself refuses."""
+        """Rejects a CIB that Pacemaker itself would reject."""
         for node in self.conf.within('primitive', 'master', 'rkt', 'lifetime', 'date_spec', 'rule', 'resource_set', 'rsc_location',
                                      'rsc_colocation', 'rsc_order'):
             problem = None
@@ -124,11 +130,13 @@ class Cib(Constraints):
         return node.children if node else []
 
     def resolve_id_ref(self, node):
-        """What id-ref means."""
+        """Returns the element that the id-ref of `node` refers to, or `node` itself."""
         return self.by_id.get(node.get('id-ref'), node) if node.get('id-ref') else node
 
     def read_nvpair_sets(self, node, tag, inner=None):
-        """The nvpairs of all sets with this tag. Sets that count by rule are listed."""
+        """Returns the nvpairs of all sets with this tag. Sets that depend on a rule are reported
+        instead.
+        """
         sets = node.all(tag) if node else []
         if inner:
             sets = [child for outer in sets for child in outer.all(inner)]
@@ -164,7 +172,7 @@ class Cib(Constraints):
             raise ImportRejected(self.conf.line, 'there are no nodes in this CIB')
 
     def read_resource_nvpairs(self, node, tag):
-        """Of a resource, with those of its template behind."""
+        """Returns the nvpairs of a resource, with those of its template as defaults."""
         found = self.read_nvpair_sets(node, tag)
         template = self.by_id.get(node.get('template'))
         if template:
@@ -223,7 +231,9 @@ class Cib(Constraints):
             child.used = True
 
     def read_fence_or_ping_resource(self, node, name):
-        """Fencing devices, and what only sets an attribute that a monitor of ours replaces."""
+        """Handles fencing devices, and agents that only set an attribute and are replaced by a
+        monitor. Returns False for any other resource.
+        """
         kind, agent = self.get_class_and_type(node)
         if kind == 'stonith':
             self.devices.append(node)
@@ -253,7 +263,9 @@ class Cib(Constraints):
         return [node.get(key) or (template.get(key) if template else None) for key in ('class', 'type')]
 
     def fill(self, unit, node, members, around=None):
-        """The resources of a unit, as far as they can be carried over. around: options of the clone."""
+        """Adds the importable members to the unit. `around` holds the options of the enclosing
+        clone.
+        """
         own = self.read_resource_nvpairs(node, 'meta_attributes') if node.tag == 'group' else Options()
         own.update({name: pair for name, pair in (around or {}).items() if name not in own})
         unit.chained = own.take('ordered', 'true').lower() not in ('false', 'no', 'off', '0')
@@ -386,7 +398,9 @@ class Cib(Constraints):
         self.add_unit(unit)
 
     def read_promotable_clone(self, unit, node, inner, meta):
-        """It runs on all nodes of its group, which is where Pacemaker promotes it."""
+        """Imports a promotable clone. It runs on all nodes of its group, and is promoted where the
+        group runs.
+        """
         self.promotable = self.promotable | {unit.id}
         unit.roles = True
         self.fill(unit, node, [inner], meta)
@@ -399,7 +413,9 @@ class Cib(Constraints):
             self.report_to_check(meta['clone-max'], 'it runs on all nodes of its group. Leave only those in nodes that have its data')
 
     def read_anonymous_clone(self, node, name, inner, members, meta):
-        """A group for each node, which stays there. What systemd can start at boot is left to it."""
+        """Imports a clone as one pinned group per node. Units that systemd can start at boot are
+        left to systemd.
+        """
         clone = Clone(name, node)
         limit = meta.peek('clone-max', '')
         clone.nodes = self.nodes[:int(limit) if re.fullmatch(r'\d{1,3}', limit, re.A) else None]
@@ -439,7 +455,7 @@ class Cib(Constraints):
             self.report_to_check(node, 'imported as a group for each node. A new node needs one, too')
 
     def make_instance_monitor(self, made):
-        """A monitor that is healthy where a copy of this resource runs."""
+        """Returns a monitor that passes where an instance of this resource runs, or None."""
         if made['type'] != 'ocf' or 'secrets' in made:
             return None
         provider, _, agent = made['agent'].partition(':')
@@ -449,7 +465,7 @@ class Cib(Constraints):
         return {'type': 'script', 'command': ['/usr/bin/env', 'OCF_ROOT=/usr/lib/ocf', f'OCF_RESOURCE_INSTANCE={made["name"]}',
                                               *values, f'/usr/lib/ocf/resource.d/{provider}/{agent}', 'monitor']}
 
-    # ---- what runs where ----
+    # ---- current status ----
 
     def read_status(self):
         self.usable = set(self.nodes)
@@ -495,12 +511,15 @@ def has_one_promoted(meta):
 
 
 def clone_instance_name(name, node):
-    """Name of the copy there: the end must not be cut off."""
+    """Returns the name of a clone instance, shortening `name` so that the node name is not cut off.
+    """
     return f'{name[:max(NAME_MAX - 1 - len(node), 8)]}-{node}'
 
 
 def is_active_by_history(resource, promoted):
-    """By its history: whether it runs on this node; of a promoted one, whether it is promoted there."""
+    """Derives from the operation history whether the resource runs on this node or, with
+    `promoted`, whether it is promoted there.
+    """
     state = False
     for operation in sorted(resource.all('lrm_rsc_op'), key=lambda o: int(o.get('call-id') or 0) if re.fullmatch(
             r'\d{1,9}', o.get('call-id') or '', re.A) else -1):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Monitors of CLUSTERPRO X: what each type looks at, and the steps that all have."""
+"""Converts the monitors of CLUSTERPRO X: their type-specific settings and their recovery steps."""
 import re
 
 from clptree import EMPTY_ITEM, NOT, NUMBER, SECONDS
@@ -22,7 +22,7 @@ MONITOR_SETTINGS = [('polling/interval', 'interval', SECONDS, 1, 86400), ('polli
                 ('emergency/timeout/notrecovery/use', 'recover_on_timeout', NOT, 0, 1)]
 
 
-# ---- by type: the keys, or the reason why it is not carried over ----
+# ---- converters by type: each fills `out`, or returns the reason why it cannot ----
 
 def convert_fip_monitor(source, out, node):
     for place in ('target', 'relation/name'):
@@ -61,7 +61,7 @@ def convert_link_monitor(_source, out, node):
 
 def convert_script_monitor(source, out, node):
     normal = node.get('parameters/normalval')
-    node.get('parameters/default')  # the path says it too
+    node.get('parameters/default')  # implied by the path, so only mark it as used
     source.convert_command(out, 'command', node, 'parameters/path', 'monitor.s', node.name, 'genw.sh')
     if not source.read_number(node, 'parameters/sync', 1, 1):
         source.add_report_entry(node, 'parameters/sync', 'the program must end after each check. For a program that keeps running, use a monitor of type '
@@ -121,13 +121,14 @@ def convert_http_monitor(source, out, node):
     return None
 
 
-# Name in CLUSTERPRO: ours, whether it checks only while its target is active unless told otherwise, and its keys.
+# For each CLUSTERPRO type: the Holdfast type, whether by default it only checks while its target is
+# active, and the converter.
 MONITOR_TYPES = {'fipw': ('fip', True, convert_fip_monitor), 'ipw': ('ping', False, convert_ping_monitor), 'miiw': ('link', False, convert_link_monitor), 'genw': ('script', False, convert_script_monitor),
          'psw': ('process', False, convert_process_monitor), 'userw': ('userspace', False, convert_userspace_monitor), 'diskw': ('disk', False, convert_disk_monitor),
          'httpw': ('http', True, convert_http_monitor)}
 
 
-# ---- what all have ----
+# ---- settings that all monitors have ----
 
 def convert_monitor_target(source, out, node, active):
     target = node.get('target')
@@ -154,7 +155,7 @@ def convert_monitor_nodes(source, out, node):
 
 
 def convert_recovery_target(source, out, node):
-    """Returns what is recovered: "rsc", "grp", "cls", or None for nothing."""
+    """Returns the kind of recovery target: "rsc", "grp", "cls", or None if there is none."""
     kind, name = node.get('relation/type'), node.get('relation/name')
     if kind == 'cls':
         out['recovery'] = 'server'
@@ -171,7 +172,7 @@ def convert_recovery_target(source, out, node):
 def convert_recovery_steps(source, out, node, recovers):
     recovered = recovers in ('rsc', 'grp')
     action = node.get('emergency/action')
-    # Thresholds that CLUSTERPRO has without being told.
+    # The fallback values are CLUSTERPRO's default thresholds.
     out['restarts'] = source.read_number(node, 'emergency/threshold/restart', 100, 3 if recovered else 0)
     out['failovers'] = source.read_number(node, 'emergency/threshold/fo', 100, int(recovered))
     if source.read_number(node, 'emergency/threshold/script', 100, 0):
@@ -186,7 +187,7 @@ def convert_recovery_steps(source, out, node, recovers):
         out['final_action_on_last_node'] = True
     before = node.find('emergency/preaction') or EMPTY_ITEM
     before.get('path')
-    before.get('default')  # the path says it too
+    before.get('default')  # implied by the path, so only mark it as used
     reported = False
     for path, key in (('userestart', 'before_restart'), ('usefailover', 'before_failover'), ('use', 'before_final')):
         if source.read_number(before, path, 1, 0):

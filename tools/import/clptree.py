@@ -1,12 +1,13 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""clp.conf as a tree in which everything that is not used is listed, and why elements of a place are not carried over."""
+"""Parses clp.conf into a tree that tracks which elements were used, and explains the unused ones.
+"""
 import re
 
 import xmltree
 from target import ImportRejected
 
 FILE_MAX, NODES_MAX, TEXT_MAX, TAG_MAX, NAME_MAX = 4 << 20, 100000, 4095, 64, 255
-# What becomes of a number.
+# Converters from a number in clp.conf to a Holdfast value.
 SECONDS, NUMBER, BOOL, NOT, AUTO = (lambda v: f'{v}s'), (lambda v: v), (lambda v: v == 1), (lambda v: v != 1), (lambda v: 'auto' if v else 'manual')
 
 CLUSTERPRO_ONLY_REASON = 'only CLUSTERPRO needs this setting'
@@ -18,7 +19,8 @@ LAN_ONLY_REASON = 'only heartbeats over LAN are supported'
 FORCED_STOP_REASON = ('configure fencing by hand (FENCING in holdfast.conf(5)). For a BMC use agent fence_holdfast_ipmi, for a script '
                'fence_holdfast_script, for other devices the package fence-agents. Write passwords into files that secrets names, never '
                'into the configuration')
-# The first that fits counts. A path fits all that is below it; "*" is any one tag.
+# The reasons for not importing an element, by path. The first match wins. A path also matches
+# everything below it, and "*" matches any single tag.
 REASONS = [(path.split('/'), why) for path, why in (
     ('all', CLUSTERPRO_ONLY_REASON),
     ('trekking', CLUSTERPRO_ONLY_REASON),
@@ -76,7 +78,7 @@ SECRET = re.compile('password|passwd|encrypwd|secret|community', re.I)
 
 
 class Item:
-    """An element, or an attribute of one other than name and id ("@attribute")."""
+    """An element, or an attribute other than name and id, which gets the tag "@attribute"."""
     __slots__ = ('tag', 'name', 'text', 'line', 'parent', 'children', 'used', 'carried', 'why', 'group')
 
     def __init__(self, tag, name, text, line, parent):
@@ -96,7 +98,7 @@ class Item:
         return at
 
     def peek(self, path):
-        """Its text: whether it can be carried over is still open."""
+        """Returns the text at `path` without marking it as imported."""
         found = self.find(path)
         return found.text if found else None
 
@@ -107,7 +109,7 @@ class Item:
         return found.text if found else None
 
     def self_and_ancestors(self):
-        """It and those around it, but for the root."""
+        """Yields this item and its ancestors, except for the root."""
         at = self
         while at.parent:
             yield at
@@ -156,7 +158,7 @@ def parse_clp_conf(data):
     return make(xmltree.parse_xml(data, FILE_MAX, check), None)
 
 
-EMPTY_ITEM = Item('', None, None, 0, None)  # in the place of an element that is missing
+EMPTY_ITEM = Item('', None, None, 0, None)  # stands in for a missing element
 
 
 def walk_tree(item):

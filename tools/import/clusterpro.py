@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""clp.conf of CLUSTERPRO X 4 and 5 for Linux."""
+"""Converts clp.conf of CLUSTERPRO X 4 and 5 for Linux."""
 import re
 
 from clpmonitor import MIRROR_DISK_REASON, convert_monitors
@@ -8,7 +8,7 @@ from deciders import PlaceholderAddresses, has_movable_services, add_split_brain
 from target import (COMMENT_MAX, DEPENDS_MAX, EXCLUSIONS_MAX, LINKS_MAX, MONITORS_MAX, NODES_MAX, RENAMED, WAITS_MAX, NameMapper, Commented, Settings,
                     parse_unicast_address, sanitize_name, split_command_line, is_valid_config_text)
 
-SCRIPT_DIR = '/etc/holdfast/scripts'  # where scripts that lie beside clp.conf are expected to be copied to
+SCRIPT_DIR = '/etc/holdfast/scripts'  # the user must copy the scripts that accompany clp.conf here
 NEEDS_FENCING_REASON = 'this action needs a fencing device for each node (FENCING in holdfast.conf(5))'
 QUORUM_LOSS = [('stop-groups', 'the value is 0 (no action), but Holdfast always stops the groups'), ('stop-service', None), ('shutdown', None),
                ('reboot', None), ('panic', None),
@@ -26,7 +26,7 @@ GROUP_TYPES = {None: None, 'failover': None,
                'cluster': 'Holdfast needs no management group, because commands work on every node',
                'virtualmachine': 'groups of virtual machines are not supported'}
 
-# Values that are carried over as they are: path, key, what becomes of the number, least, most.
+# Numeric settings that are converted directly: path, key, converter, minimum, maximum.
 GROUP_SETTINGS = [('failover', 'failover', AUTO, 0, 1), ('failback', 'failback', AUTO, 0, 1)]
 RESOURCE_SETTINGS = [('act/retry', 'start_retries', NUMBER, 0, 100), ('act/fo', 'failovers', NUMBER, 0, 100),
                  ('deact/retry', 'stop_retries', NUMBER, 0, 100)]
@@ -47,7 +47,7 @@ class Clusterpro:
         self.free = PlaceholderAddresses(' '.join(node.text or '' for node in walk_tree(root)))
         self.resources_alone = self.monitors_alone = False
 
-    # ---- the list ----
+    # ---- import report ----
 
     def add_report_entry(self, node, path, text, lost=False):
         node = node.find(path)
@@ -86,7 +86,9 @@ class Clusterpro:
         return fallback
 
     def sort_children_by_priority(self, parent, tags, path, most):
-        """The children with these tags by the number at `path`; without one they come last."""
+        """Returns the children with these tags, sorted by the number at `path`. Children without it
+        come last.
+        """
         found = []
         for node in [node for tag in tags for node in parent.all(tag)] if parent else []:
             if len(found) == most:
@@ -135,11 +137,13 @@ class Clusterpro:
             out[key] = FINAL_ACTIONS[code]
         elif code is not None:
             self.report_dropped(node, path, f'final action {code} does not exist here')
-        elif stop:  # what CLUSTERPRO does when the file does not say it
+        elif stop:  # point out CLUSTERPRO's different default
             out['#' + key] = 'on_stop_failure = "shutdown"; # default of CLUSTERPRO; default of Holdfast: "none"'
 
     def convert_command(self, out, key, node, path, folder, subfolder, fallback, said=False):
-        """An absolute command with its arguments, or else a script that lies beside clp.conf."""
+        """Converts an absolute command with its arguments, or the name of a script that accompanies
+        clp.conf.
+        """
         found, text = node.find(path), node.get(path)
         if text and text.startswith('/'):
             if not is_valid_config_text(text):
@@ -157,10 +161,10 @@ class Clusterpro:
             self.add_report_entry(found or node, '', f'copy scripts/{"/".join(parts)} from the directory of clp.conf to {ours} on every node, and make '
                                          'it executable')
 
-    # ---- which groups and resources are carried over ----
+    # ---- selection of the groups and resources to import ----
 
     def resolve_resource_ref(self, reference):
-        """The resource that "type@name" in a group means."""
+        """Returns the resource that a group's "type@name" entry refers to."""
         tag, at, name = (reference or '').partition('@')
         resources = self.root.find('resource')
         return resources.named(tag, name) if at and resources else None
@@ -192,7 +196,7 @@ class Clusterpro:
         return next((node for node in (self.root.find('resource') or EMPTY_ITEM).children if node.carried and node.name is not None and
                      node.name == name), None)
 
-    # ---- cluster and servers ----
+    # ---- cluster and nodes ----
 
     def convert_heartbeat_timing(self, out, cluster):
         timeout = self.read_number(cluster, 'heartbeat/timeout')
@@ -210,7 +214,9 @@ class Clusterpro:
                 out['interval'] = f'{interval}ms'
 
     def convert_arbiter(self, out):
-        """Of two servers, who does not reach these addresses stops: as with us."""
+        """In a two-node cluster, a node that cannot reach the pingnp addresses stops, as with an
+        arbiter.
+        """
         if len(self.root.all('server')) != 2:
             return
         partition = self.root.find('networkpartition') or EMPTY_ITEM
@@ -231,7 +237,7 @@ class Clusterpro:
                 self.add_report_entry(cluster, path, remark)
 
     def read_last_node_policy(self, cluster):
-        """Final actions are left out where no other server is healthy, if these say 1."""
+        """A value of 1 below `survive` suppresses final actions when no other node is healthy."""
         survive = cluster.find('survive') or EMPTY_ITEM
         start, stop = self.read_number(survive, 'rscact', 1, 1), self.read_number(survive, 'rscdeact', 1, 1)
         if start != stop:
@@ -260,7 +266,7 @@ class Clusterpro:
         return out
 
     def find_heartbeat_devices(self):
-        """Devices of the heartbeats over LAN, best first: each is a link."""
+        """Returns the devices of the LAN heartbeats in order of priority. Each becomes a link."""
         ids = []
         for node in self.sort_children_by_priority(self.root.find('heartbeat'), ('lanhb', 'lankhb'), 'priority', LINKS_MAX):
             device = node.get('device')
@@ -302,7 +308,9 @@ class Clusterpro:
         return nodes
 
     def find_heartbeat_disk(self):
-        """The partition of the heartbeat over disks, as the first server that has it calls it."""
+        """Returns the partition of the disk heartbeat, under the name that the first node with it
+        uses.
+        """
         disk = (self.root.find('heartbeat') or EMPTY_ITEM).find('diskhb')
         devices = [server.named('device', disk.peek('device')) for server in self.root.all('server')] if disk and disk.peek('device') else []
         return next((device.peek('info')[:100] for device in devices if device and device.peek('info') and is_valid_config_text(device.peek('info'))), 'DEVICE')
@@ -310,7 +318,7 @@ class Clusterpro:
     # ---- groups ----
 
     def convert_group_dependencies(self, parent):
-        """The groups below `parent` that are waited for."""
+        """Returns the names of the groups that are listed as dependencies below `parent`."""
         found = []
         for wait in parent.all('depend'):
             if not self.find_group(wait.name):
@@ -382,14 +390,15 @@ class Clusterpro:
             other = self.find_resource(depend.name)
             depend.used = True
             if depend.name is None and not depend.text:
-                continue  # depends on nothing, explicitly
+                continue  # an explicitly empty dependency list
             if not other or other.group is not node.group:
                 self.report_dropped(depend, '', 'the resource itself is not imported. Check the order of starts and stops')
             elif len(found) == DEPENDS_MAX:
                 self.report_dropped(depend, '', f'a resource can depend on at most {DEPENDS_MAX} others')
             else:
                 found.append(self.map_name('resource', depend.name))
-        if not said and node.tag == 'exec':  # programs start when the addresses and disks of the group are there
+        # By default, programs start after the group's addresses and disks.
+        if not said and node.tag == 'exec':
             found = [self.map_name('resource', other.name) for tag in ('fip', 'disk') for other in self.root.find('resource').all(tag)
                      if other.carried and other.group is node.group][:DEPENDS_MAX]
         return found
@@ -416,7 +425,8 @@ class Clusterpro:
         if not text or not is_valid_config_text(text):
             self.add_report_entry(node, 'parameters/ip' if node.find('parameters/ip') else '', 'the address is missing. Set address in the result')
             return
-        address, zone, prefix = re.match(r'([^%]*)(%[^/]*)?(.*)', text).groups()  # "fe80::1%eth0/64"
+        # for example "fe80::1%eth0/64"
+        address, zone, prefix = re.match(r'([^%]*)(%[^/]*)?(.*)', text).groups()
         out['address'] = address + prefix
         if zone and len(zone) > 1:
             out['interface'] = zone[1:16]
@@ -442,14 +452,19 @@ class Clusterpro:
             if not self.read_number(node, f'parameters/{path}/sync', 1, 1):
                 self.add_report_entry(node, f'parameters/{path}/sync', 'Holdfast always waits for the end of a start script. The script must end after the '
                           'start, or use type "systemd"')
-            if node.find(f'parameters/timeout/{key}'):  # CLUSTERPRO keeps the limit of the script and 180 s beside each other
+            # CLUSTERPRO stores a second timeout of 180 s next to that of the script.
+            if node.find(f'parameters/timeout/{key}'):
                 node.get(f'{path}/timeout')
 
-    # ---- all of it ----
+    # ---- complete configuration ----
 
     def make_exclusions(self):
-        """Rules; and before X 4 an attribute of groups. How X 4 and later write rules could not be read in any public file: elements
-        <xclrule name="..."> with <type> and <group name="..."/> are taken for rules, and whatever is not understood is listed."""
+        """Converts exclusion rules, and the group attribute that versions before X 4 use instead.
+
+        No public file shows how X 4 and later store the rules. This code assumes <xclrule
+        name="..."> elements with <type> and <group name="..."/>, and reports anything that it does
+        not understand.
+        """
         made = []
 
         def put(name, absolute, groups):
@@ -480,7 +495,8 @@ class Clusterpro:
         return made
 
     def convert(self):
-        for path in ('resource', 'monitor', 'heartbeat'):  # declarations of types say nothing that the elements do not
+        # type declarations add nothing to the elements
+        for path in ('resource', 'monitor', 'heartbeat'):
             for types in (self.root.find(path) or EMPTY_ITEM).all('types'):
                 types.used = True
         self.select_importable()

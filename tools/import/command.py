@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The command: finds out what it is given, has it converted and judged, and prints it."""
+"""`holdfast import`: detects the input format, converts it, validates the result and prints it."""
 import json
 import os
 import re
@@ -19,16 +19,16 @@ from target import UNTIL_CUTOVER, ImportReport, ImportRejected, mask_control_cha
 EXIT_DONE, EXIT_NEEDS_EDITING, EXIT_ERRORS, EXIT_USAGE, EXIT_NO_INPUT, EXIT_CANNOT_CREATE = 0, 1, 2, 64, 66, 73
 SUPPORTED_FORMATS_HINT = 'What can be imported: a CIB of Pacemaker (cibadmin --query), keepalived.conf of all nodes, clp.conf of CLUSTERPRO X'
 COROSYNC = '/etc/corosync/corosync.conf'
-# Where a node has its cluster's configuration.
+# The standard locations of the configuration of the supported cluster managers.
 LOCAL_CONFIG_PATHS = ['/etc/keepalived/keepalived.conf', '/var/lib/pacemaker/cib/cib.xml', '/opt/nec/clusterpro/etc/clp.conf']
-# What others are, by a word that only they have.
+# Formats that cannot be imported, each recognized by a keyword that only it contains.
 UNSUPPORTED_FORMATS = [('primitive ', "a configuration in the words of crmsh, which cannot be imported. Use the output of 'cibadmin --query'"),
           ('accept_split_brain_risk', 'a configuration of Holdfast. To use it: holdfast config apply FILE'),
           ('detection_time', 'a configuration of Holdfast. To use it: holdfast config apply FILE')]
 
 
 class Failed(Exception):
-    """The end, with an exit status."""
+    """A fatal error, with the exit status of the command."""
 
     def __init__(self, status, file, text, line=None):
         super().__init__(text)
@@ -73,7 +73,9 @@ def make_pacemaker_converter(files, kinds, notes, own):
 
 
 def select_converter(files, notes, own):
-    """What converts these files: has convert(), lost() and head."""
+    """Returns the converter for these files. Every converter has the same interface: it converts,
+    records settings that are not imported, and supplies the header of the result.
+    """
     kinds = [detect_file_format(data) for _, data in files]
     if 'pacemaker' in kinds:
         if kinds.count('pacemaker') > 1 or set(kinds) > {'pacemaker', 'corosync'}:
@@ -94,7 +96,7 @@ def select_converter(files, notes, own):
 
 
 def write_output(path, text):
-    """To a new file: one that exists may be somebody's work."""
+    """Writes to standard output, or to a new file. An existing file is never overwritten."""
     try:
         if path is None:
             sys.stdout.write(text)
@@ -107,7 +109,7 @@ def write_output(path, text):
 
 
 def print_import_report(notes, problems, judged, name):
-    """Everything that a person has to know, on standard error."""
+    """Prints everything that the administrator must review to standard error."""
     found, words = notes.sorted()
     for note in found:
         print(f'{note[0]}:{note[1]}: {words(note)}', file=sys.stderr)
@@ -129,7 +131,7 @@ def format_json_result(notes, writer, problems):
 
 
 def load_local_cluster_config():
-    """The cluster that this node has."""
+    """Returns [(path, contents)] for the cluster manager that is configured on this node."""
     files = [path for path in LOCAL_CONFIG_PATHS if os.path.exists(path)]
     if len(files) > 1:
         raise Failed(EXIT_USAGE, 'this node', f'there are several clusters here. Name the file that is meant: {", ".join(files)}')
@@ -175,7 +177,7 @@ def report_fatal_error(error, in_json):
 
 
 def main(argv):
-    """[--output FILE] [--stopped] [--json] [--] [FILE...], as holdfast(8) calls it."""
+    """holdfast(8) passes these arguments: [--output FILE] [--stopped] [--json] [--] [FILE...]"""
     output, in_json, stopped = None, False, False
     while argv and argv[0].startswith('--'):
         option = argv.pop(0)

@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Constraints of Pacemaker: where a resource may run, with what, after what."""
+"""Parses Pacemaker's location, colocation and order constraints."""
 import re
 
 from rules import INFINITY, add_scores, evaluate_rule, compile_name_pattern, parse_score
 from target import ImportRejected
 
 PAIRS_MAX = 10000
-# Constraints that nobody wrote, by how their names begin.
+# Constraints that tools generate, by the prefix of their id.
 GENERATED_CONSTRAINTS = {
     'cli-ban-': 'a command to move or ban a resource has left this (pcs resource clear)',
     'cli-prefer-': 'a command to move a resource has left this (pcs resource clear)',
@@ -15,34 +15,40 @@ GENERATED_CONSTRAINTS = {
 
 
 class Unit:
-    """What Pacemaker places as one: a resource or a group. missing: why it is not complete; down: why it must not start alone."""
+    """A resource or group that Pacemaker places as a whole. `missing` is the reason why it is
+    imported incompletely, and `down` the reason why it must not start automatically.
+    """
 
     def __init__(self, name, node, at=None):
-        self.id, self.node, self.at = name, node, at  # at: it belongs to this node, as a copy
+        self.id, self.node, self.at = name, node, at  # `at` is the node of a clone instance
         self.resources, self.chained = [], True
-        self.roles = False  # it runs on all nodes, and is promoted where it is placed
+        # a promotable clone: runs on all nodes, and is promoted where it is placed
+        self.roles = False
         self.missing = self.down = None
-        self.harmless, self.stopped = False, None  # stopped: why it starts by command only
+        # `stopped` is the reason why it only starts by command
+        self.harmless, self.stopped = False, None
         self.scores, self.runs_on, self.failed_on = {}, set(), {}
         self.stickiness, self.priority, self.limit, self.gates = 0, 0, INFINITY, []
 
 
 class Clone:
-    """A clone. nodes: where it may run; units: its copies by node; gates: monitors that see whether it runs."""
+    """A clone. `nodes` lists where it may run, `units` has its instances by node, and `gates` has
+    the monitors that detect whether it runs.
+    """
 
     def __init__(self, name, node):
         self.id, self.node, self.nodes, self.units, self.gates, self.down = name, node, [], {}, [], None
 
 
 def block_autostart(item, why):
-    """It must not start alone; nor any copy of it."""
+    """Prevents a unit, or a clone and all its instances, from starting automatically."""
     item.down = item.down or why
     for unit in item.units.values() if isinstance(item, Clone) else []:
         unit.down = unit.down or why
 
 
 class Constraints:
-    """The part of a CIB that reads them."""
+    """The base class of Cib that parses constraints."""
 
     def read_constraint(self, node):
         node.used = True
@@ -59,7 +65,9 @@ class Constraints:
             child.used = True
 
     def is_within_lifetime(self, node):
-        """Whether its lifetime has not ended."""
+        """Returns whether the constraint is within its lifetime, and reports any lifetime that it
+        has.
+        """
         for rule in [rule for life in node.all('lifetime') for rule in life.all('rule')]:
             found = evaluate_rule(rule, {}, self.now)
             if found.holds is False:
@@ -69,7 +77,9 @@ class Constraints:
         return True
 
     def resolve_resource_refs(self, node, name):
-        """What a constraint means by this attribute: ids of resources."""
+        """Returns the units that the constraint's attribute `name` refers to, directly or through a
+        tag.
+        """
         text = node.get(name)
         tag = self.by_id.get(text)
         ids = [ref.get('id') for ref in tag.all('obj_ref')] if tag and tag.tag == 'tag' else [text]
@@ -80,10 +90,11 @@ class Constraints:
                 found.append(self.of[key])
             else:
                 self.report_not_imported(node, f'there is no resource "{(one or "")[:60]}"')
-        return [one for one in found if one is not None]  # fencing devices and the like need no constraint
+        # fencing devices and ping agents need no constraints
+        return [one for one in found if one is not None]
 
     def sets(self, node):
-        """Each set as a list of resources, and whether its order counts."""
+        """Returns (members, sequential, element) for each resource set of the constraint."""
         found = []
         for one in map(self.resolve_id_ref, node.all('resource_set')):
             members = [member for ref in one.all('resource_ref') for member in self.resolve_resource_refs(ref, 'id')]
@@ -100,7 +111,9 @@ class Constraints:
         return self.resolve_resource_refs(node, 'rsc')
 
     def match_resource_pattern(self, node, pattern):
-        """What a pattern means: resources, groups and clones, but not their members."""
+        """Returns the top-level resources, groups and clones that match a pattern. Members are not
+        matched.
+        """
         other = pattern.startswith('!')
         found = [self.of[one.get('id')] for one in self.children('resources') if self.of.get(one.get('id'))]
         try:
@@ -172,7 +185,9 @@ class Constraints:
         self.prefer(targets, scores, node)
 
     def convert_connectivity_rule(self, node, score, named, targets, watched):
-        """Where a ping or a link fails, the group does not run; with a finite score it runs rather elsewhere."""
+        """Converts a rule on a ping or link attribute to a monitor. With -INFINITY, a failure bans
+        the group from the node. With a finite score, the group only prefers other nodes.
+        """
         self.followed |= watched
         for target in targets:
             if isinstance(target, Clone):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""corosync.conf: blocks of `key: value`."""
+"""Parses corosync.conf, which consists of nested blocks of `key: value` lines."""
 from target import ImportRejected
 
 DEPTH_MAX = 8

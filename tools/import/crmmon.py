@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A running Pacemaker, as `crm_mon` tells it: where each group runs, and why it moved. It is only read."""
+"""Observes a running Pacemaker through `crm_mon`, read-only: where each group runs and why it
+moved.
+"""
 import queue
 import subprocess
 import threading
@@ -10,10 +12,11 @@ from owners import OwnershipTracker
 from target import ImportRejected, mask_control_chars
 
 COMMAND = ['/usr/sbin/crm_mon', '-1', '--output-as=xml']
-TIMEOUT_S = 30        # seconds for one answer
-IDLE_POLL_S, BUSY_POLL_S = 1, 0.2  # seconds between two questions; while a group does not run
+TIMEOUT_S = 30        # for one call of crm_mon
+IDLE_POLL_S, BUSY_POLL_S = 1, 0.2  # The poll intervals, normally and while a group is down.
 ACTIVE_ROLES = {'Started', 'Promoted', 'Master'}
-PERMANENT_OCF_ERRORS = {'2', '3', '4', '5', '6'}  # how agents end where they can never work: not installed, not configured, and such
+# OCF exit codes of errors that will not go away, such as "not installed" and "not configured".
+PERMANENT_OCF_ERRORS = {'2', '3', '4', '5', '6'}
 
 
 def is_attribute_true(node, name):
@@ -21,12 +24,16 @@ def is_attribute_true(node, name):
 
 
 def failed_resource_name(failure):
-    """The resource: its name stands before the operation and the interval."""
+    """Returns the resource name from a failure's op_key, where it precedes the operation and the
+    interval.
+    """
     return (failure.get('op_key') or '').rsplit('_', 2)[0].partition(':')[0]
 
 
 class CrmMonPoller(threading.Thread):
-    """Asks by itself, since an answer can take long. `said`: (time, tree), or None for the tree."""
+    """Polls in a thread, because crm_mon can be slow. Queues (time, tree), where tree is None on
+    failure.
+    """
 
     def __init__(self):
         super().__init__(daemon=True)
@@ -49,15 +56,17 @@ class CrmMonPoller(threading.Thread):
 
 
 class MoveReason:
-    """Why a group does not run where it ran. ask: what to simulate, None if Holdfast would do the same; before: {group: node} and the
-    nodes, when it last ran."""
+    """The reason why a group has left its node.\\n\\n`ask` is the event to simulate, or None if
+    Holdfast would do the same. `before` holds {group: node} and the online nodes at the last time
+    that the group ran.
+    """
 
     def __init__(self, text, ask, before, more=''):
         self.text, self.ask, self.before, self.more = text, ask, before, more
 
 
 class CrmMonSnapshot:
-    """One answer."""
+    """The parsed output of one call of crm_mon."""
 
     def __init__(self, tree):
         def children(name):
@@ -72,14 +81,18 @@ class CrmMonSnapshot:
 
 
 class GroupTracker:
-    """`parts`: its resources in Pacemaker; `only`: the node that a copy belongs to."""
+    """Tracks one group. `parts` are its Pacemaker resources, and `only` is the node of a clone
+    instance.
+    """
 
     def __init__(self, made, units, tell):
         self.made, self.name, self.tell, self.only = made, made['name'], tell, units[0].at
         self.parts = {part.at.get('id') for unit in units for part in unit.resources}
         self.owners = OwnershipTracker(f'group {self.name}', self.say)
-        self.known, self.before = set(), None  # failures that are no news; as in Reason
-        self.reason, self.reasons = None, []   # of now, and of each change of its owner
+        # failures that were seen before; the placement as in MoveReason
+        self.known, self.before = set(), None
+        # for the current outage, and for each change of owner
+        self.reason, self.reasons = None, []
 
     def say(self, at, text, *nodes):
         text = text.format(*nodes)
@@ -89,7 +102,7 @@ class GroupTracker:
         self.tell(at, text)
 
     def running_nodes(self, state):
-        """Nodes on which all of it runs."""
+        """Returns the nodes on which all resources of the group run."""
         found = [{node.get('name') for one in state.resources.get(part, []) if one.get('role') in ACTIVE_ROLES and not is_attribute_true(one, 'failed')
                   for node in one.all('node')} for part in self.parts]
         return {node for node in set.intersection(*found) if self.only in (None, node) and node in state.online}
@@ -114,13 +127,14 @@ class GroupTracker:
         return MoveReason(mask_control_chars(text), 'restart', self.before, more)
 
     def update_from_snapshot(self, at, state, before):
-        """Whether it runs, or never did."""
+        """Updates the group from a snapshot. Returns True if the group runs, or has never run."""
         own = {key: one for key, one in state.failures.items() if failed_resource_name(one) in self.parts}
         new_failures = [one for key, one in own.items() if key not in self.known] if self.before else []
         runs, last = self.running_nodes(state), self.owners.owner
         if last and (last not in runs or new_failures) and (not self.reason or self.reason.ask == f'move={self.name}'):
             self.reason = self.find_move_reason(state, new_failures)
-        if last in runs and new_failures and last in self.owners.runs:  # down and up again between two answers
+        # it stopped and restarted between two polls
+        if last in runs and new_failures and last in self.owners.runs:
             self.owners.record_gone(last)
         for node in runs:
             self.owners.record_seen(node, at)
@@ -136,7 +150,9 @@ class GroupTracker:
 
 
 class PacemakerTracker:
-    """All that the configuration of ours has from Pacemaker. `teller`: as in Beside."""
+    """Tracks all groups that were imported from Pacemaker. `teller` returns the event printer for a
+    group.
+    """
 
     def __init__(self, source, teller):
         self.names = source.names
@@ -164,7 +180,7 @@ class PacemakerTracker:
             one.finish(at)
 
     def problems(self):
-        """{resource: why its check does not work}"""
+        """Returns {resource: the reason why its health check does not work}."""
         found = {}
         for name, made in self.primitives.items():
             checks = [one for one in made.at.within('op') if one.get('name') == 'monitor' and one.get('enabled', 'true') != 'false' and

@@ -1,22 +1,30 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What decides when nodes lose each other, and what keeps programs from running twice. That a risk may be taken only people can decide,
-so the result never accepts one. What nobody can know here gets a value with which no group starts, and a line that says so."""
+"""Chooses the tiebreaker and the split-brain protection of an imported configuration.
+
+Only an administrator may accept a risk, so the result never does. A value that the importer cannot
+know gets a placeholder with which no group starts, and a comment that explains it.
+"""
 import ipaddress
 
 from target import Commented, Settings
 
-DOCUMENTATION_NETWORKS = ('192.0.2.0/24', '198.51.100.0/24', '203.0.113.0/24')  # for documentation: nobody answers there
+# reserved, so no host answers there
+DOCUMENTATION_NETWORKS = ('192.0.2.0/24', '198.51.100.0/24', '203.0.113.0/24')
 
 
 class PlaceholderAddresses:
-    """Ones that nobody has, in the place of those that are not known. `text`: all that the source says."""
+    """Generates unused addresses as placeholders. It avoids networks that occur in `text`, the
+    source.
+    """
 
     def __init__(self, text):
         free = [place for place in DOCUMENTATION_NETWORKS if place.rpartition('.')[0] + '.' not in text] or [DOCUMENTATION_NETWORKS[0]]
         self.hosts = ipaddress.ip_network(free[0])
 
     def links(self, number, name, like=('',)):
-        """`like`: the addresses of another node."""
+        """Returns placeholder link addresses of the same families as `like`, another node's
+        addresses.
+        """
         made = [f'2001:db8:ffff:{i}::{number + 1}' if ':' in one else str(self.hosts[1 + number + 32 * i]) for i, one in enumerate(like[:7])]
         return Commented(made, f'the address of {name} for heartbeats', todo=True)
 
@@ -25,13 +33,16 @@ class PlaceholderAddresses:
 
 
 def has_movable_services(groups, count):
-    """Whether something else than addresses can run on several nodes."""
+    """Returns whether a group that can run on several nodes has resources other than floating IPs.
+    """
     return any(len(group.get('nodes', range(count))) > 1 and any(resource['type'] != 'fip' for resource in group.get('resources', []))
                for group in groups)
 
 
 def add_split_brain_protection(config, two, disk='DEVICE'):
-    """Programs must not run twice: a watchdog resets a node that hangs, and of two nodes a disk decides."""
+    """Keeps services from running twice: a watchdog resets a hung node, and with two nodes a quorum
+    disk breaks the tie.
+    """
     config['agent'] = Settings(watchdog=Settings(device=Commented('/dev/watchdog', 'each node needs one. Without hardware for it load softdog')))
     if two:
         detection = config['cluster'].get('detection_time', '0ms')

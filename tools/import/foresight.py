@@ -1,15 +1,18 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What Holdfast would have done when a group of Pacemaker moved: its own deciding code plays the event, from where the groups were."""
+"""Predicts what Holdfast would have done when Pacemaker moved a group.
+
+Holdfast's own decision code replays the event, starting from the placement at that time.
+"""
 import json
 import subprocess
 
 from owners import format_duration
 
-SIMULATIONS_MAX = 16  # different ones; each takes a moment of the processor
+SIMULATIONS_MAX = 16  # distinct simulations; each costs some CPU time
 
 
 def make_simulated_status(groups, names, before, up):
-    """As the agent would tell it; enough for `holdfast-tool simulate`."""
+    """Builds as much of the daemon's status as `holdfast-tool simulate` needs."""
     def row(group):
         node = before[group.name] and names.get(before[group.name])
         return {'name': group.name, 'wanted': 'online' if node else 'offline', 'status': 'Online' if node else 'Offline', 'current': node,
@@ -20,7 +23,9 @@ def make_simulated_status(groups, names, before, up):
 
 
 def run_simulator(tool, state, question):
-    """{group: (node or None, seconds or None)}; empty if the configuration is not complete enough."""
+    """Returns {group: (node or None, outage in seconds or None)}, or {} if the configuration is
+    incomplete.
+    """
     try:
         done = subprocess.run([tool, 'simulate', 'json', question], input=json.dumps(state), capture_output=True, text=True, timeout=30, check=False)
         return {group['name']: (group['after'], None if group['outage_us'] is None else group['outage_us'] / 1e6)
@@ -41,7 +46,8 @@ def describe_prediction(group, found, last):
 
 
 def predict_holdfast_outcomes(tool, config, followed, names):
-    """Text for each change of each group, or None: [[text of a change] of a group]"""
+    """Returns a list for each group, with a prediction text or None for each change of its owner.
+    """
     results, texts = {}, []
     for group in followed:
         texts.append([])

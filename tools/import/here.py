@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What this machine knows, if it is a node of the cluster that is imported: nothing is asked over the network."""
+"""Local information, for an import on a node of the old cluster. Nothing is queried over the
+network.
+"""
 import ipaddress
 import socket
 import subprocess
@@ -8,7 +10,9 @@ from target import parse_unicast_address
 
 
 def query_running_cib():
-    """What Pacemaker says while it runs, also of where each resource is: its file does not have that. None: it does not run."""
+    """Returns the live CIB, or None if Pacemaker is not running. Unlike the file, it shows where
+    each resource runs.
+    """
     try:
         done = subprocess.run(['/usr/sbin/cibadmin', '--query'], stdin=subprocess.DEVNULL, capture_output=True, timeout=20, check=False)
     except (OSError, subprocess.TimeoutExpired):
@@ -21,7 +25,7 @@ def local_host_name():
 
 
 def lookup_in_hosts_file(name):
-    """Of a node, from /etc/hosts; or None."""
+    """Returns the address of a node from /etc/hosts, or None."""
     try:
         with open('/etc/hosts', encoding='utf-8', errors='replace') as file:
             lines = [line.partition('#')[0].split() for line in file]
@@ -32,7 +36,7 @@ def lookup_in_hosts_file(name):
 
 
 def default_gateway():
-    """Of the default route; or None."""
+    """Returns the gateway of the default route, or None."""
     try:
         with open('/proc/net/route', encoding='ascii') as file:
             routes = [line.split() for line in file]

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""keepalived.conf of all nodes: a group for each VRRP instance or sync group, with its addresses."""
+"""Converts the keepalived.conf files of all nodes. Each VRRP instance or sync group becomes a
+group.
+"""
 import os
 import re
 import shlex
@@ -14,7 +16,7 @@ TRACK_KEYWORDS = 'track_script', 'track_interface', 'track_process'
 
 NO_FILE = 'there is no such file. Copy the whole folder /etc/keepalived of the node, and give the keepalived.conf in it'
 
-# The first that fits counts: the keyword of a line or of a block around it.
+# The reasons for not importing a line, by its keyword or that of the nearest enclosing block.
 REASONS = {
     'authentication': 'the key of the cluster replaces it. See holdfast keygen',
     'advert_int': 'detection_time sets how fast a failure is noticed, by default 1 s with an arbiter, else 250 ms',
@@ -37,7 +39,7 @@ REASONS = {
     'vrrp_script': 'monitors have no such setting', 'vrrp_track_process': 'monitors have no such setting',
     'vrrp_sync_group': 'groups have no such setting', 'vrrp_instance': 'groups have no such setting',
 }
-# Needs no word: Holdfast does the same, or it has no effect.
+# Keywords that are not reported, because Holdfast behaves the same way or they have no effect.
 IGNORED_KEYWORDS = {'global_defs': {'router_id', 'script_user', 'enable_script_security', 'use_symlink_paths', 'vrrp_version', 'notification_email',
                          'notification_email_from', 'smtp_server', 'smtp_connect_timeout', 'enable_traps', 'vrrp_skip_check_adv_addr'},
          'vrrp_instance': {'virtual_router_id', 'nopreempt', 'mcast_src_ip', 'unicast_src_ip', 'unicast_peer', 'dont_track_primary',
@@ -50,7 +52,7 @@ def parse_clamped_int(text, low, high, default):
 
 
 class Instance:
-    """A vrrp_instance of one node."""
+    """A vrrp_instance in the file of one node."""
 
     def __init__(self, line, version):
         self.line, self.name = line, line.words[1] if len(line.words) > 1 else ''
@@ -66,7 +68,7 @@ class Instance:
             block.used = True
 
     def parse_virtual_address(self, line):
-        """(address, prefix, interface, line)."""
+        """Parses a virtual address into (address, prefix, interface, line)."""
         text, _, prefix = line.words[0].partition('/')
         address = parse_unicast_address(text)
         if not address:
@@ -86,7 +88,7 @@ class Keepalived:
             'list of settings that were not imported before you use this file.']
 
     def __init__(self, files, notes, here=None):
-        """`files`: [(file, name of the node or None, root)]."""
+        """`files` is a list of (file, node name or None, root)."""
         self.notes, self.here, self.roots = notes, here, [root for _, _, root in files]
         self.names, self.monitor_names, self.monitors, self.put = NameMapper(), NameMapper(), [], []
         self.free = PlaceholderAddresses(' '.join(' '.join(line.words) for root in self.roots for line in walk_lines(root)))
@@ -126,7 +128,7 @@ class Keepalived:
         return [f'node{i + 1}' for i in range(len(files))]
 
     def infer_node_address(self, i):
-        """Addresses of a node, as far as unicast tells them."""
+        """Returns the address of node `i` if the unicast settings reveal it, otherwise None."""
         for instance in self.instances[i]:
             own = instance.line.value('unicast_src_ip') or instance.line.value('mcast_src_ip')
             if parse_unicast_address(own):
@@ -146,7 +148,7 @@ class Keepalived:
             made.append(node)
         return made
 
-    # ---- instances, by node ----
+    # ---- VRRP instances ----
 
     def read_instances(self, root):
         version = next((line.value('vrrp_version') for line in root.all('global_defs') if line.value('vrrp_version')), '2')
@@ -161,7 +163,9 @@ class Keepalived:
         return found
 
     def match_instances(self):
-        """Instances that are one: [{node: Instance}]. Refuses what has two masters today."""
+        """Matches the instances of the same virtual router across nodes, and returns [{node:
+        Instance}]. Rejects configurations that already produce two masters.
+        """
         found = {}
         for i, instances in enumerate(self.instances):
             for instance in instances:
@@ -177,7 +181,7 @@ class Keepalived:
         return list(found.values())
 
     def reject_duplicate_addresses(self, found):
-        """An address that another node has by another virtual_router_id."""
+        """Rejects an address that another node has under a different virtual_router_id."""
         owners = {}
         for one in found:
             for i, instance in one.items():
@@ -203,7 +207,9 @@ class Keepalived:
     # ---- groups ----
 
     def read_sync_groups(self):
-        """{name of an instance: (name of its group, line)}, by node; the first node that has it counts."""
+        """Returns {instance name: (sync group name, line)}. The first node that defines a group
+        wins.
+        """
         found = {}
         for root in self.roots:
             for line in root.all('vrrp_sync_group'):
@@ -257,12 +263,14 @@ class Keepalived:
         return group
 
     def healthy_priority(self, i, instance):
-        """Its priority while all checks are good: they may add to it."""
+        """Returns the instance's priority while all checks pass, including their positive weights.
+        """
         weights = [self.resolve_tracked_check(i, line, block.key)[2] for key in TRACK_KEYWORDS for block in instance.line.all(key) for line in block.block or []]
         return min(254, instance.priority + sum(weight for weight in weights if weight > 0)) if instance.priority < 255 else 255
 
     def convert_virtual_addresses(self, one):
-        """Floating IPs of an instance, with its routes at the first of their family."""
+        """Returns the floating IPs of an instance. Routes go to the first address of their family.
+        """
         made, best = [], next(iter(one.values()))
         count = len(best.addresses) + len(best.more)
         for address, prefix, interface, line in best.addresses + best.more:
@@ -290,10 +298,10 @@ class Keepalived:
                     self.add_report_entry(line, 'no floating IP can have it. See ROUTES OF FLOATING IPS in holdfast.conf(5)', True)
         return made
 
-    # ---- checks and programs ----
+    # ---- checks and notify programs ----
 
     def convert_tracked_checks(self, group, one, sync, healthy):
-        """A check runs where an instance tracks it."""
+        """Converts checks to monitors that run on the nodes whose instance tracks them."""
         weighted = not sync or any(block.all('sync_group_tracking_weight') for root in self.roots for block in root.all('vrrp_sync_group')
                                    if block.words == sync.words)
         found = {}
@@ -323,7 +331,7 @@ class Keepalived:
     def add_check_monitor(self, group, name, made, weight, nodes, line):
         own = [self.nodes[i] for i in sorted(set(nodes))]
         key = made, group['name'], own, bool(weight)
-        if key in self.put:  # all instances of a sync group have its checks
+        if key in self.put:  # all instances of a sync group share its checks
             return
         self.put.append(key)
         made = Settings(made)
@@ -337,7 +345,7 @@ class Keepalived:
         self.monitors.append(monitor)
 
     def resolve_tracked_check(self, i, line, kind):
-        """(settings of a monitor, the block that defines it, its weight)."""
+        """Returns (monitor settings, the block that defines the check, its weight)."""
         definition = None
         if kind == 'track_interface':
             made = Settings(type='link', interface=line.key)
@@ -403,7 +411,7 @@ class Keepalived:
         return made
 
     def convert_notify_scripts(self, sync, best, members):
-        """One program for all roles."""
+        """Combines the notify scripts of all roles into one command."""
         cases, lines = {}, []
         name = 'GROUP' if sync else 'INSTANCE'
         for block in sync + [one[next(iter(one))].line for one in members]:
@@ -426,7 +434,7 @@ class Keepalived:
         text = ' '.join(f'{role}) {"; ".join(commands)} ;;' for role, commands in cases.items())
         return ['/bin/sh', '-c', f'case $HOLDFAST_TO in {text} esac']
 
-    # ---- what nobody used ----
+    # ---- unused settings ----
 
     def report_unused_settings(self):
         stack = [line for root in self.roots for line in root.block][::-1]
@@ -446,13 +454,15 @@ class Keepalived:
                 while around.parent and around.parent.words and around.key not in REASONS:
                     around = around.parent
                 what = line_identity(line)
-                if what not in said:  # once for all nodes
+                if what not in said:  # report identical lines of several nodes only once
                     self.add_report_entry(line, REASONS.get(around.key, 'there is no such setting'), True)
                 said.add(what)
 
 
 def notify_command_text(line):
-    """What a line of notify runs: a second word is the user."""
+    """Returns the command of a notify line. An optional second argument names the user to run it
+    as.
+    """
     user = line.words[2] if len(line.words) > 2 else 'root'
     return line.words[1] if user == 'root' else f'runuser -u {shlex.quote(user)} -- {line.words[1]}'
 
@@ -466,12 +476,14 @@ def walk_lines(root):
 
 
 def line_identity(line):
-    """What is the same in the files of two nodes."""
+    """Returns a key that is equal for identical lines in the files of different nodes."""
     return tuple(line.words), tuple(line.parent.words), tuple(tuple(one.words) for one in walk_lines(line)) if line.block else ()
 
 
 def convert_route_or_rule(words, kind):
-    """As holdfast.conf(5) has it; None if a word has no counterpart."""
+    """Returns the route or rule in the syntax of holdfast.conf(5), or None if a keyword has no
+    equivalent.
+    """
     words = [{'gw': 'via'}.get(word, word) for word in words if kind == 'rules' or word != 'to']
     if kind == 'routes' and words[:1] == ['src'] and len(words) > 2:
         words = words[2:] + words[:2]

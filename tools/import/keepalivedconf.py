@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""keepalived.conf to a tree: lines of words, blocks in braces, definitions, repeated lines, lines for some nodes only, included files."""
+"""Parses keepalived.conf into a tree of lines and blocks.
+
+It supports $definitions, ~SEQ and ~LST repetitions, @node conditions and included files.
+"""
 import glob
 import os
 import re
@@ -12,7 +15,9 @@ WORD = re.compile(r'''"((?:[^"\\]|\\.)*)"|'([^']*)'|([{}])(?=\s|$)|((?:[^\s"'{}]
 
 
 class Line:
-    """A keyword with its words; in a block, what stands within. used: carried over, or said why not."""
+    """A keyword with its arguments and, for a block, its child lines. `used` means imported or
+    reported.
+    """
     __slots__ = ('words', 'file', 'number', 'block', 'used', 'parent')
 
     def __init__(self, words, file, number, parent):
@@ -30,7 +35,9 @@ class Line:
         return [line for line in self.block or [] if line.key in keys]
 
     def first(self, *keys):
-        """The last one counts, as in keepalived."""
+        """Returns the last matching line, which takes precedence in keepalived. Marks all matches
+        as used.
+        """
         found = self.all(*keys)
         for line in found:
             line.used = True
@@ -42,7 +49,7 @@ class Line:
 
 
 def strip_comment(line):
-    """Up to a # or ! that is not in quotes."""
+    """Removes everything from the first unquoted # or !."""
     quote = None
     for i, c in enumerate(line):
         if quote:
@@ -55,7 +62,9 @@ def strip_comment(line):
 
 
 def expand_seq_directive(text, form):
-    """Definitions for each turn of ~SEQ(name, [first, [step,]] last). ValueError: it is none."""
+    """Returns the definitions for each iteration of ~SEQ(name, [first, [step,]] last). Raises
+    ValueError.
+    """
     name, *words = (word.strip() for word in text.split(','))
     *before, last = (int(word, 16 if 'x' in word.lower() else 10) for word in words)
     first = before[0] if before else 1 if last > 0 else -1
@@ -64,7 +73,9 @@ def expand_seq_directive(text, form):
 
 
 def expand_lst_directive(text):
-    """The same of ~LST(name, value...) and ~LST({name, name}, {value, value}...)."""
+    """Returns the definitions for each iteration of ~LST(name, value...) or ~LST({name, name},
+    {value, value}...).
+    """
     rows = re.findall(r'\{([^{}]*)\}', text) if text.lstrip().startswith('{') else text.split(',')
     names, *rows = ([word.strip() for word in row.split(',')] for row in rows)
     return [dict(zip(names, row + [''] * len(names))) for row in rows]
@@ -89,7 +100,7 @@ class Reader:
                 raise ImportRejected(number, f'there are more than {LINES_MAX} lines, or a line has more than {LINE_MAX} characters', file)
             line = strip_comment(line).rstrip()
             begin = begin if pending else number
-            if line.endswith('\\'):  # a definition keeps its lines
+            if line.endswith('\\'):  # a multi-line definition keeps its line breaks
                 pending += line[:-1] + ('\n' if re.match(r'\s*(@\S+\s+)?\$\w+\s*=', pending + line, re.A) else ' ')
                 continue
             self.parse_line(file, begin, (pending + line).strip())
@@ -99,7 +110,8 @@ class Reader:
             raise ImportRejected(open_one.number, f'the block "{" ".join(open_one.words)[:60]}" is not closed: }} is missing', file)
 
     def parse_line(self, file, number, text, depth=0):
-        """`depth`: of definitions and repeats that this line has come out of."""
+        """Parses one logical line. `depth` counts the definitions and repetitions that produced it.
+        """
         self.lines += depth > 0
         if depth > DEPTH_MAX or self.lines > LINES_MAX:
             raise ImportRejected(number, f'definitions use each other more than {DEPTH_MAX} deep, or make more than {LINES_MAX} lines', file)
@@ -129,7 +141,9 @@ class Reader:
             self.parse_line_words(file, number, full)
 
     def expand_definitions(self, file, number, text):
-        """Not within a definition of several lines: these may define something for those that follow."""
+        """Substitutes definitions. Stops at a multi-line result, whose lines may define names for
+        later lines.
+        """
         for _ in range(4):
             text = re.sub(r'\$\{(\w+)\}|\$(\w+)', lambda m: self.definitions.get(m.group(1) or m.group(2), m.group()), text, flags=re.A)
             if len(text) > LINE_MAX:
@@ -151,7 +165,9 @@ class Reader:
             self.parse_line(file, number, text, depth + 1)
 
     def read_included_files(self, file, number, pattern):
-        """Relative to this file. What the node has in /etc/keepalived is beside the copy of its file, not in that of this machine."""
+        """Reads the files that match `pattern`, relative to `file`. Paths in /etc/keepalived are
+        looked up next to the copied configuration, not in this machine's /etc/keepalived.
+        """
         if pattern.startswith(KEEPALIVED_DIR):
             pattern = os.path.join(os.path.abspath(self.home), pattern[len(KEEPALIVED_DIR):])
         paths = sorted(path for path in glob.glob(os.path.join(os.path.dirname(file), pattern)) if os.path.isfile(path))
@@ -184,7 +200,7 @@ class Reader:
             self.stack[-1].block.append(Line(words, file, number, self.stack[-1]))
 
     def open_block(self, file, number, words):
-        """The block of these words, or of the line before."""
+        """Opens a block for these words or, without words, for the previous line."""
         block = self.stack[-1].block
         if words or not block or block[-1].block is not None:
             self.add_line(file, number, words or ['{'])
@@ -196,7 +212,9 @@ class Reader:
 
 
 def parse_keepalived_conf(file, data):
-    """[(name of the node or None, root)]: several if lines are for single nodes."""
+    """Returns [(node name or None, root)], with one entry per node if the file has @node
+    conditions.
+    """
     text = data.decode('utf-8-sig', 'replace')
     reader = Reader()
     reader.read(file, text)

@@ -1,7 +1,11 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Which machines have floating IPs, by what any host may do: look at its own addresses, hear ARP and neighbour discovery, and ask as
-before each connection. The questions name an address of this node. Without one they would look like the test for duplicates, and who is
-about to take the address would believe that it is in use."""
+"""Finds out which machines hold floating IPs, with means that are open to any host.
+
+It watches the local addresses, listens to ARP and neighbour discovery, and sends ordinary address
+resolution requests. The requests have a local source address. Without one they would look like
+duplicate address detection, and a node that is about to take the address would believe that it is
+in use.
+"""
 import contextlib
 import errno
 import ipaddress
@@ -10,24 +14,28 @@ import socket
 import struct
 import time
 
-PROBE_INTERVAL_S = 0.05         # seconds between two questions to who has an address
-BROADCAST_INTERVAL_S = 1        # between two to everybody, who may have it too
-FAST_BROADCAST_S = 60  # so long everybody is asked as often if nobody has it
-MISSED_PROBES_MAX = 4         # questions without an answer: the address is not there any more
-PROBES_PER_SECOND_MAX = 200     # questions a second, for all addresses
-MACHINES_MAX = 8   # that have one address: each is asked again and again, and a stranger can make up any number
+PROBE_INTERVAL_S = 0.05         # between probes to a known owner of an address
+BROADCAST_INTERVAL_S = 1        # between broadcast probes, which find additional owners
+# An address without an owner is probed by broadcast at the fast rate for this long.
+FAST_BROADCAST_S = 60
+# after this many unanswered probes, the machine no longer has the address
+MISSED_PROBES_MAX = 4
+PROBES_PER_SECOND_MAX = 200     # for all addresses together
+# The limit of owners per address. Each one is probed repeatedly, and an attacker can forge any
+# number.
+MACHINES_MAX = 8
 
 ETH_P_ARP, ARPHRD_ETHER, ICMPV6_FILTER = 0x806, 1, 1
 SO_TIMESTAMPNS = 35
 NEWLINK, GETLINK, NEWADDR, DELADDR, GETADDR = 16, 18, 20, 21, 22
-LINK, IPV4, IPV6 = 0x1, 0x10, 0x100  # groups of changes
+LINK, IPV4, IPV6 = 0x1, 0x10, 0x100  # netlink multicast groups
 LOWER_UP = 0x10000
 HERE = 'here'
 
 
 def receive_timestamped(sock):
-    """(data, when the kernel had it by time.monotonic()) of all that has come."""
-    with contextlib.suppress(OSError):  # nothing more, or the interface went down
+    """Yields (data, kernel receive time on the time.monotonic() scale) for all pending packets."""
+    with contextlib.suppress(OSError):  # no more packets, or the interface went down
         while True:
             data, more, _, _ = sock.recvmsg(65536, 64)
             at = time.monotonic()
@@ -39,17 +47,19 @@ def receive_timestamped(sock):
 
 
 class NetlinkMonitor:
-    """Addresses and links of this node, as they change."""
+    """Tracks the addresses and link states of this node through netlink."""
 
     def __init__(self):
-        self.down, self.links = set(), set()  # indexes of interfaces; of those that were asked for
+        self.down, self.links = set(), set()  # interface indexes: without carrier; being tracked
         self.load_addresses()
 
     def load_addresses(self):
-        """With a new socket: changes that wait in an old one are older than what is read now."""
+        """Reads all addresses through a new socket, because changes queued on the old one would be
+        stale.
+        """
         self.sock = socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, socket.NETLINK_ROUTE)
         self.sock.bind((0, LINK | IPV4 | IPV6))
-        self.addresses = {}  # (address, index of its interface): length of its prefix
+        self.addresses = {}  # (address, interface index): prefix length
         self.sock.sendall(struct.pack('=IHHIIBBBBI', 24, GETADDR, 0x301, 1, 0, 0, 0, 0, 0, 0))
         try:
             while self.process_input(self.sock.recv(65536)):
@@ -69,7 +79,7 @@ class NetlinkMonitor:
         self.sock.sendall(struct.pack('=IHHIIBBHiII', 32, GETLINK, 1, 2, 0, 0, 0, 0, index, 0, 0))
 
     def process_input(self, data):
-        """False at the end of a list."""
+        """Applies a buffer of netlink messages. Returns False at the end of a dump."""
         while len(data) >= 16:
             size, kind = struct.unpack_from('=IH', data)
             body, data = data[16:size], data[(size + 3) & ~3 or 16:]
@@ -89,27 +99,29 @@ class NetlinkMonitor:
             size, what = struct.unpack_from('=HH', body, at)
             found[what] = body[at + 4:at + size]
             at += max(4, (size + 3) & ~3)
-        key = str(ipaddress.ip_address(found.get(2, found.get(1)))), index  # the local one, if the other end has one too
+        # Prefer IFA_LOCAL, because IFA_ADDRESS is the remote end of a point-to-point link.
+        key = str(ipaddress.ip_address(found.get(2, found.get(1)))), index
         if kind == NEWADDR:
             self.addresses[key] = prefix
         else:
             self.addresses.pop(key, None)
 
     def read_changes(self):
-        """Takes them one by one: an address may come and go at once."""
+        """Yields after each change, because an address may be added and removed between two calls.
+        """
         try:
             while True:
                 self.process_input(self.sock.recv(65536))
                 yield
         except BlockingIOError:
             pass
-        except OSError:  # there were too many
+        except OSError:  # the socket buffer has overflowed
             self.sock.close()
             self.load_addresses()
             yield
 
     def find_interface_for(self, address):
-        """Whose network it is in."""
+        """Returns the index of the interface whose subnet contains `address`, or None."""
         address = ipaddress.ip_address(address)
         for (own, index), prefix in self.addresses.items():
             if address in ipaddress.ip_interface(f'{own}/{prefix}').network:
@@ -118,7 +130,7 @@ class NetlinkMonitor:
 
 
 class ArpProber:
-    """IPv4 on one interface."""
+    """Probes IPv4 addresses on one interface with ARP."""
 
     def __init__(self, name):
         self.sock = socket.socket(socket.AF_PACKET, socket.SOCK_DGRAM | socket.SOCK_NONBLOCK, 0)
@@ -128,21 +140,25 @@ class ArpProber:
         self.is_ethernet = self.sock.getsockname()[3] == ARPHRD_ETHER
 
     def send_probe(self, address, own, to=None):
-        """Who has this address? All, or one machine."""
+        """Sends an ARP request for `address`, by broadcast or to the MAC address `to`."""
         if self.is_ethernet and own:
             packet = struct.pack('!HHBBH6s4s6s4s', 1, 0x800, 6, 4, 1, self.mac, socket.inet_aton(own), bytes(6), socket.inet_aton(address))
             with contextlib.suppress(OSError):  # the interface may be down
                 self.sock.sendto(packet, (self.name, ETH_P_ARP, 0, 0, to or b'\xff' * 6))
 
     def read_claims(self):
-        """(address, MAC address of who says that he has it, time)"""
+        """Yields (address, MAC address of the machine that claims it, time) for each received
+        packet.
+        """
         for data, at in receive_timestamped(self.sock):
             if data[:6] == b'\0\1\x08\0\6\4' and len(data) >= 28 and data[8:14] != self.mac:
                 yield socket.inet_ntoa(data[14:18]), data[8:14], at
 
 
 class NdpProber:
-    """IPv6 on one interface. Questions go to the group of the address, which few machines hear."""
+    """Probes IPv6 addresses on one interface. Probes go to the solicited-node multicast group,
+    which few machines receive.
+    """
 
     def __init__(self, name):
         self.sock = socket.socket(socket.AF_INET6, socket.SOCK_RAW | socket.SOCK_NONBLOCK, socket.IPPROTO_ICMPV6)
@@ -169,13 +185,15 @@ class NdpProber:
 
 
 class WatchedAddress:
-    """One address: whom to ask, and who has not answered."""
+    """The probe state of one address: its known owners and their unanswered probes."""
 
     def __init__(self, owners, index, ear, now):
         self.owners, self.index, self.ear = owners, index, ear
-        self.asked = {}  # machine: questions since it was heard last
+        self.asked = {}  # MAC address: probes since its last reply
         self.last_broadcast, self.began = 0, now
-        self.own, self.here, self.unobservable = None, False, False  # from which address to ask; whether this node has it; cannot be seen
+        # The source address of probes, whether this node has the address, and whether observation
+        # is impossible.
+        self.own, self.here, self.unobservable = None, False, False
 
     def send_probe(self, now):
         for machine in self.asked:
@@ -189,10 +207,10 @@ class WatchedAddress:
 
 class Listener:
     def __init__(self, owners, interfaces):
-        """`interfaces`: names by address, as far as they are known."""
+        """`interfaces` maps addresses to interface names, as far as they are known."""
         self.kernel, self.probers, self.watched, self.unseen = NetlinkMonitor(), {}, {}, []
         self.floating = {one.address for one in owners}
-        self.stations = {}  # addresses of machines that are no floating IPs, by MAC address
+        self.stations = {}  # MAC address: an address of that machine that is not a floating IP
         self.next = self.began = time.monotonic()
         for one in owners:
             name = interfaces.get(one.address)
@@ -215,21 +233,25 @@ class Listener:
         return self.probers[index, six]
 
     def probe_node_addresses(self, addresses):
-        """Asks for other machines once: then they can be called by their names."""
+        """Probes the nodes' addresses once, so that their MAC addresses can be mapped to node
+        names.
+        """
         for address in addresses:
             for (index, six), prober in self.probers.items():
                 if six == (':' in address) and self.kernel.find_interface_for(address) == index:
                     prober.send_probe(address, self.pick_source_address(index, address))
 
     def pick_source_address(self, index, address):
-        """From which this node asks for `address`: in the same network if it has one there, never a floating IP."""
+        """Returns the source address for probing `address`. It is never a floating IP, and is in
+        the same subnet if possible.
+        """
         mine = [(ipaddress.ip_address(address) not in ipaddress.ip_interface(f'{own}/{prefix}').network, own)
                 for (own, where), prefix in self.kernel.addresses.items()
                 if where == index and own not in self.floating and (':' in own) == (':' in address)]
         return min(mine)[1] if mine else None
 
     def update_local_ownership(self, at):
-        """After a change."""
+        """Re-evaluates which addresses this node has and can observe, after a netlink change."""
         for address, one in self.watched.items():
             one.own = self.pick_source_address(one.index, address)
             dark = one.index in self.kernel.down or not one.own
@@ -262,7 +284,9 @@ class Listener:
                 one.owners.nobody(one.began)
 
     def process_events(self):
-        """Waits for what happens next, for a twentieth of a second at most."""
+        """Waits for packets until the next probe is due, normally at most 50 ms, and processes
+        them.
+        """
         socks = {self.kernel.sock: None, **{prober.sock: prober for prober in self.probers.values()}}
         ready = select.select(list(socks), [], [], max(0, self.next - time.monotonic()))[0]
         now = time.monotonic()

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What `holdfast changeover` asks of keepalived and of Pacemaker. Each keeps to docs/changeover.md: no two machines ever have a group."""
+"""The cutover steps for keepalived and Pacemaker, used by `holdfast changeover`.
+
+Both follow docs/changeover.md, so that a group never runs on two machines at once.
+"""
 import ctypes
 import os
 import re
@@ -20,7 +23,7 @@ VRRP, OUTGOING, ALL_PACKETS, ATTACH_FILTER = 112, 4, 3, 26
 
 
 class CutoverAborted(Exception):
-    """It does not go on. What runs keeps running."""
+    """The cutover cannot continue. Running services keep running."""
 
 
 def unwrap_value(value):
@@ -28,7 +31,7 @@ def unwrap_value(value):
 
 
 def sort_groups_by_dependency(groups):
-    """Names of groups, each after those that it waits for."""
+    """Returns the group names in start order, each after the groups that it waits for."""
     done = []
     while len(done) < len(groups):
         ready = [name for name in groups if name not in done and not set(groups[name].get('start_after', [])) & set(groups) - set(done)]
@@ -37,7 +40,9 @@ def sort_groups_by_dependency(groups):
 
 
 def format_manual_cutover_steps(groups):
-    """Of CLUSTERPRO X, which could not be tried: only what its documents say, and nothing runs twice."""
+    """Returns manual instructions for CLUSTERPRO X. They could not be tested, so they rely only on
+    its documentation and never run a group twice.
+    """
     names = sort_groups_by_dependency(groups)
 
     def order(verb, wanted):
@@ -59,17 +64,19 @@ def run_command(*words):
 
 
 class VrrpAdvertSniffer:
-    """Which virtual routers this node is the master of, by what it sends."""
+    """Detects from outgoing VRRP advertisements which virtual routers this node is the master of.
+    """
 
     def __init__(self):
         accept = ((0x30, 0, 0, 9), (0x15, 2, 0, VRRP), (0x30, 0, 0, 6), (0x15, 0, 1, VRRP), (0x6, 0, 0, 0xffff), (0x6, 0, 0, 0))
-        code = b''.join(struct.pack('HBBI', *one) for one in accept)  # IPv4 or IPv6 with VRRP, so that a busy network costs nothing
+        # The filter accepts only VRRP over IPv4 or IPv6, so that a busy network causes no load.
+        code = b''.join(struct.pack('HBBI', *one) for one in accept)
         buffer = ctypes.create_string_buffer(code)
         self.sock = socket.socket(socket.AF_PACKET, socket.SOCK_DGRAM, socket.htons(ALL_PACKETS))
         self.sock.setsockopt(socket.SOL_SOCKET, ATTACH_FILTER, struct.pack('HL', len(accept), ctypes.addressof(buffer)))
 
     def wait(self, wanted, seconds):
-        """Whether it is master of all these."""
+        """Returns whether this node advertises all `wanted` virtual routers within `seconds`."""
         seen, end = set(), time.monotonic() + seconds
         while wanted - seen and time.monotonic() < end:
             self.sock.settimeout(max(0.001, end - time.monotonic()))
@@ -84,7 +91,9 @@ class VrrpAdvertSniffer:
 
 
 class Keepalived:
-    """All groups at once: it has no command for one. Wherever it does not run it cannot take an address."""
+    """Moves all groups at once, because keepalived has no command for a single instance. A node on
+    which keepalived is stopped cannot take an address.
+    """
     title = 'keepalived'
 
     def __init__(self, holdfast, source, groups, partly, _lock):
@@ -100,10 +109,11 @@ class Keepalived:
         self.probe_keepalived_nodes()
 
     def probe_keepalived_nodes(self):
-        """Where it runs."""
+        """Finds out on which nodes keepalived runs."""
         exit_codes = {node: self.holdfast.run_remote_script(node, 'keepalived-look') for node in self.others}
         exit_codes[self.here] = self.run_systemctl('is-active')
-        unknown = [node for node, status in exit_codes.items() if status not in (0, 3, 4)]  # as systemctl ends: 3 it does not run, 4 it is not there
+        # systemctl exits with 3 if the unit is inactive, and with 4 if it does not exist.
+        unknown = [node for node, status in exit_codes.items() if status not in (0, 3, 4)]
         if unknown:
             raise CutoverAborted(f'it is not known whether keepalived runs on {unknown[0]}: systemctl ended with {exit_codes[unknown[0]]}')
         self.runs, self.runs_here = [node for node in self.others if exit_codes[node] == 0], exit_codes[self.here] == 0
@@ -127,7 +137,7 @@ class Keepalived:
         return self.runs_here and self.runs == self.others if back else not self.runs_here and not self.runs
 
     def takeover_seconds(self):
-        """Seconds until this keepalived has an address that is free."""
+        """Returns the seconds that the local keepalived needs to take over a free address."""
         return max((256 - one.priority) / 256 * (self.interval(one) if one.version == '3' else 1) for one in self.instances)
 
     @staticmethod
@@ -136,7 +146,8 @@ class Keepalived:
         return float(text) if re.fullmatch(r'\d+(\.\d+)?', text) else 1
 
     def describe_steps(self, back, state):
-        """What will be done, for people. Refuses what cannot be."""
+        """Returns a human-readable list of the steps. Raises CutoverAborted if they are impossible.
+        """
         if self.runs and not self.runs_here and (not back or any(manager != 'holdfast' for manager, _ in state.values())):
             raise CutoverAborted(f'keepalived runs on {self.runs[0]}, and not here. Run this there')
         if back:
@@ -172,7 +183,9 @@ class Keepalived:
             for node in stopped:
                 self.run_script_or_abort(node, 'keepalived-start')
             raise CutoverAborted('keepalived does not bring all addresses to this node, so it was started on the others again. Its log says why')
-        self.run_systemctl('disable')  # before Holdfast has a group: after a sudden reboot there must not be two
+        # Disable keepalived before Holdfast starts a group, so that a sudden reboot cannot start
+        # both.
+        self.run_systemctl('disable')
         for name in sort_groups_by_dependency(self.groups):
             if state[name][0] in ('old', 'nobody'):
                 self.holdfast.run_group_command('start', name, *[self.here] if self.runs_here else [])
@@ -193,7 +206,7 @@ class Keepalived:
         for name in reversed(sort_groups_by_dependency(self.groups)):
             if state[name][0] in ('holdfast', 'both'):
                 self.holdfast.run_group_command('stop', name)
-        self.run_systemctl('enable')  # not before: as above
+        self.run_systemctl('enable')  # only now, so that a sudden reboot cannot start both
         for node in self.others:
             self.run_script_or_abort(node, 'keepalived-start')
         self.wait_for_local_addresses(3 * self.takeover_seconds() + 5)
@@ -206,12 +219,14 @@ class Keepalived:
 
 
 class Pacemaker:
-    """Group by group. In maintenance Pacemaker leaves a resource alone, whatever happens; that outlasts reboots."""
+    """Moves one group at a time. Pacemaker never touches a resource in maintenance mode, and that
+    mode persists across reboots.
+    """
     title = 'Pacemaker'
 
     def __init__(self, holdfast, source, groups, _partly, lock):
         self.lock, self.holdfast, self.groups, self.ids, self.starters = lock, holdfast, groups, {}, {}
-        self.multiple = set()  # tops that run on several nodes
+        self.multiple = set()  # the ids of top-level resources that run on several nodes
         for group in source.groups:
             name = unwrap_value(group.made['name'])
             tops = [self.top_level_resource(unit.node) for unit in group.units]
@@ -231,7 +246,9 @@ class Pacemaker:
 
     @staticmethod
     def wait_until_idle():
-        """What is under way ends first; until then Pacemaker does not know what runs."""
+        """Waits for pending transitions, because Pacemaker does not know what is running before
+        they end.
+        """
         if run_command('crm_resource', '--wait', f'--timeout={TIMEOUT_S}s').returncode:
             raise CutoverAborted(f'Pacemaker does not answer, or is still busy after {TIMEOUT_S} s')
 
@@ -246,8 +263,12 @@ class Pacemaker:
 
     @staticmethod
     def make_start_command(node):
-        """A line of sh that starts it on this node, whatever Pacemaker thinks of that. crm_resource does not start units, and takes half a
-        second for the rest: so it is only asked for values that depend on rules, or lie elsewhere."""
+        """Returns a shell command that starts a primitive on this node, bypassing Pacemaker.
+
+        crm_resource cannot start systemd units and takes half a second for other resources. It is
+        therefore only used if parameters depend on rules or are stored elsewhere, or the agent is
+        not OCF.
+        """
         kind, agent, sets = node.get('class'), node.get('type'), node.all('instance_attributes')
         if kind == 'systemd':
             return shlex.join(['systemctl', 'start', agent])
@@ -269,7 +290,7 @@ class Pacemaker:
         return all(self.run_crm_resource(one, '--meta', '--get-parameter', 'maintenance').stdout.strip() == 'true' for one in self.ids[name])
 
     def locate_in_pacemaker(self, name):
-        """Where it runs, as far as Pacemaker knows."""
+        """Returns the node on which Pacemaker believes the group to run, or None."""
         found = [re.findall(r'is running on: (\S+)', self.run_crm_resource(one, '--locate').stdout) for one in self.ids[name]]
         return sanitize_name(found[0][0]) if all(found) else None
 
@@ -302,9 +323,14 @@ class Pacemaker:
                 raise CutoverAborted(f'{error}. Pacemaker has group {name} again') from None
 
     def return_group_to_pacemaker(self, name):
-        """Between the two nobody has it, so this goes on if who began it is killed. Pacemaker itself would need seconds to start it. So its
-        agents do that here while it leaves the group alone, and then it forgets where that was, and looks. After one that fails none
-        is started: a database without its file system would begin anew below the mount point."""
+        """Hands a group back to Pacemaker, with a script that continues if this command is killed.
+
+        The group is down between the stop and the start, and Pacemaker would need seconds to start
+        it. The script therefore runs the resource agents on this node while the group is in
+        maintenance mode, and then makes Pacemaker probe the group again. It starts nothing after a
+        failed start, because a database without its file system would initialize itself below the
+        mount point.
+        """
         here, tops, current = sanitize_name(run_command('crm_node', '--name').stdout.strip()), self.ids[name], self.holdfast.groups()[name]['current']
         quick = current and not self.multiple & set(tops)
         if quick and current != here:
@@ -314,7 +340,8 @@ class Pacemaker:
                  *(shlex.join(['crm_resource', '--resource', one, '--refresh', '--force']) + ' || :' for one in tops),
                  f'crm_resource --wait --timeout={TIMEOUT_S}s || :',
                  *(shlex.join(['crm_resource', '--resource', one, '--meta', '--delete-parameter', 'maintenance']) for one in tops)]
-        script = os.memfd_create('changeover')  # no argument: there may be a password in it
+        # The script may contain a password, so it must not be an argument.
+        script = os.memfd_create('changeover')
         os.write(script, '\n'.join(steps).encode())
         with subprocess.Popen(['sh', '-e', f'/dev/fd/{script}'], stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
                               stderr=subprocess.DEVNULL, start_new_session=True, pass_fds=[self.lock, script]) as chain:

@@ -1,18 +1,23 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Who has a floating IP, judged by when each machine was heard with it. Knows no network, so that tests can tell it a story."""
+"""Derives the owner of a floating IP from the times at which machines were seen with it.
 
-MIN_OVERLAP_S = 0.05  # seconds; less can be an answer that was under way while the address moved
+This module does no network I/O, so tests can feed it any sequence of observations.
+"""
+
+MIN_OVERLAP_S = 0.05  # A shorter overlap can be a reply that was in flight while the address moved.
 
 
 class OwnershipTracker:
-    """Of one address. `say(at, text, *machines)` tells people at once; `changes` and `both` are for the end. Times are in seconds."""
+    """Tracks the owner of one address. `say(at, text, *machines)` reports events immediately, and
+    `changes` and `both` collect them for the final report. Times are in seconds.
+    """
 
     def __init__(self, address, say):
         self.address, self.say = address, say
-        self.runs = {}      # machine: [first heard, last heard]
-        self.owner = None   # who has it, or had it last
-        self.free = None    # since when nobody has it
-        self.dual_since = None  # since when two have it
+        self.runs = {}      # machine: [first seen, last seen]
+        self.owner = None   # the current or most recent owner
+        self.free = None    # since when the address has had no owner
+        self.dual_since = None  # since when it has had two owners
         self.changes, self.both = [], []
 
     def record_seen(self, who, at):
@@ -32,7 +37,9 @@ class OwnershipTracker:
             self.say(since, 'two machines have it: {} and {}', *list(self.runs)[:2])
 
     def record_owner_change(self, since, until, who):
-        """Nobody had it, or another machine has it now."""
+        """Records that `who` has the address after a period without an owner, or after another
+        machine.
+        """
         seconds, before = max(0, until - since), self.owner
         self.changes.append((since, seconds, before, who))
         self.owner, self.free = who, None
@@ -44,7 +51,7 @@ class OwnershipTracker:
             self.say(until, f'moved from {{}} to {{}}. Nobody had it for {format_duration(seconds)}', before, who)
 
     def record_gone(self, who):
-        """It does not answer any more, or has removed the address."""
+        """Records that a machine has stopped answering for the address, or has removed it."""
         first, last = self.runs.pop(who)
         if self.dual_since is not None and len(self.runs) < 2:
             self.end_dual_ownership(last, [who, *self.runs])
@@ -64,7 +71,9 @@ class OwnershipTracker:
         self.dual_since = None
 
     def reset_observation(self, at):
-        """What happens from now on is not known: as in the beginning. What was under way counts up to here."""
+        """Ends any open outage or overlap, and resets the state because the address can no longer
+        be observed.
+        """
         self.finish(at)
         self.runs, self.owner, self.free = {}, None, None
 
@@ -77,7 +86,7 @@ class OwnershipTracker:
 
 
 def format_duration(seconds):
-    """As people say it."""
+    """Formats a duration in seconds with a suitable unit."""
     if seconds < 0.9995:
         return f'{seconds * 1000:.0f} ms'
     return f'{seconds:.1f} s' if seconds < 60 else f'{seconds / 60:.0f} min' if seconds < 5400 else f'{seconds / 3600:.0f} h'

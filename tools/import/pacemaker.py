@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The configuration that a CIB becomes: nodes, fencing, groups, exclusions, monitors."""
+"""Converts a parsed CIB to a Holdfast configuration: nodes, fencing, groups, exclusions, monitors.
+"""
 import re
 
 import corosync
@@ -16,10 +17,10 @@ OUTPUT_HEADER = ['Made by `holdfast import` from a configuration of Pacemaker. C
         'list of settings that were not imported before you use this file.']
 NON_POWER_AGENTS = {'fence_compute', 'fence_evacuate', 'fence_kdump', 'fence_heuristics_ping', 'fence_ifmib', 'fence_brocade', 'fence_cisco_mds',
             'fence_sanbox2', 'fence_aws_vpc_net', 'fence_dummy', 'fence_ack_manual'}
-# What is built into a node, and so proves nothing of any other.
+# Agents for controllers that are built into one node, and so cannot fence any other node.
 BMC_AGENTS = re.compile(r'fence_(ipmilan(plus)?|i?drac|imm|ilo(\d\w*|_mp|_ssh)?|redfish|holdfast_(ipmi|redfish)|rsa|rsb|amt(_ws)?)')
 
-# Properties that need no word, or have one of their own.
+# Cluster properties with a specific explanation. The next table lists those that are not reported.
 PROPERTY_REASONS = {
     'no-quorum-policy': 'a node without quorum always stops its groups',
     'placement-strategy': 'groups are not placed by load. Set nodes of each group',
@@ -38,7 +39,8 @@ class Pacemaker:
     def __init__(self, file, root, notes, beside=None, here=None, now=None):
         self.cib = Cib(file, root, notes, now)
         self.corosync_file, self.corosync = beside or (None, corosync.Block('', 0))
-        self.here = here  # what this machine knows, if it is a node: gateway() and address(name)
+        # Local information (here.py) if this machine is a node of the cluster, otherwise None.
+        self.here = here
         self.names = NameMapper()
         self.monitors, self.monitor_names = [], NameMapper()
         texts = ' '.join(node.get('value') or '' for node in self.cib.conf.within('nvpair'))
@@ -48,17 +50,17 @@ class Pacemaker:
         self.groups, self.place = form_groups_from_units(self.cib)
 
     def report_not_imported(self, settings, text):
-        """What the judge refused."""
+        """Reports an object as not imported, because `config check` has rejected it."""
         self.cib.report_not_imported(settings.at if isinstance(settings.at, Node) else self.cib.conf, text)
 
     def report_to_check(self, settings, text):
-        """Lists an imported object as one to check."""
+        """Reports an imported object as one that the administrator must check."""
         self.cib.report_to_check(settings.at if isinstance(settings.at, Node) else self.cib.conf, text)
 
     # ---- nodes ----
 
     def read_ring_addresses(self):
-        """Addresses by name of node, from corosync.conf."""
+        """Returns {node name: (block, ring addresses)} from corosync.conf."""
         found = {}
         for block in self.corosync.first('nodelist').all('node'):
             rings = [block.get(f'ring{i}_addr') for i in range(LINKS_MAX)]
@@ -97,7 +99,7 @@ class Pacemaker:
     # ---- fencing ----
 
     def find_fence_targets(self, device, options):
-        """Which nodes a device powers off, each with its plug or None."""
+        """Returns {node: plug or None} for the nodes that a fencing device powers off."""
         plug = options.take('port') or options.take('plug')
         listed = re.findall(r'([^\s:;=,]+)[:=]((?:\\.|[^\s;\\])+)', options.take('pcmk_host_map', ''))
         hosts = re.split(r'[\s,;]+', options.take('pcmk_host_list') or options.peek('hostlist') or options.peek('hostname') or '')
@@ -117,7 +119,7 @@ class Pacemaker:
             return {named[0]: plug}
         if plug or BMC_AGENTS.fullmatch(self.cib.get_class_and_type(device)[1]):
             return {}
-        return {name: name for name in self.cib.nodes}  # the device lists its plugs by itself
+        return {name: name for name in self.cib.nodes}  # the device lists its own plugs
 
     def convert_fence_device(self, device):
         kind, agent = self.cib.get_class_and_type(device)
@@ -146,7 +148,8 @@ class Pacemaker:
                 self.cib.mark_subtree_used(device)
                 return None, {}
             if BMC_AGENTS.fullmatch(agent) and not options.peek('port_as_ip'):
-                targets = dict.fromkeys(targets)  # these agents ignore a plug, and Holdfast refuses one
+                # these agents ignore a plug, and Holdfast rejects one
+                targets = dict.fromkeys(targets)
             made = Settings(name=self.cib.names.get(device.get('id') or 'device'), agent=agent, at=device)
             for name, pair in options.items():
                 if name.startswith(('pcmk_', 'action', 'option', 'nodename')) or name in ('method', 'stonith-timeout') and not pair.used:
@@ -166,14 +169,15 @@ class Pacemaker:
         return None, {}
 
     def convert_fencing(self):
-        """(devices, {node: levels})."""
+        """Returns (devices, {node: fencing levels})."""
         devices, targets = [], {}
         for device in self.cib.devices[:32]:
             made, its = self.convert_fence_device(device)
             if made:
                 devices.append(made)
                 targets[device.get('id')] = made['name'], its
-        others = {device.get('id') for device in self.cib.devices if self.cib.get_class_and_type(device)[1] in NON_POWER_AGENTS}  # no power supply is theirs
+        # Devices that do not switch power can be omitted from a level without weakening it.
+        others = {device.get('id') for device in self.cib.devices if self.cib.get_class_and_type(device)[1] in NON_POWER_AGENTS}
         levels, topology = {}, self.cib.conf.find('fencing-topology')
         for level in sorted(topology.all('fencing-level') if topology else [], key=lambda one: one.get('index', '9').zfill(3)):
             level.used = True
@@ -181,7 +185,9 @@ class Pacemaker:
             used = [targets.get(name, (name, {})) for name in names]
             nodes = self.find_fence_level_nodes(level)
             for node in self.cib.nodes if nodes is None else nodes:
-                levels.setdefault(node, [])  # part of a level proves nothing, such as one of two power supplies
+                # An incomplete level, such as one of two power supplies, does not confirm that the
+                # node is off.
+                levels.setdefault(node, [])
                 uses = [use for name, its in used for use in expand_device_plugs(name, its.get(node))]
                 if nodes and 0 < len(uses) <= 8 and all(node in its for _, its in used):
                     levels[node].append(Settings(devices=uses))
@@ -196,7 +202,7 @@ class Pacemaker:
         return devices, {node: its for node, its in levels.items() if its}
 
     def find_fence_level_nodes(self, level):
-        """Which nodes a level means; None: not known."""
+        """Returns the nodes that a fencing level applies to, or None if that is unknown."""
         if level.get('target-attribute'):
             return [node for node in self.cib.nodes if self.cib.attributes[node].get(level.get('target-attribute')) == level.get('target-value')]
         try:
@@ -223,7 +229,8 @@ class Pacemaker:
             self.cib.report_to_check(first.node, f'it has autostart = false: {down}')
         elif any(unit.stopped for unit in group.units):
             made['autostart'] = Commented(False, next(unit.stopped for unit in group.units if unit.stopped))
-        if self.place.would_fail_back(units) and not any(unit.roles for unit in units):  # its score keeps it
+        # the promotion score keeps a promoted resource in place
+        if self.place.would_fail_back(units) and not any(unit.roles for unit in units):
             made['failback'] = 'auto'
         resources, last = [], {}
         for unit in group.units:
@@ -310,7 +317,7 @@ class Pacemaker:
                 made.append(Settings(name=self.exclusion_names.get(node.get('id') or 'apart'), kind=kind, groups=names, at=node))
         return made
 
-    # ---- all of it ----
+    # ---- complete configuration ----
 
     def convert(self):
         cib = self.cib
@@ -334,7 +341,7 @@ class Pacemaker:
         return config
 
     def convert_cluster_properties(self, devices, levels, groups):
-        """Also what decides when nodes lose each other."""
+        """Builds the cluster and node settings, including fencing and the tiebreaker."""
         cib, names = self.cib, self.cib.properties
         cluster = Settings(name=sanitize_name(self.corosync.first('totem').get('cluster_name') or names.peek('cluster-name') or 'cluster'))
         self.convert_corosync_settings(cluster)
@@ -377,7 +384,7 @@ class Pacemaker:
             self.cib.notes.add(self.corosync_file, device.line, 'quorum/device',
                                f'install Holdfast on {host}, and add it to nodes with witness = true', True)
 
-    # ---- what nobody used ----
+    # ---- unused settings ----
 
     def report_unused_settings(self):
         cib = self.cib
@@ -407,5 +414,5 @@ class Pacemaker:
 
 
 def expand_device_plugs(name, plugs):
-    """One entry for each outlet: the "1,2" of pcmk_host_map means two power supplies."""
+    """Returns one entry per outlet. In pcmk_host_map, "1,2" means two power supplies."""
     return [f'{name}:{plug.strip()}' for plug in (plugs or '').split(',') if plug.strip()] or [name]

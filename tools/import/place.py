@@ -1,19 +1,19 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Units of Pacemaker become groups of ours: what must be together, where it runs, what waits for what."""
+"""Forms Holdfast groups from Pacemaker units, and derives their node order and start order."""
 from constraints import Clone, Unit, block_autostart
 from rules import INFINITY, add_scores
 from target import WAITS_MAX
 
 
 class Group:
-    """Units that share a node, and start or do not start alone together."""
+    """Colocated units that also agree on whether they start automatically."""
 
     def __init__(self, units):
         self.units = units
         self.after, self.same_node, self.before, self.optional = [], False, [], False
 
     def waits_for(self, other):
-        """Also by others."""
+        """Returns whether this group waits for `other`, directly or indirectly."""
         stack, seen = [self], set()
         while stack:
             group = stack.pop()
@@ -26,7 +26,9 @@ class Group:
 
 
 def propagate_autostart_block(cib):
-    """What needs something that is missing must not start alone. Returns nothing; sets `down`."""
+    """Sets `down` on every unit that depends on a missing resource, so that it does not start
+    automatically.
+    """
     for unit in cib.units:
         if unit.missing:
             unit.down = unit.down or 'some of its resources are not imported'
@@ -36,7 +38,7 @@ def propagate_autostart_block(cib):
     again = True
     while again:
         again = False
-        # Also with a lower score an address has no use where its service is not.
+        # Even with a finite colocation score, an address is useless without its service.
         needs = [(b, a) for a, b, score, _ in cib.together if score == INFINITY or getattr(b, 'missing', None)]
         needs += [(a, b) for a, b, mandatory, _ in cib.orders if mandatory]
         for first, then in needs:
@@ -48,7 +50,9 @@ def propagate_autostart_block(cib):
 
 
 def convert_clone_constraints(cib):
-    """What must be where a clone runs goes to its nodes, and its monitors say whether it does."""
+    """Restricts units that depend on a clone to the clone's nodes, and gives them monitors that
+    check whether the clone runs.
+    """
     rest = []
     for a, b, score, node in cib.together:
         if isinstance(a, Clone) and isinstance(b, Clone):
@@ -89,10 +93,10 @@ def convert_clone_constraints(cib):
             cib.report_not_imported(node, 'a clone cannot be kept apart from others. Set nodes of the group')
 
 
-# ---- what shares a node ----
+# ---- colocation ----
 
 def connected_components(items, pairs):
-    """Sets of items that pairs connect, in the order of their first."""
+    """Returns the sets of items that `pairs` connect, ordered by their first item."""
     parent = {id(item): item for item in items}
 
     def root(item):
@@ -115,7 +119,9 @@ def total_node_score(units, name):
 
 
 class Placement:
-    """Which node Pacemaker would choose now for units that are together, and in which order the others follow."""
+    """Computes the node that Pacemaker would now choose for each colocation set, and the order of
+    the others.
+    """
 
     def __init__(self, cib, sets):
         self.cib, self.load, self.chosen = cib, dict.fromkeys(cib.nodes, 0), {}
@@ -148,7 +154,8 @@ class Placement:
         position = {name: i for i, name in enumerate(self.cib.nodes)}
 
         def worth(name):
-            return -scores[name], name not in running, self.load[name], position[name]  # the load of Pacemaker counts what is not imported, too
+            # Pacemaker's load also counts resources that are not imported.
+            return -scores[name], name not in running, self.load[name], position[name]
         order = sorted(nodes, key=worth)
         usable = [name for name in order if name in self.cib.usable and scores[name] > -INFINITY]
         order = usable + [name for name in order if name not in usable]
@@ -172,7 +179,7 @@ class Placement:
         return total
 
     def would_fail_back(self, units):
-        """Whether it returns to a better node by itself."""
+        """Returns whether Pacemaker would move these units back to a preferred node."""
         node_scores = sorted((total_node_score(units, name) for name in self.eligible_nodes(units)), reverse=True)
         stickiness = 0
         for unit in units:
@@ -180,10 +187,12 @@ class Placement:
         return len(node_scores) > 1 and node_scores[0] > add_scores(node_scores[1], stickiness)
 
 
-# ---- what waits for what ----
+# ---- ordering ----
 
 def resolve_group_ordering(cib, groups):
-    """Waits between groups, and dependencies within them: [(unit, unit)]."""
+    """Sets the start order between groups, and returns the dependencies within groups as [(unit,
+    unit)].
+    """
     group_of = {id(unit): group for group in groups for unit in group.units}
     within = []
     for a, b, score, node in cib.together:
@@ -220,7 +229,7 @@ def resolve_group_ordering(cib, groups):
 
 
 def form_groups_from_units(cib):
-    """[Group], and the Place that says where each runs."""
+    """Returns the groups and their Placement."""
     propagate_autostart_block(cib)
     convert_clone_constraints(cib)
     propagate_autostart_block(cib)

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The result is judged by `config check`. What that refuses is taken out, with its reason, and what needs it does not start alone."""
+"""Validates the imported configuration with `config check`, and removes the parts that it rejects.
+
+Each removal is reported with its reason, and groups that depend on it do not start automatically.
+"""
 import json
 import re
 import subprocess
@@ -14,7 +17,8 @@ START_ORDER_KEYS = ('start_after', 'start_after_same_node', 'start_wait', 'start
 
 
 def run_config_check(tool, text):
-    """What `config check` tells of a configuration, by the file alone; None: the tool cannot be run."""
+    """Returns the result of `config check` for the text alone, or None if the tool cannot be run.
+    """
     try:
         with tempfile.TemporaryFile() as file:
             file.write(text.encode('utf-8', 'replace'))
@@ -27,13 +31,13 @@ def run_config_check(tool, text):
 
 
 def list_config_problems(tool, text):
-    """[(line, "error" or "warning", text)], or None."""
+    """Returns [(line, "error" or "warning", text)], or None if the tool cannot be run."""
     found = run_config_check(tool, text)
     return found and [(problem['line'], problem['severity'], problem['text']) for problem in found['problems']]
 
 
 def disable_group_autostart(group, why):
-    """It does not start alone any more."""
+    """Sets autostart = false on the group, with `why` as the comment."""
     held = group.get('autostart')
     if held is not False and (not isinstance(held, Commented) or held.comment == UNTIL_CUTOVER):
         group.pop('autostart', None)
@@ -44,14 +48,16 @@ def disable_group_autostart(group, why):
 
 class Repair:
     def __init__(self, config, lost):
-        self.config, self.report_not_imported = config, lost  # lost(settings, text): puts it on the list
+        # lost(settings, text) adds an entry to the import report
+        self.config, self.report_not_imported = config, lost
 
     def group_of(self, settings):
         return next((group for group in self.config.get('groups', []) if settings is group or any(
             settings is r or settings in [v for v in r.values() if isinstance(v, dict)] for r in group['resources'])), None)
 
     def find_reported_object(self, settings):
-        """What stands on the list: parameters belong to their resource."""
+        """Returns the object to name in the report. Parameters are reported under their resource.
+        """
         group = self.group_of(settings)
         return settings if settings.at or not group else next((r for r in group['resources'] if settings in r.values()), group)
 
@@ -77,7 +83,7 @@ class Repair:
         self.config['monitors'] = [one for one in self.config.get('monitors', []) if one.get('target') != group['name']]
 
     def drop_object(self, settings, text):
-        """Takes one object out. False: that cannot be."""
+        """Removes one object from the configuration. Returns False if it cannot be removed."""
         group = self.group_of(settings)
         if group is settings:
             self.report_not_imported(settings, text)
@@ -122,7 +128,9 @@ class Repair:
 
 
 def report_known_agent_faults(source, writer, problems):
-    """Lists the known faults of resource agents, which `config check` reports, as settings to check."""
+    """Reports the known faults of resource agents, which `config check` lists, as settings to
+    check.
+    """
     for line, _, text in problems:
         fault = re.search(r'known fault of agent .*', text)
         if fault and 0 < line <= len(writer.places):
@@ -130,7 +138,9 @@ def report_known_agent_faults(source, writer, problems):
 
 
 def validate_and_repair(tool, source, config):
-    """(Writer of the result, [(line, "error" or "warning", text)] that is left to people, or None if nobody could judge it)."""
+    """Returns the writer of the result, and the remaining problems as [(line, "error" or "warning",
+    text)]. The problems are None if the result could not be validated.
+    """
     repair = Repair(config, source.report_not_imported) if source.mends else None
     for _ in range(REPAIR_ROUNDS_MAX):
         writer = ConfigWriter(source.head, config)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Rules of Pacemaker: which nodes they mean, now."""
+"""Evaluates Pacemaker rules for a node at the current time."""
 import datetime
 import re
 
@@ -7,7 +7,7 @@ from target import ImportRejected
 
 INFINITY = 1000000
 SCORE = re.compile(r'[+-]?(\d{1,15}|INFINITY)', re.A)
-VARYING = None  # not known: depends on something that changes
+VARYING = None  # the result is unknown, because it depends on something that changes
 
 
 def parse_score(text, default=0):
@@ -25,7 +25,9 @@ def add_scores(a, b):
 
 
 def compile_name_pattern(text):
-    """What compares names with it. One that may take long, or that Python reads differently, is a re.error."""
+    """Returns a match function. Raises re.error for a pattern that could be slow, or that Python
+    interprets differently.
+    """
     if len(re.findall(r'[*+?{]', text)) > 3 or re.search(r'\)[*+?{]|\[[:.=]|\\\w', text):
         raise re.error('strange')
     try:
@@ -35,7 +37,7 @@ def compile_name_pattern(text):
 
 
 def parse_iso_datetime(text):
-    """ISO 8601, as far as it is common; or None."""
+    """Parses the common forms of ISO 8601. Returns None for anything else."""
     text = (text or '').strip().replace('Z', '+00:00')
     for form in (text, text[:19], text[:10]):
         try:
@@ -47,7 +49,9 @@ def parse_iso_datetime(text):
 
 
 def evaluate_date_expression(expression, now):
-    """Whether a date lies ahead or behind for good, or is true until it ends: (holds, changes); NEVER: comes and goes."""
+    """Returns (holds, changes): whether the expression is true now, and whether that will change.
+    `holds` is VARYING for a recurring or unsupported expression.
+    """
     operation = expression.get('operation', 'in_range')
     start, end = parse_iso_datetime(expression.get('start')), parse_iso_datetime(expression.get('end'))
     if operation == 'gt' and start:
@@ -73,8 +77,10 @@ def compare_attribute_values(left, right, kind):
 
 
 class RuleResult:
-    """What a rule says of one node. holds: True, False, or None if that comes and goes. changes: a date will change it.
-    attributes: of which it made use, but for the name of the node."""
+    """The result of a rule for one node.\\n\\n`holds` is True, False, or None if the result varies.
+    `changes` means that a future date will change it. `attributes` are the node attributes that the
+    rule uses, except for built-in ones.
+    """
 
     def __init__(self):
         self.holds, self.changes, self.attributes = True, False, set()
@@ -95,7 +101,7 @@ def evaluate_attribute_expression(expression, node, outcome):
 
 
 def evaluate_rule(rule, node, now, outcome=None):
-    """`node`: its attributes by name."""
+    """Evaluates a rule. `node` maps the node's attribute names to their values."""
     outcome = outcome or RuleResult()
     found = []
     for part in rule.children:

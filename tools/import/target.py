@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What every source becomes: a tree of settings, and a list of what was not carried over. And the writer of both."""
+"""The output of every converter: a tree of settings, its writer, and a report of what was not
+imported.
+"""
 import hashlib
 import ipaddress
 import re
@@ -8,12 +10,13 @@ NAME_MAX = 31
 COMMENT_MAX = 127
 NODES_MAX, LINKS_MAX, GROUPS_MAX, RESOURCES_MAX, EXCLUSIONS_MAX, MONITORS_MAX = 32, 8, 128, 512, 32, 512
 WAITS_MAX = DEPENDS_MAX = 8
-UNTIL_CUTOVER = "until 'holdfast changeover'"  # so long a group waits that the old cluster still has
+# the comment on groups that the old cluster still runs
+UNTIL_CUTOVER = "until 'holdfast changeover'"
 RENAMED = f'renamed to %s, because names can have at most {NAME_MAX} of the characters A-Z a-z 0-9 _ - .'
 
 
 class ImportRejected(Exception):
-    """The file as a whole cannot be imported."""
+    """The whole file cannot be imported."""
 
     def __init__(self, line, text, file=None):
         super().__init__(text)
@@ -21,7 +24,9 @@ class ImportRejected(Exception):
 
 
 class Settings(dict):
-    """A group of settings. A key that begins with # is a line of comment. `at`: what it was made from."""
+    """A section of settings. A key that begins with # is a comment line. `at` is the source
+    element.
+    """
 
     def __init__(self, *args, at=None, **more):
         super().__init__(*args, **more)
@@ -29,31 +34,37 @@ class Settings(dict):
 
 
 class Commented:
-    """A value with a comment behind it. todo: it has to be replaced before the result can be used."""
+    """A value with a trailing comment. `todo` means that it must be replaced before the result is
+    usable.
+    """
 
     def __init__(self, value, comment, todo=False):
         self.value, self.comment, self.todo = value, comment, todo
 
 
 def mask_control_chars(text):
-    """The files must not write to a terminal."""
+    """Replaces control characters, so that an input file cannot send escape sequences to the
+    terminal.
+    """
     return ''.join('?' if c < ' ' or '\x7f' <= c < '\xa0' else c for c in text)
 
 
 def is_valid_config_text(text, lines=False):
-    """Whether it may stand in a configuration."""
+    """Returns whether the text has only characters that a configuration may contain."""
     return not any((c < ' ' or '\x7f' <= c < '\xa0' or '\ud800' <= c < '\ue000') and not (lines and c in '\n\t')
                    for c in text)
 
 
 class ImportReport:
-    """What was not carried over, or means something else: FILE:LINE: path: text."""
+    """The settings that were not imported or have a different meaning, printed as FILE:LINE: path:
+    text.
+    """
 
     def __init__(self):
         self.notes, self.had = [], set()
 
     def add(self, file, line, path, text, lost, again=False):
-        """The same once, if not `again`."""
+        """Adds an entry. Duplicates are dropped unless `again` is set."""
         note = file, line, mask_control_chars(path), mask_control_chars(text), lost
         if again or note not in self.had:
             self.notes.append(note)
@@ -71,13 +82,16 @@ class ImportReport:
 # ---- values ----
 
 def sanitize_name(name):
-    """As we have them: of other characters each byte becomes _."""
+    """Converts a name to Holdfast's character set and length. Each invalid byte becomes an
+    underscore.
+    """
     name = re.sub(rb'[^A-Za-z0-9_.-]', b'_', name.encode('utf-8', 'replace')).decode('ascii')[:NAME_MAX] or 'unnamed'
     return '_' + name[1:] if name[0] in '-.' else name
 
 
 class NameMapper:
-    """Names as we have them, each once: if two become one, the end tells which it is."""
+    """Maps source names to unique Holdfast names. A hash suffix separates names that would collide.
+    """
 
     def __init__(self):
         self.of, self.taken = {}, set()
@@ -94,7 +108,7 @@ class NameMapper:
 
 
 def parse_unicast_address(text):
-    """An address that one machine can have, as everybody writes it; or None."""
+    """Returns the canonical form of an IP address that a single host can have, or None."""
     try:
         address = ipaddress.ip_address(text or '')
     except ValueError:
@@ -110,13 +124,13 @@ def format_config_duration(seconds):
 
 
 def split_command_line(text):
-    """A command line as a list of words, and whether a shell has to read it."""
+    """Returns a command line as a list of arguments, and whether it needs a shell."""
     if re.search(r'["\'\\$`;|&<>*?(){}]', text):
         return ['/bin/sh', '-c', text], True
     return text.split(), False
 
 
-# ---- the writer ----
+# ---- output ----
 
 def quote_config_string(text):
     return '"' + re.sub(r'["\\]', r'\\\g<0>', text).replace('\n', '\\n').replace('\t', '\\t') + '"'
@@ -133,7 +147,7 @@ def format_config_value(value):
 
 
 class ConfigWriter:
-    """Prints a tree, and remembers in which line each setting is: [(settings, key)], by line."""
+    """Formats a tree of settings. `places` records the (settings, key) of each output line."""
 
     def __init__(self, head, config):
         self.lines, self.places, self.todo = [], [], []

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""XML to a small tree that knows its lines. Refuses what could grow without bound."""
+"""Parses XML into a small tree with line numbers, and rejects input that could grow without bound.
+"""
 import codecs
 import re
 from xml.parsers import expat
@@ -10,14 +11,15 @@ FILE_MAX = 16 << 20
 DEPTH_MAX = 32
 NODES_MAX = 200000
 TEXT_MAX = 65535
-# What Python has under another name: the variant of Shift_JIS that leaves ASCII alone and knows the characters
-# that Windows adds, and what is written where GB2312 is said.
+# Encodings that need a different Python codec. cp932 is the variant of Shift_JIS that leaves ASCII
+# unchanged and includes the Windows extensions. Files that declare GB2312 are really written in
+# GBK.
 ENCODING_ALIASES = {'shift_jis': 'cp932', 'shift-jis': 'cp932', 'sjis': 'cp932', 'gb2312': 'gbk', 'euc-jp': 'euc_jp'}
 ENCODINGS = {'ascii', 'iso8859-1', 'utf-16', 'utf-16-le', 'utf-16-be', 'cp932', 'gbk', 'euc_jp', 'cp1252', 'iso8859-15'}
 
 
 class Node:
-    """An element. used: carried over, or said why not."""
+    """An XML element. `used` means that it was imported or reported."""
     __slots__ = ('tag', 'attrs', 'line', 'text', 'children', 'parent', 'used')
 
     def __init__(self, tag, attrs, line, parent):
@@ -31,14 +33,14 @@ class Node:
         return [child for child in self.children if child.tag in tags]
 
     def find(self, path):
-        """The first element at a path of tags, or None."""
+        """Returns the first element at a path of tags, or None."""
         node = self
         for tag in path.split('/') if path else []:
             node = next((child for child in node.children if child.tag == tag), None) if node else None
         return node
 
     def within(self, *tags):
-        """Every element below, with one of these tags if there are any."""
+        """Yields all descendants, or only those with one of `tags`."""
         stack = self.children[::-1]
         while stack:
             node = stack.pop()
@@ -48,7 +50,7 @@ class Node:
 
 
 def decode_xml_bytes(data):
-    """The text, by the encoding that its first line names."""
+    """Decodes the file with the encoding that its XML declaration names."""
     wide = data[:2] in (b'\xfe\xff', b'\xff\xfe')
     named = re.match(rb'''<\?xml[^>]*?encoding\s*=\s*["']([^"'>]*)["'][^>]*\?>''', data[:256])
     name = 'utf-16' if wide else named.group(1).decode('latin-1') if named else 'utf-8'
@@ -71,7 +73,9 @@ def decode_xml_bytes(data):
 
 
 def parse_xml(data, file_max=FILE_MAX, check=None):
-    """The outermost element. `check` may refuse one by its limits: check(node)."""
+    """Returns the root element. The optional `check(node)` may reject an element by raising an
+    exception.
+    """
     if len(data) > file_max:
         raise ImportRejected(0, f'the file is larger than {file_max} bytes')
     text = re.sub(r'^\s*<\?xml[^>]*\?>', lambda m: '\n' * m.group().count('\n'), decode_xml_bytes(data).lstrip('\ufeff'))

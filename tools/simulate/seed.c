@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* From what a status tells to a state that cores can go on from. */
+/* Converts a status reply into the initial state of the simulated cores. */
 #include "include/status.h"
 #include "tools/simulate/simulate.h"
 
@@ -13,7 +13,7 @@ struct reader {
 	struct core_sim_state *seed;
 };
 
-/* At most `max`; 0 for what is no number. */
+/* Returns the field clamped to 0..`max`, or 0 if it is not a number. */
 static uint8_t get_clamped_u8(const json_t *object, const char *key, uint8_t max)
 {
 	json_int_t n = field_get_int(object, key);
@@ -21,7 +21,7 @@ static uint8_t get_clamped_u8(const json_t *object, const char *key, uint8_t max
 	return n < 0 ? 0 : n > max ? max : (uint8_t)n;
 }
 
-/* What a word of the status means here; the last row, without a word, is for all others. */
+/* Maps a state name to a value. The last entry has no name and gives the default. */
 struct state_mapping {
 	const char *name;
 	uint8_t value;
@@ -34,7 +34,7 @@ static uint8_t map_state_name(const struct state_mapping *table, const char *nam
 	return table->value;
 }
 
-/* NODE_NONE for null or a name that this configuration does not have. */
+/* Returns NODE_NONE for null or for a name that is not in this configuration. */
 static uint8_t find_node_index(const struct reader *r, const char *name)
 {
 	int n = config_find_node(r->config, name);
@@ -49,7 +49,8 @@ static node_mask names_to_node_mask(const struct reader *r, const json_t *names)
 	size_t i;
 
 	json_array_foreach (names, i, name) {
-		uint8_t n = find_node_index(r, json_string_value(name) ? json_string_value(name) : "");
+		uint8_t n =
+			find_node_index(r, json_string_value(name) ? json_string_value(name) : "");
 
 		mask |= n == NODE_NONE ? 0 : node_bit(n);
 	}
@@ -60,9 +61,9 @@ static node_mask names_to_node_mask(const struct reader *r, const json_t *names)
 
 static void load_node_states(struct reader *r, const json_t *status)
 {
-	/* The agent of one that is stalled is there: in what is tried, it goes on. */
-	static const struct state_mapping up[] = {{"member", 1},	  {"stalled", 1},     {"heard", 1},
-					 {"isolated", 1}, {"quarantined", 1}, {NULL, 0}};
+	/* An unresponsive node counts as up; its agent is assumed to continue. */
+	static const struct state_mapping up[] = {{"member", 1},   {"stalled", 1},     {"heard", 1},
+						  {"isolated", 1}, {"quarantined", 1}, {NULL, 0}};
 	static const struct state_mapping offline[] = {{"stopped", 1}, {"stopping", 1}, {NULL, 0}};
 	const json_t *server;
 
@@ -70,8 +71,9 @@ static void load_node_states(struct reader *r, const json_t *status)
 		uint8_t n = find_node_index(r, field_get_string(server, "name"));
 
 		if (n == NODE_NONE)
-			continue; /* not in the configuration that is tried */
-		if (field_get_bool(server, "self") || map_state_name(up, field_get_string(server, "state")))
+			continue; /* The node is not in the simulated configuration. */
+		if (field_get_bool(server, "self") ||
+		    map_state_name(up, field_get_string(server, "state")))
 			r->seed->up |= node_bit(n);
 		if (map_state_name(offline, field_get_string(server, "mode")))
 			r->seed->offline |= node_bit(n);
@@ -100,7 +102,7 @@ static void load_cluster_mode(struct reader *r, const json_t *status)
 	json_int_t left = field_get_int(status, "ratio_left_us");
 
 	c->mode = strcmp(field_get_string(status, "mode"), "suspended") == 0 ? CLUSTER_SUSPENDED
-									 : CLUSTER_RUN;
+									     : CLUSTER_RUN;
 	c->ratio = ratio > 1 && ratio <= RATIO_MAX && left > 0 ? (uint16_t)ratio : 1;
 	r->seed->ratio_left_us = c->ratio > 1 ? (uint64_t)left : 0;
 }
@@ -109,8 +111,10 @@ static void load_cluster_mode(struct reader *r, const json_t *status)
 
 static void load_resource_state(struct reader *r, const json_t *resource, uint16_t index)
 {
-	/* Operations in progress are not told: a half started resource is started again, a half
-	 * stopped one stopped again. */
+	/*
+	 * The status omits operations in progress, so a pending start or stop is simulated from its
+	 * beginning.
+	 */
 	static const struct state_mapping states[] = {
 		{"Online", RESOURCE_ONLINE},
 		{"Offline", RESOURCE_OFFLINE},
@@ -158,8 +162,9 @@ static void load_group_state(struct reader *r, const json_t *group, uint16_t g)
 	uint8_t current = find_node_index(r, field_get_string(group, "current"));
 	bool pending = strstr(field_get_string(group, "status"), "Pending") != NULL;
 
-	row->target_state = strcmp(field_get_string(group, "wanted"), "offline") == 0 ? TARGET_OFFLINE
-									    : TARGET_ONLINE;
+	row->target_state = strcmp(field_get_string(group, "wanted"), "offline") == 0
+				    ? TARGET_OFFLINE
+				    : TARGET_ONLINE;
 	row->owner = find_node_index(r, field_get_string(group, "owner"));
 	row->failovers = get_clamped_u8(group, "failovers", UINT8_MAX - 1);
 	row->cause = CAUSE_NONE;
@@ -177,7 +182,7 @@ static void load_group_state(struct reader *r, const json_t *group, uint16_t g)
 	load_unmet_prerequisites(r, group, g);
 }
 
-/* Of groups and resources that the cluster does not know yet, and what the status does not tell. */
+/* Sets defaults for new groups and resources, and for state that the status does not include. */
 static void set_default_states(struct reader *r)
 {
 	for (uint16_t g = 0; g < r->config->n_groups; g++) {
@@ -223,7 +228,8 @@ static void load_monitor_state(struct reader *r, const json_t *monitor, uint16_t
 	}
 }
 
-const char *simulate_load_status(const struct config *config, const json_t *status, struct core_sim_state *ret)
+const char *simulate_load_status(const struct config *config, const json_t *status,
+				 struct core_sim_state *ret)
 {
 	static const struct {
 		const char *list;
@@ -245,8 +251,8 @@ const char *simulate_load_status(const struct config *config, const json_t *stat
 	load_cluster_mode(&r, status);
 	for (size_t i = 0; i < sizeof lists / sizeof *lists; i++)
 		json_array_foreach (json_object_get(status, lists[i].list), k, object) {
-			int index =
-				config_find_object(config, lists[i].section, field_get_string(object, "name"));
+			int index = config_find_object(config, lists[i].section,
+						       field_get_string(object, "name"));
 
 			if (index >= 0)
 				lists[i].read(&r, object, (uint16_t)index);

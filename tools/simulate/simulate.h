@@ -3,10 +3,10 @@
 #define HF_TOOLS_SIMULATE_SIMULATE_H
 
 /*
- * `holdfast simulate`: what would happen. The cores of all nodes run here on a virtual clock, from
- * the state that the status tells, over a perfect network, and their events are what is printed.
- * Nothing outside this process is touched. One network delay, disks, programs and addresses take
- * assumed times (struct simulate_times): the order of decisions is what counts.
+ * `holdfast simulate` runs the cores of all nodes on a virtual clock and a perfect network,
+ * starting from the current status, and prints their events. Nothing outside this process is
+ * affected. Network, disk, program and address operations take assumed times (struct
+ * simulate_times), so the order of the decisions is more reliable than their timing.
  */
 
 #include "include/config.h"
@@ -17,26 +17,27 @@ struct simulate_times {
 	uint64_t network_us; /* one way */
 	uint64_t disk_us;    /* one write of the state */
 	uint64_t address_us; /* start or stop of a floating IP */
-	uint64_t program_us; /* of a program, an OCF agent or a unit */
-	uint64_t fence_us;   /* of one level, until it is confirmed */
+	uint64_t program_us; /* Start or stop of a program, an OCF agent or a unit. */
+	uint64_t fence_us;   /* Time until one fencing level is confirmed. */
 };
 
-#define SIMULATE_FAILS_MAX  16
+#define SIMULATE_FAILS_MAX    16
 #define SIMULATE_COMMANDS_MAX 16
 
-/* The question. */
+/* The faults and commands to simulate. */
 struct simulate_scenario {
 	struct simulate_times times;
-	uint64_t horizon_us;	  /* end at the latest after this time */
-	node_mask down;		  /* lose power at time 0 */
-	node_mask cut[NODES_MAX]; /* bit b of [a]: a does not hear b any more */
-	node_mask cut_off;	  /* from everything, arbiters as well */
-	node_mask leave;	  /* are told to leave in good order */
+	uint64_t horizon_us; /* Maximum simulated time. */
+	node_mask down;	     /* Nodes that lose power at time 0. */
+	/* Bit b of cut[a] is set if node a no longer receives from node b. */
+	node_mask cut[NODES_MAX];
+	node_mask cut_off; /* Nodes that are isolated from everything, including arbiters. */
+	node_mask leave;   /* Nodes that are told to leave gracefully. */
 	uint8_t n_fails;
 	struct {
 		uint16_t monitor;
 		uint8_t node;
-	} fail[SIMULATE_FAILS_MAX]; /* this monitor's target is broken on that node for good */
+	} fail[SIMULATE_FAILS_MAX]; /* Monitors that fail permanently on a node. */
 	uint8_t n_commands;
 	struct {
 		uint8_t kind; /* REQUEST_GROUP_START, _STOP or _MOVE */
@@ -53,25 +54,34 @@ struct simulate_line {
 
 struct simulate_result {
 	size_t n;
-	struct simulate_line *lines; /* allocated */
-	bool settled;		     /* all came to rest before the horizon */
+	struct simulate_line *lines; /* Owned by the caller. */
+	bool settled;		     /* The cluster became stable before the time limit. */
 	uint64_t end_us;
-	uint8_t before[GROUPS_MAX], after[GROUPS_MAX]; /* where each group is online; NODE_NONE */
+	/* Node on which each group is online, or NODE_NONE. */
+	uint8_t before[GROUPS_MAX], after[GROUPS_MAX];
 	/*
-	 * from time 0 to the moment when it was online again; UINT64_MAX: it is not. 0: never away
+	 * Time from the start until the group was online again: 0 if it never went down, UINT64_MAX
+	 * if it did not recover.
 	 */
 	uint64_t outage_us[GROUPS_MAX];
 	bool unreachable[GROUPS_MAX]; /* online on `after`, but clients cannot reach that node */
-	node_mask up;		      /* at the end */
+	node_mask up;		      /* Nodes that are up at the end. */
 };
 
-/* -EINVAL: the configuration does not fit the core. The lines are the caller's. */
-_must_check_ int simulate_run_scenario(const struct config *config, const struct core_sim_state *seed,
-			      const struct simulate_scenario *scenario,
-			      struct simulate_result *ret);
+/*
+ * Runs the scenario. Returns -EINVAL if the core rejects the configuration. The caller frees
+ * ret->lines.
+ */
+_must_check_ int simulate_run_scenario(const struct config *config,
+				       const struct core_sim_state *seed,
+				       const struct simulate_scenario *scenario,
+				       struct simulate_result *ret);
 
-/* What a status reply of the socket tells, for core_new_seeded(). NULL, or what is missing. */
+/*
+ * Converts a status reply into a seed for core_new_from_sim_state(). Returns NULL on success, or an
+ * error message.
+ */
 _must_check_ const char *simulate_load_status(const struct config *config, const json_t *status,
-				       struct core_sim_state *ret);
+					      struct core_sim_state *ret);
 
 #endif

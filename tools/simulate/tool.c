@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* `holdfast simulate`: reads the question, plays it, and prints the decisions in their order. */
+/* `holdfast simulate`: parses the scenario, runs it and prints the decisions in order. */
 #include "tools/simulate/simulate.h"
 #include "tools/tools.h"
 
@@ -11,7 +11,7 @@
 #include <sys/resource.h>
 
 #define PREDICTION_SIZE 256
-#define CPU_LIMIT_S   5 /* of processor time */
+#define CPU_LIMIT_S	5 /* CPU time limit with the "briefly" option. */
 
 struct simulation {
 	struct config *config;
@@ -20,7 +20,7 @@ struct simulation {
 	struct simulate_result result;
 };
 
-/* ---- the question ---- */
+/* ---- The scenario ---- */
 
 static uint8_t find_node_or_exit(const struct simulation *p, const char *option, const char *name)
 {
@@ -40,7 +40,7 @@ static void parse_node_fault_option(struct simulation *p, const char *option, ch
 	*(*option == 'd' ? &p->scenario.down : &p->scenario.leave) |= node_bit(node);
 }
 
-/* "A,B": these two do not hear each other; "A": nobody hears it. */
+/* "A,B" disconnects these two nodes; "A" isolates that node. */
 static void parse_cut_option(struct simulation *p, const char *option, char *text)
 {
 	char *second = text, *first = strsep(&second, ",");
@@ -61,7 +61,7 @@ static void parse_cut_option(struct simulation *p, const char *option, char *tex
 		p->scenario.cut[other] |= node_bit(a);
 }
 
-/* Where a monitor works now: what it follows runs there, else the first server of its list. */
+/* Returns the node on which the monitor is active now, or else the first node of its list. */
 static uint8_t find_monitor_node(const struct simulation *p, uint16_t monitor)
 {
 	for (uint8_t n = 0; n < p->config->n_nodes; n++) {
@@ -85,7 +85,8 @@ static void parse_fail_option(struct simulation *p, const char *option, char *te
 	if (q->n_fails == SIMULATE_FAILS_MAX)
 		errx(EX_DATAERR, "--%s names more than %d", option, SIMULATE_FAILS_MAX);
 	q->fail[q->n_fails].monitor = (uint16_t)m;
-	q->fail[q->n_fails++].node = node ? find_node_or_exit(p, option, node) : find_monitor_node(p, (uint16_t)m);
+	q->fail[q->n_fails++].node =
+		node ? find_node_or_exit(p, option, node) : find_monitor_node(p, (uint16_t)m);
 }
 
 /* "GROUP" or "GROUP@NODE" */
@@ -101,9 +102,10 @@ static void parse_group_command_option(struct simulation *p, const char *option,
 		errx(EX_DATAERR, "more than %d commands", SIMULATE_COMMANDS_MAX);
 	q->command[q->n_commands].group = (uint16_t)g;
 	q->command[q->n_commands].kind = strcmp(option, "move") == 0   ? REQUEST_GROUP_MOVE
-				     : strcmp(option, "stop") == 0 ? REQUEST_GROUP_STOP
-								   : REQUEST_GROUP_START;
-	q->command[q->n_commands++].node = node ? find_node_or_exit(p, option, node) : (uint8_t)NODE_NONE;
+					 : strcmp(option, "stop") == 0 ? REQUEST_GROUP_STOP
+								       : REQUEST_GROUP_START;
+	q->command[q->n_commands++].node =
+		node ? find_node_or_exit(p, option, node) : (uint8_t)NODE_NONE;
 }
 
 static void parse_duration_option(struct simulation *p, const char *option, char *text)
@@ -118,13 +120,18 @@ static void parse_scenario_option(struct simulation *p, char *argument)
 {
 	static const struct {
 		const char *option;
-		bool list; /* each of "A,B,C" by itself */
+		/* The value is a comma-separated list whose items are parsed one by one. */
+		bool list;
 		void (*take)(struct simulation *p, const char *option, char *value);
 	} rows[] = {
-		{"down", true, parse_node_fault_option},   {"leave", true, parse_node_fault_option},
-		{"cut", false, parse_cut_option},    {"fail", true, parse_fail_option},
-		{"move", true, parse_group_command_option},  {"stop", true, parse_group_command_option},
-		{"start", true, parse_group_command_option}, {"program-time", false, parse_duration_option},
+		{"down", true, parse_node_fault_option},
+		{"leave", true, parse_node_fault_option},
+		{"cut", false, parse_cut_option},
+		{"fail", true, parse_fail_option},
+		{"move", true, parse_group_command_option},
+		{"stop", true, parse_group_command_option},
+		{"start", true, parse_group_command_option},
+		{"program-time", false, parse_duration_option},
 		{"for", false, parse_duration_option},
 	};
 	char *value = argument, *option = strsep(&value, "=");
@@ -155,7 +162,7 @@ static json_t *read_state_from_stdin(void)
 	return root;
 }
 
-/* `path`: of another configuration than that of the state; NULL. */
+/* `path` names a configuration to use instead of the one in the state, or is NULL. */
 static struct config *load_config(const char *path, const json_t *state)
 {
 	static struct config_report report;
@@ -176,7 +183,7 @@ static struct config *load_config(const char *path, const json_t *state)
 	exit(EX_DATAERR);
 }
 
-/* ---- the answer ---- */
+/* ---- The result ---- */
 
 static const char *get_node_name(const struct simulation *p, uint8_t node)
 {
@@ -195,7 +202,8 @@ static bool has_stop_command(const struct simulation *p, uint16_t group)
 	return false;
 }
 
-static void describe_group_stop(const struct simulation *p, uint16_t group, char text[PREDICTION_SIZE])
+static void describe_group_stop(const struct simulation *p, uint16_t group,
+				char text[PREDICTION_SIZE])
 {
 	const struct simulate_scenario *q = &p->scenario;
 	const char *name = p->config->groups[group].name;
@@ -205,16 +213,19 @@ static void describe_group_stop(const struct simulation *p, uint16_t group, char
 		(void)snprintf(text, PREDICTION_SIZE, "group %s will stop on %s", name,
 			       get_node_name(p, node));
 	else if (node_mask_has(q->down | q->leave | q->cut_off, node))
-		(void)snprintf(text, PREDICTION_SIZE, "group %s will stop: no other node can run it",
-			       name);
+		(void)snprintf(text, PREDICTION_SIZE,
+			       "group %s will stop: no other node can run it", name);
 	else
 		(void)snprintf(text, PREDICTION_SIZE, "group %s will stop on %s, too", name,
 			       get_node_name(p, node));
 }
 
-/* For how long it does not run, as far as that can be told: how long its programs take, nobody
- * knows. */
-static void describe_group_outage(const struct simulation *p, uint16_t group, char *text, size_t size)
+/*
+ * Describes the expected outage. The time that the group's programs need is unknown, so it is only
+ * mentioned.
+ */
+static void describe_group_outage(const struct simulation *p, uint16_t group, char *text,
+				  size_t size)
 {
 	char time[DURATION_STRLEN];
 	bool programs = false;
@@ -226,8 +237,12 @@ static void describe_group_outage(const struct simulation *p, uint16_t group, ch
 		       programs ? " and the time that its programs take" : "");
 }
 
-/* What becomes of a group, for people who are about to cause it; "": nothing. */
-static const char *describe_group_outcome(const struct simulation *p, uint16_t group, char text[PREDICTION_SIZE])
+/*
+ * Returns a sentence for confirmation prompts about what will happen to the group, or "" if nothing
+ * will.
+ */
+static const char *describe_group_outcome(const struct simulation *p, uint16_t group,
+					  char text[PREDICTION_SIZE])
 {
 	const char *name = p->config->groups[group].name;
 	uint8_t before = p->result.before[group], after = p->result.after[group];
@@ -319,9 +334,9 @@ static void print_result_json(const struct simulation *p, const char *budget)
 					  : json_integer((json_int_t)a->outage_us[g]),
 				  "text", describe_group_outcome(p, g, prediction), "unreachable",
 				  a->unreachable[g] ? json_true() : NULL));
-	root = check_alloc(json_pack("{s:i,s:o,s:o,s:b,s:I,s:s}", "schema", 1, "decisions", decisions,
-			      "groups", groups, "quiet", a->settled, "end_us", (json_int_t)a->end_us,
-			      "budget", budget));
+	root = check_alloc(json_pack("{s:i,s:o,s:o,s:b,s:I,s:s}", "schema", 1, "decisions",
+				     decisions, "groups", groups, "quiet", a->settled, "end_us",
+				     (json_int_t)a->end_us, "budget", budget));
 	(void)json_dumpf(root, stdout, JSON_INDENT(2));
 	(void)fputc('\n', stdout);
 	json_decref(root);
@@ -330,10 +345,10 @@ static void print_result_json(const struct simulation *p, const char *budget)
 int simulate_main(int argc, char **argv)
 {
 	static struct simulation p = {.scenario = {.horizon_us = 3600 * USEC_PER_SEC,
-					     .times = {.network_us = 200,
-						       .disk_us = 2000,
-						       .address_us = 1000,
-						       .fence_us = USEC_PER_SEC}}};
+						   .times = {.network_us = 200,
+							     .disk_us = 2000,
+							     .address_us = 1000,
+							     .fence_us = USEC_PER_SEC}}};
 	const char *path = NULL, *errmsg;
 	struct rlimit processor = {0};
 	bool json = false;
@@ -345,7 +360,8 @@ int simulate_main(int argc, char **argv)
 		json |= strcmp(argv[i], "json") == 0;
 		if (strncmp(argv[i], "config=", strlen("config=")) == 0)
 			path = argv[i] + strlen("config=");
-		if (strcmp(argv[i], "briefly") == 0) /* for who answers many, and cannot wait */
+		/* Used by callers that serve many clients and cannot wait long. */
+		if (strcmp(argv[i], "briefly") == 0)
 			processor = (struct rlimit){CPU_LIMIT_S, CPU_LIMIT_S};
 	}
 	if (processor.rlim_max)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The cores of all nodes on one virtual clock. */
+/* Runs the cores of all nodes on one virtual clock. */
 #include "tools/simulate/simulate.h"
 #include "tools/tools.h"
 
@@ -7,21 +7,27 @@
 #include <string.h>
 #include <sys/queue.h>
 
-#define WARMUP_HEARTBEATS 6	/* before time 0: all hear each other */
-#define CONNECT_HEARTBEATS   3	/* of these: without an arbiter, or two nodes would part before they meet */
-#define QUIET_ROUNDS 20 /* timeouts without an event are the end */
+/* Heartbeat intervals before time 0, so that all nodes reach each other. */
+#define WARMUP_HEARTBEATS 6
+/*
+ * The arbiter is silent for the first of these; otherwise two nodes would split before their first
+ * contact.
+ */
+#define CONNECT_HEARTBEATS 3
+#define QUIET_ROUNDS	   20 /* The simulation ends after this many timeouts without an event. */
 
-/* What is going to happen: a core is told `event`. */
+/* An event that will be delivered to a core. */
 struct scheduled_event {
 	TAILQ_ENTRY(scheduled_event) link;
 	uint64_t at;
 	struct core_event event;
-	uint8_t node;	/* of a vector: who sent it, to all */
-	uint8_t target; /* of an order to fence: off by then; NODE_NONE: switched on */
-	uint64_t round; /* of a monitor's orders: older ones are void */
-	bool states;	/* of a round on the quorum disk: with what others have left there */
+	uint8_t node; /* The target node or, for a heartbeat, its sender. */
+	/* For a fence action, the node that is then off; NODE_NONE for a power-on. */
+	uint8_t target;
+	uint64_t round; /* Generation of the monitor command; results of older ones are ignored. */
+	bool states;	/* For a quorum disk round: also deliver the other nodes' stored states. */
 	struct heartbeat vector;
-	struct heartbeat_records *rows; /* that it points to; NULL */
+	struct heartbeat_records *rows; /* Storage for the heartbeat's records, or NULL. */
 };
 
 struct sim_node {
@@ -34,26 +40,27 @@ struct simulator {
 	const struct simulate_scenario *scenario;
 	struct simulate_result *result;
 	ha_time now, zero;
-	ha_time connected_at; /* all that are up hear each other by then */
-	bool faults_active;  /* time 0 has passed */
+	ha_time connected_at; /* Time by which all running nodes reach each other. */
+	bool faults_active;   /* time 0 has passed */
 	node_mask arbiter_lost;
 	uint64_t last_event_us;
-	TAILQ_HEAD(entries, scheduled_event) entries; /* by time; at the same time in their order */
+	TAILQ_HEAD(entries, scheduled_event) entries; /* Sorted by time, then by insertion order. */
 	size_t lines_capacity;
 	struct core_actions *actions;
 	struct durable_state *durable;
 	struct sim_node nodes[NODES_MAX];
-	struct { /* on the quorum disk, which always works, and which everybody reaches */
+	struct { /* The quorum disk, which always works and is reachable from every node. */
 		struct qdisk_heartbeat beats[NODES_MAX];
 		struct qdisk_poison_pill orders[NODES_MAX];
 		struct durable_state *states[NODES_MAX]; /* NULL: none was written */
 	} disk;
 };
 
-static struct scheduled_event *schedule_event(struct simulator *w, uint8_t node, const struct core_event *event,
-			   uint64_t delay_us)
+static struct scheduled_event *schedule_event(struct simulator *w, uint8_t node,
+					      const struct core_event *event, uint64_t delay_us)
 {
-	struct scheduled_event *e = check_alloc(calloc(1, sizeof *e)), *before = TAILQ_LAST(&w->entries, entries);
+	struct scheduled_event *e = check_alloc(calloc(1, sizeof *e)),
+			       *before = TAILQ_LAST(&w->entries, entries);
 
 	e->node = node;
 	e->event = *event;
@@ -73,7 +80,7 @@ static void free_scheduled_event(struct scheduled_event *e)
 	free(e);
 }
 
-/* ---- vectors ---- */
+/* ---- Heartbeats ---- */
 
 static const void *copy_records(void *to, const void *rows, size_t bytes)
 {
@@ -105,9 +112,12 @@ static bool can_receive_from(const struct simulator *w, uint8_t node, uint8_t fr
 	       !(w->faults_active && node_mask_has(w->scenario->cut[node], from));
 }
 
-/* ---- what the drivers would do ---- */
+/* ---- Simulated drivers ---- */
 
-/* The arbiter answers the nodes that reach it now, unless the question cuts them off. */
+/*
+ * The arbiter replies to the nodes that reach it in the real cluster, unless the scenario isolates
+ * them.
+ */
 static void simulate_arbiter_ping(struct simulator *w, uint8_t node, uint32_t operation)
 {
 	const struct core_event event = {.type = CORE_EVENT_ARBITER,
@@ -129,11 +139,12 @@ static bool is_group_running_on(const struct simulator *w, uint8_t node, uint16_
 	return info.state == GROUP_ONLINE && info.current == node;
 }
 
-/* A node that is not cut off from everything answers for what it runs. */
+/* A node that is not isolated replies for the addresses of the groups that it runs. */
 static void simulate_address_probe(struct simulator *w, uint8_t node, const struct core_action *a)
 {
-	struct core_event event = {.type = CORE_EVENT_ADDRESS_PROBED,
-				   .asked = {a->address_probe.operation, ADDRESS_PROBE_NO_REPLY, NULL}};
+	struct core_event event = {
+		.type = CORE_EVENT_ADDRESS_PROBED,
+		.asked = {a->address_probe.operation, ADDRESS_PROBE_NO_REPLY, NULL}};
 	node_mask isolated = w->faults_active ? w->scenario->cut_off : 0;
 
 	for (uint8_t n = 0; !a->address_probe.listen && n < w->config->n_nodes; n++)
@@ -170,7 +181,7 @@ static bool is_monitor_failing(const struct simulator *w, uint8_t node, uint16_t
 	return false;
 }
 
-/* A monitor that has been told to begin says how it is after as long as the real one would take. */
+/* A started monitor reports its result after the time that the real one would need. */
 static void schedule_monitor_result(struct simulator *w, uint8_t node, uint16_t monitor)
 {
 	const struct monitor_config *m = &w->config->monitors[monitor];
@@ -216,7 +227,9 @@ static void simulate_state_write(struct simulator *w, uint8_t node)
 	(void)schedule_event(w, node, &done, w->scenario->times.disk_us);
 }
 
-/* False: the machine is off and the rest of its actions with it. */
+/*
+ * Returns false if the action powers off the node, in which case its remaining actions are dropped.
+ */
 static bool execute_core_action(struct simulator *w, uint8_t node, const struct core_action *a)
 {
 	const struct simulate_times *times = &w->scenario->times;
@@ -238,7 +251,8 @@ static bool execute_core_action(struct simulator *w, uint8_t node, const struct 
 		done = (struct core_event){
 			.type = CORE_EVENT_RESOURCE_DONE,
 			.resource_done = {a->resource.operation, RESOURCE_RESULT_OK, NULL}};
-		(void)schedule_event(w, node, &done, get_resource_op_time_us(w, a->resource.resource));
+		(void)schedule_event(w, node, &done,
+				     get_resource_op_time_us(w, a->resource.resource));
 		break;
 	case CORE_ACTION_EVENT:
 		record_event(w, &a->event);
@@ -258,14 +272,16 @@ static bool execute_core_action(struct simulator *w, uint8_t node, const struct 
 		    a->power.action == FINAL_PANIC)
 			return false;
 		break;
-	case CORE_ACTION_FENCE: /* every device works; what is switched on again stays away */
+	/* Every device works. A node that is powered on again does not rejoin. */
+	case CORE_ACTION_FENCE:
 		if (a->fence.command == FENCE_COMMAND_ON_IF_OFF)
 			break;
 		done = (struct core_event){
 			.type = CORE_EVENT_FENCE_DONE,
 			.fence_done = {a->fence.operation, RESOURCE_RESULT_OK, NULL}};
 		schedule_event(w, node, &done, times->fence_us)->target =
-			a->fence.command == FENCE_COMMAND_OFF ? a->fence.target : (uint8_t)NODE_NONE;
+			a->fence.command == FENCE_COMMAND_OFF ? a->fence.target
+							      : (uint8_t)NODE_NONE;
 		break;
 	case CORE_ACTION_PROBE_ADDRESS:
 		simulate_address_probe(w, node, a);
@@ -273,7 +289,7 @@ static bool execute_core_action(struct simulator *w, uint8_t node, const struct 
 	case CORE_ACTION_DISK:
 		simulate_qdisk_write(w, node, a);
 		break;
-	case CORE_ACTION_RESOURCE_KILL: /* nothing hangs here */
+	case CORE_ACTION_RESOURCE_KILL: /* Nothing hangs in the simulation. */
 	case CORE_ACTION_FENCE_CANCEL:
 	case CORE_ACTION_LEASE:
 	case CORE_ACTION_DELEGATE:
@@ -316,15 +332,17 @@ static void deliver_monitor_result(struct simulator *w, struct scheduled_event *
 	e->event.monitor.status = bad ? MONITOR_ERROR : MONITOR_NORMAL;
 	e->event.monitor.text = bad ? "as asked for" : NULL;
 	feed_event_to_core(w, e->node, &e->event);
-	if (bad && w->nodes[e->node].core && e->round == *round) /* it goes on failing */
-		schedule_event(w, e->node, &e->event, (m->retries + 1) * m->interval_us)->round = *round;
+	if (bad && w->nodes[e->node].core && e->round == *round) /* The monitor keeps failing. */
+		schedule_event(w, e->node, &e->event, (m->retries + 1) * m->interval_us)->round =
+			*round;
 }
 
 static void deliver_heartbeat(struct simulator *w, struct scheduled_event *e)
 {
 	e->event.heartbeat.heartbeat = &e->vector;
 	for (uint8_t n = 0; n < w->config->n_nodes; n++)
-		for (uint8_t k = 0; k < w->config->n_links && can_receive_from(w, n, e->node); k++) {
+		for (uint8_t k = 0; k < w->config->n_links && can_receive_from(w, n, e->node);
+		     k++) {
 			e->event.heartbeat.link = k;
 			feed_event_to_core(w, n, &e->event);
 		}
@@ -352,7 +370,7 @@ static void dispatch_scheduled_event(struct simulator *w, struct scheduled_event
 	} else if (e->event.type == CORE_EVENT_DISK) {
 		deliver_qdisk_read(w, e);
 	} else {
-		/* If who ordered it is off, so is the order. */
+		/* The fence action takes effect only if its executor is still running. */
 		if (e->event.type == CORE_EVENT_FENCE_DONE && w->nodes[e->node].core &&
 		    e->target != NODE_NONE)
 			power_off_node(w, e->target);
@@ -381,7 +399,7 @@ static uint8_t find_next_core_deadline(const struct simulator *w, ha_time *ret_a
 	return best;
 }
 
-/* One happening not later than `until`; false: there is none. */
+/* Processes one event or timer that is due by `until`. Returns false if there is none. */
 static bool process_next_event(struct simulator *w, ha_time until)
 {
 	static const struct core_event tick = {.type = CORE_EVENT_TICK};
@@ -413,7 +431,7 @@ static void advance_clock_until(struct simulator *w, ha_time until)
 	w->now = ha_time_max(w->now, until);
 }
 
-/* Where a group is online by the word of its own node. */
+/* Returns the node that reports the group as online on itself, or NODE_NONE. */
 static uint8_t find_group_node(const struct simulator *w, uint16_t group)
 {
 	for (uint8_t n = 0; n < w->config->n_nodes; n++)
@@ -435,7 +453,7 @@ static void update_group_outages(struct simulator *w)
 	}
 }
 
-/* Rules G16, A24: a group may end up on a node that clients cannot reach, for lack of another. */
+/* If there is no alternative, a group may end up on a node that clients cannot reach (G16, A24). */
 static void mark_unreachable_groups(struct simulator *w)
 {
 	struct simulate_result *a = w->result;
@@ -451,7 +469,7 @@ static void mark_unreachable_groups(struct simulator *w)
 	}
 }
 
-/* Any node takes it, and hands it on. */
+/* Any running node accepts the commands and forwards them. */
 static void submit_group_commands(struct simulator *w)
 {
 	const struct simulate_scenario *q = w->scenario;
@@ -461,9 +479,9 @@ static void submit_group_commands(struct simulator *w)
 		node++;
 	for (uint8_t i = 0; i < q->n_commands && node < w->config->n_nodes; i++) {
 		const struct core_event request = {.type = CORE_EVENT_REQUEST,
-						 .request = {.kind = q->command[i].kind,
-							     .target = q->command[i].node,
-							     .group = q->command[i].group}};
+						   .request = {.kind = q->command[i].kind,
+							       .target = q->command[i].node,
+							       .group = q->command[i].group}};
 
 		feed_event_to_core(w, node, &request);
 	}
@@ -536,7 +554,7 @@ static int create_node_cores(struct simulator *w, const struct core_sim_state *s
 		core->offload_interval_us = 0;
 		for (uint8_t k = 0; k < core->n_nodes; k++)
 			core->nodes[k].unverified_levels = 0; /* every device works here */
-		core->n_volumes = 0; /* which copies are complete is not known here */
+		core->n_volumes = 0; /* The simulation does not know which replicas are in sync. */
 		r = core_new_from_sim_state(core, seed, w->now, &w->nodes[n].core);
 	}
 	free(core);
@@ -561,26 +579,28 @@ static void simulator_free(struct simulator *w)
 }
 
 int simulate_run_scenario(const struct config *config, const struct core_sim_state *seed,
-		 const struct simulate_scenario *scenario, struct simulate_result *ret)
+			  const struct simulate_scenario *scenario, struct simulate_result *ret)
 {
 	struct simulator *w = check_alloc(calloc(1, sizeof *w));
 	int r;
 
 	*w = (struct simulator){.config = config,
-			    .scenario = scenario,
-			    .result = ret,
-			    .arbiter_lost = seed->arbiter_lost,
-			    .now = {USEC_PER_SEC * 3600},
-			    .actions = check_alloc(calloc(1, sizeof *w->actions)),
-			    .durable = check_alloc(calloc(1, sizeof *w->durable))};
+				.scenario = scenario,
+				.result = ret,
+				.arbiter_lost = seed->arbiter_lost,
+				.now = {USEC_PER_SEC * 3600},
+				.actions = check_alloc(calloc(1, sizeof *w->actions)),
+				.durable = check_alloc(calloc(1, sizeof *w->durable))};
 	w->connected_at = w->now;
 	if (node_mask_count(seed->up) > 1)
-		w->connected_at = ha_time_add(w->now, CONNECT_HEARTBEATS * config->timing.interval_us);
+		w->connected_at =
+			ha_time_add(w->now, CONNECT_HEARTBEATS * config->timing.interval_us);
 	TAILQ_INIT(&w->entries);
 	*ret = (struct simulate_result){0};
 	r = create_node_cores(w, seed);
 	if (r >= 0) {
-		advance_clock_until(w, ha_time_add(w->now, WARMUP_HEARTBEATS * config->timing.interval_us));
+		advance_clock_until(
+			w, ha_time_add(w->now, WARMUP_HEARTBEATS * config->timing.interval_us));
 		inject_scenario_faults(w);
 		run_until_stable(w);
 		mark_unreachable_groups(w);

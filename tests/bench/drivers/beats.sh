@@ -1,6 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-3.0-or-later
-# The least that heartbeats cost (beats.c). It has no address: for its cost alone.
+# Driver for bench_beats (beats.c), the lower bound of the cost of heartbeats. It manages no
+# floating IP, so only its idle cost can be measured.
 . "$(dirname "$0")/lib.sh"
 PROCS='bench_beats'
 

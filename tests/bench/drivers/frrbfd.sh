@@ -1,6 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-3.0-or-later
-# FRR bfdd, detection only (run with --detect). --set tx=MS mult=N
+# Driver for FRR's bfdd, which only detects failures (run the harness with --detect).
+# Options: --set tx=MS --set mult=N
 . "$(dirname "$0")/lib.sh"
 PROCS='zebra|bfdd'
 start_node() {

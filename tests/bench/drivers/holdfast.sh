@@ -1,7 +1,9 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-3.0-or-later
-# Driver of the failover bench for Holdfast. --set detect=30ms [link=1: a killed node loses its link too]
-# [interval=, timeout=, lease=] [kernel=off] [realtime=false] [arbiter=ADDRESS]; else as installed
+# Driver of the failover benchmark for Holdfast. Settings that are not given keep their defaults.
+# Options for --set:
+#   detect=30ms, interval=, timeout=, lease=, kernel=off, realtime=false, arbiter=ADDRESS
+#   link=1      a node whose processes are killed also loses its link
 . "$(dirname "$0")/lib.sh"
 PROCS='holdfastd|holdfast-store|holdfast-attach'
 
@@ -56,8 +58,8 @@ for e in json.loads(sys.stdin.read() or "{}").get("events", []):
 	done
 }
 
-# The harness kills what this prints. With link=1 the node's port goes with it, since a dead server has no link:
-# a helper waits for the agent's end.
+# The harness kills the processes that this hook prints. A dead machine has no link, so with link=1
+# a helper waits for the daemon to exit and then takes the node's switch port down.
 eval "_$(declare -f hook_pids)"
 hook_pids() {
 	local pids

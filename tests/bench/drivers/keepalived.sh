@@ -1,6 +1,10 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-3.0-or-later
-# keepalived VRRPv3. --set advert=SECONDS [rt=1: vrrp_rt_priority 50] [rttime=US: vrrp_rlimit_rttime] [root=FOLDER: that of another Debian]
+# Driver for keepalived with VRRPv3. Options for --set:
+#   advert=SECONDS
+#   rt=1              sets vrrp_rt_priority 50
+#   rttime=US         sets vrrp_rlimit_rttime
+#   root=DIRECTORY    uses keepalived from the root file system of another Debian release
 . "$(dirname "$0")/lib.sh"
 PROCS='keepalived'
 start_node() {

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 # shellcheck shell=bash
-# Shared by the drivers. The harness sets NODES PFX VIP DEV WORK and one P_name for each --set name=value.
-# A driver defines start_node NODE and PROCS (extended regex of process names), and may redefine any hook.
+# Common code of the benchmark drivers. The harness sets NODES, PFX, VIP, DEV, WORK, and P_name for
+# each `--set name=value`. A driver defines `start_node NODE` and PROCS (an extended regular
+# expression of process names), and may override any hook.
 set -u
 ns() { echo "$PFX$1"; }            # network namespace of a node
 ip_of() { echo "10.77.0.${1#n}"; } # its own address

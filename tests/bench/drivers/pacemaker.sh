@@ -1,8 +1,11 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-3.0-or-later
-# corosync + pacemaker + IPaddr2. --set token=MS [transport=knet|udpu] [fence=1: a fake, immediate fence device]
-# Each node gets its own /run /dev/shm /var/lib/{pacemaker,corosync} /etc/corosync and host name through
-# the mount and UTS namespaces of a "holder" process (a sleep); nothing of the host is changed.
+# Driver for Corosync, Pacemaker and IPaddr2. Options for --set: token=MS, transport=knet|udpu, and
+# fence=1 for a fake fence device that acts immediately.
+#
+# To leave the host unchanged, each node has a "holder" process (a sleep) whose mount and UTS
+# namespaces provide a private host name, /run, /dev/shm, /var/lib/{pacemaker,corosync} and
+# /etc/corosync.
 . "$(dirname "$0")/lib.sh"
 PROCS='corosync|pacemakerd|pacemaker-.*'
 holder() { cat "$WORK/$1/holder" 2>/dev/null; }
@@ -34,8 +37,9 @@ corosync_conf() {
 	echo "}"
 }
 
-# Power switch on the data network: works only while the caller's own switch port is up. "off" and "reboot"
-# really take the node down: processes killed, port down, VIP gone.
+# Prints a fence agent that emulates a PDU on the data network, so it works only while the caller's
+# switch port is up. "off" and "reboot" kill the target's processes, take its port down and remove
+# its VIP.
 fence_agent() {
 	cat <<-AGENT
 	#!/bin/bash

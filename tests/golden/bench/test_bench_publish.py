@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What tests/bench/publish makes of figures that nobody has measured: each section and plot, the order of the page, and that what people
-wrote below "What limits it" stays. The page is left in pytest's temporary directory."""
+"""Tests tests/bench/publish with made-up results.
+
+Checks each section and plot, the order of the sections, and that hand-written text below "What
+limits it" is preserved. The generated page is left in pytest's temporary directory.
+"""
 import json
 import os
 import subprocess
@@ -53,7 +56,9 @@ RESULTS = {
 
 
 def publish(folder, path=''):
-    """By default none of the rivals is installed, nor git."""
+    """Runs the script and returns the page. With the default empty PATH, neither git nor a
+    competitor is found.
+    """
     env = dict(os.environ, BUILD=folder, PAGE=f'{folder}/benchmarks.md', PUBLISH='1', PATH=path)
     subprocess.run([sys.executable, f'{TOP}/tests/bench/publish'], env=env, check=True, stdout=subprocess.DEVNULL)
     with open(f'{folder}/benchmarks.md', encoding='utf-8') as f:

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The dashboard for Grafana asks only for metrics and states that there are, and Prometheus answers its questions from those of a real node.
-Of clusters in trouble it says what is so now.
+"""Tests the Grafana dashboard.
+
+Its queries must use only existing metrics and states, must return results for the metrics of a real
+node, and must show the current state of clusters with faults.
 """
 import itertools
 import json
@@ -14,11 +16,13 @@ import pytest
 from harness import TOP
 
 PROMTOOL = shutil.which('promtool') or '/usr/local/lib/holdfast-test/promtool'
-MAY_BE_EMPTY = r'\[2m\]|^count\(.* == [013]\)$'  # in the sample no group fails over, and the cluster is unprotected
+# in the sample, no group fails over and the cluster's state is "unprotected"
+MAY_BE_EMPTY = r'\[2m\]|^count\(.* == [013]\)$'
 MINUTES = 10
-LAPTOP_WIDTH = 1366  # pixels
+LAPTOP_WIDTH = 1366  # screen width in pixels
 
-# Pairs of nodes, each of them a job: (node, first minute, last minute, what differs from WELL then, or None if it is not read).
+# Each scenario is a Prometheus job with two nodes. An entry is (node, first minute, last minute,
+# metrics that differ from HEALTHY in that period, or None if the scrape fails).
 NOW = 60
 HEALTHY = {
     'holdfast_up{}': 1, 'holdfast_quorate{}': 1, 'holdfast_group_wanted{group="g"}': 1, 'holdfast_group_online{group="g"}': 1,
@@ -75,7 +79,7 @@ def table_width(panel):
 
 
 def find_misleading(board):
-    """What Grafana makes of right answers."""
+    """Yields the places where Grafana would display correct query results in a misleading way."""
     ranks = dict(re.findall(r'\[HEALTH_(\w+)\] = (\d)', read('report/verdict_reasons.c')))
     text = json.dumps(board).replace('\\"', '"')
     numbers = re.findall(r'(?:(\d) \* )?holdfast_verdict{level="(\w+)"', text) + re.findall(r'"(\d)": {"text": "(\w+)"', text)
@@ -117,7 +121,9 @@ def scenario_series():
 
 
 def scenario_rule_test(board):
-    """A file for `promtool test rules`: what the panels say at the end of STORIES."""
+    """Returns input for `promtool test rules` that checks the panels' values at the end of each
+    scenario.
+    """
     queries = {(p['title'], t['refId']): t['expr'] for p in board['panels'] for t in p.get('targets', [])}
     tests = []
 
@@ -126,7 +132,9 @@ def scenario_rule_test(board):
                       'exp_samples': [{'labels': f'{{{labels}}}', 'value': v} for labels, v in samples.items() if v is not None]})
 
     def expect_both(column, title, values, label=False):
-        """The table of all clusters, and the tile of each one. What is not in `values` is 0; None is no answer."""
+        """Checks the table of all clusters and each cluster's tile. `values` defaults to 0; None
+        means no result.
+        """
         values = dict.fromkeys(SCENARIOS, 0) | values
         expect(queries['Clusters, worst first', column], '', {f'job="{job}"': v for job, v in values.items()})
         for job, v in values.items():
@@ -145,7 +153,9 @@ def scenario_rule_test(board):
 
 
 def sample_rule_test(questions):
-    """A file for `promtool test rules`: one cluster of two nodes, which say the same."""
+    """Returns input for `promtool test rules` with one cluster of two nodes that report identical
+    metrics.
+    """
     used = {name for expr in questions for name in re.findall(r'holdfast_\w+', expr)}
     lines = ['rule_files: []', 'evaluation_interval: 15s', 'tests:', '  - interval: 15s', '    input_series:']
     for row in read('tests/golden/rest/status.metrics').splitlines():

@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# What the role holdfast can be told; man holdfast-ansible has examples.
+# Variables of the holdfast role. See `man holdfast-ansible` for examples.
 
-# Package to install: its name in an archive of apt or dnf, or the path of a .deb on this machine. '': it is installed already.
+# The package to install: its name in an APT or DNF repository, or the path of a .deb file on the
+# control machine. Use '' if it is already installed.
 holdfast_package: holdfast
 
-# The whole configuration, as man holdfast.conf describes it. By default it is made of the variables below.
+# The complete configuration, as described in holdfast.conf(5). By default it is generated from the
+# variables below.
 holdfast_config: "{{ lookup('ansible.builtin.template', 'holdfast.conf.j2') }}"
 
 holdfast_cluster: holdfast      # name of the cluster
@@ -13,9 +15,9 @@ holdfast_arbiter: ''            # for two nodes: an address outside both that al
 holdfast_detection_time: ''     # how fast a failure is detected, such as 250ms; '': as Holdfast chooses
 holdfast_more: ''               # more sections of the configuration, such as monitors
 
-# Of each node. Its name has to be its host name.
+# Per-node variables. The node name must equal the host name.
 holdfast_node: "{{ (holdfast_found.stdout | from_json).name }}"
 holdfast_links: ["{{ (holdfast_found.stdout | from_json).address }}"]
 
-# Groups whose resources change have to stop for a moment. Without this such a change is refused.
+# Allows a brief stop of groups whose resources change. Otherwise such a change is refused.
 holdfast_stop_groups: false

@@ -11,7 +11,7 @@
   ansible.builtin.package: {name: "{{ holdfast_package }}"}
   when: "holdfast_package != '' and '/' not in holdfast_package"
 
-# Ansible's own facts would take five times as long.
+# Gathering Ansible's own facts would take five times as long.
 - name: Look what this node has
   ansible.builtin.shell: |
     is() { "$@" >/dev/null 2>&1 && echo true || echo false; }
@@ -48,7 +48,7 @@
   when: not holdfast_here.key and inventory_hostname != holdfast_key_from
   no_log: true
 
-# All nodes take it, or none does. What did not change keeps running.
+# The change is atomic across all nodes. Unchanged groups keep running.
 - name: Change the configuration of the cluster that runs
   ansible.builtin.shell:
     cmd: |
