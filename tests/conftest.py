@@ -19,8 +19,11 @@ def is_worker(config):
 
 
 def pytest_addoption(parser):
-    parser.addoption('--update-durations', action='store_true',
-                     help='write the durations of this run to tests/harness/durations.txt')
+    parser.addoption(
+        '--update-durations',
+        action='store_true',
+        help='write the durations of this run to tests/harness/durations.txt',
+    )
 
 
 def pytest_configure(config):
@@ -61,12 +64,14 @@ def pytest_xdist_make_scheduler(config, log):
 
 def pytest_terminal_summary(terminalreporter, config):
     stats = terminalreporter.stats
-    reasons = collections.Counter(report.longrepr[2].removeprefix('Skipped: ')
-                                  for report in stats.get('skipped', []))
+    reasons = collections.Counter(
+        report.longrepr[2].removeprefix('Skipped: ') for report in stats.get('skipped', [])
+    )
     for reason, count in reasons.most_common():
         terminalreporter.write_line(f'{count} skipped: {reason}')
-    reports = [report for group in stats.values() for report in group
-               if hasattr(report, 'duration')]
+    reports = [
+        report for group in stats.values() for report in group if hasattr(report, 'duration')
+    ]
     for report in reports:
         for name, value in report.user_properties if report.when == 'teardown' else ():
             if name == 'repeated':
@@ -81,7 +86,11 @@ def pytest_terminal_summary(terminalreporter, config):
 def pytest_unconfigure(config):
     reporter = config.pluginmanager.get_plugin('terminalreporter')
     if reporter and not is_worker(config) and not config.option.collectonly:
+
         def count(*outcomes):
             return sum(len(reporter.stats.get(outcome, [])) for outcome in outcomes)
-        reporter.write_line(f'{count("passed")} passed, {count("failed", "error")} failed, '
-                            f'{count("skipped")} skipped')
+
+        reporter.write_line(
+            f'{count("passed")} passed, {count("failed", "error")} failed, '
+            f'{count("skipped")} skipped'
+        )

@@ -33,9 +33,9 @@ def fnv1a_hash(data, salt=None):
     """Returns the 64-bit FNV-1a hash, as in util/hash.c. The result is stable across runs and
     nodes.
     """
-    value = 0xcbf29ce484222325
+    value = 0xCBF29CE484222325
     for byte in data.encode() + (salt.to_bytes(8, 'little') if salt is not None else b''):
-        value = (value ^ byte) * 0x100000001b3 % 2 ** 64
+        value = (value ^ byte) * 0x100000001B3 % 2**64
     return value
 
 
@@ -43,16 +43,26 @@ def make_valid_name(wanted, salt=0):
     """Converts the client's name `wanted` to a name that the daemon accepts. A nonzero `salt`
     distinguishes objects to which the client has given the same name.
     """
-    if salt == 0 and re.fullmatch(r'[A-Za-z0-9_][A-Za-z0-9_.-]{0,30}', wanted) and not wanted.isdigit():
+    if (
+        salt == 0
+        and re.fullmatch(r'[A-Za-z0-9_][A-Za-z0-9_.-]{0,30}', wanted)
+        and not wanted.isdigit()
+    ):
         return wanted
     value = fnv1a_hash(wanted, salt)
-    plain = re.sub('[^A-Za-z0-9_.-]', '-', wanted.encode().decode('latin-1')).lstrip('-.')[:NAME_MAX - SALT_DIGITS - 1]
+    plain = re.sub('[^A-Za-z0-9_.-]', '-', wanted.encode().decode('latin-1')).lstrip('-.')[
+        : NAME_MAX - SALT_DIGITS - 1
+    ]
     return f'{plain or "v"}-{(value ^ value >> 32) % 2 ** 32:08x}'
 
 
 def format_timestamp(wall_us):
     """Formats microseconds since 1970 like 2016-06-24T15:21:59Z. Returns '' if no time is given."""
-    return time.strftime('%Y-%m-%dT%H:%M:%SZ', time.gmtime(wall_us // 10 ** 6)) if wall_us and wall_us > 0 else ''
+    return (
+        time.strftime('%Y-%m-%dT%H:%M:%SZ', time.gmtime(wall_us // 10**6))
+        if wall_us and wall_us > 0
+        else ''
+    )
 
 
 def now_us():
@@ -67,7 +77,7 @@ def parse_size(size):
     """Parses a size such as "10G", "1.5 T" or a number of bytes. Returns 0 if it is invalid."""
     found = re.fullmatch(r'(\d+(?:\.\d*)?) *([KMGTP]?)', size, re.ASCII)
     value = float(found[1]) * 1024 ** ' KMGTP'.index(found[2] or ' ') if found else 0
-    return int(value) if value <= 2 ** 60 else 0
+    return int(value) if value <= 2**60 else 0
 
 
 def decode_notes(thing):
@@ -84,5 +94,7 @@ def encode_notes(notes):
     data = json.dumps(notes, separators=(',', ':'), ensure_ascii=False)
     n = len(data.encode())
     if n > NOTES_MAX:
-        raise Failure('url', f'names and attributes are too long: {n} bytes, at most {NOTES_MAX} are kept')
+        raise Failure(
+            'url', f'names and attributes are too long: {n} bytes, at most {NOTES_MAX} are kept'
+        )
     return data

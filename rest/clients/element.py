@@ -6,11 +6,34 @@ import json
 import re
 
 import switch
-from common import Failure, make_valid_name, decode_notes, now_us, get_int, new_name_salt, format_timestamp, get_str, encode_notes
+from common import (
+    Failure,
+    make_valid_name,
+    decode_notes,
+    now_us,
+    get_int,
+    new_name_salt,
+    format_timestamp,
+    get_str,
+    encode_notes,
+)
 
 PREFIX = '/json-rpc/'
 API_VERSION = '12.3'
-VERSIONS = ['1.0', '5.0', '6.0', '7.0', '8.0', '9.0', '9.6', '10.0', '11.0', '12.0', '12.2', API_VERSION]
+VERSIONS = [
+    '1.0',
+    '5.0',
+    '6.0',
+    '7.0',
+    '8.0',
+    '9.0',
+    '9.6',
+    '10.0',
+    '11.0',
+    '12.0',
+    '12.2',
+    API_VERSION,
+]
 WAIT_S = 25  # How long to wait for a job. Clients time out after 30 s.
 SIZE_UNIT = 4 << 20  # The daemon rounds sizes up to a multiple of this.
 ACCESS = ('readWrite', 'replicationTarget')
@@ -19,23 +42,78 @@ MODES = ('Async', 'Sync', 'SnapshotsOnly')
 PAIRING_KEY_NOTE = 'pairingKey'
 
 # Element's QoS curve, by request size in bytes. Holdfast has no I/O limits, but clients read it.
-QOS_CURVE = {'4096': 100, '8192': 160, '16384': 270, '32768': 500, '65536': 1000, '131072': 1950, '262144': 3900, '524288': 7600, '1048576': 15000}
+QOS_CURVE = {
+    '4096': 100,
+    '8192': 160,
+    '16384': 270,
+    '32768': 500,
+    '65536': 1000,
+    '131072': 1950,
+    '262144': 3900,
+    '524288': 7600,
+    '1048576': 15000,
+}
 # Counters that Holdfast lacks are reported as 0, because clients do arithmetic on them.
-ZERO_COUNTERS = ('activeBlockSpace', 'activeSessions', 'averageIOPS', 'clusterRecentIOSize', 'compressionPercent', 'currentIOPS', 'deDuplicationPercent', 'maxIOPS',
-        'maxUsedMetadataSpace', 'nonZeroBlocks', 'peakActiveSessions', 'peakIOPS', 'snapshotNonZeroBlocks', 'thinProvisioningPercent', 'totalOps', 'uniqueBlocks',
-        'uniqueBlocksUsedSpace', 'usedMetadataSpace', 'usedMetadataSpaceInSnapshots', 'zeroBlocks')
-PAIR_STATES = {'copying': 'ResumingDataTransfer', 'active': 'Active', 'idle': 'Idle', 'paused': 'PausedManual', 'cut': 'PausedDisconnected', 'slow': 'PausedSlowLink',
-          'full': 'PausedClusterFull', 'taken-over': 'PausedDisconnected'}
+ZERO_COUNTERS = (
+    'activeBlockSpace',
+    'activeSessions',
+    'averageIOPS',
+    'clusterRecentIOSize',
+    'compressionPercent',
+    'currentIOPS',
+    'deDuplicationPercent',
+    'maxIOPS',
+    'maxUsedMetadataSpace',
+    'nonZeroBlocks',
+    'peakActiveSessions',
+    'peakIOPS',
+    'snapshotNonZeroBlocks',
+    'thinProvisioningPercent',
+    'totalOps',
+    'uniqueBlocks',
+    'uniqueBlocksUsedSpace',
+    'usedMetadataSpace',
+    'usedMetadataSpaceInSnapshots',
+    'zeroBlocks',
+)
+PAIR_STATES = {
+    'copying': 'ResumingDataTransfer',
+    'active': 'Active',
+    'idle': 'Idle',
+    'paused': 'PausedManual',
+    'cut': 'PausedDisconnected',
+    'slow': 'PausedSlowLink',
+    'full': 'PausedClusterFull',
+    'taken-over': 'PausedDisconnected',
+}
 # Clients act on these error names. They retry after the database errors (xDB...).
-ERRORS_BY_REASON = {'no-method': 'xUnknownAPIMethod', 'missing': 'xMissingParameter', 'no-word': 'xUnrecognizedEnumString', 'no-volume': 'xVolumeIDDoesNotExist',
-           'no-snapshot': 'xSnapshotIDDoesNotExist', 'no-account': 'xUnknownAccount', 'same-account': 'xDuplicateUsername', 'no-site': 'xClusterPairIDDoesNotExist',
-           'key-refused': 'xInvalidPairingKey', 'already-paired': 'xPairingAlreadyExists', 'too-many': 'xExceededLimit', 'busy': 'xDBVersionMismatch',
-           'no-quorum': 'xDBConnectionLoss'}
-ERRORS_BY_KIND = {'url': 'xInvalidAPIParameter', 'body': 'xInvalidAPIParameter', 'right': 'xPermissionDenied', 'sending': 'xDBConnectionLoss', 'full': 'xDBConnectionLoss',
-         'processing': 'xDBConnectionLoss'}
+ERRORS_BY_REASON = {
+    'no-method': 'xUnknownAPIMethod',
+    'missing': 'xMissingParameter',
+    'no-word': 'xUnrecognizedEnumString',
+    'no-volume': 'xVolumeIDDoesNotExist',
+    'no-snapshot': 'xSnapshotIDDoesNotExist',
+    'no-account': 'xUnknownAccount',
+    'same-account': 'xDuplicateUsername',
+    'no-site': 'xClusterPairIDDoesNotExist',
+    'key-refused': 'xInvalidPairingKey',
+    'already-paired': 'xPairingAlreadyExists',
+    'too-many': 'xExceededLimit',
+    'busy': 'xDBVersionMismatch',
+    'no-quorum': 'xDBConnectionLoss',
+}
+ERRORS_BY_KIND = {
+    'url': 'xInvalidAPIParameter',
+    'body': 'xInvalidAPIParameter',
+    'right': 'xPermissionDenied',
+    'sending': 'xDBConnectionLoss',
+    'full': 'xDBConnectionLoss',
+    'processing': 'xDBConnectionLoss',
+}
 
 
 # ---- parameters ----
+
 
 class Parameters:
     """The parameters of a JSON-RPC request. A null value counts as absent."""
@@ -54,7 +132,7 @@ class Parameters:
         value = self.given.get(name, default)
         if isinstance(value, str) and re.fullmatch('[0-9]+', value):
             value = int(value)
-        if name in self.given and (type(value) is not int or not 0 <= value < 2 ** 63):
+        if name in self.given and (type(value) is not int or not 0 <= value < 2**63):
             raise Failure('url', f'"{name}" must be a number that is not negative', 'bad-value')
         return value
 
@@ -84,6 +162,7 @@ class Parameters:
 
 # ---- the cluster ----
 
+
 def get_api_versions(r, p):
     return {'currentVersion': API_VERSION, 'supportedVersions': VERSIONS}
 
@@ -94,34 +173,83 @@ def get_cluster_info(r, p):
     """
     status, sites = r.query_daemon('GetStatus')['status'], r.query_daemon('SiteList')
     uuid = get_str(sites, 'cluster_uuid')
-    return {'clusterInfo': {'name': get_str(status, 'cluster'), 'uuid': uuid or None, 'uniqueID': uuid[:4], 'mvip': get_str(sites, 'address'), 'svip': '', 'ensemble': [],
-                            'repCount': 2, 'encryptionAtRestState': 'disabled', 'attributes': {}}}
+    return {
+        'clusterInfo': {
+            'name': get_str(status, 'cluster'),
+            'uuid': uuid or None,
+            'uniqueID': uuid[:4],
+            'mvip': get_str(sites, 'address'),
+            'svip': '',
+            'ensemble': [],
+            'repCount': 2,
+            'encryptionAtRestState': 'disabled',
+            'attributes': {},
+        }
+    }
 
 
 def get_cluster_version_info(r, p):
     status = r.query_daemon('GetStatus')['status']
     version = get_str(status, 'version')
-    nodes = [{'nodeID': s['id'] + 1, 'nodeVersion': version, 'nodeInternalRevision': version} for s in status['servers']]
-    return {'clusterAPIVersion': API_VERSION, 'clusterVersion': version, 'clusterVersionInfo': nodes, 'pendingClusterVersion': None,
-            'softwareVersionInfo': {'currentVersion': version, 'packageName': '', 'pendingVersion': version, 'startTime': ''}}
+    nodes = [
+        {'nodeID': s['id'] + 1, 'nodeVersion': version, 'nodeInternalRevision': version}
+        for s in status['servers']
+    ]
+    return {
+        'clusterAPIVersion': API_VERSION,
+        'clusterVersion': version,
+        'clusterVersionInfo': nodes,
+        'pendingClusterVersion': None,
+        'softwareVersionInfo': {
+            'currentVersion': version,
+            'packageName': '',
+            'pendingVersion': version,
+            'startTime': '',
+        },
+    }
 
 
 def get_cluster_capacity(r, p):
     reply = r.query_daemon('VolumeList')
     total = get_int(reply, 'pool_bytes')
-    return {'clusterCapacity': {'maxProvisionedSpace': total, 'maxOverProvisionableSpace': total, 'maxUsedSpace': total, 'usedSpace': total - get_int(reply, 'pool_free_bytes'),
-                                'provisionedSpace': sum(get_int(v, 'bytes') for v in reply['volumes']), 'timestamp': format_timestamp(now_us()), **dict.fromkeys(ZERO_COUNTERS, 0)}}
+    return {
+        'clusterCapacity': {
+            'maxProvisionedSpace': total,
+            'maxOverProvisionableSpace': total,
+            'maxUsedSpace': total,
+            'usedSpace': total - get_int(reply, 'pool_free_bytes'),
+            'provisionedSpace': sum(get_int(v, 'bytes') for v in reply['volumes']),
+            'timestamp': format_timestamp(now_us()),
+            **dict.fromkeys(ZERO_COUNTERS, 0),
+        }
+    }
 
 
 # ---- accounts: they only name the owners of volumes, and carry no permissions ----
 
+
 def format_account(number_, name, volumes):
-    own = [v['id'] for v in volumes if get_int(decode_notes(v), 'accountID') == number_ and not v.get('deleted_wall_us')]
-    return {'accountID': number_, 'username': name, 'status': 'active', 'volumes': own, 'initiatorSecret': '', 'targetSecret': '', 'attributes': {}}
+    own = [
+        v['id']
+        for v in volumes
+        if get_int(decode_notes(v), 'accountID') == number_ and not v.get('deleted_wall_us')
+    ]
+    return {
+        'accountID': number_,
+        'username': name,
+        'status': 'active',
+        'volumes': own,
+        'initiatorSecret': '',
+        'targetSecret': '',
+        'attributes': {},
+    }
 
 
 def list_accounts(r, p):
-    accounts, volumes = r.query_daemon('AccountList')['accounts'], r.query_daemon('VolumeList')['volumes']
+    accounts, volumes = (
+        r.query_daemon('AccountList')['accounts'],
+        r.query_daemon('VolumeList')['volumes'],
+    )
     return {'accounts': [format_account(a['id'], a['name'], volumes) for a in accounts]}
 
 
@@ -168,17 +296,32 @@ def remove_account(r, p):
 
 # ---- volumes in Element's format ----
 
+
 def format_volume_pair(pair):
     copying = get_str(pair, 'mode') == 'SnapshotsOnly' and get_str(pair, 'state') == 'copying'
     state = PAIR_STATES.get(get_str(pair, 'state'), 'PausedMisconfigured')
     if get_str(pair, 'state') == 'paused' and get_str(pair, 'paused') == 'there':
         state = 'PausedManualRemote'
     remote = get_int(pair, 'remote_id')
-    return {'clusterPairID': get_int(pair, 'site_id'),
-            'remoteReplication': {'mode': get_str(pair, 'mode'), 'pauseLimit': 3145728000, 'remoteServiceID': 0, 'resumeDetails': '',
-                                  'snapshotReplication': {'state': 'InProgress' if copying else 'Idle', 'stateDetails': ''}, 'state': state,
-                                  'stateDetails': get_str(pair, 'message')},
-            'remoteSliceID': remote, 'remoteVolumeID': remote, 'remoteVolumeName': get_str(pair, 'remote_name'), 'volumePairUUID': get_str(pair, 'uuid')}
+    return {
+        'clusterPairID': get_int(pair, 'site_id'),
+        'remoteReplication': {
+            'mode': get_str(pair, 'mode'),
+            'pauseLimit': 3145728000,
+            'remoteServiceID': 0,
+            'resumeDetails': '',
+            'snapshotReplication': {
+                'state': 'InProgress' if copying else 'Idle',
+                'stateDetails': '',
+            },
+            'state': state,
+            'stateDetails': get_str(pair, 'message'),
+        },
+        'remoteSliceID': remote,
+        'remoteVolumeID': remote,
+        'remoteVolumeName': get_str(pair, 'remote_name'),
+        'volumePairUUID': get_str(pair, 'uuid'),
+    }
 
 
 def format_pending_pair(key):
@@ -189,22 +332,57 @@ def format_pending_pair(key):
         fields = json.loads(bytes.fromhex(key))
     except ValueError:
         fields = {}
-    return format_volume_pair({'remote_id': get_int(fields, 'volumeID'), 'remote_name': get_str(fields, 'volumeName'), 'uuid': get_str(fields, 'volumePairUUID'), 'mode': 'Async',
-                      'message': 'waiting for access replicationTarget'})
+    return format_volume_pair(
+        {
+            'remote_id': get_int(fields, 'volumeID'),
+            'remote_name': get_str(fields, 'volumeName'),
+            'uuid': get_str(fields, 'volumePairUUID'),
+            'mode': 'Async',
+            'message': 'waiting for access replicationTarget',
+        }
+    )
 
 
 def format_volume(volume):
     notes, pair = decode_notes(volume), volume.get('pair')
-    pairs = [format_volume_pair(pair)] if pair else [format_pending_pair(get_str(notes, PAIRING_KEY_NOTE))] if PAIRING_KEY_NOTE in notes else []
+    pairs = (
+        [format_volume_pair(pair)]
+        if pair
+        else [format_pending_pair(get_str(notes, PAIRING_KEY_NOTE))]
+        if PAIRING_KEY_NOTE in notes
+        else []
+    )
     qos = {'minIOPS': 50, 'maxIOPS': 15000, 'burstIOPS': 15000, 'burstTime': 60, 'curve': QOS_CURVE}
     wanted = notes.get('qos')
     qos.update((k, v) for k, v in (wanted if isinstance(wanted, dict) else {}).items() if k in qos)
-    formatted = {'volumeID': volume['id'], 'name': get_str(volume, 'name'), 'access': ACCESS[bool(volume.get('target'))], 'accountID': 0, 'attributes': {}, 'blockSize': 4096,
-             'createTime': format_timestamp(volume.get('created_wall_us')), 'deleteTime': format_timestamp(volume.get('deleted_wall_us')),
-             'purgeTime': format_timestamp(volume.get('purged_wall_us')), 'enable512e': True, 'iqn': '', 'qos': qos, 'scsiEUIDeviceID': '', 'scsiNAADeviceID': '',
-             'sliceCount': 1, 'fifoSize': 5, 'minFifoSize': 0,
-             'status': 'deleted' if volume.get('deleted_wall_us') else 'active' if volume.get('copies') else 'init', 'totalSize': get_int(volume, 'bytes'),
-             'virtualVolumeID': None, 'volumeAccessGroups': [], 'volumePairs': pairs}
+    formatted = {
+        'volumeID': volume['id'],
+        'name': get_str(volume, 'name'),
+        'access': ACCESS[bool(volume.get('target'))],
+        'accountID': 0,
+        'attributes': {},
+        'blockSize': 4096,
+        'createTime': format_timestamp(volume.get('created_wall_us')),
+        'deleteTime': format_timestamp(volume.get('deleted_wall_us')),
+        'purgeTime': format_timestamp(volume.get('purged_wall_us')),
+        'enable512e': True,
+        'iqn': '',
+        'qos': qos,
+        'scsiEUIDeviceID': '',
+        'scsiNAADeviceID': '',
+        'sliceCount': 1,
+        'fifoSize': 5,
+        'minFifoSize': 0,
+        'status': 'deleted'
+        if volume.get('deleted_wall_us')
+        else 'active'
+        if volume.get('copies')
+        else 'init',
+        'totalSize': get_int(volume, 'bytes'),
+        'virtualVolumeID': None,
+        'volumeAccessGroups': [],
+        'volumePairs': pairs,
+    }
     # The client's values take precedence over the defaults, such as the daemon's name for the
     # volume.
     for key in ('name', 'accountID', 'attributes'):
@@ -220,13 +398,29 @@ def list_volumes(r, p, account=None, status=('active', 'init', 'deleted'), paire
         return wanted is None or value in wanted or str(value) in wanted
 
     def is_wanted(v):
-        return (v['status'] in status and (v['volumePairs'] or not paired) and account in (None, v['accountID']) and listed('accounts', v['accountID']) and
-                listed('volumeIDs', v['volumeID']) and p.get('isPaired', bool, 'true or false', bool(v['volumePairs'])) == bool(v['volumePairs']) and
-                p.given.get('volumeName', v['name']) == v['name'] and p.given.get('volumeStatus', v['status']) == v['status'])
+        return (
+            v['status'] in status
+            and (v['volumePairs'] or not paired)
+            and account in (None, v['accountID'])
+            and listed('accounts', v['accountID'])
+            and listed('volumeIDs', v['volumeID'])
+            and p.get('isPaired', bool, 'true or false', bool(v['volumePairs']))
+            == bool(v['volumePairs'])
+            and p.given.get('volumeName', v['name']) == v['name']
+            and p.given.get('volumeStatus', v['status']) == v['status']
+        )
+
     start, limit = p.get_number('startVolumeID', 0), p.get_number('limit')
-    for name, kind, what in (('volumeIDs', list, 'an array'), ('accounts', list, 'an array'), ('isPaired', bool, 'true or false')):
+    for name, kind, what in (
+        ('volumeIDs', list, 'an array'),
+        ('accounts', list, 'an array'),
+        ('isPaired', bool, 'true or false'),
+    ):
         p.get(name, kind, what)
-    volumes = sorted((v for v in r.query_daemon('VolumeList')['volumes'] if v['id'] >= start), key=lambda v: v['id'])
+    volumes = sorted(
+        (v for v in r.query_daemon('VolumeList')['volumes'] if v['id'] >= start),
+        key=lambda v: v['id'],
+    )
     return {'volumes': [v for v in map(format_volume, volumes) if is_wanted(v)][:limit]}
 
 
@@ -248,6 +442,7 @@ def list_account_volumes(r, p):
 
 # ---- volume commands ----
 
+
 def run_job_with_empty_result(r, method, **parameters):
     """Runs a job for a method whose result is an empty object."""
     r.run_job(method, WAIT_S, **parameters)
@@ -261,7 +456,15 @@ def make_volume_result(r, volume):
 
 def update_notes_from_params(notes, p):
     """Copies the client's metadata parameters to `notes`. Returns True if any was given."""
-    given = {key: p.get(key, kind, what) for key, kind, what in (('attributes', dict, 'an object'), ('qos', dict, 'an object'), ('accountID', int, 'a number')) if key in p.given}
+    given = {
+        key: p.get(key, kind, what)
+        for key, kind, what in (
+            ('attributes', dict, 'an object'),
+            ('qos', dict, 'an object'),
+            ('accountID', int, 'a number'),
+        )
+        if key in p.given
+    }
     notes.update(given)
     return bool(given)
 
@@ -289,7 +492,9 @@ def create_volume(r, p):
     except Failure as f:
         if f.reason != 'exists':
             raise
-        reply = create_thin_or_thick_volume(r, name=make_valid_name(name, new_name_salt()), **parameters)
+        reply = create_thin_or_thick_volume(
+            r, name=make_valid_name(name, new_name_salt()), **parameters
+        )
     return make_volume_result(r, reply['id'])
 
 
@@ -298,10 +503,18 @@ def modify_volume(r, p):
     direction.
     """
     volume = r.get_volume(p.require_id('volumeID'))
-    target, notes, size, changes = bool(volume.get('target')), decode_notes(volume), get_int(volume, 'bytes'), {}
+    target, notes, size, changes = (
+        bool(volume.get('target')),
+        decode_notes(volume),
+        get_int(volume, 'bytes'),
+        {},
+    )
     access_changes = p.get_enum('access', ACCESS, ACCESS[target]) != ACCESS[target]
     pairing_deferred = access_changes and not target and PAIRING_KEY_NOTE in notes
-    if -(-p.get_number('totalSize', size) // SIZE_UNIT) * SIZE_UNIT != size and p.get_number('totalSize', size) != size:
+    if (
+        -(-p.get_number('totalSize', size) // SIZE_UNIT) * SIZE_UNIT != size
+        and p.get_number('totalSize', size) != size
+    ):
         changes['bytes'] = p.get_number('totalSize')
     if update_notes_from_params(notes, p):
         changes['notes'] = encode_notes(notes)
@@ -317,8 +530,7 @@ def modify_volume(r, p):
 
 
 def modify_volumes(r, p):
-    """Applies the same change to each volume. No volume is changed if one of them does not exist.
-    """
+    """Applies the same change to each volume. No volume is changed if one of them does not exist."""
     p.require_param('volumeIDs')
     each = [Parameters({**p.given, 'volumeID': v}) for v in p.get('volumeIDs', list, 'an array')]
     for one in each:
@@ -352,23 +564,38 @@ def purge_volume(r, p):
 
 # ---- snapshots: Holdfast identifies them by name, Element by number ----
 
+
 def crc32c(data):
-    crc = 0xffffffff
+    crc = 0xFFFFFFFF
     for byte in data:
         crc ^= byte
         for _ in range(8):
-            crc = crc >> 1 ^ (0x82f63b78 if crc & 1 else 0)
-    return crc ^ 0xffffffff
+            crc = crc >> 1 ^ (0x82F63B78 if crc & 1 else 0)
+    return crc ^ 0xFFFFFFFF
 
 
 def list_volumes_with_snapshots(r, **about):
     """Lists volumes with their snapshots from all nodes, because the queried node may have no
     replica.
     """
-    snapshots, volumes = r.query_daemon('VolumeSnapshots', **about)['snapshots'], r.query_daemon('VolumeList', **about)['volumes']
+    snapshots, volumes = (
+        r.query_daemon('VolumeSnapshots', **about)['snapshots'],
+        r.query_daemon('VolumeList', **about)['volumes'],
+    )
     # two snapshots may have the same name
-    newest = {(s['id'], s['name']): s for s in sorted(snapshots, key=lambda s: s.get('created_wall_us') or 0)}
-    return [{**v, 'snapshots': [s for s in snapshots if s['id'] == v['id'] and s is newest[s['id'], s['name']]]} for v in volumes]
+    newest = {
+        (s['id'], s['name']): s
+        for s in sorted(snapshots, key=lambda s: s.get('created_wall_us') or 0)
+    }
+    return [
+        {
+            **v,
+            'snapshots': [
+                s for s in snapshots if s['id'] == v['id'] and s is newest[s['id'], s['name']]
+            ],
+        }
+        for v in volumes
+    ]
 
 
 def make_snapshot_id(volume, snapshot):
@@ -377,14 +604,30 @@ def make_snapshot_id(volume, snapshot):
 
 def format_snapshot(volume, snapshot):
     name = snapshot['name']
-    return {'snapshotID': make_snapshot_id(volume, snapshot), 'volumeID': volume['id'], 'name': get_str(decode_notes(volume).get('snapshots'), name) or name,
-            'createTime': format_timestamp(snapshot.get('created_wall_us')), 'totalSize': get_int(snapshot, 'bytes') or get_int(volume, 'bytes'), 'status': 'done', 'attributes': {},
-            'enableRemoteReplication': False, 'expirationReason': 'None', 'expirationTime': None, 'checksum': ''}
+    return {
+        'snapshotID': make_snapshot_id(volume, snapshot),
+        'volumeID': volume['id'],
+        'name': get_str(decode_notes(volume).get('snapshots'), name) or name,
+        'createTime': format_timestamp(snapshot.get('created_wall_us')),
+        'totalSize': get_int(snapshot, 'bytes') or get_int(volume, 'bytes'),
+        'status': 'done',
+        'attributes': {},
+        'enableRemoteReplication': False,
+        'expirationReason': 'None',
+        'expirationTime': None,
+        'checksum': '',
+    }
 
 
 def list_snapshots(r, p):
     about = {'volume': str(p.require_id('volumeID'))} if 'volumeID' in p.given else {}
-    return {'snapshots': [format_snapshot(v, s) for v in list_volumes_with_snapshots(r, **about) for s in v['snapshots']]}
+    return {
+        'snapshots': [
+            format_snapshot(v, s)
+            for v in list_volumes_with_snapshots(r, **about)
+            for s in v['snapshots']
+        ]
+    }
 
 
 def store_snapshot_name(r, volume, name, given):
@@ -396,7 +639,9 @@ def store_snapshot_name(r, volume, name, given):
     notes['snapshots'] = {k: v for k, v in {**known, name: given}.items() if v}
     try:
         volume['notes'] = encode_notes(notes)
-        run_job_with_empty_result(r, 'VolumeModify', volume=str(volume['id']), notes=volume['notes'])
+        run_job_with_empty_result(
+            r, 'VolumeModify', volume=str(volume['id']), notes=volume['notes']
+        )
     except Failure:
         pass
 
@@ -411,7 +656,11 @@ def create_snapshot(r, p):
         store_snapshot_name(r, found, name, given)
     for snapshot in found['snapshots']:
         if snapshot['name'] == name:
-            return {'snapshotID': make_snapshot_id(found, snapshot), 'snapshot': format_snapshot(found, snapshot), 'checksum': ''}
+            return {
+                'snapshotID': make_snapshot_id(found, snapshot),
+                'snapshot': format_snapshot(found, snapshot),
+                'checksum': '',
+            }
     raise Failure('processing', f'the snapshot "{name}" is not there yet')
 
 
@@ -420,11 +669,14 @@ def delete_snapshot(r, p):
     for volume in list_volumes_with_snapshots(r):
         for snapshot in volume['snapshots']:
             if make_snapshot_id(volume, snapshot) == wanted:
-                return run_job_with_empty_result(r, 'VolumeSnapshot', volume=volume['name'], name=snapshot['name'], delete=True)
+                return run_job_with_empty_result(
+                    r, 'VolumeSnapshot', volume=volume['name'], name=snapshot['name'], delete=True
+                )
     raise Failure('refused', 'there is no such snapshot', 'no-snapshot')
 
 
 # ---- cluster pairs (sites in Holdfast) and volume pairs ----
+
 
 def start_cluster_pairing(r, p):
     reply = r.send_command('SiteStart')
@@ -433,7 +685,11 @@ def start_cluster_pairing(r, p):
 
 def complete_cluster_pairing(r, p):
     try:
-        return {'clusterPairID': r.run_job('SiteComplete', WAIT_S, key=p.require_string('clusterPairingKey'))['id']}
+        return {
+            'clusterPairID': r.run_job(
+                'SiteComplete', WAIT_S, key=p.require_string('clusterPairingKey')
+            )['id']
+        }
     except Failure as f:
         f.reason = {'exists': 'already-paired'}.get(f.reason, f.reason)
         raise
@@ -441,9 +697,21 @@ def complete_cluster_pairing(r, p):
 
 def list_cluster_pairs(r, p):
     states = {'connected': 'Connected', 'disconnected': 'Disconnected'}
-    return {'clusterPairs': [{'clusterName': get_str(s, 'name'), 'clusterPairID': s['id'], 'clusterPairUUID': get_str(s, 'uuid'), 'clusterUUID': get_str(s, 'cluster_uuid'),
-                              'latency': get_int(s, 'latency_us') // 1000, 'mvip': get_str(s, 'address'), 'status': states.get(get_str(s, 'state'), 'Misconfigured'),
-                              'version': get_str(s, 'version')} for s in r.query_daemon('SiteList')['sites']]}
+    return {
+        'clusterPairs': [
+            {
+                'clusterName': get_str(s, 'name'),
+                'clusterPairID': s['id'],
+                'clusterPairUUID': get_str(s, 'uuid'),
+                'clusterUUID': get_str(s, 'cluster_uuid'),
+                'latency': get_int(s, 'latency_us') // 1000,
+                'mvip': get_str(s, 'address'),
+                'status': states.get(get_str(s, 'state'), 'Misconfigured'),
+                'version': get_str(s, 'version'),
+            }
+            for s in r.query_daemon('SiteList')['sites']
+        ]
+    }
 
 
 def remove_cluster_pair(r, p):
@@ -452,14 +720,22 @@ def remove_cluster_pair(r, p):
 
 def start_volume_pairing(r, p):
     mode = p.get_enum('mode', MODES, MODES[0])
-    return {'volumePairingKey': r.send_command('PairStart', volume=str(p.require_id('volumeID')), mode=mode)['key']}
+    return {
+        'volumePairingKey': r.send_command(
+            'PairStart', volume=str(p.require_id('volumeID')), mode=mode
+        )['key']
+    }
 
 
 def store_pairing_key(r, volume, key):
-    """Stores the key of a deferred pairing in the volume's notes, or removes it if `key` is None.
-    """
+    """Stores the key of a deferred pairing in the volume's notes, or removes it if `key` is None."""
     notes = {**decode_notes(volume), PAIRING_KEY_NOTE: key}
-    return run_job_with_empty_result(r, 'VolumeModify', volume=str(volume['id']), notes=encode_notes({k: v for k, v in notes.items() if v is not None}))
+    return run_job_with_empty_result(
+        r,
+        'VolumeModify',
+        volume=str(volume['id']),
+        notes=encode_notes({k: v for k, v in notes.items() if v is not None}),
+    )
 
 
 def complete_volume_pairing(r, p):
@@ -473,9 +749,15 @@ def complete_volume_pairing(r, p):
     except Failure:
         volume = {}  # an invalid key is reported before a missing volume
     if get_str(decode_notes(volume), PAIRING_KEY_NOTE) == key:
-        raise Failure('refused', 'the volume has this key: set its access to replicationTarget, and the two are paired', 'already-paired')
+        raise Failure(
+            'refused',
+            'the volume has this key: set its access to replicationTarget, and the two are paired',
+            'already-paired',
+        )
     try:
-        return run_job_with_empty_result(r, 'PairComplete', volume=about, key=key, overwrite=bool(volume.get('target')))
+        return run_job_with_empty_result(
+            r, 'PairComplete', volume=about, key=key, overwrite=bool(volume.get('target'))
+        )
     except Failure as f:
         if f.reason != 'data-loss':
             raise
@@ -485,13 +767,27 @@ def complete_volume_pairing(r, p):
 def complete_deferred_pairing(r, about):
     """Uses the stored pairing key, now that the volume is to become a target."""
     volume = r.get_volume(about)
-    run_job_with_empty_result(r, 'PairComplete', volume=str(about), key=decode_notes(volume)[PAIRING_KEY_NOTE], overwrite=True)
+    run_job_with_empty_result(
+        r,
+        'PairComplete',
+        volume=str(about),
+        key=decode_notes(volume)[PAIRING_KEY_NOTE],
+        overwrite=True,
+    )
     store_pairing_key(r, volume, None)
 
 
 def modify_volume_pair(r, p):
-    changes = {'paused': p.get('pausedManual', bool, 'true or false'), 'mode': p.get_enum('mode', MODES)}
-    return run_job_with_empty_result(r, 'PairModify', volume=str(p.require_id('volumeID')), **{k: v for k, v in changes.items() if v is not None})
+    changes = {
+        'paused': p.get('pausedManual', bool, 'true or false'),
+        'mode': p.get_enum('mode', MODES),
+    }
+    return run_job_with_empty_result(
+        r,
+        'PairModify',
+        volume=str(p.require_id('volumeID')),
+        **{k: v for k, v in changes.items() if v is not None},
+    )
 
 
 def remove_volume_pair(r, p):
@@ -508,20 +804,46 @@ def remove_volume_pair(r, p):
 
 # ---- request dispatch ----
 
-QUERY_METHODS = {'GetAPI': get_api_versions, 'GetClusterInfo': get_cluster_info, 'GetClusterVersionInfo': get_cluster_version_info, 'GetClusterCapacity': get_cluster_capacity, 'ListAccounts': list_accounts,
-             'GetAccountByName': get_account_by_name, 'GetAccountByID': get_account_by_id, 'ListVolumes': list_volumes, 'ListActiveVolumes': list_active_volumes,
-             'ListDeletedVolumes': list_deleted_volumes, 'ListVolumesForAccount': list_account_volumes, 'ListSnapshots': list_snapshots, 'ListClusterPairs': list_cluster_pairs,
-             'ListActivePairedVolumes': list_paired_volumes}
-COMMAND_METHODS = {'AddAccount': add_account, 'ModifyAccount': modify_account, 'RemoveAccount': remove_account, 'CreateVolume': create_volume, 'ModifyVolume': modify_volume,
-          'ModifyVolumes': modify_volumes, 'DeleteVolume': delete_volume, 'RestoreDeletedVolume': restore_volume, 'PurgeDeletedVolume': purge_volume,
-          'CreateSnapshot': create_snapshot, 'DeleteSnapshot': delete_snapshot, 'StartClusterPairing': start_cluster_pairing, 'CompleteClusterPairing': complete_cluster_pairing,
-          'RemoveClusterPair': remove_cluster_pair, 'StartVolumePairing': start_volume_pairing, 'CompleteVolumePairing': complete_volume_pairing, 'ModifyVolumePair': modify_volume_pair,
-          'RemoveVolumePair': remove_volume_pair}
+QUERY_METHODS = {
+    'GetAPI': get_api_versions,
+    'GetClusterInfo': get_cluster_info,
+    'GetClusterVersionInfo': get_cluster_version_info,
+    'GetClusterCapacity': get_cluster_capacity,
+    'ListAccounts': list_accounts,
+    'GetAccountByName': get_account_by_name,
+    'GetAccountByID': get_account_by_id,
+    'ListVolumes': list_volumes,
+    'ListActiveVolumes': list_active_volumes,
+    'ListDeletedVolumes': list_deleted_volumes,
+    'ListVolumesForAccount': list_account_volumes,
+    'ListSnapshots': list_snapshots,
+    'ListClusterPairs': list_cluster_pairs,
+    'ListActivePairedVolumes': list_paired_volumes,
+}
+COMMAND_METHODS = {
+    'AddAccount': add_account,
+    'ModifyAccount': modify_account,
+    'RemoveAccount': remove_account,
+    'CreateVolume': create_volume,
+    'ModifyVolume': modify_volume,
+    'ModifyVolumes': modify_volumes,
+    'DeleteVolume': delete_volume,
+    'RestoreDeletedVolume': restore_volume,
+    'PurgeDeletedVolume': purge_volume,
+    'CreateSnapshot': create_snapshot,
+    'DeleteSnapshot': delete_snapshot,
+    'StartClusterPairing': start_cluster_pairing,
+    'CompleteClusterPairing': complete_cluster_pairing,
+    'RemoveClusterPair': remove_cluster_pair,
+    'StartVolumePairing': start_volume_pairing,
+    'CompleteVolumePairing': complete_volume_pairing,
+    'ModifyVolumePair': modify_volume_pair,
+    'RemoveVolumePair': remove_volume_pair,
+}
 
 
 def get_auth_requirements(r):
-    """Requires only read permission at this point, because the method is named in the request body.
-    """
+    """Requires only read permission at this point, because the method is named in the request body."""
     return {'right': 'read'}
 
 
@@ -548,9 +870,12 @@ def format_log_line(name, given):
 
 
 def make_http_error(status, what):
-    """Builds the response to a request that is not JSON-RPC at all. Clients search for this text.
-    """
-    return {'status': status, 'type': 'text/html', 'body': f'<html><body><h1>{status} {what}</h1></body></html>\n'}
+    """Builds the response to a request that is not JSON-RPC at all. Clients search for this text."""
+    return {
+        'status': status,
+        'type': 'text/html',
+        'body': f'<html><body><h1>{status} {what}</h1></body></html>\n',
+    }
 
 
 def handle_request(r):
@@ -569,8 +894,16 @@ def handle_request(r):
             raise failure
         response = {'result': dispatch_rpc_method(r, name, given)}
     except Failure as f:
-        failure, error = f, ERRORS_BY_REASON.get(f.reason) or ERRORS_BY_KIND.get(f.kind, 'xAPINotPermitted')
+        failure, error = f, ERRORS_BY_REASON.get(f.reason) or ERRORS_BY_KIND.get(
+            f.kind, 'xAPINotPermitted'
+        )
         response = {'error': {'code': 500, 'name': error, 'message': f.message or error}}
     if 'id' in (r.body or {}):
         response['id'] = r.body['id']
-    return {'status': 200, 'type': 'application/json', 'reply': response, 'log': format_log_line(name, given) if name in COMMAND_METHODS else None, 'refused': failure and failure.message}
+    return {
+        'status': 200,
+        'type': 'application/json',
+        'reply': response,
+        'log': format_log_line(name, given) if name in COMMAND_METHODS else None,
+        'refused': failure and failure.message,
+    }

@@ -92,7 +92,11 @@ def serve_connection(connection, constants):
         try:
             request = Request(lines, connection, constants)
             api = element if request.path.startswith(element.PREFIX) else manager
-            request.send_message(api.get_auth_requirements(request) if request.begins else api.handle_request(request))
+            request.send_message(
+                api.get_auth_requirements(request)
+                if request.begins
+                else api.handle_request(request)
+            )
         except (EOFError, OSError):
             pass
 
@@ -103,4 +107,6 @@ def main():
         data, fds, _, _ = socket.recv_fds(control, 1, 1)
         if not data:
             return  # the API server has exited
-        threading.Thread(target=serve_connection, args=(socket.socket(fileno=fds[0]), constants), daemon=True).start()
+        threading.Thread(
+            target=serve_connection, args=(socket.socket(fileno=fds[0]), constants), daemon=True
+        ).start()

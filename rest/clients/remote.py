@@ -36,10 +36,21 @@ def compute_certificate_proof(token, certificate):
 
 def serve_certificate_proof(c):
     with sessions.lock:
-        token = next((s.token for s in sessions.list_live_sessions() if derive_session_name(s.token) == get_str(c.body, 'session')), None)
+        token = next(
+            (
+                s.token
+                for s in sessions.list_live_sessions()
+                if derive_session_name(s.token) == get_str(c.body, 'session')
+            ),
+            None,
+        )
     if not token:
         raise Failure('refused', 'there is no such session', 'no-object')
-    first = re.search('-----BEGIN CERTIFICATE-----.*?-----END CERTIFICATE-----', c.r.gateway['certificate'], re.DOTALL)
+    first = re.search(
+        '-----BEGIN CERTIFICATE-----.*?-----END CERTIFICATE-----',
+        c.r.gateway['certificate'],
+        re.DOTALL,
+    )
     return {'proof': compute_certificate_proof(token, ssl.PEM_cert_to_DER_cert(first[0]))}
 
 
@@ -51,12 +62,17 @@ def post_json(connection, path, body, **headers):
 def verify_peer_and_send(where, token, question):
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
-    connection = http.client.HTTPSConnection(where['restServerIp'], where['restServerPort'], timeout=CONNECT_TIMEOUT_S, context=context)
+    connection = http.client.HTTPSConnection(
+        where['restServerIp'], where['restServerPort'], timeout=CONNECT_TIMEOUT_S, context=context
+    )
     try:
         connection.connect()
         connection.auto_open = 0  # a second connection might reach a different server
         response = post_json(connection, f'{PATH}/proof', {'session': derive_session_name(token)})
-        if not hmac.compare_digest(get_str(response, 'proof'), compute_certificate_proof(token, connection.sock.getpeercert(binary_form=True))):
+        if not hmac.compare_digest(
+            get_str(response, 'proof'),
+            compute_certificate_proof(token, connection.sock.getpeercert(binary_form=True)),
+        ):
             return None
         connection.sock.settimeout(REPLY_TIMEOUT_S)
         return post_json(connection, PATH, question, Authorization=f'Session {token}')
@@ -66,16 +82,32 @@ def verify_peer_and_send(where, token, question):
 
 def call_remote_site(r, where, method, **parameters):
     """Asks the API server at `where` to call `method`, and returns the reply."""
-    token = re.fullmatch('Session ([0-9a-f-]{36})', r.headers.get('remote-authorization', ''), re.IGNORECASE)
+    token = re.fullmatch(
+        'Session ([0-9a-f-]{36})', r.headers.get('remote-authorization', ''), re.IGNORECASE
+    )
     if not token:
-        raise Failure('url', 'the header Remote-Authorization must have a session of the other storage')
+        raise Failure(
+            'url', 'the header Remote-Authorization must have a session of the other storage'
+        )
     try:
-        response = verify_peer_and_send(where, token[1], {'method': method, 'storage': where['storageDeviceId'], 'parameters': parameters})
+        response = verify_peer_and_send(
+            where,
+            token[1],
+            {'method': method, 'storage': where['storageDeviceId'], 'parameters': parameters},
+        )
     except (OSError, ValueError, http.client.HTTPException):
         response = None
     if not response:
-        raise Failure('refused', f'{where["restServerIp"]} port {where["restServerPort"]} did not answer as the gateway of a Holdfast cluster that knows this session',
-                      'no-answer')
+        raise Failure(
+            'refused',
+            f'{where["restServerIp"]} port {where["restServerPort"]} did not answer as the '
+            'gateway of a Holdfast cluster that knows this session',
+            'no-answer',
+        )
     if 'reply' not in response:
-        raise Failure('refused', f'the other storage: {get_str(response, "message")}', get_str(response, 'reason'))
+        raise Failure(
+            'refused',
+            f'the other storage: {get_str(response, "message")}',
+            get_str(response, 'reason'),
+        )
     return response['reply']

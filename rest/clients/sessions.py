@@ -39,7 +39,12 @@ def touch_session(token):
 
 
 def format_session(s):
-    return {'sessionId': s.id, 'userId': s.user, 'createdTime': format_timestamp(s.created_wall_us), 'lastAccessedTime': format_timestamp(s.used_wall_us)}
+    return {
+        'sessionId': s.id,
+        'userId': s.user,
+        'createdTime': format_timestamp(s.created_wall_us),
+        'lastAccessedTime': format_timestamp(s.used_wall_us),
+    }
 
 
 def get_sessions(c):
@@ -68,11 +73,28 @@ def create_session(c):
         raise Failure('url', f'"aliveTime" must be 1 to {IDLE_TIMEOUT_S} seconds')
     with lock:
         others = list_live_sessions()
-        if len(others) >= MAX_SESSIONS or sum(s.user == c.r.user for s in others) >= MAX_SESSIONS_PER_USER:
-            raise Failure('refused', f'there can be no more than {MAX_SESSIONS} sessions, and {MAX_SESSIONS_PER_USER} of one user', 'too-many')
+        if (
+            len(others) >= MAX_SESSIONS
+            or sum(s.user == c.r.user for s in others) >= MAX_SESSIONS_PER_USER
+        ):
+            raise Failure(
+                'refused',
+                f'there can be no more than {MAX_SESSIONS} sessions, and {MAX_SESSIONS_PER_USER} '
+                'of one user',
+                'too-many',
+            )
         last, now = last + 1, time.monotonic()
-        s = sessions_by_id[last] = SimpleNamespace(id=last, token=str(uuid.uuid4()), login=login, user=c.r.user, alive=wanted, used=now, end=now + MAX_LIFETIME_S,
-                                          created_wall_us=now_us(), used_wall_us=now_us())
+        s = sessions_by_id[last] = SimpleNamespace(
+            id=last,
+            token=str(uuid.uuid4()),
+            login=login,
+            user=c.r.user,
+            alive=wanted,
+            used=now,
+            end=now + MAX_LIFETIME_S,
+            created_wall_us=now_us(),
+            used_wall_us=now_us(),
+        )
     return {'token': s.token, 'sessionId': s.id}
 
 

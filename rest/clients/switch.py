@@ -31,14 +31,24 @@ def wait_for_handover(r, volume):
         begun = begun or get_str(now.get('pair'), 'state') == 'switching'
     if begun:
         raise retry_later_error(SWITCHING_MESSAGE)
-    raise Failure('refused', 'the volume is in use at the other site: set its access there to replicationTarget first')
+    raise Failure(
+        'refused',
+        'the volume is in use at the other site: set its access there to replicationTarget first',
+    )
 
 
 def switch_pair_source(r, volume, there):
     """Makes the remote site the source of the paired `volume` if `there` is true, otherwise this
     site.
     """
-    site = next((s for s in ([] if there else r.query_daemon('SiteList')['sites']) if s['id'] == volume['pair'].get('site_id')), None)
+    site = next(
+        (
+            s
+            for s in ([] if there else r.query_daemon('SiteList')['sites'])
+            if s['id'] == volume['pair'].get('site_id')
+        ),
+        None,
+    )
     if not there and (not site or get_str(site, 'state') == 'connected'):
         wait_for_handover(r, volume)
         return

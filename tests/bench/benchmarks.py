@@ -32,15 +32,24 @@ def first_match(path, pattern):
 def first_output_line(*command):
     """Returns the first line of the command's output, or '' if the program is missing or fails."""
     try:
-        return subprocess.run(command, capture_output=True, text=True, check=True).stdout.partition('\n')[0].strip()
+        return (
+            subprocess.run(command, capture_output=True, text=True, check=True)
+            .stdout.partition('\n')[0]
+            .strip()
+        )
     except (OSError, subprocess.CalledProcessError):
         return ''
 
 
 def describe_machine():
     """Returns one line with the date, the hardware and the software versions."""
-    return (f'{time.strftime("%-d %B %Y")}; {os.cpu_count()} processors ({first_match("/proc/cpuinfo", r"^model name.*: (.*)$")}), '
-            f'Linux {os.uname().release}, {first_match("/etc/os-release", r"^PRETTY_NAME=.(.*).$")}, Holdfast {first_output_line("git", "-C", TOP, "rev-parse", "--short=8", "HEAD") or "of an unknown commit"}')
+    return (
+        f'{time.strftime("%-d %B %Y")}; {os.cpu_count()} processors '
+        f'({first_match("/proc/cpuinfo", r"^model name.*: (.*)$")}), '
+        f'Linux {os.uname().release}, {first_match("/etc/os-release", r"^PRETTY_NAME=.(.*).$")}, '
+        'Holdfast '
+        f'{first_output_line("git", "-C", TOP, "rev-parse", "--short=8", "HEAD") or "of an unknown commit"}'
+    )
 
 
 def write(path, text):
@@ -59,8 +68,10 @@ def publish(titles, title, text, plot, versions=''):
     name, svg = plot
     os.makedirs(PLOTS, exist_ok=True)
     write(f'{PLOTS}/{name}.svg', svg)
-    section = (f'## {title}\n{text.strip()}\n\n![{title}]({os.path.basename(PLOTS)}/{name}.svg)\n\n{describe_machine()}{versions}.\n'
-               + (f'\n{LIMITS}{limits}\n' if limits else ''))
+    section = (
+        f'## {title}\n{text.strip()}\n\n![{title}]({os.path.basename(PLOTS)}/{name}.svg)\n\n'
+        f'{describe_machine()}{versions}.\n' + (f'\n{LIMITS}{limits}\n' if limits else '')
+    )
     sections = [s for s in sections if s is not previous] + [section]
     place = {f'## {t}': i for i, t in enumerate(titles)}
     sections.sort(key=lambda s: place.get(s.partition('\n')[0], len(place)))

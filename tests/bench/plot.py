@@ -32,7 +32,10 @@ def format_number(value):
 
 def format_bar_label(bar, unit):
     _, value, longest = bar
-    return f'{format_number(value)}{f" / {format_number(longest)}" if longest is not None else ""} {unit}'.strip()
+    return (
+        f'{format_number(value)}{f" / {format_number(longest)}" if longest is not None else ""} '
+        f'{unit}'
+    ).strip()
 
 
 def draw_panel(top, what, unit, goal, bars):
@@ -40,16 +43,27 @@ def draw_panel(top, what, unit, goal, bars):
     widest = max([*(longest or value for _, value, longest in bars), goal or 0]) or 1
     x = lambda value: round(LEFT + (RIGHT - LEFT) * value / widest, 1)
     goal_text = f' (goal: {format_number(goal)} {unit}'.rstrip() + ')' if goal is not None else ''
-    drawn, texts = [], [f'<text class="what" x="16" y="{top + 14}">{escape(what + goal_text)}</text>']
+    drawn, texts = [], [
+        f'<text class="what" x="16" y="{top + 14}">{escape(what + goal_text)}</text>'
+    ]
     y = top + HEAD
     for bar in bars:
         name, value, longest = bar
         kind, middle = 'other' if name in COMPETITORS else 'own', y + BAR // 2
-        drawn.append(f'<rect class="{kind}" x="{LEFT}" y="{y}" width="{max(1, x(value) - LEFT):.1f}" height="{BAR}" stroke="none"/>')
+        drawn.append(
+            f'<rect class="{kind}" x="{LEFT}" y="{y}" width="{max(1, x(value) - LEFT):.1f}" '
+            f'height="{BAR}" stroke="none"/>'
+        )
         if longest is not None:
-            drawn.append(f'<path class="{kind}" d="M{x(value)} {middle}H{x(longest)}m0 -4v8" stroke-width="2"/>')
-        texts.append(f'<text x="16" y="{y + 11}">{escape(name)}</text>'
-                     f'<text x="{x(max(value, longest or 0)) + 8:.1f}" y="{y + 11}">{escape(format_bar_label(bar, unit))}</text>')
+            drawn.append(
+                f'<path class="{kind}" d="M{x(value)} {middle}H{x(longest)}m0 -4v8" '
+                'stroke-width="2"/>'
+            )
+        texts.append(
+            f'<text x="16" y="{y + 11}">{escape(name)}</text>'
+            f'<text x="{x(max(value, longest or 0)) + 8:.1f}" '
+            f'y="{y + 11}">{escape(format_bar_label(bar, unit))}</text>'
+        )
         y += ROW
     if goal is not None:
         drawn.append(f'<path class="goal" d="M{x(goal)} {top + HEAD - 4}V{y - ROW + BAR + 4}"/>')
@@ -62,9 +76,22 @@ def draw(title, panels):
     for p in panels:
         lines, y = draw_panel(y, *p)
         body += lines
-    description = '. '.join(f'{what}: ' + ', '.join(f'{bar[0]} {format_bar_label(bar, unit)}' for bar in bars) for what, unit, _, bars in panels)
-    return '\n'.join([
-        f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {WIDTH} {y}" width="{WIDTH}" height="{y}" role="img" '
-        'aria-labelledby="title figures">',
-        f'<title id="title">{escape(title)}</title>', f'<desc id="figures">{escape(description)}.</desc>', f'<style>{STYLE}</style>',
-        f'<rect class="paper" width="{WIDTH}" height="{y}"/>', f'<text class="title" x="16" y="26">{escape(title)}</text>', *body, '</svg>', ''])
+    description = '. '.join(
+        f'{what}: ' + ', '.join(f'{bar[0]} {format_bar_label(bar, unit)}' for bar in bars)
+        for what, unit, _, bars in panels
+    )
+    return '\n'.join(
+        [
+            f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {WIDTH} {y}" width="{WIDTH}" '
+            f'height="{y}" role="img" '
+            'aria-labelledby="title figures">',
+            f'<title id="title">{escape(title)}</title>',
+            f'<desc id="figures">{escape(description)}.</desc>',
+            f'<style>{STYLE}</style>',
+            f'<rect class="paper" width="{WIDTH}" height="{y}"/>',
+            f'<text class="title" x="16" y="26">{escape(title)}</text>',
+            *body,
+            '</svg>',
+            '',
+        ]
+    )

@@ -22,12 +22,15 @@ ACCEPT_RISK = '''
 
 class DemoCluster(lib.Cluster):
     """Subclasses provide `url` (of the service), start_cluster(), fail() and run_client()."""
+
     url = None
 
     def __init__(self, directory, detection):
         # A visitor causes failures in quick succession, which must not exclude a node for long.
-        super().__init__(detection=detection,
-                         extra='flap_limit = 8; flap_window = "20s"; failure_expiry = "10s";')
+        super().__init__(
+            detection=detection,
+            extra='flap_limit = 8; flap_window = "20s"; failure_expiry = "10s";',
+        )
         os.rmdir(self.dir)
         self.dir = f'{directory}/cluster'
         os.mkdir(self.dir, 0o700)
@@ -39,15 +42,19 @@ class DemoCluster(lib.Cluster):
 
     def build_library(self, name, *options):
         library = f'{self.dir}/{name}.so'
-        lib.sh('gcc', '-D_GNU_SOURCE', '-shared', '-fPIC', '-o', library, f'{HERE}/{name}.c',
-               *options)
+        lib.sh(
+            'gcc', '-D_GNU_SOURCE', '-shared', '-fPIC', '-o', library, f'{HERE}/{name}.c', *options
+        )
         return library
 
     def config_text(self, node):
-        return super().config_text(node).replace('name = "e2e"', 'name = "demo"') + f'''\
+        return (
+            super().config_text(node).replace('name = "e2e"', 'name = "demo"')
+            + f'''\
 monitors = ( {{ name = "web-check"; type = "http"; url = "{self.url}"; target = "web";
   interval = "1s"; timeout = "10s"; }} );
 '''
+        )
 
     def server_keys(self, *addresses):
         """Returns the keys of the resource that runs the HTTP server."""
@@ -73,6 +80,7 @@ monitors = ( {{ name = "web-check"; type = "http"; url = "{self.url}"; target = 
 
 class NamespaceCluster(DemoCluster):
     """Each node has a network namespace and an HTTP server. A floating IP selects one of them."""
+
     url = f'http://{lib.VIP}:{HTTP_PORT}/'
 
     def __init__(self, directory, detection):
@@ -91,8 +99,10 @@ class NamespaceCluster(DemoCluster):
         self.up()
         owner = self.wait_stable()
         for node in self.names:
-            self.wait(f'the HTTP server of {node}',
-                      lambda: os.path.exists(f'{self.dir}/{node}/run/service.pid'))
+            self.wait(
+                f'the HTTP server of {node}',
+                lambda: os.path.exists(f'{self.dir}/{node}/run/service.pid'),
+            )
         self.wait_monitor(owner, 'web-check', 'Normal', owner)
         return owner
 
@@ -108,8 +118,9 @@ class NamespaceCluster(DemoCluster):
         since = watch.now()
         self.power_off(owner)
         successor = self.wait_owner([n for n in self.names if n != owner])
-        self.wait('replies',
-                  lambda: successor in watch.answering_nodes(watch.now() - 100000, watch.now()))
+        self.wait(
+            'replies', lambda: successor in watch.answering_nodes(watch.now() - 100000, watch.now())
+        )
         self.wait_group(successor, 'web')
         time.sleep(0.3)  # let the client see undisturbed service
         until = watch.now()
@@ -142,9 +153,10 @@ class LoopbackCluster(DemoCluster):
         return lib.sh(*command, check=False)
 
     def start(self, node, programs=None):
-        self.agents[node] = self.spawn_on_host([f'{lib.BIN}/holdfastd', '--config',
-                                             f'{self.dir}/{node}/conf', '--node', node],
-                                            f'{node}.log')
+        self.agents[node] = self.spawn_on_host(
+            [f'{lib.BIN}/holdfastd', '--config', f'{self.dir}/{node}/conf', '--node', node],
+            f'{node}.log',
+        )
 
     def serving(self):
         """Returns the nodes that answer an HTTP request."""

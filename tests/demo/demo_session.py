@@ -120,8 +120,10 @@ class Session:
         others = [name for name in cluster.names if name != node]
         for other in others:
             if not cluster.is_powered(other) or other not in self.members():
-                raise Refused(f'{other} is not in the cluster, which would lose quorum without '
-                              f'{node}. First run: democtl repair {other}')
+                raise Refused(
+                    f'{other} is not in the cluster, which would lose quorum without '
+                    f'{node}. First run: democtl repair {other}'
+                )
         if node == self.node:
             self.connect_to(others[-1])
         cluster.power_off(node)
@@ -155,25 +157,47 @@ class Session:
         program = cluster.for_all('holdfast-rest', 'holdfast-tool')
         os.chmod(self.directory, 0o711)
         write(f'{home}/check-login', CHECK_LOGIN, 0o755)
-        write(f'{home}/holdfast-rest.pam',
-              f'auth sufficient pam_exec.so quiet expose_authtok {home}/check-login\n'
-              'auth requisite pam_deny.so\naccount required pam_permit.so\n')
+        write(
+            f'{home}/holdfast-rest.pam',
+            f'auth sufficient pam_exec.so quiet expose_authtok {home}/check-login\n'
+            'auth requisite pam_deny.so\naccount required pam_permit.so\n',
+        )
         library = cluster.build_library('login', '-lpam')
         with socket.create_server(('127.0.0.1', 0)) as unused:
             port = unused.getsockname()[1]
-        settings = {'address': '127.0.0.1', 'port': port, 'scheme': 'http', 'user': 'nobody',
-                    'socket': f'{home}/api.sock', 'pam_service': 'holdfast-rest.pam',
-                    'read_groups': ['nogroup'], 'operate_groups': ['nogroup'],
-                    'state_directory': f'{home}/rest', 'cluster_key': f'{home}/key'}
-        write(f'{home}/rest.conf',
-              ''.join(f'{key} = {json.dumps(value)};\n' for key, value in settings.items()))
-        server = cluster.spawn_on_host(['env', f'LD_PRELOAD={library}', f'DEMO_PAM_DIRECTORY={home}',
-                                     program, '--config', f'{home}/rest.conf'], 'rest.log')
+        settings = {
+            'address': '127.0.0.1',
+            'port': port,
+            'scheme': 'http',
+            'user': 'nobody',
+            'socket': f'{home}/api.sock',
+            'pam_service': 'holdfast-rest.pam',
+            'read_groups': ['nogroup'],
+            'operate_groups': ['nogroup'],
+            'state_directory': f'{home}/rest',
+            'cluster_key': f'{home}/key',
+        }
+        write(
+            f'{home}/rest.conf',
+            ''.join(f'{key} = {json.dumps(value)};\n' for key, value in settings.items()),
+        )
+        server = cluster.spawn_on_host(
+            [
+                'env',
+                f'LD_PRELOAD={library}',
+                f'DEMO_PAM_DIRECTORY={home}',
+                program,
+                '--config',
+                f'{home}/rest.conf',
+            ],
+            'rest.log',
+        )
         url = f'http://127.0.0.1:{port}/'
         passwords = urllib.request.HTTPPasswordMgrWithPriorAuth()
         passwords.add_password(None, url, USER, PASSWORD, is_authenticated=True)
-        client = urllib.request.build_opener(urllib.request.ProxyHandler({}),
-                                             urllib.request.HTTPBasicAuthHandler(passwords))
+        client = urllib.request.build_opener(
+            urllib.request.ProxyHandler({}), urllib.request.HTTPBasicAuthHandler(passwords)
+        )
 
         def accepts_login():
             if server.poll() is not None:
@@ -182,6 +206,7 @@ class Session:
             with contextlib.suppress(OSError), client.open(f'{url}api/v1/groups', timeout=10):
                 return True
             return False
+
         cluster.wait('the API server to accept a login', accepts_login)
         return url
 
@@ -189,11 +214,19 @@ class Session:
         cluster = self.cluster
         os.mkdir(f'{self.directory}/bin')
         for name, script in (('holdfast', HOLDFAST), ('democtl', DEMOCTL)):
-            write(f'{self.directory}/bin/{name}',
-                  script.format(directory=self.directory, cluster=cluster.dir,
-                                program=shlex.quote(f'{lib.BIN}/holdfast')), 0o755)
-        write(f'{self.directory}/new.conf',
-              cluster.config_text(self.node).replace('interval = "1s"', 'interval = "2s"'))
+            write(
+                f'{self.directory}/bin/{name}',
+                script.format(
+                    directory=self.directory,
+                    cluster=cluster.dir,
+                    program=shlex.quote(f'{lib.BIN}/holdfast'),
+                ),
+                0o755,
+            )
+        write(
+            f'{self.directory}/new.conf',
+            cluster.config_text(self.node).replace('interval = "1s"', 'interval = "2s"'),
+        )
 
     def run(self, failed, owner):
         """Repairs the node `failed`, and executes democtl commands until a line of input."""
@@ -201,18 +234,30 @@ class Session:
         self.connect_to(next(node for node in cluster.names if node not in (failed, owner)))
         self.repair_node(failed)
         self.write_files()
-        web_ui = (WEB_UI.format(url=self.start_api_server()) if environment.has_other_users()
-                  else NO_WEB_UI)
+        web_ui = (
+            WEB_UI.format(url=self.start_api_server())
+            if environment.has_other_users()
+            else NO_WEB_UI
+        )
 
         def healthy():
             result = cluster.cli(self.node, 'status', check=False)
             return result.returncode == 0 and result.stdout.splitlines()[0]
+
         print(cluster.wait('a healthy cluster', healthy))
         with socketserver.UnixStreamServer(f'{self.directory}/control', ControlHandler) as control:
             os.chmod(control.server_address, 0o600)
             control.execute = self.execute
-            print(INSTRUCTIONS.format(directory=self.directory, url=cluster.url, owner=owner,
-                                      node=self.node, web_ui=web_ui), flush=True)
+            print(
+                INSTRUCTIONS.format(
+                    directory=self.directory,
+                    url=cluster.url,
+                    owner=owner,
+                    node=self.node,
+                    web_ui=web_ui,
+                ),
+                flush=True,
+            )
             while sys.stdin not in select.select([sys.stdin, control], [], [])[0]:
                 control.handle_request()
         sys.stdin.readline()

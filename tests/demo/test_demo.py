@@ -59,8 +59,13 @@ class Visitor:
         keyboard, terminal = os.openpty()
         os.write(keyboard, b'y\n')
         process = subprocess.Popen(
-            [*self.prefix, 'sh', '-c', f'{self.offered[0]} && exec {command}'], cwd=TOP, text=True,
-            stdin=terminal, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+            [*self.prefix, 'sh', '-c', f'{self.offered[0]} && exec {command}'],
+            cwd=TOP,
+            text=True,
+            stdin=terminal,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+        )
         with process:
             try:
                 yield process
@@ -92,14 +97,21 @@ class Visitor:
 def visit(mode, options=(), prefix=()):
     # With the default detection time, a loaded machine could cause additional failovers.
     command = [*prefix, 'env', 'KEEP=1', DEMO, '--detection-time=600ms', *options]
-    with subprocess.Popen(command, cwd=TOP, text=True,
-                          stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                          start_new_session=True) as process:
+    with subprocess.Popen(
+        command,
+        cwd=TOP,
+        text=True,
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        start_new_session=True,
+    ) as process:
         try:
             visitor = Visitor(process, prefix)
             assert visitor.output.startswith(f'Mode: {mode}')
-            assert re.search(r'down for [0-9.]+ seconds, then node n\d ran it. Two nodes never',
-                             visitor.output)
+            assert re.search(
+                r'down for [0-9.]+ seconds, then node n\d ran it. Two nodes never', visitor.output
+            )
             assert re.search(r'keeps running\nhealthy: .*nodes 3 of 3', visitor.output)
             yield visitor
         finally:
@@ -126,15 +138,16 @@ def check_web_ui(visitor, command):
         assert '<html' in visitor.run(f'curl -sSfL --compressed --noproxy 127.0.0.1 {url}')
         return
     curl = visitor.printed('curl')
-    assert curl.endswith(command[command.index('/api/'):])
+    assert curl.endswith(command[command.index('/api/') :])
     assert json.loads(visitor.run(f'{curl} -sSf'))['groups'][0]['name'] == 'web'
     assert '401' in visitor.attempt(curl.replace('demo:demo', 'demo:wrong') + ' -sSf')[1]
 
 
 def check_readme_commands(visitor, web_ui):
     assert ('No web UI or REST API: ' in visitor.output) != web_ui
-    commands = [command for command in readme_commands()
-                if not command.startswith(tuple(visitor.excluded))]
+    commands = [
+        command for command in readme_commands() if not command.startswith(tuple(visitor.excluded))
+    ]
     assert len(commands) >= 8
     for command in commands:
         if command.startswith(('xdg-open', 'curl')):
@@ -167,13 +180,22 @@ def check_stop(visitor, interrupt=False):
     assert visitor.process.wait(TIMEOUT) == (130 if interrupt else 0)
     assert visitor.process.stdout.read() == ''
     assert not os.path.exists(visitor.directory)
-    wait('all processes to end', lambda: subprocess.run(
-        ['pgrep', '-f', visitor.directory], capture_output=True, check=False).returncode == 1)
+    wait(
+        'all processes to end',
+        lambda: subprocess.run(
+            ['pgrep', '-f', visitor.directory], capture_output=True, check=False
+        ).returncode
+        == 1,
+    )
 
 
-@pytest.mark.parametrize('options, mode', [
-    pytest.param(['--loopback'], 'loopback', id='loopback'),
-    pytest.param([], 'network namespaces', id='namespaces', marks=pytest.mark.netns)])
+@pytest.mark.parametrize(
+    'options, mode',
+    [
+        pytest.param(['--loopback'], 'loopback', id='loopback'),
+        pytest.param([], 'network namespaces', id='namespaces', marks=pytest.mark.netns),
+    ],
+)
 def test_demo(options, mode):
     with visit(mode, options) as visitor:
         check_break_and_repair(visitor)
@@ -183,8 +205,10 @@ def test_demo(options, mode):
 
 @pytest.mark.slow
 @pytest.mark.root
-@pytest.mark.parametrize('name, mode', [
-    ('user', 'network namespaces'), ('restricted-user', 'loopback'), ('container', 'loopback')])
+@pytest.mark.parametrize(
+    'name, mode',
+    [('user', 'network namespaces'), ('restricted-user', 'loopback'), ('container', 'loopback')],
+)
 def test_demo_without_privileges(name, mode):
     with visit(mode, prefix=['tests/run-unprivileged', '--network', name]) as visitor:
         check_break_and_repair(visitor)

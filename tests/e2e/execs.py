@@ -13,8 +13,7 @@ secrets = {}  # secret -> description, for the current test
 
 
 def record_path():
-    """Returns the path of the exec log. Only pytest sessions have one; standalone scripts do not.
-    """
+    """Returns the path of the exec log. Only pytest sessions have one; standalone scripts do not."""
     return os.path.join(os.environ['HOLDFAST_TEST_SESSION'], 'execs')
 
 
@@ -22,15 +21,36 @@ def record_path():
 def record_execs(program, source):
     """Logs all execs to record_path(). `program` is built from execs.c; `source` is execs.bpf.c."""
     with open(record_path(), 'wb') as log, tempfile.NamedTemporaryFile(suffix='.o') as code:
-        subprocess.run(['clang', '-target', 'bpf', '-mcpu=v3', '-O2', '-g', f'-idirafter/usr/include/{os.uname().machine}-linux-gnu',
-                        '-c', '-o', code.name, source], check=True)
+        subprocess.run(
+            [
+                'clang',
+                '-target',
+                'bpf',
+                '-mcpu=v3',
+                '-O2',
+                '-g',
+                f'-idirafter/usr/include/{os.uname().machine}-linux-gnu',
+                '-c',
+                '-o',
+                code.name,
+                source,
+            ],
+            check=True,
+        )
         # Mount tracefs privately, in case systemd has not mounted it.
         traced = 'mount -t tracefs none /sys/kernel/tracing; exec "$@"'
-        with subprocess.Popen(['unshare', '-m', 'sh', '-c', traced, 'sh', program, code.name], stdout=log, stderr=subprocess.DEVNULL) as recorder:
+        with subprocess.Popen(
+            ['unshare', '-m', 'sh', '-c', traced, 'sh', program, code.name],
+            stdout=log,
+            stderr=subprocess.DEVNULL,
+        ) as recorder:
             while not os.path.getsize(log.name) and recorder.poll() is None:
                 time.sleep(0.01)
             if recorder.poll() is not None:
-                print('e2e: this kernel does not tell which programs are started: secrets among their arguments are not looked for')
+                print(
+                    'e2e: this kernel does not tell which programs are started: secrets among '
+                    'their arguments are not looked for'
+                )
             try:
                 yield
             finally:

@@ -24,15 +24,36 @@ import threading
 import time
 
 MASK = (1 << 64) - 1
-MAGIC = 0x48466b70
+MAGIC = 0x48466B70
 PROBE, ANSWER = 1, 2
 PROBE_FORMAT = '>IBBBBQIBBH10Q'  # bytes 0 to 103
-PROBE_FIELDS = ('magic', 'version', 'type', 'from', 'to', 'cluster', 'key', 'link', 'flags', 'zero', 'incarnation', 'stamp',
-         'lease_epoch', 'accepted', 'to_incarnation', 'token', 'lease_us', 'to_lease_epoch', 'progress', 'age_us')
+PROBE_FIELDS = (
+    'magic',
+    'version',
+    'type',
+    'from',
+    'to',
+    'cluster',
+    'key',
+    'link',
+    'flags',
+    'zero',
+    'incarnation',
+    'stamp',
+    'lease_epoch',
+    'accepted',
+    'to_incarnation',
+    'token',
+    'lease_us',
+    'to_lease_epoch',
+    'progress',
+    'age_us',
+)
 
 
 def siphash128(key, data):
     """SipHash-2-4 with 16 bytes of output."""
+
     def rotate(x, n):
         return (x << n | x >> (64 - n)) & MASK
 
@@ -49,19 +70,27 @@ def siphash128(key, data):
             c = (c + b) & MASK
             b = rotate(b, 17) ^ c
             c = rotate(c, 32)
+
     k0, k1 = struct.unpack('<QQ', key)
-    a, b, c, d = (k0 ^ 0x736f6d6570736575, k1 ^ 0x646f72616e646f6d ^ 0xee, k0 ^ 0x6c7967656e657261, k1 ^ 0x7465646279746573)
+    a, b, c, d = (
+        k0 ^ 0x736F6D6570736575,
+        k1 ^ 0x646F72616E646F6D ^ 0xEE,
+        k0 ^ 0x6C7967656E657261,
+        k1 ^ 0x7465646279746573,
+    )
     tail = len(data) % 8
-    words = [*struct.unpack(f'<{len(data) // 8}Q', data[:len(data) - tail]),
-             int.from_bytes(data[len(data) - tail:], 'little') | (len(data) & 255) << 56]
+    words = [
+        *struct.unpack(f'<{len(data) // 8}Q', data[: len(data) - tail]),
+        int.from_bytes(data[len(data) - tail :], 'little') | (len(data) & 255) << 56,
+    ]
     for word in words:
         d ^= word
         rounds(2)
         a ^= word
-    c ^= 0xee
+    c ^= 0xEE
     rounds(4)
     first = a ^ b ^ c ^ d
-    b ^= 0xdd
+    b ^= 0xDD
     rounds(4)
     return struct.pack('<QQ', first, a ^ b ^ c ^ d)
 
@@ -71,9 +100,9 @@ def derive_probe_key(cluster_key):
 
 
 def cluster_id(name):
-    h = 0xcbf29ce484222325
+    h = 0xCBF29CE484222325
     for byte in name.encode():
-        h = ((h ^ byte) * 0x100000001b3) & MASK
+        h = ((h ^ byte) * 0x100000001B3) & MASK
     return h
 
 
@@ -89,8 +118,8 @@ def encode_probe(fields, key):
 def ip_checksum(data):
     total = sum(struct.unpack(f'>{len(data) // 2}H', data))
     while total >> 16:
-        total = (total & 0xffff) + (total >> 16)
-    return ~total & 0xffff
+        total = (total & 0xFFFF) + (total >> 16)
+    return ~total & 0xFFFF
 
 
 class SwitchPort:
@@ -115,13 +144,21 @@ class SwitchPort:
                 frame, address = self.sock.recvfrom(2048)
             except TimeoutError:
                 return
-            if frame[12:14] == b'\x08\x00' and frame[23] == 17 and frame[42:46] == MAGIC.to_bytes(4, 'big'):
+            if (
+                frame[12:14] == b'\x08\x00'
+                and frame[23] == 17
+                and frame[42:46] == MAGIC.to_bytes(4, 'big')
+            ):
                 # 4 is PACKET_OUTGOING: from the switch to the node.
                 yield address[2] == 4, frame[26:30], frame[30:34], frame[42:]
 
     def frame(self, source, destination, payload, port=None):
         ports = struct.pack('>HHHH', port or self.port, self.port, 8 + len(payload), 0)
-        header = struct.pack('>BBHHHBBH', 0x45, 0, 28 + len(payload), 0, 0, 64, 17, 0) + source + destination
+        header = (
+            struct.pack('>BBHHHBBH', 0x45, 0, 28 + len(payload), 0, 0, 64, 17, 0)
+            + source
+            + destination
+        )
         header = header[:10] + ip_checksum(header).to_bytes(2, 'big') + header[12:]
         return self.mac + b'\x02\x00\x00\x00\x00\x99' + b'\x08\x00' + header + ports + payload
 
@@ -135,6 +172,7 @@ def bad_probes(seen, key, self_, peer, stranger):
 
     def changed(**fields):
         return encode_probe(dict(genuine, **fields), key)
+
     future = genuine['stamp'] + 60_000_000
     return [
         ('mac', None, seen['probe'][:-1] + bytes([seen['probe'][-1] ^ 1])),
@@ -153,7 +191,7 @@ def bad_probes(seen, key, self_, peer, stranger):
         ('sender', None, changed(**{'from': 31}, stamp=future)),
         ('sender', None, changed(to=peer, stamp=future)),
         ('sender', None, changed(link=7, stamp=future)),
-        ('sender', None, own),                                     # the node's own probe, reflected
+        ('sender', None, own),  # the node's own probe, reflected
         ('format', None, changed(type=3, stamp=future)),
         ('format', None, changed(zero=1, stamp=future)),
         ('replay', None, seen['probe']),
@@ -196,8 +234,15 @@ def send_forged_probes(interface, mac, key_file, cluster, port, self_, peer, str
     print('recorded', flush=True)
     sys.stdin.readline()
     sent = {}
-    frames = [(counter, switch_port.frame(source and socket.inet_aton(source) or address[peer], address[self_], payload))
-              for counter, source, payload in bad_probes(seen, key, self_, peer, stranger)]
+    frames = [
+        (
+            counter,
+            switch_port.frame(
+                source and socket.inet_aton(source) or address[peer], address[self_], payload
+            ),
+        )
+        for counter, source, payload in bad_probes(seen, key, self_, peer, stranger)
+    ]
     for _ in range(int(times)):
         for counter, frame in frames:
             switch_port.sock.send(frame)

@@ -32,7 +32,9 @@ class Session:
     """
 
     def __init__(self, address, patience, port=5432):
-        self.sock = socket.create_connection((address, port), min(patience, 0.05) if patience < 1 else patience)
+        self.sock = socket.create_connection(
+            (address, port), min(patience, 0.05) if patience < 1 else patience
+        )
         try:
             self.sock.settimeout(patience)
             self.stream = self.sock.makefile('rb')
@@ -51,7 +53,7 @@ class Session:
                 raise ServerError(error or 'the server has closed the connection')
             body = self.stream.read(struct.unpack('!I', header[1:])[0] - 4)
             if header[:1] == b'D':  # DataRow: keep the first column
-                rows.append(body[6:6 + max(struct.unpack('!i', body[2:6])[0], 0)].decode())
+                rows.append(body[6 : 6 + max(struct.unpack('!i', body[2:6])[0], 0)].decode())
             elif header[:1] == b'E':
                 error = next(field[1:] for field in body.split(b'\0') if field[:1] == b'M').decode()
             elif header[:1] == b'Z':
@@ -80,6 +82,7 @@ def run_query(namespace, address, text, patience=60):
                 result.append(session.ask(text))
         except OSError as error:
             result.append(error)
+
     thread = threading.Thread(target=work)
     thread.start()
     thread.join()
@@ -101,7 +104,11 @@ class Ledger:
         """Starts a writer thread. After `patience` seconds without a reply it abandons the row,
         which may or may not be committed, and reconnects.
         """
-        self.threads.append(threading.Thread(target=self.write, args=(name, namespace, address, patience, pause), daemon=True))
+        self.threads.append(
+            threading.Thread(
+                target=self.write, args=(name, namespace, address, patience, pause), daemon=True
+            )
+        )
         self.threads[-1].start()
 
     def write(self, name, namespace, address, patience, pause):
@@ -112,7 +119,10 @@ class Ledger:
                 with contextlib.closing(Session(address, patience)) as session:
                     while not self.ended.wait(pause):
                         n = next(self.numbers)
-                        server = session.ask(f"INSERT INTO ledger VALUES ({n}) RETURNING current_setting('ledger.node')")[0]
+                        server = session.ask(
+                            f"INSERT INTO ledger VALUES ({n}) RETURNING "
+                            "current_setting('ledger.node')"
+                        )[0]
                         self.acknowledged.append((n, time.monotonic(), server, name))
 
     def since(self, when, name):

@@ -66,9 +66,21 @@ esac
 """
 
 
-STATES = {'Unknown', 'Normal', 'Caution', 'Error', 'Unused', 'Suspend', 'Online', 'Offline', 'Online Pending',
-          # every status value that clients know
-          'Offline Pending', 'Online Failure', 'Offline Failure'}
+STATES = {
+    'Unknown',
+    'Normal',
+    'Caution',
+    'Error',
+    'Unused',
+    'Suspend',
+    'Online',
+    'Offline',
+    'Online Pending',
+    # every status value that clients know
+    'Offline Pending',
+    'Online Failure',
+    'Offline Failure',
+}
 seen_states = set()
 SEEN_STATES_FILE = os.path.join(BUILD, 'seen-states')  # for test_whole_run.py
 cluster_numbers = itertools.count(1)
@@ -87,14 +99,15 @@ class Skipped(Failure):
 @functools.lru_cache(None)
 def require_dependency(part):
     """Installs a dependency set with packaging/install-deps, or raises Skipped."""
-    result = subprocess.run([f'{TOP}/packaging/install-deps', part], capture_output=True, text=True, check=False)
+    result = subprocess.run(
+        [f'{TOP}/packaging/install-deps', part], capture_output=True, text=True, check=False
+    )
     if result.returncode:
         raise Skipped(result.stderr.strip().split('\n')[-1])
 
 
 def record_states(part):
-    """Checks that every status in a reply is one of STATES, and records it for test_whole_run.py.
-    """
+    """Checks that every status in a reply is one of STATES, and records it for test_whole_run.py."""
     if isinstance(part, list):
         for p in part:
             record_states(p)
@@ -111,7 +124,9 @@ def record_states(part):
 def sh(*args, check=True, **kw):
     r = subprocess.run(args, capture_output=True, text=True, **kw)
     if check and r.returncode:
-        raise Failure(f"{' '.join(args)}: exit {r.returncode}: {r.stderr.strip() or r.stdout.strip()}")
+        raise Failure(
+            f"{' '.join(args)}: exit {r.returncode}: {r.stderr.strip() or r.stdout.strip()}"
+        )
     return r
 
 
@@ -133,7 +148,17 @@ def build_helper(name, *libraries):
     source = os.path.join(TOP, f'tests/e2e/{name}.c')
     if not os.path.exists(program) or os.path.getmtime(program) < os.path.getmtime(source):
         os.makedirs(os.path.dirname(program), exist_ok=True)
-        sh('gcc', '-std=gnu17', '-O2', '-D_GNU_SOURCE', '-I' + TOP, '-o', f'{program}.{os.getpid()}', source, *libraries)
+        sh(
+            'gcc',
+            '-std=gnu17',
+            '-O2',
+            '-D_GNU_SOURCE',
+            '-I' + TOP,
+            '-o',
+            f'{program}.{os.getpid()}',
+            source,
+            *libraries,
+        )
         os.replace(f'{program}.{os.getpid()}', program)
     return program
 
@@ -197,7 +222,7 @@ class Watch:
         with self.lock, open(self.path, 'rb') as f:
             f.seek(self.offset)
             data = f.read()
-            data = data[:data.rfind(b'\n') + 1]
+            data = data[: data.rfind(b'\n') + 1]
             self.offset += len(data)
             for line in data.decode('ascii').splitlines():
                 t, _, text = line.partition(' ')
@@ -207,7 +232,7 @@ class Watch:
                     self.records['reply'].append((int(t), text))
             records = self.records[kind]
             end = None if until is None else bisect.bisect_left(records, (until + 1,))
-            return records[bisect.bisect_left(records, (since,)):end]
+            return records[bisect.bisect_left(records, (since,)) : end]
 
     def replies(self, since=0, until=None):
         """Returns (time, node) for each reply; '=NODE' is a reply to a request sent to its MAC."""
@@ -241,7 +266,10 @@ class Watch:
         times = [t for t, sender in self.replies(since, until) if sender[0] != '=']
         edges = [since] + times + [until]
         stalls = [(t, us) for t, us in self.client_stalls() if since < t <= until]
-        return max(b - a - sum(us for t, us in stalls if a < t <= b) for a, b in zip(edges, edges[1:])) / 1000
+        return (
+            max(b - a - sum(us for t, us in stalls if a < t <= b) for a, b in zip(edges, edges[1:]))
+            / 1000
+        )
 
     def outage_span(self, since, until):
         """Returns a lower and an upper bound for the longest outage, in ms.
@@ -252,8 +280,15 @@ class Watch:
         times = sorted(t for t, sender in self.replies(since, until) if sender[0] != '=')
         first, last = max(zip([since] + times, times + [until]), key=lambda pair: pair[1] - pair[0])
         near = 2500  # microseconds within which the client sends its next request and gets a reply
-        unseen = sum(us for t, us in self.client_stalls() if abs(t - last) < near or abs(t - us - first) < near)
-        unseen += max((int(what.partition(',')[2]) for t, what in self.late(first) if abs(t - last) < near), default=0)
+        unseen = sum(
+            us
+            for t, us in self.client_stalls()
+            if abs(t - last) < near or abs(t - us - first) < near
+        )
+        unseen += max(
+            (int(what.partition(',')[2]) for t, what in self.late(first) if abs(t - last) < near),
+            default=0,
+        )
         return (last - first - unseen) / 1000, (last - first) / 1000
 
     def answering_nodes(self, since, until):
@@ -275,7 +310,12 @@ class Watch:
                 node_runs[-1][1] = t
             else:
                 node_runs.append([t, t])
-        edges = sorted((t, step) for node_runs in runs.values() for run in node_runs for t, step in zip(run, (1, -1)))
+        edges = sorted(
+            (t, step)
+            for node_runs in runs.values()
+            for run in node_runs
+            for t, step in zip(run, (1, -1))
+        )
         both = answering = last = 0
         for t, step in edges:
             both += t - last if answering > 1 else 0
@@ -285,9 +325,19 @@ class Watch:
 
 class Cluster:
     STEM = 'n'  # nodes are n1, n2, ...
-    NET = 90    # link k is the network 10.(NET + k).0.0/24
+    NET = 90  # link k is the network 10.(NET + k).0.0/24
 
-    def __init__(self, nodes=3, links=1, witnesses=(), detection='300ms', groups=None, extra='', more='', agent=''):
+    def __init__(
+        self,
+        nodes=3,
+        links=1,
+        witnesses=(),
+        detection='300ms',
+        groups=None,
+        extra='',
+        more='',
+        agent='',
+    ):
         self.names = [f'{self.STEM}{i + 1}' for i in range(nodes)]
         self.witnesses = set(witnesses)
         self.links = links
@@ -296,10 +346,10 @@ class Cluster:
         self.detection = detection
         self.extra = extra
         self.groups = groups
-        self.more = more      # additional configuration sections, such as monitors and exclusions
-        self.agent = agent    # additional keys of the `agent` section
+        self.more = more  # additional configuration sections, such as monitors and exclusions
+        self.agent = agent  # additional keys of the `agent` section
         self.manager_killer, self.exempt_from_manager_faults = None, False
-        self.agents = {}      # node -> Popen
+        self.agents = {}  # node -> Popen
         self.programs = {}  # node -> program directory, for nodes that run another version
         self.responders = {}  # node -> Popen
         self.processes = []
@@ -326,14 +376,16 @@ class Cluster:
         """Starts a process on the host, outside the namespaces of the cluster."""
         out = open(os.path.join(self.dir, log), 'ab')
         with open(stdin, 'rb') as stdin_file:
-            p = subprocess.Popen(args, stdout=out, stderr=out, stdin=stdin_file, env=self.env, start_new_session=True)
+            p = subprocess.Popen(
+                args, stdout=out, stderr=out, stdin=stdin_file, env=self.env, start_new_session=True
+            )
         out.close()
         self.processes.append(p)
         return p
 
     def number(self, name):
         """Returns the host part of the IP addresses of `name`."""
-        return 254 if name == 'c' else int(name[len(self.STEM):])
+        return 254 if name == 'c' else int(name[len(self.STEM) :])
 
     def address(self, node, link):
         return f'10.{self.NET + link}.0.{self.number(node)}'
@@ -344,8 +396,13 @@ class Cluster:
 
     def make_net(self):
         sh('ip', 'netns', 'add', self.ns('sw'))
-        self.ip('sw', *(f'link add br{k} up type bridge stp_state 0 mcast_snooping 0'
-                        for k in range(self.links)))
+        self.ip(
+            'sw',
+            *(
+                f'link add br{k} up type bridge stp_state 0 mcast_snooping 0'
+                for k in range(self.links)
+            ),
+        )
         for name in self.names + ['c']:
             self.make_host(name)
 
@@ -355,23 +412,38 @@ class Cluster:
         A node keeps its MAC address across reboots, so that the client can still address it.
         """
         sh('ip', 'netns', 'add', self.ns(name))
-        self.run_in(name, 'sysctl', '-qw', 'net.ipv6.conf.all.accept_dad=0', 'net.ipv6.conf.default.accept_dad=0')
+        self.run_in(
+            name,
+            'sysctl',
+            '-qw',
+            'net.ipv6.conf.all.accept_dad=0',
+            'net.ipv6.conf.default.accept_dad=0',
+        )
         mac = self.macs.get(name) or ':'.join(f'{byte:02x}' for byte in b'\2' + os.urandom(5))
         if name != 'c':
             self.macs[name] = mac
         links = range(self.links)
-        self.ip('sw', *(self.cable_command(name, k) + ('' if k else f' address {mac}')
-                        for k in links))
-        self.ip(name, 'link set lo up', *(f'link set eth{k} up' for k in links),
-                *(command for k in links for command in self.address_commands(name, k)))
+        self.ip(
+            'sw', *(self.cable_command(name, k) + ('' if k else f' address {mac}') for k in links)
+        )
+        self.ip(
+            name,
+            'link set lo up',
+            *(f'link set eth{k} up' for k in links),
+            *(command for k in links for command in self.address_commands(name, k)),
+        )
 
     def cable_command(self, name, k):
-        return (f'link add p{name}-{k} master br{k} up type veth '
-                f'peer name eth{k} netns {self.ns(name)}')
+        return (
+            f'link add p{name}-{k} master br{k} up type veth '
+            f'peer name eth{k} netns {self.ns(name)}'
+        )
 
     def address_commands(self, name, k):
-        return (f'addr add {self.address(name, k)}/24 dev eth{k}',
-                f'addr add fd{self.NET + k:02}::{self.number(name)}/64 dev eth{k} nodad')
+        return (
+            f'addr add {self.address(name, k)}/24 dev eth{k}',
+            f'addr add fd{self.NET + k:02}::{self.number(name)}/64 dev eth{k} nodad',
+        )
 
     def make_link(self, name, k, address=True):
         """Creates an interface and its switch port, unless they exist."""
@@ -390,8 +462,11 @@ class Cluster:
         entries = []
         for n in self.names:
             links = ', '.join(f'"{self.address(n, k)}"' for k in self.heartbeat)
-            entries.append(f'{{ name = "{n}"; links = [ {links} ];{" witness = true;" if n in self.witnesses else ""} '
-                        f'{self.more_of_node(n)} }}')
+            entries.append(
+                f'{{ name = "{n}"; links = [ {links} '
+                f'];{" witness = true;" if n in self.witnesses else ""} '
+                f'{self.more_of_node(n)} }}'
+            )
         # If no detection time is given, the default applies.
         timing = f'detection_time = "{self.detection}";' if self.detection else ''
         return f'''cluster = {{ name = "e2e"; port = 7410; {timing} {self.extra} }};
@@ -419,7 +494,9 @@ groups = {self.groups or self.default_groups()};
         self.make_net()
         sh(os.path.join(BIN, 'holdfast'), 'keygen', f'{self.dir}/key')
         with open(f'{self.dir}/key', 'rb') as f:
-            execs.secrets |= {word: 'the key of the cluster' for word in f.read().split() if len(word) >= 32}
+            execs.secrets |= {
+                word: 'the key of the cluster' for word in f.read().split() if len(word) >= 32
+            }
         for n in self.names:
             self.write_config(n)
             self.start_responder(n)
@@ -431,15 +508,32 @@ groups = {self.groups or self.default_groups()};
         return self
 
     def start_responder(self, node):
-        self.responders[node] = self.spawn(node, [self.probe, 'respond', node, str(PORT)], f'{node}.responder')
+        self.responders[node] = self.spawn(
+            node, [self.probe, 'respond', node, str(PORT)], f'{node}.responder'
+        )
 
     def start(self, node, programs=None):
         programs = programs or self.programs.get(node, BIN)
         # `ip netns exec` remounts /sys, which hides the cgroup hierarchy.
-        mounts = f'mount -t cgroup2 -o {self.cgroups()[1]} cgroup2 /sys/fs/cgroup; {self.own_mounts(node)}'
-        self.agents[node] = self.spawn(node, ['sh', '-c', f'{mounts} exec "$@"',
-                                              'sh', os.path.join(programs, 'holdfastd'), '--config', f'{self.dir}/{node}/conf',
-                                              '--node', node], f'{node}.log')
+        mounts = (
+            f'mount -t cgroup2 -o {self.cgroups()[1]} cgroup2 /sys/fs/cgroup; '
+            f'{self.own_mounts(node)}'
+        )
+        self.agents[node] = self.spawn(
+            node,
+            [
+                'sh',
+                '-c',
+                f'{mounts} exec "$@"',
+                'sh',
+                os.path.join(programs, 'holdfastd'),
+                '--config',
+                f'{self.dir}/{node}/conf',
+                '--node',
+                node,
+            ],
+            f'{node}.log',
+        )
 
     def own_mounts(self, node):
         """Returns shell commands that set up private mounts for the node."""
@@ -451,7 +545,10 @@ groups = {self.groups or self.default_groups()};
         globally.
         """
         with open('/proc/mounts', encoding='utf-8') as f:
-            return next((line.split()[1::2][:2] for line in f if line.split()[2] == 'cgroup2'), ['/none', 'rw'])
+            return next(
+                (line.split()[1::2][:2] for line in f if line.split()[2] == 'cgroup2'),
+                ['/none', 'rw'],
+            )
 
     def remove_cgroups(self):
         """Removes the cgroups that killed daemons have left behind."""
@@ -489,8 +586,12 @@ groups = {self.groups or self.default_groups()};
         args = [self.probe, 'watch', 'eth0', '10.90.0.254', VIP, str(PORT)]
         args += [f'{n}={self.macs[n]}' for n in self.names if n not in self.witnesses]
         out = open(path, 'wb')
-        p = subprocess.Popen(['ip', 'netns', 'exec', self.ns('c'), *args], stdout=out, start_new_session=True,
-                             env={**os.environ, 'PROBE_ARP': arp})
+        p = subprocess.Popen(
+            ['ip', 'netns', 'exec', self.ns('c'), *args],
+            stdout=out,
+            start_new_session=True,
+            env={**os.environ, 'PROBE_ARP': arp},
+        )
         out.close()
         self.processes.append(p)
         self.client, self.watch = p, Watch(path)
@@ -518,6 +619,7 @@ groups = {self.groups or self.default_groups()};
             with contextlib.suppress(FileNotFoundError):
                 return os.path.basename(os.readlink(f'/proc/{pid}/exe')).startswith('holdfastd')
             return False
+
         self.wait(f'holdfastd to start on {node}', started)
         return pid
 
@@ -533,7 +635,9 @@ groups = {self.groups or self.default_groups()};
         If it is killed then, its successor cannot resume from that state. test_hot_restart.py
         covers this case separately.
         """
-        with contextlib.suppress(FileNotFoundError), open(f'{self.dir}/{node}/run/memory', 'rb') as f:
+        with contextlib.suppress(FileNotFoundError), open(
+            f'{self.dir}/{node}/run/memory', 'rb'
+        ) as f:
             f.seek(STATE_LOCK_OFFSET)
             return f.read(1) == b'\1'
         return False
@@ -546,9 +650,12 @@ groups = {self.groups or self.default_groups()};
         pid = self.agents[node].pid
 
         def state():  # 'Z' means that the process has exited
-            with contextlib.suppress(FileNotFoundError), open(f'/proc/{pid}/stat', encoding='latin-1') as f:
+            with contextlib.suppress(FileNotFoundError), open(
+                f'/proc/{pid}/stat', encoding='latin-1'
+            ) as f:
                 return f.read().rpartition(')')[2].split()[0]
             return 'Z'
+
         while state() not in 'TZ':
             os.kill(pid, signal.SIGSTOP)
             self.wait('it to stand still', lambda: state() in 'TZ')
@@ -582,17 +689,49 @@ groups = {self.groups or self.default_groups()};
     def block(self, node, blocked=True):
         """Makes the switch drop all frames to and from the node, which keeps its carrier."""
         for k in range(self.links):
-            sh('bridge', '-n', self.ns('sw'), 'link', 'set', 'dev', f'p{node}-{k}', 'state', '0' if blocked else '3')
+            sh(
+                'bridge',
+                '-n',
+                self.ns('sw'),
+                'link',
+                'set',
+                'dev',
+                f'p{node}-{k}',
+                'state',
+                '0' if blocked else '3',
+            )
 
     def deafen(self, node, to=None):
-        """Drops the heartbeats that `node` receives from `to`, or from all nodes if `to` is None.
-        """
+        """Drops the heartbeats that `node` receives from `to`, or from all nodes if `to` is None."""
         self.run_in(node, 'nft', 'add', 'table', 'inet', 'deaf')
-        self.run_in(node, 'nft', 'add', 'chain', 'inet', 'deaf', 'in', '{ type filter hook input priority 0; }')
+        self.run_in(
+            node,
+            'nft',
+            'add',
+            'chain',
+            'inet',
+            'deaf',
+            'in',
+            '{ type filter hook input priority 0; }',
+        )
         for k in range(self.links):
             for n in [to] if to else [n for n in self.names if n != node]:
-                self.run_in(node, 'nft', 'add', 'rule', 'inet', 'deaf', 'in', 'ip', 'saddr', self.address(n, k),
-                            'udp', 'dport', '7410', 'drop')
+                self.run_in(
+                    node,
+                    'nft',
+                    'add',
+                    'rule',
+                    'inet',
+                    'deaf',
+                    'in',
+                    'ip',
+                    'saddr',
+                    self.address(n, k),
+                    'udp',
+                    'dport',
+                    '7410',
+                    'drop',
+                )
 
     def hear(self, node):
         self.run_in(node, 'nft', 'delete', 'table', 'inet', 'deaf')
@@ -624,17 +763,25 @@ groups = {self.groups or self.default_groups()};
         """
         path = f'{self.dir}/svc'
         with open(path, 'w', encoding='ascii') as f:
-            f.write(SERVICE.replace('STEM', self.STEM).replace('NET', str(self.NET)).replace('DIR', self.dir))
+            f.write(
+                SERVICE.replace('STEM', self.STEM)
+                .replace('NET', str(self.NET))
+                .replace('DIR', self.dir)
+            )
         os.chmod(path, 0o755)
         return path
 
-    def service(self, name, extra='', depends=None, timeout='20s', start_timeout=None,
-                stop_timeout=None):
+    def service(
+        self, name, extra='', depends=None, timeout='20s', start_timeout=None, stop_timeout=None
+    ):
         d = f' depends = [ "{depends}" ];' if depends else ''
-        return (f'{{ type = "exec"; name = "{name}";{d} start = [ "{self.dir}/svc", "{name}", "start" ]; '
-                f'stop = [ "{self.dir}/svc", "{name}", "stop" ]; '
-                f'start_timeout = "{start_timeout or timeout}"; '
-                f'stop_timeout = "{stop_timeout or timeout}"; {extra} }}')
+        return (
+            f'{{ type = "exec"; name = "{name}";{d} start = [ "{self.dir}/svc", "{name}", "start" '
+            ']; '
+            f'stop = [ "{self.dir}/svc", "{name}", "stop" ]; '
+            f'start_timeout = "{start_timeout or timeout}"; '
+            f'stop_timeout = "{stop_timeout or timeout}"; {extra} }}'
+        )
 
     def running(self, name):
         """Returns the nodes on which the service runs."""
@@ -655,7 +802,9 @@ groups = {self.groups or self.default_groups()};
         """Makes an action of the service fail from now on, on one node or on all.\\n\\n'hang-start'
         makes the start hang indefinitely, and 'slow-start' delays it until repair().
         """
-        with open(f'{self.dir}/{name}.bad-{verb}' + (f'.{node}' if node else ''), 'w', encoding='ascii'):
+        with open(
+            f'{self.dir}/{name}.bad-{verb}' + (f'.{node}' if node else ''), 'w', encoding='ascii'
+        ):
             pass
 
     def repair(self, name, verb, node=None):
@@ -670,7 +819,12 @@ groups = {self.groups or self.default_groups()};
         def so():
             s = self.status(node)
             g = s and next((g for g in s['groups'] if g['name'] == name), None)
-            return g if g and g['status'] == status and (current is None or g['current'] in current) else None
+            return (
+                g
+                if g and g['status'] == status and (current is None or g['current'] in current)
+                else None
+            )
+
         return self.wait(f'group {name} to be {status} on {current or "any"}', so)
 
     def monitor(self, node, name):
@@ -683,9 +837,15 @@ groups = {self.groups or self.default_groups()};
             if not m:
                 return None
             # The status lists only the nodes whose state differs from `elsewhere`.
-            seen = m['status'] if not server else next(
-                (x['status'] for x in m['servers'] if x['server'] == server), m['elsewhere'])
+            seen = (
+                m['status']
+                if not server
+                else next(
+                    (x['status'] for x in m['servers'] if x['server'] == server), m['elsewhere']
+                )
+            )
             return m if seen == status else None
+
         return self.wait(f'monitor {name} to be {status} on {server or "all"}', so)
 
     def cli(self, node, *args, check=True):
@@ -719,10 +879,15 @@ groups = {self.groups or self.default_groups()};
         """Returns whether the node has the floating IP, if possible without starting a process."""
         responder = self.responders.get(node)
         if responder and responder.poll() is None:
-            with contextlib.suppress(OSError), open(f'/proc/{responder.pid}/net/fib_trie', encoding='ascii') as f:
+            with contextlib.suppress(OSError), open(
+                f'/proc/{responder.pid}/net/fib_trie', encoding='ascii'
+            ) as f:
                 leaf = f.read().partition(f'-- {VIP}\n')[2]
                 return 'host LOCAL' in leaf.partition('--')[0]
-        return f' {VIP}/' in sh('ip', '-n', self.ns(node), '-4', '-o', 'addr', 'show', check=False).stdout
+        return (
+            f' {VIP}/'
+            in sh('ip', '-n', self.ns(node), '-4', '-o', 'addr', 'show', check=False).stdout
+        )
 
     def address_owners(self):
         """Returns the nodes that have the floating IP configured."""
@@ -746,24 +911,45 @@ groups = {self.groups or self.default_groups()};
     def wait_forwarding(self):
         """Waits until every node can forward commands to every node."""
         for a, b in itertools.product(self.names, repeat=2):
-            self.wait(f'{a} to reach {b}', lambda a=a, b=b: self.cli(
-                a, '-h', b, 'group', 'list', check=False).returncode == 0)
+            self.wait(
+                f'{a} to reach {b}',
+                lambda a=a, b=b: self.cli(a, '-h', b, 'group', 'list', check=False).returncode == 0,
+            )
 
     def wait_agreed(self):
         """Waits until all nodes report the same state. The effect of a command reaches the other
         nodes only with the next heartbeats.
         """
+
         def same():
             statuses = [s for s in map(self.status, self.names) if s and s.get('view')]
-            return len({json.dumps([s['view']['epoch'], s['ratio'], s['mode'], *(
-                [[o['name'], o['status'], o.get('current')] for o in s[kind]]
-                for kind in ('groups', 'resources', 'monitors'))]) for s in statuses}) <= 1
+            return (
+                len(
+                    {
+                        json.dumps(
+                            [
+                                s['view']['epoch'],
+                                s['ratio'],
+                                s['mode'],
+                                *(
+                                    [[o['name'], o['status'], o.get('current')] for o in s[kind]]
+                                    for kind in ('groups', 'resources', 'monitors')
+                                ),
+                            ]
+                        )
+                        for s in statuses
+                    }
+                )
+                <= 1
+            )
+
         self.wait('all to tell the same', same)
 
     def wait_members(self, node, members):
         def same():
             s = self.status(node)
             return s and s.get('view') and sorted(s['view']['members']) == sorted(members)
+
         return self.wait(f'{node} to be in a view of {members}', same)
 
     def wait_owner(self, among=None):
@@ -772,6 +958,7 @@ groups = {self.groups or self.default_groups()};
         def one():
             h = [n for n in self.address_owners() if among is None or n in among]
             return h[0] if len(h) == 1 else None
+
         return self.wait(f'one of {among or self.names} alone to hold {VIP}', one)
 
     def wait_stable(self):
@@ -790,15 +977,23 @@ groups = {self.groups or self.default_groups()};
                 targets = agent.call('FenceStatus')['parameters']['servers']
         except (OSError, KeyError, ValueError):
             return None
-        return [device for target in targets if not target['self'] and of in (None, target['name'])
-                for level in target['levels'] for device in level['devices']]
+        return [
+            device
+            for target in targets
+            if not target['self'] and of in (None, target['name'])
+            for level in target['levels']
+            for device in level['devices']
+        ]
 
     def wait_fencing_verified(self):
         """Waits until every node has classified every fence device as trusted or faulty."""
+
         def judged(node):
             devices = self.fence_devices(node)
             return devices is not None and all(
-                d.get('verification') != 'unverified' for d in devices)
+                d.get('verification') != 'unverified' for d in devices
+            )
+
         for n in self.names:
             self.wait(f'{n} to verify the fence devices', lambda n=n: judged(n))
 
@@ -813,7 +1008,9 @@ groups = {self.groups or self.default_groups()};
                 with open(path, encoding='utf-8', errors='replace') as f:
                     lines = f.readlines()[-25:]
                 print(f'--- {n}.log\n' + ''.join(lines), file=sys.stderr)
-        print(f'agents had no processor for {self.starvation_ms()} ms', file=sys.stderr)  # harness/stalls.py reads this
+        print(
+            f'agents had no processor for {self.starvation_ms()} ms', file=sys.stderr
+        )  # harness/stalls.py reads this
 
     def starvation_ms(self):
         """Returns the longest time, in ms, for which a daemon was not scheduled; 0 after a SIGSTOP.
@@ -823,8 +1020,12 @@ groups = {self.groups or self.default_groups()};
         """
         longest = 0
         for n in [] if self.frozen else self.names:
-            with contextlib.suppress(FileNotFoundError), open(f'{self.dir}/{n}.log', encoding='utf-8', errors='replace') as f:
-                for time_, unit in re.findall(r'holdfastd got no CPU time for ([0-9.]+) (ms|s)\b', f.read()):
+            with contextlib.suppress(FileNotFoundError), open(
+                f'{self.dir}/{n}.log', encoding='utf-8', errors='replace'
+            ) as f:
+                for time_, unit in re.findall(
+                    r'holdfastd got no CPU time for ([0-9.]+) (ms|s)\b', f.read()
+                ):
                     longest = max(longest, int(float(time_) * (1000 if unit == 's' else 1)))
         return longest
 
@@ -844,8 +1045,11 @@ groups = {self.groups or self.default_groups()};
 
     def in_each_namespace(self, command):
         """Runs `ip netns COMMAND` for each namespace that still exists, and returns the output."""
-        batch = ''.join(f'netns {command} {ns}\n' for ns in map(self.ns, self.names + self.others)
-                        if os.path.exists(f'/run/netns/{ns}'))
+        batch = ''.join(
+            f'netns {command} {ns}\n'
+            for ns in map(self.ns, self.names + self.others)
+            if os.path.exists(f'/run/netns/{ns}')
+        )
         return sh('ip', '-force', '-batch', '-', input=batch, check=False).stdout
 
     def leftovers(self):
@@ -854,8 +1058,11 @@ groups = {self.groups or self.default_groups()};
         out += loop_device.attached_below(self.dir)
         with open('/proc/mounts', encoding='utf-8') as f:
             out += [line for line in f if self.dir in line]
-        return out + [f'process {pid}' for pid, cmdline in read_all_processes('cmdline')
-                      if self.dir.encode() in cmdline]
+        return out + [
+            f'process {pid}'
+            for pid, cmdline in read_all_processes('cmdline')
+            if self.dir.encode() in cmdline
+        ]
 
     def close(self):
         if self not in open_clusters:
@@ -911,11 +1118,15 @@ def check_lost_requests(c, w, since, most):
     def answered():
         counts.append(w.lost(since, w.now()))
         return counts[-1][0] <= most
+
     with contextlib.suppress(Failure):
         c.wait('late replies', answered, 10)
     lost, sent = counts[-1]
-    check(lost <= most, f'{lost} of {sent} requests were not answered; the longest silence was '
-          f'{w.outage_ms(since, until)} ms')
+    check(
+        lost <= most,
+        f'{lost} of {sent} requests were not answered; the longest silence was '
+        f'{w.outage_ms(since, until)} ms',
+    )
 
 
 @contextlib.contextmanager
@@ -949,6 +1160,7 @@ def trigger_failover(c, fault, **kw):
         h = [n for n in c.address_owners() if n in others]
         seen = w.answering_nodes(w.now() - 200000, w.now())
         return h[0] if len(h) == 1 and h[0] in seen else None
+
     new = c.wait('another node to answer', heir)
     return owner, new, w.outage_ms(since, w.now()), since
 

@@ -73,23 +73,54 @@ class Bmc:
         # Like most BMCs, ipmi_sim sends the first three fields of the UUID in little-endian order.
         self.uuid = uuid.uuid5(uuid.NAMESPACE_DNS, node)
         os.makedirs(self.dir, exist_ok=True)
-        peers.write(self.dir + '/lan.conf', peers.LAN.format(address=self.address, port=623, more='', here=peers.HERE,
-                                                             dir=self.dir,
-                                                             guid=self.uuid.bytes_le.hex()))
+        peers.write(
+            self.dir + '/lan.conf',
+            peers.LAN.format(
+                address=self.address,
+                port=623,
+                more='',
+                here=peers.HERE,
+                dir=self.dir,
+                guid=self.uuid.bytes_le.hex(),
+            ),
+        )
         peers.write(self.dir + '/bmc.emu', peers.EMU)
         peers.write(self.dir + '/power', '1\n')
         self.set_behaviour('honest')
 
     def start(self):
-        self.process = self.cluster.spawn('bmc', ['ipmi_sim', '-n', '-c', self.dir + '/lan.conf', '-f', self.dir + '/bmc.emu',
-                                                  '-s', self.dir], f'{self.node}.bmc.log')
+        self.process = self.cluster.spawn(
+            'bmc',
+            [
+                'ipmi_sim',
+                '-n',
+                '-c',
+                self.dir + '/lan.conf',
+                '-f',
+                self.dir + '/bmc.emu',
+                '-s',
+                self.dir,
+            ],
+            f'{self.node}.bmc.log',
+        )
 
     def start_redfish(self):
         """Starts the Redfish service of this BMC. It controls the same machine as ipmi_sim."""
-        self.cluster.spawn('bmc', [sys.executable, redfish_emulator.__file__, self.address,
-                                   self.dir, str(self.uuid), self.node], f'{self.node}.redfish.log')
-        self.cluster.wait(f'the Redfish service of {self.node}',
-                          lambda: os.path.exists(self.dir + '/listening'))
+        self.cluster.spawn(
+            'bmc',
+            [
+                sys.executable,
+                redfish_emulator.__file__,
+                self.address,
+                self.dir,
+                str(self.uuid),
+                self.node,
+            ],
+            f'{self.node}.redfish.log',
+        )
+        self.cluster.wait(
+            f'the Redfish service of {self.node}', lambda: os.path.exists(self.dir + '/listening')
+        )
 
     def set_behaviour(self, how):
         peers.write(self.dir + '/behaviour.new', how + '\n')
@@ -100,7 +131,9 @@ class Bmc:
         self.process.wait()
 
     def orders(self):
-        with contextlib.suppress(FileNotFoundError), open(self.dir + '/orders', encoding='ascii') as f:
+        with contextlib.suppress(FileNotFoundError), open(
+            self.dir + '/orders', encoding='ascii'
+        ) as f:
             return f.read().splitlines()
         return []
 
@@ -113,17 +146,19 @@ class PoweredCluster(Cluster):
     """A cluster with takeover = "fence". Link 0 is the client network, link 1 the interconnect."""
 
     def __init__(self, nodes=2, fencing='', boot_delay=0.5, extra='', **kw):
-        self.levels = {}      # node -> fencing levels, each a list of device names
-        self.delays = {}      # node -> fence_delay
-        self.fencing = fencing if 'priority_delay' in fencing else fencing + ' priority_delay = "1s";'
-        self.devices = {}     # device name -> configuration text
+        self.levels = {}  # node -> fencing levels, each a list of device names
+        self.delays = {}  # node -> fence_delay
+        self.fencing = (
+            fencing if 'priority_delay' in fencing else fencing + ' priority_delay = "1s";'
+        )
+        self.devices = {}  # device name -> configuration text
         super().__init__(nodes=nodes, links=2, extra='takeover = "fence"; ' + extra, **kw)
         self.heartbeat = [1]
         self.others.append('bmc')
         self.boot_delay = boot_delay
         self.bmc, self.pdu = {}, None
         self.with_redfish = set()  # nodes whose BMC also serves Redfish
-        self.trouble = []     # errors in the boot thread
+        self.trouble = []  # errors in the boot thread
         self.ended = threading.Event()
         self.boot_thread = threading.Thread(target=self.boot_powered_nodes, daemon=True)
         peers.write(f'{self.dir}/bmc.secret', 'secret\n')
@@ -133,31 +168,50 @@ class PoweredCluster(Cluster):
             self.levels[n] = [[f'bmc-{n}']]
 
     # ---- Configuration ----
-    def ipmi(self, node, timeout='10s', agent=f'{BUILD}/bin/fence_holdfast_ipmi', more='workaround_flags = "opensesspriv";'):
-        return (f'agent = "{agent}"; timeout = "{timeout}"; parameters = {{ ip = "10.80.0.{100 + int(node[1:])}"; '
-                f'username = "admin"; cipher = "3"; {more} }}; secrets = {{ password = "{self.dir}/bmc.secret"; }};')
+    def ipmi(
+        self,
+        node,
+        timeout='10s',
+        agent=f'{BUILD}/bin/fence_holdfast_ipmi',
+        more='workaround_flags = "opensesspriv";',
+    ):
+        return (
+            f'agent = "{agent}"; timeout = "{timeout}"; parameters = {{ ip = '
+            f'"10.80.0.{100 + int(node[1:])}"; '
+            f'username = "admin"; cipher = "3"; {more} }}; secrets = {{ password = '
+            f'"{self.dir}/bmc.secret"; }};'
+        )
 
     def redfish(self, node):
-        """Returns the device configuration for the node's Redfish service, which up() then starts.
-        """
+        """Returns the device configuration for the node's Redfish service, which up() then starts."""
         self.with_redfish.add(node)
         pin = redfish_emulator.Certificate(f'{self.dir}/{node}.bmc').pin
-        return (f'agent = "{BUILD}/bin/fence_holdfast_redfish"; parameters = {{ '
-                f'ip = "10.80.0.{100 + int(node[1:])}"; username = "admin"; ssl_pin = "{pin}"; }}; '
-                f'secrets = {{ password = "{self.dir}/bmc.secret"; }};')
+        return (
+            f'agent = "{BUILD}/bin/fence_holdfast_redfish"; parameters = {{ '
+            f'ip = "10.80.0.{100 + int(node[1:])}"; username = "admin"; ssl_pin = "{pin}"; }}; '
+            f'secrets = {{ password = "{self.dir}/bmc.secret"; }};'
+        )
 
     def strip(self, timeout='10s'):
-        return (f'agent = "{BUILD}/bin/fence_holdfast_modbus"; timeout = "{timeout}"; '
-                'parameters = { ip = "10.80.0.100"; confirm_wait = "0.1"; };')
+        return (
+            f'agent = "{BUILD}/bin/fence_holdfast_modbus"; timeout = "{timeout}"; '
+            'parameters = { ip = "10.80.0.100"; confirm_wait = "0.1"; };'
+        )
 
     def more_of_node(self, node):
-        levels = ', '.join('{ devices = [ ' + ', '.join(f'"{d}"' for d in level) + ' ]; }' for level in self.levels[node])
+        levels = ', '.join(
+            '{ devices = [ ' + ', '.join(f'"{d}"' for d in level) + ' ]; }'
+            for level in self.levels[node]
+        )
         delay = f'fence_delay = "{self.delays[node]}";' if node in self.delays else ''
         return f'fence = ( {levels} ); {delay}'
 
     def config_text(self, node):
         devices = ', '.join(f'{{ name = "{name}"; {text} }}' for name, text in self.devices.items())
-        return super().config_text(node) + f'fencing = {{ {self.fencing} devices = ( {devices} ); }};\n'
+        return (
+            super().config_text(node)
+            + f'fencing = {{ {self.fencing} devices = ( {devices} ); }};\n'
+        )
 
     # ---- Setup ----
     def up(self, start=True):
@@ -173,13 +227,35 @@ class PoweredCluster(Cluster):
 
     def make_net(self):
         super().make_net()
-        sh('ip', '-n', self.ns('sw'), 'link', 'add', 'brm', 'type', 'bridge', 'stp_state', '0', 'mcast_snooping', '0')
+        sh(
+            'ip',
+            '-n',
+            self.ns('sw'),
+            'link',
+            'add',
+            'brm',
+            'type',
+            'bridge',
+            'stp_state',
+            '0',
+            'mcast_snooping',
+            '0',
+        )
         sh('ip', '-n', self.ns('sw'), 'link', 'set', 'brm', 'up')
         sh('ip', 'netns', 'add', self.ns('bmc'))
         sh('ip', '-n', self.ns('bmc'), 'link', 'set', 'lo', 'up')
         self.connect_management('bmc', '10.80.0.100')
         for n in self.names:
-            sh('ip', '-n', self.ns('bmc'), 'addr', 'add', f'10.80.0.{100 + int(n[1:])}/24', 'dev', 'mgmt')
+            sh(
+                'ip',
+                '-n',
+                self.ns('bmc'),
+                'addr',
+                'add',
+                f'10.80.0.{100 + int(n[1:])}/24',
+                'dev',
+                'mgmt',
+            )
             self.connect_management(n, f'10.80.0.{int(n[1:])}')
             self.make_machine(n)
         self.start_pdu()
@@ -191,7 +267,21 @@ class PoweredCluster(Cluster):
 
     def connect_management(self, name, address):
         """Connects a host to the management network of the BMCs and the PDU."""
-        sh('ip', '-n', self.ns('sw'), 'link', 'add', f'p{name}-m', 'type', 'veth', 'peer', 'name', 'mgmt', 'netns', self.ns(name))
+        sh(
+            'ip',
+            '-n',
+            self.ns('sw'),
+            'link',
+            'add',
+            f'p{name}-m',
+            'type',
+            'veth',
+            'peer',
+            'name',
+            'mgmt',
+            'netns',
+            self.ns(name),
+        )
         sh('ip', '-n', self.ns('sw'), 'link', 'set', f'p{name}-m', 'master', 'brm', 'up')
         sh('ip', '-n', self.ns(name), 'link', 'set', 'mgmt', 'up')
         sh('ip', '-n', self.ns(name), 'addr', 'add', f'{address}/24', 'dev', 'mgmt')
@@ -209,14 +299,23 @@ class PoweredCluster(Cluster):
         self.program(f'{self.bmc[node].dir}/machine', MACHINE_SCRIPT, node=node, ports=ports)
 
     def program(self, path, text, node='', ports=''):
-        for placeholder, value in (('DIR', self.dir), ('NODE', node), ('PREFIX', self.prefix), ('PORTS', ports)):
+        for placeholder, value in (
+            ('DIR', self.dir),
+            ('NODE', node),
+            ('PREFIX', self.prefix),
+            ('PORTS', ports),
+        ):
             text = text.replace(placeholder, value)
         peers.write(path, text)
         os.chmod(path, 0o755)
 
     def start_pdu(self):
         self.program(f'{self.dir}/strip', PDU_SCRIPT)
-        self.pdu = self.spawn('bmc', [f'{BUILD}/test/fence_pdu', 'tcp', '10.80.0.100', '502', f'{self.dir}/strip'], 'pdu.log')
+        self.pdu = self.spawn(
+            'bmc',
+            [f'{BUILD}/test/fence_pdu', 'tcp', '10.80.0.100', '502', f'{self.dir}/strip'],
+            'pdu.log',
+        )
 
     # ---- Power control ----
     @contextlib.contextmanager
@@ -257,7 +356,9 @@ class PoweredCluster(Cluster):
 
     def power_log(self, node):
         """Returns the power history as (Watch.now() time, 'off' | 'on' | 'crash'), oldest first."""
-        with contextlib.suppress(FileNotFoundError), open(f'{self.dir}/{node}.power', encoding='ascii') as f:
+        with contextlib.suppress(FileNotFoundError), open(
+            f'{self.dir}/{node}.power', encoding='ascii'
+        ) as f:
             return [(int(float(line.split()[0]) * 1e6), line.split()[1]) for line in f]
         return []
 

@@ -18,7 +18,9 @@ EARLY_SERIES_S = 1.5  # the first four announcements of a series have been sent 
 
 def wait_for_direct_reply(c, node):
     since = c.watch.now()
-    c.wait(f'{node} to answer at its MAC address', lambda: node in c.watch.answering_nodes(since, None))
+    c.wait(
+        f'{node} to answer at its MAC address', lambda: node in c.watch.answering_nodes(since, None)
+    )
 
 
 def client_is_served_by(c, node, limit):
@@ -30,16 +32,21 @@ def client_is_served_by(c, node, limit):
 
 
 def test_router_client_needs_an_announcement(cluster):
-    """Validates the test client: ordinary ARP traffic of the new owner must not update its entry.
-    """
+    """Validates the test client: ordinary ARP traffic of the new owner must not update its entry."""
     c = cluster
     c.wait_stable()
     c.start_watch()
-    c.run_in('sw', 'nft', 'table bridge lossy { chain f { type filter hook forward priority 0; '
-             f'arp saddr ip {VIP} arp daddr ip {VIP} drop; }}; }}')
+    c.run_in(
+        'sw',
+        'nft',
+        'table bridge lossy { chain f { type filter hook forward priority 0; '
+        f'arp saddr ip {VIP} arp daddr ip {VIP} drop; }}; }}',
+    )
     _, new_owner, _, _ = trigger_failover(c, c.power_off)
     wait_for_direct_reply(c, new_owner)
-    check(not client_is_served_by(c, new_owner, 1), 'the client has learned without an announcement')
+    check(
+        not client_is_served_by(c, new_owner, 1), 'the client has learned without an announcement'
+    )
     c.start_watch(arp='host')
     check(client_is_served_by(c, new_owner, 60), 'a client with a default ARP cache is not served')
 
@@ -56,24 +63,32 @@ def drop_all_but_new_series(c):
     """Makes the switch drop announcements except the initial burst of a series, so that a periodic
     repetition cannot make the test pass.
     """
-    c.run_in('sw', 'nft', 'table bridge burst { chain f { type filter hook forward priority 0; '
-             f'oifname pc-0 arp saddr ip {VIP} arp daddr ip {VIP} '
-             'limit rate 2/second burst 5 packets drop; }; }')
+    c.run_in(
+        'sw',
+        'nft',
+        'table bridge burst { chain f { type filter hook forward priority 0; '
+        f'oifname pc-0 arp saddr ip {VIP} arp daddr ip {VIP} '
+        'limit rate 2/second burst 5 packets drop; }; }',
+    )
 
 
 class DualStack(Cluster):
     """A cluster whose group also has an IPv6 floating IP."""
 
     def default_groups(self):
-        return super().default_groups().replace(
-            '} ); } )', f'}}, {{ type = "fip"; name = "fip6"; address = "{VIP6}/64"; }} ); }} )')
+        return (
+            super()
+            .default_groups()
+            .replace(
+                '} ); } )', f'}}, {{ type = "fip"; name = "fip6"; address = "{VIP6}/64"; }} ); }} )'
+            )
+        )
 
     def client_entry(self, address):
         return self.ip('c', f'neigh show {address}').stdout
 
     def seed_client(self, address, node):
-        """Adds a neighbour entry that the client does not verify, but updates from an announcement.
-        """
+        """Adds a neighbour entry that the client does not verify, but updates from an announcement."""
         self.ip('c', f'neigh replace {address} lladdr {self.macs[node]} dev eth0 nud stale')
 
 
@@ -92,8 +107,12 @@ def test_client_is_served_after_partition_heals(use_cluster, kind):
     owner = c.wait_stable()
     w = c.start_watch()
     c.wait('replies', w.replies)
-    c.ip('sw', 'link add island up type bridge', f'link set p{owner}-0 master island',
-         'link set pc-0 master island')
+    c.ip(
+        'sw',
+        'link add island up type bridge',
+        f'link set p{owner}-0 master island',
+        'link set pc-0 master island',
+    )
     new_owner = c.wait_owner([n for n in c.names if n != owner])
     before = end_early_announcements(c, new_owner)
     drop_all_but_new_series(c)
@@ -101,10 +120,16 @@ def test_client_is_served_after_partition_heals(use_cluster, kind):
     c.ip('sw', f'link set p{owner}-0 master br0', 'link set pc-0 master br0')
     check(c.wait_stable() == new_owner, 'the group has moved again')
     check(client_is_served_by(c, new_owner, RECOVERY_S), 'no reply after the partition has healed')
-    c.wait('the IPv6 entry to change', lambda: c.macs[new_owner] in c.client_entry(VIP6), RECOVERY_S)
-    c.wait('an event with the reason and both addresses', lambda: any(
-        owner in e['message'] and '2 floating IPs' in e['message']
-        for e in c.events(new_owner, 'fips-reannounced')[before:]))
+    c.wait(
+        'the IPv6 entry to change', lambda: c.macs[new_owner] in c.client_entry(VIP6), RECOVERY_S
+    )
+    c.wait(
+        'an event with the reason and both addresses',
+        lambda: any(
+            owner in e['message'] and '2 floating IPs' in e['message']
+            for e in c.events(new_owner, 'fips-reannounced')[before:]
+        ),
+    )
 
 
 @pytest.mark.slow
@@ -121,16 +146,24 @@ def test_switch_forwards_long_after_carrier(use_cluster):
         c.ip(node, f'route add default via {c.address("c", 0)}')
     owner = c.wait_stable()
     c.wait('replies', c.start_watch().replies)
-    c.run_in('sw', 'nft', 'table bridge stp { chain f { type filter hook forward priority 0; '
-             'iifname { pn1-0, pn2-0, pn3-0 } drop; }; }')
+    c.run_in(
+        'sw',
+        'nft',
+        'table bridge stp { chain f { type filter hook forward priority 0; '
+        'iifname { pn1-0, pn2-0, pn3-0 } drop; }; }',
+    )
     c.cut(owner, 0)
     new_owner = c.wait_owner([n for n in c.names if n != owner])
     end_early_announcements(c, new_owner)
     drop_all_but_new_series(c)
     c.run_in('sw', 'nft', 'delete table bridge stp')
-    check(client_is_served_by(c, new_owner, RECOVERY_S), 'no reply after the ports began to forward')
-    c.wait('explain to mention the gateway',
-           lambda: 'the gateway answered' in c.cli(new_owner, 'explain', 'web').stdout)
+    check(
+        client_is_served_by(c, new_owner, RECOVERY_S), 'no reply after the ports began to forward'
+    )
+    c.wait(
+        'explain to mention the gateway',
+        lambda: 'the gateway answered' in c.cli(new_owner, 'explain', 'web').stdout,
+    )
 
 
 class Overlay(DualStack):
@@ -140,16 +173,29 @@ class Overlay(DualStack):
         super().make_net()
         self.others.append('leaf')
         sh('ip', 'netns', 'add', self.ns('leaf'))
-        if self.run_in('sw', 'ip', *'link add vx type vxlan id 5 remote 10.99.0.2 dstport 4789'
-                       .split(), check=False).returncode:
+        if self.run_in(
+            'sw',
+            'ip',
+            *'link add vx type vxlan id 5 remote 10.99.0.2 dstport 4789'.split(),
+            check=False,
+        ).returncode:
             raise Skipped('this kernel has no VXLAN')
-        self.ip('sw', f'link add under up type veth peer name under netns {self.ns("leaf")}',
-                'addr add 10.99.0.1/24 dev under', 'link set vx master br0 up',
-                'link set vx type bridge_slave neigh_suppress on',
-                f'link set pc-0 netns {self.ns("leaf")}')
-        self.ip('leaf', 'link set under up', 'addr add 10.99.0.2/24 dev under',
-                'link add br0 up type bridge mcast_snooping 0', 'link set pc-0 master br0 up',
-                'link add vx master br0 up type vxlan id 5 remote 10.99.0.1 dstport 4789')
+        self.ip(
+            'sw',
+            f'link add under up type veth peer name under netns {self.ns("leaf")}',
+            'addr add 10.99.0.1/24 dev under',
+            'link set vx master br0 up',
+            'link set vx type bridge_slave neigh_suppress on',
+            f'link set pc-0 netns {self.ns("leaf")}',
+        )
+        self.ip(
+            'leaf',
+            'link set under up',
+            'addr add 10.99.0.2/24 dev under',
+            'link add br0 up type bridge mcast_snooping 0',
+            'link set pc-0 master br0 up',
+            'link add vx master br0 up type vxlan id 5 remote 10.99.0.1 dstport 4789',
+        )
 
 
 @pytest.mark.slow

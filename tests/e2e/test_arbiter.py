@@ -33,8 +33,12 @@ SLACK_MS = 1000  # Allowance for the test programs and the client, which lack re
 
 class Pair(Cluster):
     def __init__(self, detection='300ms', extra=''):
-        super().__init__(nodes=2, detection=detection, extra=f'arbiter = "{GATEWAY}"; stall_timeout = "1s"; '
-                         f'startup_wait = "2s"; flap_limit = 8; flap_window = "5s"; {extra}')
+        super().__init__(
+            nodes=2,
+            detection=detection,
+            extra=f'arbiter = "{GATEWAY}"; stall_timeout = "1s"; '
+            f'startup_wait = "2s"; flap_limit = 8; flap_window = "5s"; {extra}',
+        )
         self.others = self.others + ['g']
         fip = '{{ type = "fip"; name = "ip-{0}"; address = "{1}/24"; check = "100ms"; }}'
         # The tests cause many failovers within minutes, so failover_limit is disabled.
@@ -55,15 +59,28 @@ class Pair(Cluster):
         """Applies an nftables rule to the frames between the two nodes, or only to those sent to
         `to`.
         """
-        rules = ''.join(f'iifname "p{self.peer(n)}-0" oifname "p{n}-0" {rule}\n' for n in self.names if rule and to in (None, n))
-        sh('ip', 'netns', 'exec', self.ns('sw'), 'nft', '-f', '-', input=f'''table bridge apart
+        rules = ''.join(
+            f'iifname "p{self.peer(n)}-0" oifname "p{n}-0" {rule}\n'
+            for n in self.names
+            if rule and to in (None, n)
+        )
+        sh(
+            'ip',
+            'netns',
+            'exec',
+            self.ns('sw'),
+            'nft',
+            '-f',
+            '-',
+            input=f'''table bridge apart
 delete table bridge apart
 table bridge apart {{
 chain dropped {{
 type filter hook forward priority 0
 {rules}}}
 }}
-''')
+''',
+        )
 
     def group_locations(self):
         """Returns a dict that maps each group to the nodes that have its address."""
@@ -81,17 +98,24 @@ type filter hook forward priority 0
 
     def budget(self):
         """Returns the time budget and lease duration that `holdfast config check` reports."""
-        result = json.loads(sh(os.path.join(BIN, 'holdfast'), 'config', 'check', '--json', f'{self.dir}/n1/conf').stdout)
+        result = json.loads(
+            sh(
+                os.path.join(BIN, 'holdfast'), 'config', 'check', '--json', f'{self.dir}/n1/conf'
+            ).stdout
+        )
         return result['budget']
 
     def whole(self):
-        """Returns a dict that maps each group to its node if the cluster is healthy, or else None.
-        """
+        """Returns a dict that maps each group to its node if the cluster is healthy, or else None."""
         result = [self.status(n) for n in self.names]
         if any(not s or not s.get('view') or len(s['view']['members']) != 2 for s in result):
             return None
         where = {g: n[0] for g, n in self.group_locations().items() if len(n) == 1}
-        agreed = all(g['status'] == 'Online' and g['current'] == where.get(g['name']) for s in result for g in s['groups'])
+        agreed = all(
+            g['status'] == 'Online' and g['current'] == where.get(g['name'])
+            for s in result
+            for g in s['groups']
+        )
         return where if agreed and len(where) == len(VIPS) else None
 
     def watch_anew(self):
@@ -109,11 +133,11 @@ type filter hook forward priority 0
 
 
 # The expected placement of the groups during a fault.
-STAY = 'stay'        # no group moves
-PEER = 'peer'        # all groups run on the other node
+STAY = 'stay'  # no group moves
+PEER = 'peer'  # all groups run on the other node
 NOWHERE = 'nobody'
-ANY = 'any'          # each group runs on exactly one node
-BOTH = 'both'        # split brain: each group runs on both nodes, which no rule can prevent
+ANY = 'any'  # each group runs on exactly one node
+BOTH = 'both'  # split brain: each group runs on both nodes, which no rule can prevent
 
 Fault = collections.namedtuple('Fault', 'begin end wanted limit')
 
@@ -123,18 +147,50 @@ FAULTS = {
     'power': Fault(Pair.power_off, Pair.boot, PEER, 'takeover'),
     'killed': Fault(Pair.kill_agent, Pair.start, PEER, 'stalled'),
     'frozen': Fault(Pair.freeze, Pair.thaw, PEER, 'stalled'),
-    'heartbeats': Fault(lambda c, _: c.filter_between_nodes(HEARTBEATS), lambda c, _: c.filter_between_nodes(), STAY, None),
-    'deaf': Fault(lambda c, n: c.filter_between_nodes(HEARTBEATS, to=n), lambda c, _: c.filter_between_nodes(), STAY, None),
+    'heartbeats': Fault(
+        lambda c, _: c.filter_between_nodes(HEARTBEATS),
+        lambda c, _: c.filter_between_nodes(),
+        STAY,
+        None,
+    ),
+    'deaf': Fault(
+        lambda c, n: c.filter_between_nodes(HEARTBEATS, to=n),
+        lambda c, _: c.filter_between_nodes(),
+        STAY,
+        None,
+    ),
     'gateway': Fault(lambda c, _: c.cut('g'), lambda c, _: c.mend('g'), STAY, None),
-    'gateway-and-heartbeats': Fault(lambda c, _: (c.cut('g'), c.filter_between_nodes(HEARTBEATS)),
-                                    lambda c, _: (c.mend('g'), c.filter_between_nodes()), NOWHERE, None),
-    'gateway-and-power': Fault(lambda c, n: (c.cut('g'), c.power_off(n)), lambda c, n: (c.mend('g'), c.boot(n)), NOWHERE, None),
-    'stopped': Fault(Pair.leave, lambda c, n: c.cli(c.peer(n), 'server', 'start', n, '--wait'), PEER, 'left'),
-    'stopped-without-gateway': Fault(lambda c, n: (c.cut('g'), c.leave(n)),
-                                     lambda c, n: (c.cli(c.peer(n), 'server', 'start', n, '--wait'), c.mend('g')), PEER, 'left'),
+    'gateway-and-heartbeats': Fault(
+        lambda c, _: (c.cut('g'), c.filter_between_nodes(HEARTBEATS)),
+        lambda c, _: (c.mend('g'), c.filter_between_nodes()),
+        NOWHERE,
+        None,
+    ),
+    'gateway-and-power': Fault(
+        lambda c, n: (c.cut('g'), c.power_off(n)),
+        lambda c, n: (c.mend('g'), c.boot(n)),
+        NOWHERE,
+        None,
+    ),
+    'stopped': Fault(
+        Pair.leave, lambda c, n: c.cli(c.peer(n), 'server', 'start', n, '--wait'), PEER, 'left'
+    ),
+    'stopped-without-gateway': Fault(
+        lambda c, n: (c.cut('g'), c.leave(n)),
+        lambda c, n: (c.cli(c.peer(n), 'server', 'start', n, '--wait'), c.mend('g')),
+        PEER,
+        'left',
+    ),
     'one-boots': Fault(lambda c, n: (c.off(), c.boot(c.peer(n))), Pair.boot, PEER, 'alone'),
-    'both-boot': Fault(lambda c, _: (c.off(), c.boot('n1'), c.boot('n2')), lambda c, _: None, ANY, 'alone'),
-    'isolated': Fault(lambda c, _: c.filter_between_nodes(EVERYTHING), lambda c, _: c.filter_between_nodes(), BOTH, None),
+    'both-boot': Fault(
+        lambda c, _: (c.off(), c.boot('n1'), c.boot('n2')), lambda c, _: None, ANY, 'alone'
+    ),
+    'isolated': Fault(
+        lambda c, _: c.filter_between_nodes(EVERYTHING),
+        lambda c, _: c.filter_between_nodes(),
+        BOTH,
+        None,
+    ),
 }
 
 
@@ -142,7 +198,13 @@ def outage_limits(c):
     """Returns the longest permitted outage for each kind of fault, in ms."""
     result = c.budget()
     takeover = result['takeover']['worst_us'] / 1000
-    return {'takeover': takeover, 'stalled': takeover + 1000, 'alone': result['alone_us'] / 1000 + 1000, 'left': 500, None: 200}
+    return {
+        'takeover': takeover,
+        'stalled': takeover + 1000,
+        'alone': result['alone_us'] / 1000 + 1000,
+        'left': 500,
+        None: 200,
+    }
 
 
 def is_placed_as_expected(c, wanted, before, victim):
@@ -150,7 +212,10 @@ def is_placed_as_expected(c, wanted, before, victim):
     if wanted == STAY:
         return where == {g: [n] for g, n in before.items()}
     if wanted == PEER:
-        return all(n == [c.peer(victim)] or (n and victim in n and c.peer(victim) in n) for n in where.values())
+        return all(
+            n == [c.peer(victim)] or (n and victim in n and c.peer(victim) in n)
+            for n in where.values()
+        )
     if wanted == ANY:
         return all(len(n) == 1 for n in where.values())
     return all(len(n) == (2 if wanted == BOTH else 0) for n in where.values())
@@ -161,7 +226,9 @@ def expected_nodes_answer(c, w, wanted, before, victim):
     seen = w.answering_nodes(w.now() - 200000, w.now())
     if wanted in (NOWHERE, BOTH):
         return len(seen) == (0 if wanted == NOWHERE else 2)
-    return len(seen) == 1 and (wanted == ANY or seen == [before['web'] if wanted == STAY else c.peer(victim)])
+    return len(seen) == 1 and (
+        wanted == ANY or seen == [before['web'] if wanted == STAY else c.peer(victim)]
+    )
 
 
 def run_fault_case(c, name):
@@ -180,10 +247,16 @@ def run_fault_case(c, name):
     if fault.wanted == STAY:  # Observe for longer than a takeover would take.
         end = time.monotonic() + allowed['takeover'] / 1000 + 0.3
         while time.monotonic() < end:
-            check(is_placed_as_expected(c, STAY, before, victim), f'{name}: groups moved: {before}, {c.group_locations()}')
+            check(
+                is_placed_as_expected(c, STAY, before, victim),
+                f'{name}: groups moved: {before}, {c.group_locations()}',
+            )
             time.sleep(0.05)
-    c.wait(f'{name}: the groups: {fault.wanted}', lambda: is_placed_as_expected(c, fault.wanted, before, victim) and
-           expected_nodes_answer(c, w, fault.wanted, before, victim))
+    c.wait(
+        f'{name}: the groups: {fault.wanted}',
+        lambda: is_placed_as_expected(c, fault.wanted, before, victim)
+        and expected_nodes_answer(c, w, fault.wanted, before, victim),
+    )
     repaired_at = w.now()
     outage = w.outage_ms(since, repaired_at)
     overlap = 0 if fault.wanted == BOTH else w.overlap_ms(since, repaired_at)
@@ -202,9 +275,14 @@ def run_fault_case(c, name):
 def check_fault_case(c, name):
     outage, overlap, allowed = run_fault_case(c, name)
     lease = c.status('n1')['lease_us'] / 1000
-    check(overlap <= lease, f'{name}: two nodes answered for {overlap:.0f} ms, longer than a lease ({lease:.0f} ms)')
-    check(FAULTS[name.split(':')[0]].wanted == NOWHERE or outage <= allowed + SLACK_MS,
-          f'{name}: {outage:.0f} ms without service, {allowed:.0f} are allowed')
+    check(
+        overlap <= lease,
+        f'{name}: two nodes answered for {overlap:.0f} ms, longer than a lease ({lease:.0f} ms)',
+    )
+    check(
+        FAULTS[name.split(':')[0]].wanted == NOWHERE or outage <= allowed + SLACK_MS,
+        f'{name}: {outage:.0f} ms without service, {allowed:.0f} are allowed',
+    )
     return outage, overlap
 
 
@@ -262,7 +340,12 @@ def test_pair_simulation_predicts_failover(use_cluster):
     if c.wait('all to be well', c.whole)['web'] != 'n1':  # n1 started later than startup_wait
         c.cli('n1', 'group', 'move', 'web', 'n1', '--wait')
         c.wait('all to be well', c.whole)
-    for option, node, new_owner in (('--down', 'n1', 'n2'), ('--cut', 'n1', 'n2'), ('--cut', 'n1,n2', 'n1'), ('--leave', 'n1', 'n2')):
+    for option, node, new_owner in (
+        ('--down', 'n1', 'n2'),
+        ('--cut', 'n1', 'n2'),
+        ('--cut', 'n1,n2', 'n1'),
+        ('--leave', 'n1', 'n2'),
+    ):
         result = c.cli('n2', 'simulate', option, node, check=False).stdout
         row = next(line.split() for line in result.splitlines() if line.startswith('web '))
         check(row[1:3] == ['n1', new_owner], f'{option} {node}: {row}')
@@ -271,18 +354,26 @@ def test_pair_simulation_predicts_failover(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_pair_reports_unreachable_arbiter(use_cluster):
-    """The status, an event and `config check` report an unreachable arbiter and suggest a command.
-    """
+    """The status, an event and `config check` report an unreachable arbiter and suggest a command."""
     c = use_cluster(Pair().up())
     c.wait('all to be well', c.whole)
     c.cut('g')
     c.wait('an event', lambda: any(e['origin'] == 'n1' for e in c.events('n1', 'arbiter-silent')))
     result = c.cli('n1', 'status', check=False)
-    check(result.returncode == 3 and f'Test it: ping {GATEWAY}' in result.stdout, f'exit {result.returncode}: {result.stdout}')
-    checked = c.run_in('n1', os.path.join(BIN, 'holdfast'), 'config', 'check', f'{c.dir}/n1/conf').stderr
+    check(
+        result.returncode == 3 and f'Test it: ping {GATEWAY}' in result.stdout,
+        f'exit {result.returncode}: {result.stdout}',
+    )
+    checked = c.run_in(
+        'n1', os.path.join(BIN, 'holdfast'), 'config', 'check', f'{c.dir}/n1/conf'
+    ).stderr
     check(f'arbiter = "{GATEWAY}" does not answer this machine' in checked, checked)
     c.mend('g')
-    c.wait('the end of it', lambda: c.events('n1', 'arbiter-answers') and c.cli('n1', 'status', check=False).returncode == 0)
+    c.wait(
+        'the end of it',
+        lambda: c.events('n1', 'arbiter-answers')
+        and c.cli('n1', 'status', check=False).returncode == 0,
+    )
 
 
 def irregular_loss():
@@ -296,9 +387,11 @@ def irregular_loss():
 
 @pytest.mark.root
 @pytest.mark.slow
-@pytest.mark.parametrize('detection, drops', [('300ms', 'limit rate over 8/second burst 2 packets'),
-                                              ('1s', irregular_loss())],
-                         ids=['rate-limit', 'random-loss'])
+@pytest.mark.parametrize(
+    'detection, drops',
+    [('300ms', 'limit rate over 8/second burst 2 packets'), ('1s', irregular_loss())],
+    ids=['rate-limit', 'random-loss'],
+)
 def test_pair_tolerates_lossy_gateway(use_cluster, detection, drops):
     """The gateway answers a third of the pings. The status reports this, and the surviving node
     serves without interruption.
@@ -310,17 +403,31 @@ def test_pair_tolerates_lossy_gateway(use_cluster, detection, drops):
     c.extra = f'arbiter = "{GATEWAY}";'
     use_cluster(c.up())
     c.wait('all to be well', c.whole)
-    rules = ' '.join(f'ip saddr {c.address(n, 0)} icmp type echo-request {drops} drop;'
-                     for n in c.names)
-    c.run_in('g', 'nft',
-             f'table ip busy {{ chain input {{ type filter hook input priority 0; {rules} }}; }}')
+    rules = ' '.join(
+        f'ip saddr {c.address(n, 0)} icmp type echo-request {drops} drop;' for n in c.names
+    )
+    c.run_in(
+        'g',
+        'nft',
+        f'table ip busy {{ chain input {{ type filter hook input priority 0; {rules} }}; }}',
+    )
     # The check sends only a few pings, which may all be lost or mostly be answered, so retry it.
-    c.wait('config check to warn', lambda: f'arbiter = "{GATEWAY}" answers only' in c.run_in(
-        'n1', os.path.join(BIN, 'holdfast'), 'config', 'check', f'{c.dir}/n1/conf').stderr)
-    c.wait('the status to tell it', lambda: f'arbiter {GATEWAY} answers only' in c.cli('n2', 'status', check=False).stdout)
+    c.wait(
+        'config check to warn',
+        lambda: f'arbiter = "{GATEWAY}" answers only'
+        in c.run_in(
+            'n1', os.path.join(BIN, 'holdfast'), 'config', 'check', f'{c.dir}/n1/conf'
+        ).stderr,
+    )
+    c.wait(
+        'the status to tell it',
+        lambda: f'arbiter {GATEWAY} answers only' in c.cli('n2', 'status', check=False).stdout,
+    )
     w = c.watch_anew()
     c.power_off('n1')
-    c.wait('the other node to serve', lambda: w.answering_nodes(w.now() - 100000, w.now()) == ['n2'])
+    c.wait(
+        'the other node to serve', lambda: w.answering_nodes(w.now() - 100000, w.now()) == ['n2']
+    )
     since = w.now()
     time.sleep(4)  # several leases, any of which random loss could end
     outage = w.outage_ms(since, w.now())
@@ -332,6 +439,7 @@ class FreshMachines(Cluster):
     """Two newly installed machines, each with its own /etc, /var/lib, /run and host name. The
     client acts as the gateway.
     """
+
     NET = 0
     ADDRESS = '10.0.0.100'
 
@@ -340,18 +448,27 @@ class FreshMachines(Cluster):
         if name not in self.names:
             return
         root = f'{self.dir}/{name}.root'
-        shutil.copytree('/etc', f'{root}/etc', symlinks=True, ignore=lambda *_: ['holdfast', 'netns'])
+        shutil.copytree(
+            '/etc', f'{root}/etc', symlinks=True, ignore=lambda *_: ['holdfast', 'netns']
+        )
         for path in ('etc/holdfast', 'var', 'run'):
             os.makedirs(f'{root}/{path}')
         # The final sleep keeps the namespaces of the machine alive.
-        boot = (f'hostname {name}; mount --bind {root}/etc /etc; mount --bind {root}/var /var/lib; mount --bind {root}/run /run; '
-                'exec sleep infinity')
-        self.responders[name] = self.spawn(name, ['unshare', '-m', '-u', 'sh', '-c', boot], f'{name}.machine')
+        boot = (
+            f'hostname {name}; mount --bind {root}/etc /etc; mount --bind {root}/var /var/lib; '
+            f'mount --bind {root}/run /run; '
+            'exec sleep infinity'
+        )
+        self.responders[name] = self.spawn(
+            name, ['unshare', '-m', '-u', 'sh', '-c', boot], f'{name}.machine'
+        )
         command = pathlib.Path(f'/proc/{self.responders[name].pid}/comm')
         self.wait(f'the mounts of {name}', lambda: command.read_text(encoding='ascii') == 'sleep\n')
 
     def on(self, node, *args, check=True):
-        return sh('nsenter', '-t', str(self.responders[node].pid), '-m', '-u', '-n', *args, check=check)
+        return sh(
+            'nsenter', '-t', str(self.responders[node].pid), '-m', '-u', '-n', *args, check=check
+        )
 
     def has(self, node):
         return f' {self.ADDRESS}/' in self.on(node, 'ip', '-4', '-o', 'addr').stdout
@@ -376,32 +493,49 @@ def test_pair_setup_from_manual(use_cluster):
     with open(f'{c.dir}/n1.root/etc/holdfast/holdfast.conf', 'w', encoding='utf-8') as f:
         f.write(config)
     for step in ('holdfast keygen', 'holdfast config check'):
-        command = next(line for e in page for line in e.splitlines() if line.startswith(step)).split()
+        command = next(
+            line for e in page for line in e.splitlines() if line.startswith(step)
+        ).split()
         result = c.on('n1', os.path.join(BIN, command[0]), *command[1:])
-    check('does not answer' not in result.stderr and 'if an arbiter answers' in result.stdout, f'{result.stderr}{result.stdout}')
+    check(
+        'does not answer' not in result.stderr and 'if an arbiter answers' in result.stdout,
+        f'{result.stderr}{result.stdout}',
+    )
     for name in ('key', 'holdfast.conf'):
         shutil.copy2(f'{c.dir}/n1.root/etc/holdfast/{name}', f'{c.dir}/n2.root/etc/holdfast/{name}')
     for n in c.names:
-        c.agents[n] = c.spawn(n, ['nsenter', '-t', str(c.responders[n].pid), '-m', '-u', os.path.join(BIN, 'holdfastd')],
-                              f'{n}.log')
+        c.agents[n] = c.spawn(
+            n,
+            ['nsenter', '-t', str(c.responders[n].pid), '-m', '-u', os.path.join(BIN, 'holdfastd')],
+            f'{n}.log',
+        )
 
     def healthy(node):
-        return c.on(node, os.path.join(BIN, 'holdfast'), 'status', check=False).stdout.startswith('healthy: all groups are online')
+        return c.on(node, os.path.join(BIN, 'holdfast'), 'status', check=False).stdout.startswith(
+            'healthy: all groups are online'
+        )
+
     c.wait('both to be healthy', lambda: all(healthy(n) for n in c.names))
     owner = next(n for n in c.names if c.has(n))
     new_owner = next(n for n in c.names if n != owner)
     c.run_in('c', 'ping', '-c', '1', '-W', '5', c.ADDRESS)
     c.cut(owner)
     cut = time.monotonic()
-    c.wait('the other node to answer', lambda: c.has(new_owner) and
-           c.run_in('c', 'ping', '-c', '1', '-W', '1', c.ADDRESS, check=False).returncode == 0)
+    c.wait(
+        'the other node to answer',
+        lambda: c.has(new_owner)
+        and c.run_in('c', 'ping', '-c', '1', '-W', '1', c.ADDRESS, check=False).returncode == 0,
+    )
     outage = time.monotonic() - cut
     result = c.on(new_owner, os.path.join(BIN, 'holdfast'), 'explain', 'web').stdout
     check('failed over' in result or new_owner in result, result)
     c.mend(owner)
     c.wait('all to be well', lambda: all(healthy(n) for n in c.names))
     check(c.has(new_owner) and not c.has(owner), 'it must stay where it is')
-    report(f'{len(config.splitlines())} lines of configuration, a failover after {cut - start:.0f} s, in {outage:.1f} s')
+    report(
+        f'{len(config.splitlines())} lines of configuration, a failover after {cut - start:.0f} '
+        f's, in {outage:.1f} s'
+    )
 
 
 @pytest.mark.root
@@ -434,9 +568,15 @@ def test_pair_arbiter_replaced(use_cluster):
     c.power_off('n2')
     c.wait('n1 to serve both', lambda: c.group_locations() == {'web': ['n1'], 'db': ['n1']})
     r = apply('10.90.0.99')
-    check(r.returncode == 1 and 'no arbiter answers the pings of this node' in r.stderr, f'a wrong arbiter: {r}')
+    check(
+        r.returncode == 1 and 'no arbiter answers the pings of this node' in r.stderr,
+        f'a wrong arbiter: {r}',
+    )
     r = apply(other)
-    check(r.returncode == 1 and 'holdfast fence confirm n2' in r.stderr, f'n2 may go by the former one: {r}')
+    check(
+        r.returncode == 1 and 'holdfast fence confirm n2' in r.stderr,
+        f'n2 may go by the former one: {r}',
+    )
     check(c.group_locations() == {'web': ['n1'], 'db': ['n1']}, 'all goes on')
     sh('ip', '-n', c.ns('g'), 'addr', 'del', f'{GATEWAY}/24', 'dev', 'eth0')
     c.wait('n1 to stop', lambda: c.group_locations() == {'web': [], 'db': []})
@@ -445,7 +585,10 @@ def test_pair_arbiter_replaced(use_cluster):
     r = apply(other)
     check(r.returncode == 0, f'the way out: {r}')
     c.boot('n2')
-    c.wait('n2 to follow', lambda: (c.status('n2') or {}).get('config_hash') == c.status('n1')['config_hash'])
+    c.wait(
+        'n2 to follow',
+        lambda: (c.status('n2') or {}).get('config_hash') == c.status('n1')['config_hash'],
+    )
     c.wait_members('n1', ['n1', 'n2'])
 
 
@@ -458,6 +601,7 @@ def deliver_delayed_heartbeat(c):
 
     def is_resolving():
         return 'INCOMPLETE' in c.ip(owner, f'neigh show {c.address(new_owner, 0)}').stdout
+
     c.filter_between_nodes(HEARTBEATS)
     for node in c.names:
         c.wait_members(node, [node])
@@ -465,14 +609,20 @@ def deliver_delayed_heartbeat(c):
     c.filter_between_nodes()
     c.wait('a heartbeat to be queued', is_resolving)
     # Newer heartbeats normally follow within microseconds. Dropping them widens that window.
-    c.run_in(owner, 'nft', 'table inet mute { chain out { type filter hook output priority 0; '
-             'udp dport 7410 drop; }; }')
+    c.run_in(
+        owner,
+        'nft',
+        'table inet mute { chain out { type filter hook output priority 0; '
+        'udp dport 7410 drop; }; }',
+    )
     c.wait_owner([new_owner])
     c.mend(owner)
     c.wait('the queue to be sent', lambda: not is_resolving())
     time.sleep(SETTLE_TIME)
-    check(all(event['origin'] != new_owner for event in c.events(new_owner, 'group-offline')),
-          f'{new_owner} has stopped a group that ran nowhere else')
+    check(
+        all(event['origin'] != new_owner for event in c.events(new_owner, 'group-offline')),
+        f'{new_owner} has stopped a group that ran nowhere else',
+    )
 
 
 @pytest.mark.root
@@ -489,7 +639,9 @@ def test_random_faults_under_load(use_cluster, share):
     """RUNS random faults, or those that CASES names (such as frozen:n1), beside a busy loop."""
     seed = int(os.environ.get('SEED') or random.randrange(1 << 30))
     every = [f'{kind}:{node}' for kind in FAULTS for node in ('n1', 'n2')]
-    names = os.environ.get('CASES', '').split() or random.Random(seed).choices(every, k=int(os.environ.get('RUNS') or 200))
+    names = os.environ.get('CASES', '').split() or random.Random(seed).choices(
+        every, k=int(os.environ.get('RUNS') or 200)
+    )
     report(f'SEED={seed}')
     c = use_cluster(Pair().up())
     c.spawn_on_host([build_helper('load'), '1', '16', '86400'], 'load.log')

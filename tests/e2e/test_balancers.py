@@ -66,16 +66,24 @@ def site_roles(text):
 def run_documented_examples(w):
     """Runs each example of the TCF-worker documentation verbatim on the active site."""
     rig.lib.sh('ip', '-n', w.here.ns('n1'), 'addr', 'add', f'{document.ADDRESS}/32', 'dev', 'lo')
-    rig.lib.sh('ip', '-n', w.here.ns('c'), 'route', 'add', document.ADDRESS, 'via', w.here.address('n1', 0))
+    rig.lib.sh(
+        'ip', '-n', w.here.ns('c'), 'route', 'add', document.ADDRESS, 'via', w.here.address('n1', 0)
+    )
     with rig.ApiServer(w.here, 'n1', 8080, anonymous_role='admin'):
         for command, text, status in document.EXAMPLES:
             # Names and IDs differ from the example, and a site may still be stopping, so compare
             # only the roles and retry.
             if text[0] == '[':
-                w.here.wait(f'{command} to say what the document says', lambda c=command, t=text: site_roles(document.run_curl(c)[0]) == site_roles(t))
+                w.here.wait(
+                    f'{command} to say what the document says',
+                    lambda c=command, t=text: site_roles(document.run_curl(c)[0]) == site_roles(t),
+                )
                 continue
             reply_body, got = document.run_curl(command)
-            check((reply_body, got) == (text, status), f'{command}: {reply_body} {got}, not {text} {status}')
+            check(
+                (reply_body, got) == (text, status),
+                f'{command}: {reply_body} {got}, not {text} {status}',
+            )
 
 
 def test_is_active_follows_site_role(use_cluster):
@@ -97,7 +105,10 @@ def test_is_active_follows_site_role(use_cluster):
     took = time.monotonic() - begin
     w.wait_is_active(n1=418, n2=418, m1=200, m2=200)
     check(w.ask('m1', 'promote', 'POST', 'user') == ('active', 200), 'it was active already')
-    w.here.wait('the other one to have finished', lambda: site_roles(w.ask('m1', 'clusters')[0]) == ['active', 'passive'])
+    w.here.wait(
+        'the other one to have finished',
+        lambda: site_roles(w.ask('m1', 'clusters')[0]) == ['active', 'passive'],
+    )
     check(w.ask('m1', 'demote', 'POST', 'user') == ('passive', 200), 'not demoted')
     w.wait_is_active(n1=200, n2=200, m1=418, m2=418)
 
@@ -106,7 +117,10 @@ def test_is_active_follows_site_role(use_cluster):
     w.here.signal('n1', signal.SIGCONT, tree=False)
     w.wait_is_active(n1=200, n2=200, m1=418, m2=418)
     w.freeze_etcd(['here', 'third'])
-    w.here.wait('the site to go on without etcd', lambda: 'without etcd' in w.here.cli('n1', 'status', check=False).stdout)
+    w.here.wait(
+        'the site to go on without etcd',
+        lambda: 'without etcd' in w.here.cli('n1', 'status', check=False).stdout,
+    )
     w.wait_is_active(n1=200, n2=200, m1=418, m2=418)
     w.freeze_etcd(['here', 'third'], False)
     w.wait_is_active(n1=200, n2=200, m1=418, m2=418)
@@ -159,12 +173,35 @@ def test_haproxy_routes_to_active_site(use_cluster):
         for n in c.names:
             c.spawn(n, ['python3', '-c', SERVICE, n[0]], f'{n}.http')
     with open(f'{w.dir}/haproxy.cfg', 'w', encoding='ascii') as f:
-        f.write(BALANCER.format(port=rig.PORT, here=w.here.vip, there=w.there.vip, here_gateway=w.gateways['n2'].address,
-                                there_gateway=w.gateways['m2'].address))
-    w.here.spawn('c', [test_site_failover.find_test_tool('haproxy'), '-db', '-f', f'{w.dir}/haproxy.cfg'], 'haproxy.log')
+        f.write(
+            BALANCER.format(
+                port=rig.PORT,
+                here=w.here.vip,
+                there=w.there.vip,
+                here_gateway=w.gateways['n2'].address,
+                there_gateway=w.gateways['m2'].address,
+            )
+        )
+    w.here.spawn(
+        'c',
+        [test_site_failover.find_test_tool('haproxy'), '-db', '-f', f'{w.dir}/haproxy.cfg'],
+        'haproxy.log',
+    )
 
     def served():
-        return w.here.run_in('c', 'curl', '-s', '-m', '2', '-o', '-', '-w', '%{http_code}', 'http://127.0.0.1:8000/', check=False).stdout[-4:]
+        return w.here.run_in(
+            'c',
+            'curl',
+            '-s',
+            '-m',
+            '2',
+            '-o',
+            '-',
+            '-w',
+            '%{http_code}',
+            'http://127.0.0.1:8000/',
+            check=False,
+        ).stdout[-4:]
 
     w.here.wait('nobody to be served while no site is active', lambda: served().endswith('503'))
     times = []
@@ -175,11 +212,15 @@ def test_haproxy_routes_to_active_site(use_cluster):
         times.append(time.monotonic() - begin)
     w.freeze_etcd(['here', 'third'])
     w.cut('here')
-    w.here.wait('nobody to be served without etcd and the other site', lambda: served().endswith('503'))
+    w.here.wait(
+        'nobody to be served without etcd and the other site', lambda: served().endswith('503')
+    )
     w.cut('here', False)
     w.freeze_etcd(['here', 'third'], False)
     w.here.wait('clients to reach it again', lambda: served() == 'n200')
-    w.here.wait('explain to name the promotion', lambda: 'this site became the active one' in
-                w.here.cli('n1', 'explain', 'web').stdout)
+    w.here.wait(
+        'explain to name the promotion',
+        lambda: 'this site became the active one' in w.here.cli('n1', 'explain', 'web').stdout,
+    )
     w.check_single_active()
     report(f'clients follow a switch within {max(times[1:]):.1f} s')

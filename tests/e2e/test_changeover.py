@@ -16,7 +16,19 @@ import time
 import pytest
 
 import loop_device
-from lib import BIN, PORT, TOP, VIP, Failure, Skipped, build_helper, check, require_dependency, report, sh
+from lib import (
+    BIN,
+    PORT,
+    TOP,
+    VIP,
+    Failure,
+    Skipped,
+    build_helper,
+    check,
+    require_dependency,
+    report,
+    sh,
+)
 from test_network_managers import NetworkManagerCluster
 
 pytestmark = [pytest.mark.root, pytest.mark.slow]
@@ -102,6 +114,7 @@ CIB = """<cib crm_feature_set="3.0.14" validate-with="pacemaker-3.0" epoch="5" n
 
 class Old(NetworkManagerCluster):
     """A keepalived pair and the Holdfast cluster imported from it. A thread emulates systemd."""
+
     PRIORITIES = {'n1': '200', 'n2': '100'}
 
     def __init__(self):
@@ -113,7 +126,9 @@ class Old(NetworkManagerCluster):
         return f'{self.dir}/{node}/unit'
 
     def own_mounts(self, node):
-        return f'mount -t overlay -o lowerdir={self.unit_directory(node)}/usr:/usr none /usr || exit;'
+        return (
+            f'mount -t overlay -o lowerdir={self.unit_directory(node)}/usr:/usr none /usr || exit;'
+        )
 
     def set_up(self):
         shutil.copytree(f'{TOP}/tools/import/scripts', f'{self.dir}/scripts')
@@ -124,18 +139,28 @@ class Old(NetworkManagerCluster):
             with open(f'{self.unit_directory(node)}/usr/bin/systemctl', 'w', encoding='ascii') as f:
                 f.write(SYSTEMCTL.replace('HERE', self.unit_directory(node)))
             os.chmod(f'{self.unit_directory(node)}/usr/bin/systemctl', 0o755)
-            text = VRRP.replace('NODE', node).replace('PRIORITY', self.PRIORITIES[node]).replace('ADDRESS', VIP)
+            text = (
+                VRRP.replace('NODE', node)
+                .replace('PRIORITY', self.PRIORITIES[node])
+                .replace('ADDRESS', VIP)
+            )
             text = text.replace('OWN', self.address(node, 0)).replace('PEER', self.address(peer, 0))
             self.write('keepalived.conf', text, node)
-            shutil.copy(f'{self.here(node)}/run/keepalived.conf', f'{self.unit_directory(node)}/etc')
+            shutil.copy(
+                f'{self.here(node)}/run/keepalived.conf', f'{self.unit_directory(node)}/etc'
+            )
             self.start_unit(node)
             self.start_responder(node)
         threading.Thread(target=self.serve_systemctl, daemon=True).start()
-        self.wait('keepalived', lambda: VIP in self.addresses('n1') and VIP not in self.addresses('n2'))
+        self.wait(
+            'keepalived', lambda: VIP in self.addresses('n1') and VIP not in self.addresses('n2')
+        )
 
     def imported(self):
         files = [f'{self.unit_directory(node)}/etc/keepalived.conf' for node in self.names]
-        return sh(f'{BIN}/holdfast', 'import', '--stopped', *files, check=False).stdout.replace('192.0.2.254', '10.90.0.254')
+        return sh(f'{BIN}/holdfast', 'import', '--stopped', *files, check=False).stdout.replace(
+            '192.0.2.254', '10.90.0.254'
+        )
 
     def install_holdfast(self):
         """Imports and completes the configuration and starts Holdfast on all nodes, as the manual
@@ -144,15 +169,20 @@ class Old(NetworkManagerCluster):
         text = self.imported()
         sh(f'{BIN}/holdfast', 'keygen', f'{self.dir}/key')
         for node in self.names:
-            self.write_config(node, f"""{text}
+            self.write_config(
+                node,
+                f"""{text}
 agent = {{ key_file = "{self.dir}/key"; state_directory = "{self.dir}/{node}/state"; run_directory = "{self.dir}/{node}/run";
-  socket = "{self.socket(node)}"; script_directory = "{self.dir}/scripts"; }};""")
+  socket = "{self.socket(node)}"; script_directory = "{self.dir}/scripts"; }};""",
+            )
             self.start(node)
         for node in self.names:
             self.wait_members(node, self.names)
 
     def start_unit(self, node):
-        self.unit[node] = self.daemon('keepalived', '-P', '-n', '-l', '-D', '-f', '/run/keepalived.conf', node=node)
+        self.unit[node] = self.daemon(
+            'keepalived', '-P', '-n', '-l', '-D', '-f', '/run/keepalived.conf', node=node
+        )
         open(f'{self.unit_directory(node)}/active', 'w', encoding='ascii').close()
 
     def serve_systemctl(self):
@@ -186,14 +216,32 @@ agent = {{ key_file = "{self.dir}/key"; state_directory = "{self.dir}/{node}/sta
         super().close()
 
     def active(self):
-        return [node for node in self.names if os.path.exists(f'{self.unit_directory(node)}/active')]
+        return [
+            node for node in self.names if os.path.exists(f'{self.unit_directory(node)}/active')
+        ]
 
     def begin(self, node, *options):
         """Starts a holdfast command as root on a node."""
-        mounts = (f'mount --bind {self.unit_directory(node)}/etc /etc/keepalived && hostname {node} && '
-                  f'mount --bind {self.unit_directory(node)}/usr/bin/systemctl /usr/bin/systemctl && exec "$@"')
-        return self.spawn(node, self.inside('sh', '-c', mounts, 'sh', f'{BIN}/holdfast', '--socket', self.socket(node), *options, node=node),
-                          f'{node}.changeover')
+        mounts = (
+            f'mount --bind {self.unit_directory(node)}/etc /etc/keepalived && hostname {node} && '
+            f'mount --bind {self.unit_directory(node)}/usr/bin/systemctl /usr/bin/systemctl && '
+            'exec "$@"'
+        )
+        return self.spawn(
+            node,
+            self.inside(
+                'sh',
+                '-c',
+                mounts,
+                'sh',
+                f'{BIN}/holdfast',
+                '--socket',
+                self.socket(node),
+                *options,
+                node=node,
+            ),
+            f'{node}.changeover',
+        )
 
     def change(self, *options, kill_when=None):
         """Runs the cutover and returns its JSON output. If `kill_when` is given, a first run is
@@ -221,6 +269,7 @@ class OldPacemaker(Old):
     The group has an address, a file system, an OCF resource, and a systemd unit that answers the
     client. units.c emulates systemd.
     """
+
     DISK = '/var/lib/web'
 
     def __init__(self):
@@ -242,45 +291,113 @@ class OldPacemaker(Old):
 
     def prepare(self, node):
         self.put(node, 'etc/corosync/corosync.conf', COROSYNC)
-        self.put(node, 'lib/pacemaker/cib/cib.xml', CIB.replace('ADDRESS', VIP).replace('DEVICE', self.loop))
-        for directory in ('usr', 'lib/web', 'etc/corosync/uidgid.d', 'run/resource-agents', 'lib/corosync', *(f'lib/pacemaker/{d}' for d in ('cores', 'blackbox', 'pengine'))):
+        self.put(
+            node,
+            'lib/pacemaker/cib/cib.xml',
+            CIB.replace('ADDRESS', VIP).replace('DEVICE', self.loop),
+        )
+        for directory in (
+            'usr',
+            'lib/web',
+            'etc/corosync/uidgid.d',
+            'run/resource-agents',
+            'lib/corosync',
+            *(f'lib/pacemaker/{d}' for d in ('cores', 'blackbox', 'pengine')),
+        ):
             os.makedirs(f'{self.here(node)}/{directory}', exist_ok=True)
-        for name, line in (('passwd', 'hacluster:x:990:990::/:/bin/false\n'), ('group', 'haclient:x:990:\n')):
+        for name, line in (
+            ('passwd', 'hacluster:x:990:990::/:/bin/false\n'),
+            ('group', 'haclient:x:990:\n'),
+        ):
             with open(f'/etc/{name}', encoding='utf-8') as f:
                 text = f.read()
-            self.put(node, f'etc/{name}', text if line.partition(':')[0] + ':' in text else text + line)
-        self.spawn(node, ['unshare', '-m', '-u', 'sh', '-c', HOLDER.replace('NODE', node).replace('HERE', self.here(node))], f'{node}.holder')
+            self.put(
+                node, f'etc/{name}', text if line.partition(':')[0] + ':' in text else text + line
+            )
+        self.spawn(
+            node,
+            [
+                'unshare',
+                '-m',
+                '-u',
+                'sh',
+                '-c',
+                HOLDER.replace('NODE', node).replace('HERE', self.here(node)),
+            ],
+            f'{node}.holder',
+        )
         self.wait('its mounts', lambda: os.path.exists(f'{self.here(node)}/holder'))
 
     def set_up(self):
         self.make_net()
-        self.env.update(PCMK_logfacility='none', PCMK_logfile='none', SYSTEMCTL_FORCE_BUS='1')  # units.c has no private socket
+        self.env.update(
+            PCMK_logfacility='none', PCMK_logfile='none', SYSTEMCTL_FORCE_BUS='1'
+        )  # units.c has no private socket
         sh('truncate', '-s', '16M', f'{self.dir}/disk')
         sh('mkfs.ext4', '-q', '-F', f'{self.dir}/disk')
         self.loop = loop_device.attach(f'{self.dir}/disk')
         units = build_helper('units', '-lsystemd', '-lbpf')
         for node in self.names:
             self.prepare(node)
-            self.spawn_on_host(self.enter(node, units, '/run/dbus/system_bus_socket', '-', '/sys/fs/bpf', '/run/systemd', self.probe, 'respond', node,
-                                       str(PORT)), f'{node}.units')
-            self.wait('its socket', lambda n=node: os.path.exists(f'{self.here(n)}/run/dbus/system_bus_socket'))
+            self.spawn_on_host(
+                self.enter(
+                    node,
+                    units,
+                    '/run/dbus/system_bus_socket',
+                    '-',
+                    '/sys/fs/bpf',
+                    '/run/systemd',
+                    self.probe,
+                    'respond',
+                    node,
+                    str(PORT),
+                ),
+                f'{node}.units',
+            )
+            self.wait(
+                'its socket',
+                lambda n=node: os.path.exists(f'{self.here(n)}/run/dbus/system_bus_socket'),
+            )
             self.spawn_on_host(self.enter(node, 'corosync', '-f'), f'{node}.corosync')
         try:
             for node in self.names:
-                self.wait('Corosync', lambda n=node: self.ask(n, 'corosync-cfgtool', '-s').returncode == 0, 20)
+                self.wait(
+                    'Corosync',
+                    lambda n=node: self.ask(n, 'corosync-cfgtool', '-s').returncode == 0,
+                    20,
+                )
                 self.spawn_on_host(self.enter(node, 'pacemakerd', '-f'), f'{node}.pacemaker')
-            self.wait('Pacemaker', lambda: self.ask('n1', 'crm_resource', '--list').stdout.count('Started') == 4)
+            self.wait(
+                'Pacemaker',
+                lambda: self.ask('n1', 'crm_resource', '--list').stdout.count('Started') == 4,
+            )
         except Failure as error:
             raise Skipped(f'Pacemaker does not start here: {error}') from None
         threading.Thread(target=self.watch_for_duplicates, daemon=True).start()
 
     def start(self, node, programs=None):
         mount = f'mount -t cgroup2 -o {self.cgroups()[1]} cgroup2 /sys/fs/cgroup; exec "$@"'
-        self.agents[node] = self.spawn_on_host(self.enter(node, 'sh', '-c', mount, 'sh', f'{BIN}/holdfastd', '--config', f'{self.dir}/{node}/conf',
-                                                       '--node', node), f'{node}.log')
+        self.agents[node] = self.spawn_on_host(
+            self.enter(
+                node,
+                'sh',
+                '-c',
+                mount,
+                'sh',
+                f'{BIN}/holdfastd',
+                '--config',
+                f'{self.dir}/{node}/conf',
+                '--node',
+                node,
+            ),
+            f'{node}.log',
+        )
 
     def begin(self, node, *options):
-        return self.spawn_on_host(self.enter(node, f'{BIN}/holdfast', '--socket', self.socket(node), *options), f'{node}.changeover')
+        return self.spawn_on_host(
+            self.enter(node, f'{BIN}/holdfast', '--socket', self.socket(node), *options),
+            f'{node}.changeover',
+        )
 
     def imported(self):
         """Returns the imported configuration. It accepts the risk of split brain, because there is
@@ -290,13 +407,17 @@ class OldPacemaker(Old):
         with open(f'{self.dir}/new.conf', encoding='utf-8') as f:
             text = re.sub(r'(?ms)^(agent|quorum_disk) = {.*?^};', '', f.read())
         text = text.replace('cluster = {', 'cluster = {\n\tarbiter = [ "10.90.0.254" ];')
-        return text.replace('autostart = false;', 'autostart = false; accept_split_brain_risk = true;')
+        return text.replace(
+            'autostart = false;', 'autostart = false; accept_split_brain_risk = true;'
+        )
 
     def mounted(self):
         """Returns the nodes on which the disk is mounted."""
         found = []
         for node in self.names:
-            with open(f'{self.here(node)}/holder', encoding='ascii') as f, open(f'/proc/{f.read().strip()}/mounts', encoding='utf-8') as mounts:
+            with open(f'{self.here(node)}/holder', encoding='ascii') as f, open(
+                f'/proc/{f.read().strip()}/mounts', encoding='utf-8'
+            ) as mounts:
                 found += [node] if f' {self.DISK} ' in mounts.read() else []
         return found
 
@@ -306,7 +427,11 @@ class OldPacemaker(Old):
         for node in self.names:
             with open(f'{self.dir}/{node}.units', encoding='utf-8') as f:
                 output[node] = f.read().split()
-        return {node: words.count('started') for node, words in output.items() if words[-1:] == ['started']}
+        return {
+            node: words.count('started')
+            for node, words in output.items()
+            if words[-1:] == ['started']
+        }
 
     def watch_for_duplicates(self):
         """Records when the disk or the unit is active on two nodes.
@@ -315,7 +440,11 @@ class OldPacemaker(Old):
         """
         while not self.ended:
             with contextlib.suppress(OSError):  # the cluster may be in the middle of its teardown
-                self.duplicates += [sample.__name__ for sample in (self.mounted, self.served) if len(sample()) > 1 and len(sample()) > 1]
+                self.duplicates += [
+                    sample.__name__
+                    for sample in (self.mounted, self.served)
+                    if len(sample()) > 1 and len(sample()) > 1
+                ]
             time.sleep(0.01)
 
     def close(self):
@@ -325,8 +454,16 @@ class OldPacemaker(Old):
 
     def owners(self):
         """Returns the nodes that run the group, and checks that all its resources agree."""
-        found = [node for node in self.names if os.path.exists(f'{self.here(node)}/run/resource-agents/Dummy-app.state')]
-        check(found == self.mounted() == list(self.served()), f'the program runs on {found}, the disk is on {self.mounted()}, the unit on {self.served()}')
+        found = [
+            node
+            for node in self.names
+            if os.path.exists(f'{self.here(node)}/run/resource-agents/Dummy-app.state')
+        ]
+        check(
+            found == self.mounted() == list(self.served()),
+            f'the program runs on {found}, the disk is on {self.mounted()}, the unit on '
+            f'{self.served()}',
+        )
         return found
 
 
@@ -334,18 +471,34 @@ def follow(c, owner):
     """Checks that `holdfast beside` reports Pacemaker's actions, their reasons, and the actions
     that Holdfast would have taken.
     """
+
     def result():
         with open(f'{c.dir}/n1.beside', encoding='utf-8') as f:
             return f.read()
+
     observer = c.spawn_on_host(c.enter('n1', f'{BIN}/holdfast', 'beside'), 'n1.beside')
-    c.wait('it to see the group', lambda: f'group web: {owner} has it' in result() and re.search(f'{VIP}: .* has it', result()))
+    c.wait(
+        'it to see the group',
+        lambda: f'group web: {owner} has it' in result()
+        and re.search(f'{VIP}: .* has it', result()),
+    )
     c.ask('n1', 'crm_standby', '-N', owner, '-v', 'on')
-    c.wait('it to see the failover', lambda: re.search(f'group web: moved from {owner} to .* Reason: {owner} is on standby', result()) and
-           f'{VIP}: moved from ' in result())
+    c.wait(
+        'it to see the failover',
+        lambda: re.search(
+            f'group web: moved from {owner} to .* Reason: {owner} is on standby', result()
+        )
+        and f'{VIP}: moved from ' in result(),
+    )
     c.ask('n1', 'crm_standby', '-N', owner, '-D')
     observer.send_signal(signal.SIGINT)
     check(observer.wait(60) == 1, 'the exit status is not 1')
-    check(re.search(r'group web: it would run on n\d after .* and the time that its programs take', result()), f'it tells {result()}')
+    check(
+        re.search(
+            r'group web: it would run on n\d after .* and the time that its programs take', result()
+        ),
+        f'it tells {result()}',
+    )
 
 
 @pytest.mark.serial
@@ -359,17 +512,30 @@ def test_cutover_from_keepalived(use_cluster):
     since, outages = watch.now(), []
     c.install_holdfast()
     with open(f'{c.dir}/n1.keepalived', encoding='utf-8') as f:
-        check(f.read().count('Entering MASTER') == 1 and c.active() == c.names, 'keepalived has lost its address to Holdfast')
+        check(
+            f.read().count('Entering MASTER') == 1 and c.active() == c.names,
+            'keepalived has lost its address to Holdfast',
+        )
     for options, moment, active, by in (
-            ((), lambda: c.active() == ['n1'], [], 'holdfast'),
-            (('--back',), lambda: c.active() == ['n1'], c.names, 'old')):
+        ((), lambda: c.active() == ['n1'], [], 'holdfast'),
+        (('--back',), lambda: c.active() == ['n1'], c.names, 'old'),
+    ):
         outages.append(watch.outage_ms(since, watch.now()))
         since = watch.now()
         result = c.change(*options, kill_when=moment)
-        check(result['done'] and result['groups'] == [{'group': 'web', 'by': by, 'node': 'n1'}], f'it tells {result}')
+        check(
+            result['done'] and result['groups'] == [{'group': 'web', 'by': by, 'node': 'n1'}],
+            f'it tells {result}',
+        )
         check(c.active() == active, f'keepalived runs on {c.active()}')
-        check(result['addresses'][0]['measured'] and not result['addresses'][0]['two'], f'it tells {result}')
-        check(bool(c.group('n2', 'web')['current']) == (by == 'holdfast'), 'Holdfast has the group' if by == 'old' else 'Holdfast has no group')
+        check(
+            result['addresses'][0]['measured'] and not result['addresses'][0]['two'],
+            f'it tells {result}',
+        )
+        check(
+            bool(c.group('n2', 'web')['current']) == (by == 'holdfast'),
+            'Holdfast has the group' if by == 'old' else 'Holdfast has no group',
+        )
     # Holdfast no longer manages the address, so stopping it must not remove the address.
     c.signal('n1', signal.SIGTERM)
     c.agents['n1'].wait(20)
@@ -377,8 +543,15 @@ def test_cutover_from_keepalived(use_cluster):
     c.wait_members('n1', c.names)
     outages.append(watch.outage_ms(since, watch.now()))
     check(max(outages) <= MAX_OUTAGE_MS, f'without service for {outages} ms')
-    check(not watch.overlap_ms(0, watch.now()), f'two had the address for {watch.overlap_ms(0, watch.now())} ms')
-    report('without service: beside keepalived {:.0f} ms, to Holdfast {:.0f} ms, back {:.0f} ms'.format(*outages))
+    check(
+        not watch.overlap_ms(0, watch.now()),
+        f'two had the address for {watch.overlap_ms(0, watch.now())} ms',
+    )
+    report(
+        'without service: beside keepalived {:.0f} ms, to Holdfast {:.0f} ms, back {:.0f} ms'.format(
+            *outages
+        )
+    )
 
 
 @pytest.mark.serial
@@ -399,9 +572,19 @@ def test_cutover_from_pacemaker(use_cluster):
     state = os.stat(f'{c.here(owner[0])}/run/resource-agents/Dummy-app.state').st_ctime_ns
     unit = c.served()
     result = c.change()
-    check(result['done'] and result['groups'] == [{'group': 'web', 'by': 'holdfast', 'node': owner[0]}], f'it tells {result}')
-    check(c.owners() == owner and c.served() == unit, f'the unit has started anew: {c.served()}, before {unit}')
-    check(os.stat(f'{c.here(owner[0])}/run/resource-agents/Dummy-app.state').st_ctime_ns == state, 'the program has started anew')
+    check(
+        result['done']
+        and result['groups'] == [{'group': 'web', 'by': 'holdfast', 'node': owner[0]}],
+        f'it tells {result}',
+    )
+    check(
+        c.owners() == owner and c.served() == unit,
+        f'the unit has started anew: {c.served()}, before {unit}',
+    )
+    check(
+        os.stat(f'{c.here(owner[0])}/run/resource-agents/Dummy-app.state').st_ctime_ns == state,
+        'the program has started anew',
+    )
     outages.append(watch.outage_ms(since, watch.now()))
     since = watch.now()
     c.cli('n1', 'group', 'move', 'web', '--wait')
@@ -410,22 +593,37 @@ def test_cutover_from_pacemaker(use_cluster):
     since = watch.now()
     result = c.change('--back', kill_when=lambda: not c.group('n1', 'web')['current'])
     check(result['done'] and result['groups'][0]['by'] == 'old', f'it tells {result}')
-    check(len(c.owners()) == 1 and not c.group('n1', 'web')['current'], f'the program runs on {c.owners()}')
+    check(
+        len(c.owners()) == 1 and not c.group('n1', 'web')['current'],
+        f'the program runs on {c.owners()}',
+    )
     outages.append(watch.outage_ms(since, watch.now()))
     # Without assistance, Pacemaker needs 5 s for the rollback.
-    check(outages[0] <= MAX_OUTAGE_MS and outages[1] <= 4 * MAX_OUTAGE_MS, f'without service for {outages} ms')
+    check(
+        outages[0] <= MAX_OUTAGE_MS and outages[1] <= 4 * MAX_OUTAGE_MS,
+        f'without service for {outages} ms',
+    )
     # Pacemaker's agents are scripts that slow down under load, so only the best of several attempts
     # must meet the limit.
     for _ in range(TRIES):
         if outages[1] > MAX_OUTAGE_MS:
             check(c.change()['done'], 'Holdfast does not take it again')
             since = watch.now()
-            check(c.change('--back')['done'] and len(c.owners()) == 1, f'the program runs on {c.owners()}')
+            check(
+                c.change('--back')['done'] and len(c.owners()) == 1,
+                f'the program runs on {c.owners()}',
+            )
             outages[1] = watch.outage_ms(since, watch.now())
     check(outages[1] <= MAX_OUTAGE_MS, f'back: without service for {outages[1]} ms')
     # Pacemaker must not have taken the group back as the result of a failed monitor.
     seen = c.ask('n1', 'crm_mon', '-1').stdout
     check('Failed' not in seen, f'Pacemaker took the way back for a failure: {seen}')
-    check(not watch.overlap_ms(0, watch.now()), f'two had the address for {watch.overlap_ms(0, watch.now())} ms')
+    check(
+        not watch.overlap_ms(0, watch.now()),
+        f'two had the address for {watch.overlap_ms(0, watch.now())} ms',
+    )
     check(not c.duplicates, f'two had the disk or the unit: {c.duplicates[:3]}')
-    report(f'without service: to Holdfast {outages[0]:.0f} ms, moved by it {moved:.0f} ms, back {outages[1]:.0f} ms')
+    report(
+        f'without service: to Holdfast {outages[0]:.0f} ms, moved by it {moved:.0f} ms, back '
+        f'{outages[1]:.0f} ms'
+    )

@@ -49,7 +49,9 @@ def read_or_empty(path):
 
 def is_process_alive(pid):
     """Returns whether a process is alive. `pid` is the text of a pid file."""
-    state = read_or_empty(f'/proc/{pid.strip()}/stat').rpartition(')')[2].split() if pid.strip() else []
+    state = (
+        read_or_empty(f'/proc/{pid.strip()}/stat').rpartition(')')[2].split() if pid.strip() else []
+    )
     return bool(state) and state[0] not in 'ZX'
 
 
@@ -58,7 +60,9 @@ def clone_resource(c, name='db', extra=''):
     with open(path, 'w', encoding='ascii') as f:
         f.write(DAEMON.replace('DIR', c.dir))
     os.chmod(path, 0o755)
-    verbs = ' '.join(f'{v} = [ "{path}", "{name}", "{v}" ];' for v in ('start', 'stop', 'promote', 'demote'))
+    verbs = ' '.join(
+        f'{v} = [ "{path}", "{name}", "{v}" ];' for v in ('start', 'stop', 'promote', 'demote')
+    )
     return f'{{ type = "exec"; name = "{name}"; everywhere = true; {verbs} {extra} }}'
 
 
@@ -73,29 +77,44 @@ def promoted_nodes(c, name='db'):
 
 
 def check_single_promoted(c):
-    check(not c.double_starts(), f'two were promoted: {[read_or_empty(f"{c.dir}/{d}") for d in c.double_starts()]}')
+    check(
+        not c.double_starts(),
+        f'two were promoted: {[read_or_empty(f"{c.dir}/{d}") for d in c.double_starts()]}',
+    )
 
 
 def standby_nodes(c, node):
-    return sorted((c.status(node) or {'resources': [{'standby': None}]})['resources'][0]['standby'] or [])
+    return sorted(
+        (c.status(node) or {'resources': [{'standby': None}]})['resources'][0]['standby'] or []
+    )
 
 
 def clone_group_resources(c, depends='db'):
-    return [clone_resource(c), f'{{ type = "fip"; name = "ip"; address = "{VIP}/24"; depends = "{depends}"; }}']
+    return [
+        clone_resource(c),
+        f'{{ type = "fip"; name = "ip"; address = "{VIP}/24"; depends = "{depends}"; }}',
+    ]
 
 
 def test_promotable_clone_lifecycle(use_cluster):
     """One instance runs on each node and one is promoted, across failures, commands, a
     configuration change and killed daemons.
     """
-    c = use_cluster(ServiceCluster(lambda c: [group_config('app', clone_group_resources(c), extra='failback = "manual";')]))
+    c = use_cluster(
+        ServiceCluster(
+            lambda c: [group_config('app', clone_group_resources(c), extra='failback = "manual";')]
+        )
+    )
     c.up()
     c.ready('app')
     c.wait('all to run it', lambda: len(running_instances(c)) == 3)
     check(promoted_nodes(c) == ['n1'], promoted_nodes(c))
     c.wait('the others to be told', lambda: standby_nodes(c, 'n1') == ['n2', 'n3'])
     c.cli('n3', 'group', 'move', 'app', 'n2', '--wait')
-    check(promoted_nodes(c) == ['n2'] and len(running_instances(c)) == 3, f'{promoted_nodes(c)}, {running_instances(c)}')
+    check(
+        promoted_nodes(c) == ['n2'] and len(running_instances(c)) == 3,
+        f'{promoted_nodes(c)}, {running_instances(c)}',
+    )
     # A failed standby is restarted in place, and the group does not move.
     first = running_instances(c)
     os.kill(first['n3'], signal.SIGKILL)
@@ -104,14 +123,21 @@ def test_promotable_clone_lifecycle(use_cluster):
     check(promoted_nodes(c) == ['n2'], 'the group stays')
     # A failed promoted instance is restarted and promoted again on the same node.
     os.kill(first['n2'], signal.SIGKILL)
-    c.wait('it to be promoted again', lambda: running_instances(c).get('n2', first['n2']) != first['n2'] and promoted_nodes(c) == ['n2'])
+    c.wait(
+        'it to be promoted again',
+        lambda: running_instances(c).get('n2', first['n2']) != first['n2']
+        and promoted_nodes(c) == ['n2'],
+    )
     for n in ('n2', 'n3'):
         c.wait_group(n, 'app', current=['n2'])
     # An instance that cannot be demoted is stopped and restarted as a standby.
     c.order('db', 'demote', 'n2')
     before = running_instances(c)
     c.cli('n3', 'group', 'move', 'app', 'n1', '--wait')
-    c.wait('a new one to stand by', lambda: running_instances(c).get('n2', before['n2']) != before['n2'])
+    c.wait(
+        'a new one to stand by',
+        lambda: running_instances(c).get('n2', before['n2']) != before['n2'],
+    )
     check(promoted_nodes(c) == ['n1'], promoted_nodes(c))
     c.repair('db', 'demote', 'n2')
     c.wait('both standbys to be recorded', lambda: standby_nodes(c, 'n1') == ['n2', 'n3'])
@@ -122,17 +148,26 @@ def test_promotable_clone_lifecycle(use_cluster):
     c.start('n1')
     c.wait_members('n2', c.names)
     c.wait_group('n2', 'app')
-    check(running_instances(c) == before, f'a killed agent leaves them alone: {before}, {running_instances(c)}')
+    check(
+        running_instances(c) == before,
+        f'a killed agent leaves them alone: {before}, {running_instances(c)}',
+    )
     c.cli('n2', 'server', 'stop', 'n3', '--wait')
     c.wait('it to stop there', lambda: sorted(running_instances(c)) == ['n1', 'n2'])
     c.cli('n2', 'server', 'start', 'n3')
     c.wait('it to start there', lambda: len(running_instances(c)) == 3)
     # Changing the resource requires stopping its group, because standby instances are running.
-    text = c.config_text('n1').replace('name = "db";', 'name = "db"; watch_processes = true; user = "root";')
+    text = c.config_text('n1').replace(
+        'name = "db";', 'name = "db"; watch_processes = true; user = "root";'
+    )
     c.wait('all to be told', lambda: len(standby_nodes(c, 'n1')) == 2)
     c.apply(text, '--stop-groups')
     c.wait_group('n2', 'app')
-    c.wait('all to run the new one', lambda: len(running_instances(c)) == 3 and not set(running_instances(c).values()) & set(before.values()))
+    c.wait(
+        'all to run the new one',
+        lambda: len(running_instances(c)) == 3
+        and not set(running_instances(c).values()) & set(before.values()),
+    )
     c.cli('n2', 'group', 'stop', 'app', '--wait')
     c.wait('it to stop everywhere', lambda: not running_instances(c))
     check_single_promoted(c)
@@ -143,7 +178,11 @@ class PoweredServices(PoweredCluster):
 
     def __init__(self, **kw):
         super().__init__(nodes=3, extra='stall_timeout = "1s";', **kw)
-        self.groups = f'( {group_config("app", clone_group_resources(self), extra=chr(32))} )'.replace('accept_split_brain_risk = true;', '')
+        self.groups = (
+            f'( {group_config("app", clone_group_resources(self), extra=chr(32))} )'.replace(
+                'accept_split_brain_risk = true;', ''
+            )
+        )
 
 
 @pytest.mark.slow
@@ -157,13 +196,26 @@ def test_promotion_waits_for_fencing(use_cluster):
     c.wait('all to run it', lambda: len(running_instances(c)) == 3)
     outages = []
     for fault in (lambda n: c.port(n, 1, False), c.die, c.freeze):
-        c.wait('all devices to be checked', lambda: all(f['check'] != 'Unknown' for n in c.names for f in (c.status(n) or {'fencing': [{'check': 'Unknown'}]})['fencing']))
+        c.wait(
+            'all devices to be checked',
+            lambda: all(
+                f['check'] != 'Unknown'
+                for n in c.names
+                for f in (c.status(n) or {'fencing': [{'check': 'Unknown'}]})['fencing']
+            ),
+        )
         c.wait('replies', lambda: w.replies(w.now() - 200000))
         since = w.now()
         fault(owner)
         new_owner = c.wait_owner([n for n in c.names if n != owner])
-        c.wait('clients to be served', lambda s=since, h=new_owner: [t for t, who in w.replies(s) if who == '=' + h])
-        check(promoted_nodes(c) == [new_owner], f'{new_owner} serves, promoted are {promoted_nodes(c)}')
+        c.wait(
+            'clients to be served',
+            lambda s=since, h=new_owner: [t for t, who in w.replies(s) if who == '=' + h],
+        )
+        check(
+            promoted_nodes(c) == [new_owner],
+            f'{new_owner} serves, promoted are {promoted_nodes(c)}',
+        )
         outages.append(w.outage_ms(since, w.now()))
         check_single_owner(w, since, w.now())
         if c.power_log(owner)[-1:] and c.power_log(owner)[-1][1] == 'off':
@@ -173,4 +225,8 @@ def test_promotion_waits_for_fencing(use_cluster):
         c.wait('all to run it again', lambda: len(running_instances(c)) == 3)
         owner = new_owner
     check_single_promoted(c)
-    report('cut off, no power, hanging: outages of ' + ', '.join(f'{ms:.0f}' for ms in outages) + ' ms, never two promoted')
+    report(
+        'cut off, no power, hanging: outages of '
+        + ', '.join(f'{ms:.0f}' for ms in outages)
+        + ' ms, never two promoted'
+    )

@@ -9,8 +9,13 @@ from lib import BIN, VIP, Cluster, check, sh
 
 pytestmark = pytest.mark.netns
 
-COMMAND_NAMES = 'clpstat clpcl clpgrp clprsc clpmonctrl clptoratio clpdown clpstdn clprexec clplogcmd'.split()
-MONITORS = 'monitors = ( { name = "gate1"; type = "script"; command = [ "/bin/true" ]; interval = "1s"; } );'
+COMMAND_NAMES = (
+    'clpstat clpcl clpgrp clprsc clpmonctrl clptoratio clpdown clpstdn clprexec clplogcmd'.split()
+)
+MONITORS = (
+    'monitors = ( { name = "gate1"; type = "script"; command = [ "/bin/true" ]; interval = "1s"; '
+    '} );'
+)
 
 
 def test_clusterpro_commands(use_cluster):
@@ -29,6 +34,7 @@ def test_clusterpro_commands(use_cluster):
     def same(node, script, expected):
         output = run(node, script)
         check(output == expected, f'{node}: {script}: "{output}", not "{expected}"')
+
     owner = c.wait_stable()
     standby = next(n for n in c.names if n != owner)
     c.wait_monitor(owner, 'gate1', 'Normal')
@@ -37,22 +43,42 @@ def test_clusterpro_commands(use_cluster):
     c.wait_forwarding()
     same(standby, 'clpgrp -n web', owner)
     same(standby, "clpstat | grep 'web ' -A1 | grep current | awk '{print $3}'", owner)
-    same(standby, f"clpstat -n | grep {standby} | awk '{{print $1}}' | cut -c 2-", f'server{c.names.index(standby)}')
+    same(
+        standby,
+        f"clpstat -n | grep {standby} | awk '{{print $1}}' | cut -c 2-",
+        f'server{c.names.index(standby)}',
+    )
     same(standby, "clpstat -n | grep 'on server' | grep -v Offline | wc -l", '3')
     same(standby, "clpstat | grep fip1 | sed 's/ //g' | awk -F : '{print $2}'", 'Online')
     same(standby, "clpstat | sed -n '$p' | grep -cE '^ =+$'", '1')
     same(standby, "clpstat | sed -n 1p | grep -c 'CLUSTER STATUS'", '1')
-    same(standby, "clpstat --sv | grep Server | awk 'NR==2' | awk '{print $3}' | sed -e 's/]//g'", c.names[1])
+    same(
+        standby,
+        "clpstat --sv | grep Server | awk 'NR==2' | awk '{print $3}' | sed -e 's/]//g'",
+        c.names[1],
+    )
     same(standby, "clpstat --rsc fip1 | grep IP | awk -F: '{print $2}' | sed -e 's/ //g'", VIP)
     same(standby, "clpstat --hb lanhb1 | grep -o 'HB.*'", 'HB0 : lanhb1]')
     same(standby, "clpstat --local | grep fip1 | sed 's/ //g' | awk -F ':' '{print $2}'", 'Offline')
     same(standby, "clpstat --local | grep current | awk '{print $3}'", owner)
     same(owner, "clpstat --local | grep fip1 | sed 's/ //g' | awk -F ':' '{print $2}'", 'Online')
     same(standby, "clpmonctrl -v | grep Resource | awk '{print $3}'", 'gate1')
-    for view in ('-g', '-m', '-m -r', '-p', '-f', '-i --detail', '--fnc', '--local --long', f'-h {owner}'):
+    for view in (
+        '-g',
+        '-m',
+        '-m -r',
+        '-p',
+        '-f',
+        '-i --detail',
+        '--fnc',
+        '--local --long',
+        f'-h {owner}',
+    ):
         check(run(standby, f'clpstat {view}').startswith('==='), view)
     same(standby, 'clpgrp -m web', 'Command succeeded.')
-    c.wait(f'another than {owner} to have it', lambda: run(owner, 'clpgrp -n web') not in ('', owner))
+    c.wait(
+        f'another than {owner} to have it', lambda: run(owner, 'clpgrp -n web') not in ('', owner)
+    )
     same(standby, 'clpgrp -t web', 'Command succeeded.')
     c.wait_agreed()
     same(standby, 'clpgrp -n web', '')  # as `[ "$node" = "" ]` expects

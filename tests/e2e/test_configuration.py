@@ -66,7 +66,10 @@ class ConfigCluster(Cluster):
         with open(path, 'w', encoding='utf-8') as f:
             f.write(text)
         r = self.cli(node, 'config', 'apply', path, '--yes', *args, check=False)
-        check(r.returncode == code, f'config apply: exit {r.returncode}, not {code}: {r.stdout} {r.stderr}')
+        check(
+            r.returncode == code,
+            f'config apply: exit {r.returncode}, not {code}: {r.stdout} {r.stderr}',
+        )
         return r.stdout + r.stderr
 
     def hashes(self, nodes=None):
@@ -74,10 +77,16 @@ class ConfigCluster(Cluster):
 
     def wait_config_applied(self, generation, nodes=None):
         """Waits until all nodes use the same configuration of this generation and have saved it."""
+
         def done():
             for n in nodes or self.names:
                 s = self.status(n)
-                if not s or s['config_generation'] != generation or s['config_problem'] or s['config_pending']:
+                if (
+                    not s
+                    or s['config_generation'] != generation
+                    or s['config_problem']
+                    or s['config_pending']
+                ):
                     return False
                 path = f'{self.dir}/{n}/state/config.applied'
                 if not os.path.exists(path):
@@ -86,6 +95,7 @@ class ConfigCluster(Cluster):
                     if f'hash {s["config_hash"]}\n' not in f.read():
                         return False
             return len(self.hashes(nodes)) == 1
+
         return self.wait(f'configuration {generation} everywhere', done)
 
     def applied(self, node):
@@ -100,15 +110,22 @@ class ConfigCluster(Cluster):
 
 
 def wait_nothing_pending(c):
-    c.wait('all nodes to discard the pending configuration',
-           lambda: all(s['config_pending'] is None for s in map(c.status, c.names)), 10)
+    c.wait(
+        'all nodes to discard the pending configuration',
+        lambda: all(s['config_pending'] is None for s in map(c.status, c.names)),
+        10,
+    )
 
 
 def with_group(text, name='extra', more=''):
     """Inserts a group with an exec resource before all others, so that every index changes."""
-    return text.replace('groups = (', f'''groups = ( {{ name = "{name}"; nodes = [ "n2", "n3" ]; {more}
+    return text.replace(
+        'groups = (',
+        f'''groups = ( {{ name = "{name}"; nodes = [ "n2", "n3" ]; {more}
   accept_split_brain_risk = true;
-  resources = ( {{ type = "exec"; name = "{name}-p"; start = [ "/bin/true" ]; stop = [ "/bin/true" ]; }} ); }},''', 1)
+  resources = ( {{ type = "exec"; name = "{name}-p"; start = [ "/bin/true" ]; stop = [ "/bin/true" ]; }} ); }},''',
+        1,
+    )
 
 
 def test_apply_keeps_unchanged_groups_running(use_cluster):
@@ -119,21 +136,37 @@ def test_apply_keeps_unchanged_groups_running(use_cluster):
     c.wait('replies', lambda: w.replies(w.now() - 200000))
     since, owner = w.now(), c.address_owners()
     pids = {n: c.pid(n) for n in c.names}
-    check(all(c.applied(n) == c.written(n) for n in c.names), 'what was never applied has the date of its file')
+    check(
+        all(c.applied(n) == c.written(n) for n in c.names),
+        'what was never applied has the date of its file',
+    )
     check('nothing to change' in c.apply(base), 'the same text changes nothing')
     before = time.time_ns() // 1000
     out = c.apply(base.replace('name = "web";', 'name = "web"; failback = "auto"; comment = "x";'))
     check('group web: failback: "manual" -> "auto"' in out, out)
     c.wait_config_applied(1)
     dates = {n: c.applied(n) for n in c.names}
-    check(all(before <= d <= time.time_ns() // 1000 for d in dates.values()), f'not {before} or later: {dates}')
-    text = with_group(base, 'aaa') + '''monitors = ( { name = "m"; type = "script"; command = [ "/bin/true" ]; interval = "1s"; } );'''
+    check(
+        all(before <= d <= time.time_ns() // 1000 for d in dates.values()),
+        f'not {before} or later: {dates}',
+    )
+    text = (
+        with_group(base, 'aaa')
+        + '''monitors = ( { name = "m"; type = "script"; command = [ "/bin/true" ]; interval = "1s"; } );'''
+    )
     out = c.apply(text, 'n2')
     check('group aaa added' in out and 'monitor m added' in out, out)
     c.wait_config_applied(2)
     c.wait('the new group', lambda: all(g['status'] == 'Online' for g in c.status('n3')['groups']))
-    c.wait('the new monitor', lambda: [m['status'] for m in c.status('n3')['monitors']] == ['Normal'])
-    c.apply(text.replace('detection_time = "1s"', 'detection_time = "800ms"').replace('check = "100ms"', 'check = "200ms"; refresh = "30s"'), 'n3')
+    c.wait(
+        'the new monitor', lambda: [m['status'] for m in c.status('n3')['monitors']] == ['Normal']
+    )
+    c.apply(
+        text.replace('detection_time = "1s"', 'detection_time = "800ms"').replace(
+            'check = "100ms"', 'check = "200ms"; refresh = "30s"'
+        ),
+        'n3',
+    )
     c.wait_config_applied(3)
     check(c.address_owners() == owner, 'the address has moved')
     # The existing group can still be moved under its new index.
@@ -166,11 +199,16 @@ def test_apply_restarts_changed_groups(use_cluster):
     c.wait_config_applied(1)
     c.wait_group('n1', 'web', current=['n3'])
     check(c.address_owners() == [], 'the old address has gone')
-    has = [n for n in c.names if '10.90.0.201/' in sh('ip', '-n', c.ns(n), '-4', '-o', 'addr').stdout]
+    has = [
+        n for n in c.names if '10.90.0.201/' in sh('ip', '-n', c.ns(n), '-4', '-o', 'addr').stdout
+    ]
     check(len(has) == 1, f'{has} have the new address')
     # A group that is removed from the configuration is stopped first.
     c.apply(with_group(text), 'n1')
-    c.wait('both groups', lambda: [g['status'] for g in c.status('n1')['groups']] == ['Online', 'Online'])
+    c.wait(
+        'both groups',
+        lambda: [g['status'] for g in c.status('n1')['groups']] == ['Online', 'Online'],
+    )
     c.apply(text, 'n2', '--stop-groups')
     c.wait_config_applied(3)
     check([g['name'] for g in c.status('n3')['groups']] == ['web'], 'one group is left')
@@ -188,7 +226,12 @@ def test_apply_retries_after_lost_heartbeat(use_cluster):
         c.deafen(n, to='n2')
     with ThreadPoolExecutor(1) as pool:
         done = pool.submit(c.apply, with_group(before))
-        c.wait('a refusal', lambda: [e for e in c.events('n1', 'request-answered') if 'does not have' in e['message']])
+        c.wait(
+            'a refusal',
+            lambda: [
+                e for e in c.events('n1', 'request-answered') if 'does not have' in e['message']
+            ],
+        )
         for n in ('n1', 'n3'):
             c.hear(n)
         done.result()
@@ -200,7 +243,10 @@ def test_apply_retries_after_lost_heartbeat(use_cluster):
 def test_apply_waits_for_restarting_proxy(use_cluster):
     """The apply waits for a member that does not accept commands yet, as just after a restart."""
     c = use_cluster(ConfigCluster().up())
-    c.wait('n1 to reach n3', lambda: c.cli('n1', '-h', 'n3', 'group', 'list', check=False).returncode == 0)
+    c.wait(
+        'n1 to reach n3',
+        lambda: c.cli('n1', '-h', 'n3', 'group', 'list', check=False).returncode == 0,
+    )
     for pid in c.tree('n3'):  # the proxy is restarted one second later
         with contextlib.suppress(OSError), open(f'/proc/{pid}/cmdline', 'rb') as f:
             if b'holdfast-channel' in f.read():
@@ -219,7 +265,15 @@ def test_apply_with_read_only_config_file(use_cluster):
     c = use_cluster(ConfigCluster().up())
     home = f'{c.dir}/n2'
     parts = ''.join(f'mount --bind {d} {d} && ' for d in (home, f'{home}/state', f'{home}/run'))
-    sh('nsenter', '-t', str(c.tree('n2')[0]), '-m', 'sh', '-c', f'{parts} mount -o remount,ro,bind {home}')
+    sh(
+        'nsenter',
+        '-t',
+        str(c.tree('n2')[0]),
+        '-m',
+        'sh',
+        '-c',
+        f'{parts} mount -o remount,ro,bind {home}',
+    )
     c.apply(c.config_text('n1').replace('detection_time = "1s"', 'detection_time = "800ms"'))
     c.wait_config_applied(1, ['n1', 'n3'])
     c.wait('n2 to say so', lambda: c.events('n1', 'config-unwritten'))
@@ -242,8 +296,19 @@ def test_aborted_apply_restarts_groups(use_cluster):
     with open(f'{c.dir}/new.conf', 'w', encoding='utf-8') as f:
         f.write(c.config_text('n1').replace(VIP, '10.90.0.201'))
     c.order('svc', 'slow-stop')
-    with subprocess.Popen([os.path.join(BIN, 'holdfast'), '--socket', c.socket('n2'), 'config', 'apply', f'{c.dir}/new.conf',
-                           '--stop-groups'], stderr=subprocess.PIPE, text=True) as p:
+    with subprocess.Popen(
+        [
+            os.path.join(BIN, 'holdfast'),
+            '--socket',
+            c.socket('n2'),
+            'config',
+            'apply',
+            f'{c.dir}/new.conf',
+            '--stop-groups',
+        ],
+        stderr=subprocess.PIPE,
+        text=True,
+    ) as p:
         c.wait_group('n1', 'web', 'Offline Pending')
         p.terminate()
         outcome = p.stderr.read()
@@ -259,8 +324,19 @@ def start_slow_apply(c, at, address):
     with open(f'{c.dir}/new.conf', 'w', encoding='utf-8') as f:
         f.write(c.config_text('n1').replace(VIP, address))
     c.order('svc', 'slow-stop')
-    p = subprocess.Popen([os.path.join(BIN, 'holdfast'), '--socket', c.socket(at), 'config', 'apply', f'{c.dir}/new.conf', '--stop-groups'],
-                         stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+    p = subprocess.Popen(
+        [
+            os.path.join(BIN, 'holdfast'),
+            '--socket',
+            c.socket(at),
+            'config',
+            'apply',
+            f'{c.dir}/new.conf',
+            '--stop-groups',
+        ],
+        stdout=subprocess.DEVNULL,
+        stderr=subprocess.DEVNULL,
+    )
     c.wait_group('n2', 'web', 'Offline Pending')
     return p
 
@@ -277,8 +353,15 @@ def kill_during_apply(c):
     """
     c.make_service()
     idle = c.service('idle')
-    c.groups = c.default_groups().replace('resources = (', f'resources = ( {c.service("svc")},', 1).replace(
-        '( {', f'( {{ name = "idle"; accept_split_brain_risk = true; resources = ( {idle} ); }}, {{', 1)
+    c.groups = (
+        c.default_groups()
+        .replace('resources = (', f'resources = ( {c.service("svc")},', 1)
+        .replace(
+            '( {',
+            f'( {{ name = "idle"; accept_split_brain_risk = true; resources = ( {idle} ); }}, {{',
+            1,
+        )
+    )
     with c.up():
         c.wait_group('n1', 'idle')
         c.wait_group('n1', 'web')
@@ -293,7 +376,10 @@ def kill_during_apply(c):
             c.repair('svc', 'slow-stop')
             c.wait_group('n2', 'web', current=['n2'])
             check(c.running('svc') == ['n2'] and c.has_address('n2'), f'after the end of {end}')
-        check(c.group('n2', 'idle')['status'] == 'Offline' and not c.running('idle'), 'what a person has stopped stays so')
+        check(
+            c.group('n2', 'idle')['status'] == 'Offline' and not c.running('idle'),
+            'what a person has stopped stays so',
+        )
         check(not c.double_starts(), f'{c.double_starts()}')
 
 
@@ -307,18 +393,29 @@ def test_concurrent_apply_is_rejected():
     with c.up(), ThreadPoolExecutor(2) as pool:
         c.wait_group('n1', 'web')
         for i in range(3):
-            wanted = {n: c.config_text('n1').replace(VIP, f'10.90.0.{201 + 2 * i + k}') for k, n in enumerate(('n2', 'n3'))}
+            wanted = {
+                n: c.config_text('n1').replace(VIP, f'10.90.0.{201 + 2 * i + k}')
+                for k, n in enumerate(('n2', 'n3'))
+            }
             for n, text in wanted.items():
                 with open(f'{c.dir}/new-{n}', 'w', encoding='utf-8') as f:
                     f.write(text)
             c.order('svc', 'slow-stop')  # the winner cannot finish before the loser has begun
-            both = [pool.submit(c.cli, n, 'config', 'apply', f'{c.dir}/new-{n}', '--stop-groups',
-                                check=False) for n in wanted]
+            both = [
+                pool.submit(
+                    c.cli, n, 'config', 'apply', f'{c.dir}/new-{n}', '--stop-groups', check=False
+                )
+                for n in wanted
+            ]
             c.wait('one of them to be refused', lambda both=both: any(f.done() for f in both))
             c.repair('svc', 'slow-stop')
             outcome = [f.result() for f in both]
             check(sorted(r.returncode for r in outcome) == [0, 1], f'one of two: {outcome}')
-            check("another 'config apply' is under way, on node n" in max(outcome, key=lambda r: r.returncode).stderr, f'{outcome}')
+            check(
+                "another 'config apply' is under way, on node n"
+                in max(outcome, key=lambda r: r.returncode).stderr,
+                f'{outcome}',
+            )
             c.wait_config_applied(i + 1)
             c.wait_group('n1', 'web')
 
@@ -334,11 +431,19 @@ def test_apply_fails_if_one_node_rejects(use_cluster):
     sh('ip', '-n', c.ns('n2'), 'link', 'add', 'extra0', 'type', 'veth', 'peer', 'name', 'extra1')
     text = base.replace('name = "fip1";', 'name = "fip1"; interface = "extra0";')
     out = c.apply(text, code=1)
-    check('n3: ' in out and 'there is no interface "extra0" on this server' in out and 'new.conf:' in out, out)
+    check(
+        'n3: ' in out
+        and 'there is no interface "extra0" on this server' in out
+        and 'new.conf:' in out,
+        out,
+    )
     out = c.apply(base.replace('nodes = (', 'nodes = ( { bogus = 1; }, ', 1), code=1)
     check('error:' in out and 'bogus' in out, out)
     check('is not UTF-8' in c.apply_bytes(b'# caf\xe9\n' + base.encode()), 'latin 1 is refused')
-    check('over 1 MiB' in c.apply_bytes(b'#' * (1 << 20) + b'\n' + base.encode()), 'a huge file is refused')
+    check(
+        'over 1 MiB' in c.apply_bytes(b'#' * (1 << 20) + b'\n' + base.encode()),
+        'a huge file is refused',
+    )
     check(c.hashes() == before, 'something was changed')
     wait_nothing_pending(c)
 
@@ -364,7 +469,13 @@ def test_rejected_config_command_is_not_retried(use_cluster):
     c = use_cluster(ConfigCluster().up())
     for n in c.names:
         sh('ip', '-n', c.ns(n), 'link', 'add', 'extra0', 'type', 'veth', 'peer', 'name', 'extra1')
-    c.apply(with_group(c.config_text('n1')).replace('name = "fip1";', 'name = "fip1"; interface = "extra0";'), 'n1', '--stop-groups')
+    c.apply(
+        with_group(c.config_text('n1')).replace(
+            'name = "fip1";', 'name = "fip1"; interface = "extra0";'
+        ),
+        'n1',
+        '--stop-groups',
+    )
     c.wait_config_applied(1)
     DaemonConnection(c, 'n1').call('AccountAdd', name='anna')
     c.wait_config_applied(2)
@@ -373,6 +484,7 @@ def test_rejected_config_command_is_not_retried(use_cluster):
     def asked():
         with open(f'{c.dir}/n3.log', encoding='utf-8') as f:
             return f.read().count('command ConfigPrepare')
+
     before = asked()
     try:
         DaemonConnection(c, 'n1').call('AccountAdd', name='otto')
@@ -391,10 +503,14 @@ def test_manual_edit_causes_warning(use_cluster):
 
     def warned(node):
         return [w for w in c.status(node)['warnings'] if 'changed by hand' in w]
+
     base = c.config_text('n1')
     with open(f'{c.dir}/n2/conf', encoding='utf-8') as f:
         file = f.read()
-    for text, wanted in ((file.replace('name = "web";', 'name = "web"; comment = "mine";'), 1), ('# only a comment\n' + file, 0)):
+    for text, wanted in (
+        (file.replace('name = "web";', 'name = "web"; comment = "mine";'), 1),
+        ('# only a comment\n' + file, 0),
+    ):
         with open(f'{c.dir}/n2/conf', 'w', encoding='utf-8') as f:
             f.write(text)
         c.wait(f'{wanted} warnings', lambda: len(warned('n2')) == wanted)
@@ -407,7 +523,10 @@ def test_manual_edit_causes_warning(use_cluster):
     c.wait('its end', lambda: not warned('n2'))
     # An administrator applies a copy that lacks the previous change.
     out = c.apply(with_group(base), 'n3')
-    check('takes back what configuration 1 changed' in out and 'failback: "auto" -> "manual"' in out, out)
+    check(
+        'takes back what configuration 1 changed' in out and 'failback: "auto" -> "manual"' in out,
+        out,
+    )
     out = c.apply(with_group(base).replace('name = "web";', 'name = "web"; comment = "x";'), 'n3')
     check('takes back' not in out, out)
 
@@ -422,17 +541,23 @@ def test_config_warnings_appear_in_status(use_cluster):
 
     def warned():
         return [w for w in c.status('n2')['warnings'] if any(part in w for part in parts)]
+
     parts = 'without resources does nothing', '"/no/such" cannot be executed'
     base = c.config_text('n1')
-    out = c.apply(with_group(base, more='autostart = false;').replace('stop = [ "/bin/true" ]', 'stop = [ "/no/such" ]', 1)
-                  .replace('groups = (', 'groups = ( { name = "empty"; },', 1))
+    out = c.apply(
+        with_group(base, more='autostart = false;')
+        .replace('stop = [ "/bin/true" ]', 'stop = [ "/no/such" ]', 1)
+        .replace('groups = (', 'groups = ( { name = "empty"; },', 1)
+    )
     check(all(part in out for part in (*parts, 'group empty added')), out)
     c.wait('both warnings', lambda: len(warned()) == 2)
     c.wait_config_applied(1)
     c.for_all('holdfast')  # this copy of the CLI has no holdfast-tool next to it
     with open(f'{c.dir}/base.conf', 'w', encoding='utf-8') as f:
         f.write(base)
-    outcome = sh(f'{c.dir}/holdfast', '--socket', c.socket('n1'), 'config', 'apply', f.name, '--yes')
+    outcome = sh(
+        f'{c.dir}/holdfast', '--socket', c.socket('n1'), 'config', 'apply', f.name, '--yes'
+    )
     check('cannot show the differences' in outcome.stderr, outcome)
     c.wait('their end', lambda: not warned())
 
@@ -466,14 +591,26 @@ def test_returning_node_fetches_config(use_cluster):
     with open(f'{c.dir}/n2/conf', encoding='utf-8') as f:
         text = f.read()
     with open(f'{c.dir}/n2/conf', 'w', encoding='utf-8') as f:
-        f.write(text.replace('failback = "manual"', 'failback = "auto"') if 'failback' in text else
-                text.replace('name = "bbb";', 'name = "bbb"; failback = "auto";'))
+        f.write(
+            text.replace('failback = "manual"', 'failback = "auto"')
+            if 'failback' in text
+            else text.replace('name = "bbb";', 'name = "bbb"; failback = "auto";')
+        )
     c.start('n2')
     c.wait_members('n1', c.names)
-    c.wait('n2 to differ', lambda: any(s['config_differs'] for s in c.status('n1')['servers'] if s['name'] == 'n2'))
-    c.wait('n1 to reach n2', lambda: c.cli('n1', '-h', 'n2', 'group', 'list', check=False).returncode == 0)
+    c.wait(
+        'n2 to differ',
+        lambda: any(s['config_differs'] for s in c.status('n1')['servers'] if s['name'] == 'n2'),
+    )
+    c.wait(
+        'n1 to reach n2',
+        lambda: c.cli('n1', '-h', 'n2', 'group', 'list', check=False).returncode == 0,
+    )
     r = c.cli('n1', 'config', 'diff', 'n2', check=False)
-    check(r.returncode == 1 and 'n2: group' in r.stdout and 'failback' in r.stdout, r.stdout + r.stderr)
+    check(
+        r.returncode == 1 and 'n2: group' in r.stdout and 'failback' in r.stdout,
+        r.stdout + r.stderr,
+    )
     time.sleep(3)  # allow time for an incorrect replacement
     check(len(c.hashes()) == 2, 'a file that was changed by hand must not be replaced')
     c.apply(base, 'n1', '--stop-groups')
@@ -487,7 +624,12 @@ def test_returning_node_rejects_invalid_config(use_cluster):
     """A returning node rejects a configuration that conflicts with its own watchdog setting."""
     c = use_cluster(ConfigCluster().up(start=False))
     own = 'watchdog = {{ device = "{}"; timeout = "60s"; }}; key_file'
-    texts = {n: c.config_text(n).replace('key_file', own.format('/dev/none' if n != 'n3' else '/dev/none3')) for n in c.names}
+    texts = {
+        n: c.config_text(n).replace(
+            'key_file', own.format('/dev/none' if n != 'n3' else '/dev/none3')
+        )
+        for n in c.names
+    }
     for n in c.names:
         c.write_config(n, texts[n])
         c.start(n)
@@ -495,10 +637,19 @@ def test_returning_node_rejects_invalid_config(use_cluster):
     c.wait_forwarding()
     c.kill_agent('n3')
     c.wait_members('n1', ['n1', 'n2'])
-    c.apply(texts['n1'] + 'monitors = ( { name = "own"; type = "userspace"; interval = "1s"; timeout = "60s"; watchdog = "/dev/none3"; } );')
+    c.apply(
+        texts['n1']
+        + (
+            'monitors = ( { name = "own"; type = "userspace"; interval = "1s"; timeout = "60s"; '
+            'watchdog = "/dev/none3"; } );'
+        )
+    )
     c.wait_config_applied(1, ['n1', 'n2'])
     c.start('n3')
-    c.wait('n3 to say why not', lambda: 'already used by holdfastd' in ((c.status('n3') or {}).get('config_problem') or ''))
+    c.wait(
+        'n3 to say why not',
+        lambda: 'already used by holdfastd' in ((c.status('n3') or {}).get('config_problem') or ''),
+    )
     with open(f'{c.dir}/n3/conf', encoding='utf-8') as f:
         check(f.read() == texts['n3'], 'its file was replaced')
 
@@ -534,8 +685,10 @@ def test_node_dies_between_prepare_and_commit(use_cluster):
     c.start('n2')
     c.wait_config_applied(1)
     c.wait_members('n1', c.names)
-    c.wait('n2 to remove the pending configuration',
-           lambda: not os.path.exists(f'{c.dir}/n2/state/config.pending'))
+    c.wait(
+        'n2 to remove the pending configuration',
+        lambda: not os.path.exists(f'{c.dir}/n2/state/config.pending'),
+    )
 
 
 @pytest.mark.root
@@ -548,15 +701,22 @@ def test_vote_change_requires_stopped_cluster(use_cluster):
     out = c.apply(text, code=1)
     check('votes of node n1' in out and "'holdfast cluster stop'" in out, out)
     c.cli('n1', 'cluster', 'stop', '--yes', '--wait')
-    c.wait('all to be stopped', lambda: all(
-        s['mode'] == 'stopped' for n in c.names for s in c.status(n)['servers'] if s['self']))
+    c.wait(
+        'all to be stopped',
+        lambda: all(
+            s['mode'] == 'stopped' for n in c.names for s in c.status(n)['servers'] if s['self']
+        ),
+    )
     pids = {n: c.agents[n].pid for n in c.names}
     c.apply(text)
     for n in c.names:
         c.wait_members(n, c.names)
     check(all(c.status(n)['votes_total'] == 4 for n in c.names), 'the votes count')
-    check(pids == {n: c.agents[n].pid for n in c.names} and all(p.poll() is None for p in c.agents.values()),
-          'the processes are the same')
+    check(
+        pids == {n: c.agents[n].pid for n in c.names}
+        and all(p.poll() is None for p in c.agents.values()),
+        'the processes are the same',
+    )
     check(all(c.pid(n) == pids[n] for n in c.names), 'started again in place')
     for n in c.names:
         with open(f'{c.dir}/{n}/state/config.applied', encoding='ascii') as f:
@@ -567,19 +727,41 @@ def test_vote_change_requires_stopped_cluster(use_cluster):
     c.cli('n1', 'config', 'export', f'{c.dir}/exported')
     with open(f'{c.dir}/exported', encoding='utf-8') as f:
         check('votes = 2' in f.read(), 'what was exported')
-    check(c.cli('n1', 'config', 'export', f'{c.dir}/exported', check=False).returncode == 1, 'not twice')
+    check(
+        c.cli('n1', 'config', 'export', f'{c.dir}/exported', check=False).returncode == 1,
+        'not twice',
+    )
     c.signal('n3', signal.SIGTERM, tree=False)
     c.agents['n3'].wait()
     own = text.replace(f'{c.dir}/n1/', f'{c.dir}/n3/')
     with open(f'{c.dir}/offline.conf', 'w', encoding='utf-8') as f:
         f.write(own.replace('name = "web";', 'name = "web"; comment = "offline";'))
-    r = c.cli('n3', 'config', 'apply', '--offline', f'{c.dir}/offline.conf', '--config', f'{c.dir}/n3/conf', check=False)
+    r = c.cli(
+        'n3',
+        'config',
+        'apply',
+        '--offline',
+        f'{c.dir}/offline.conf',
+        '--config',
+        f'{c.dir}/n3/conf',
+        check=False,
+    )
     check(r.returncode == 0, r.stderr)
     c.start('n3')
     c.wait_members('n3', c.names)
     check([g['name'] for g in c.status('n3')['groups']] == ['web'], 'it runs')
-    r = sh(os.path.join(BIN, 'holdfast'), '--socket', c.socket('n3'), 'config', 'apply', '--offline',
-           f'{c.dir}/offline.conf', '--config', f'{c.dir}/n3/conf', check=False)
+    r = sh(
+        os.path.join(BIN, 'holdfast'),
+        '--socket',
+        c.socket('n3'),
+        'config',
+        'apply',
+        '--offline',
+        f'{c.dir}/offline.conf',
+        '--config',
+        f'{c.dir}/n3/conf',
+        check=False,
+    )
     check(r.returncode == 75, 'not while an agent runs')
 
 
@@ -594,21 +776,30 @@ def test_commands_are_forwarded_between_nodes(use_cluster):
         for b in c.names:
             s = json.loads(c.cli(a, '-h', b, 'status', '--json', check=False).stdout)
             check(s['self'] == b, f'{a} asked {b}, {s["self"]} answered')
-    check(json.loads(c.cli('n1', '-h', '10.91.0.3', 'status', '--json').stdout)['self'] == 'n3', 'by address')
+    check(
+        json.loads(c.cli('n1', '-h', '10.91.0.3', 'status', '--json').stdout)['self'] == 'n3',
+        'by address',
+    )
     r = c.cli('n1', '-h', 'nobody', 'status', check=False)
     check(r.returncode == 4 and "'nobody'" in r.stderr, r.stderr)
     c.cli('n3', 'group', 'move', 'web', '-h', 'n1', '--wait')
     c.cut('n2', 0)
     check(c.cli('n1', '-h', 'n2', 'group', 'list').returncode == 0, 'by the other link')
     c.mend('n2', 0)
-    parents = {int(p.split()[0]): int(p.split()[1]) for p in sh('ps', '-eo', 'pid,ppid,args').stdout.splitlines()[1:]
-               if 'holdfast-channel' in p and int(p.split()[0]) in c.tree('n2')}
+    parents = {
+        int(p.split()[0]): int(p.split()[1])
+        for p in sh('ps', '-eo', 'pid,ppid,args').stdout.splitlines()[1:]
+        if 'holdfast-channel' in p and int(p.split()[0]) in c.tree('n2')
+    }
     # The child process of a connection may not have exited yet.
     victims = [pid for pid, parent in parents.items() if parent not in parents]
     check(len(victims) == 1, f'channels of n2: {victims}')
     os.kill(victims[0], signal.SIGKILL)
     c.wait('an event', lambda: c.events('n2', 'channel-ended'))
-    c.wait('a new channel', lambda: c.cli('n1', '-h', 'n2', 'group', 'list', check=False).returncode == 0)
+    c.wait(
+        'a new channel',
+        lambda: c.cli('n1', '-h', 'n2', 'group', 'list', check=False).returncode == 0,
+    )
     c.wait_members('n2', c.names)
     c.power_off('n3')
     r = c.cli('n1', '-h', 'n3', 'status', check=False)
@@ -626,8 +817,22 @@ def test_forwarding_with_mtu_mismatch_and_firewall(use_cluster):
         sh('ip', '-n', c.ns(n), 'link', 'set', 'eth0', 'mtu', '9000', 'gso_max_segs', '1')
     for n in c.names[1:]:
         remote_status = json.loads(c.cli('n1', '-h', n, 'status', '--json', check=False).stdout)
-        check(remote_status['self'] == n and len(json.dumps(remote_status)) > 2000, f'{n} answers through the switch')
-    c.run_in('n2', 'nft', 'table inet closed { chain in { type filter hook input priority 0; tcp dport 7411 drop; }; }')
-    c.wait('the status to tell it', lambda: 'commands do not reach node n2: ' in c.cli('n1', 'status', check=False).stdout)
+        check(
+            remote_status['self'] == n and len(json.dumps(remote_status)) > 2000,
+            f'{n} answers through the switch',
+        )
+    c.run_in(
+        'n2',
+        'nft',
+        'table inet closed { chain in { type filter hook input priority 0; tcp dport 7411 drop; '
+        '}; }',
+    )
+    c.wait(
+        'the status to tell it',
+        lambda: 'commands do not reach node n2: ' in c.cli('n1', 'status', check=False).stdout,
+    )
     c.run_in('n2', 'nft', 'flush ruleset')
-    c.wait('the end of it', lambda: 'commands do not reach' not in c.cli('n1', 'status', check=False).stdout)
+    c.wait(
+        'the end of it',
+        lambda: 'commands do not reach' not in c.cli('n1', 'status', check=False).stdout,
+    )

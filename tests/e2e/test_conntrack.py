@@ -68,7 +68,9 @@ with socket.create_server(('', 7)) as s:
 
 
 # The check keeps a file in /run. /run/lock is read-only, so that the check fails if it writes there.
-PRIVATE_RUN_MOUNTS = 'mount -t tmpfs tmpfs /run; mkdir /run/lock; mount -t tmpfs -o ro tmpfs /run/lock;'
+PRIVATE_RUN_MOUNTS = (
+    'mount -t tmpfs tmpfs /run; mkdir /run/lock; mount -t tmpfs -o ro tmpfs /run/lock;'
+)
 
 
 class FirewallPair(Cluster):
@@ -97,18 +99,31 @@ monitors = ( {{ type = "script"; name = "copying"; interval = "1s"; nodes = [ "n
         super().start_responder(node)
         if node in self.witnesses:
             return
-        sh('ip', 'netns', 'exec', self.ns(node), 'sh', '-c', 'sysctl -qw net.ipv4.ip_forward=1; exec nft -f -', input=RULES)
+        sh(
+            'ip',
+            'netns',
+            'exec',
+            self.ns(node),
+            'sh',
+            '-c',
+            'sysctl -qw net.ipv4.ip_forward=1; exec nft -f -',
+            input=RULES,
+        )
         self.copy(node)
 
     def copy(self, node):
-        """Starts conntrackd with the configuration from the manual page, adapted to this cluster.
-        """
+        """Starts conntrackd with the configuration from the manual page, adapted to this cluster."""
         with open(f'{TOP}/docs/man/holdfast-connections.7', encoding='utf-8') as f:
             text = 'Sync {' + f.read().partition('\nSync {')[2].partition('\n.EE')[0]
         here, there = self.address(node, 0), self.address(other_node(self, node), 0)
         outside = ''.join(f'\nIPv4_address {self.address(n, 1)}' for n in self.names)
-        for old, new in (('Address Ignore {', 'Address Ignore {' + outside), ('10.0.0.1\n', f'{here}\n'), ('10.0.0.2\n', f'{there}\n'),
-                         ('/run/', f'{self.dir}/{node}/'), ('General {', 'General {\n    Systemd no')):
+        for old, new in (
+            ('Address Ignore {', 'Address Ignore {' + outside),
+            ('10.0.0.1\n', f'{here}\n'),
+            ('10.0.0.2\n', f'{there}\n'),
+            ('/run/', f'{self.dir}/{node}/'),
+            ('General {', 'General {\n    Systemd no'),
+        ):
             check(old in text, f'the page has no {old} any more')
             text = text.replace(old, new)
         with open(f'{self.dir}/{node}/conntrackd', 'w', encoding='ascii') as f:
@@ -116,12 +131,17 @@ monitors = ( {{ type = "script"; name = "copying"; interval = "1s"; nodes = [ "n
         with contextlib.suppress(FileNotFoundError):
             # The manual page has systemd remove the lock file.
             os.unlink(f'{self.dir}/{node}/conntrackd.lock')
-        self.conntrackd_processes[node] = self.spawn(node, ['conntrackd', '-C', f'{self.dir}/{node}/conntrackd'], f'{node}.conntrackd')
+        self.conntrackd_processes[node] = self.spawn(
+            node, ['conntrackd', '-C', f'{self.dir}/{node}/conntrackd'], f'{node}.conntrackd'
+        )
 
     def own_mounts(self, node):
         if node in self.witnesses:
             return ''
-        return f'mount --bind {self.dir}/{node}/conntrackd /etc/conntrackd/conntrackd.conf; {PRIVATE_RUN_MOUNTS}'
+        return (
+            f'mount --bind {self.dir}/{node}/conntrackd /etc/conntrackd/conntrackd.conf; '
+            f'{PRIVATE_RUN_MOUNTS}'
+        )
 
     def power_off(self, node):
         super().power_off(node)
@@ -130,12 +150,21 @@ monitors = ( {{ type = "script"; name = "copying"; interval = "1s"; nodes = [ "n
 
     def wait_replicated(self, node, n):
         """Waits until `n` connections to the server have been replicated to the node."""
+
         def ask(*what):
-            return sh('conntrackd', '-C', f'{self.dir}/{node}/conntrackd', *what, check=False).stdout
+            return sh(
+                'conntrackd', '-C', f'{self.dir}/{node}/conntrackd', *what, check=False
+            ).stdout
+
         try:
-            self.wait(f'{node} to know {n} connections', lambda: ask('-e').count(f'ESTABLISHED src=10.90.0.254 dst={SERVER}') == n)
+            self.wait(
+                f'{node} to know {n} connections',
+                lambda: ask('-e').count(f'ESTABLISHED src=10.90.0.254 dst={SERVER}') == n,
+            )
         except Failure as failure:
-            raise Failure(f'{failure}. It knows: {ask("-e")} {ask("-i")} {ask("-s", "network")}') from failure
+            raise Failure(
+                f'{failure}. It knows: {ask("-e")} {ask("-i")} {ask("-s", "network")}'
+            ) from failure
 
     def times(self):
         with open(f'{self.dir}/talk', encoding='ascii') as f:
@@ -144,26 +173,38 @@ monitors = ( {{ type = "script"; name = "copying"; interval = "1s"; nodes = [ "n
 
 def last_online_event_contains(c, node, what):
     """Returns whether the node's latest resource-online event for "flows" contains `what`."""
-    return what in [json.dumps(e) for e in c.events(node, 'resource-online') if '"flows"' in json.dumps(e)][-1]
+    return (
+        what
+        in [json.dumps(e) for e in c.events(node, 'resource-online') if '"flows"' in json.dumps(e)][
+            -1
+        ]
+    )
 
 
 def test_connections_survive_failover(use_cluster):
     """An echo session and a download survive a link cut, a power failure and a manual move."""
-    c = use_cluster(FirewallPair(wait='10s'))  # a commit takes more than the default 1 s on a busy host
+    c = use_cluster(
+        FirewallPair(wait='10s')
+    )  # a commit takes more than the default 1 s on a busy host
     c.up()
     owner = c.wait_owner()
     w = c.start_watch()
     c.spawn('s', ['python3', '-c', ECHO_SERVER], 'echo')
     served = c.spawn('s', ['env', '-C', c.dir, 'python3', '-c', DOWNLOAD_SERVER], 'served')
-    c.wait('both servers', lambda: all(f':{p} ' in c.run_in('s', 'ss', '-Hltn').stdout for p in (7, 80)))
+    c.wait(
+        'both servers',
+        lambda: all(f':{p} ' in c.run_in('s', 'ss', '-Hltn').stdout for p in (7, 80)),
+    )
     talk = c.spawn('c', ['python3', '-c', ECHO_CLIENT], 'talk')
     load = c.spawn('c', ['curl', '-sSf', '-o', f'{c.dir}/got', f'http://{SERVER}/'], 'curl')
     c.wait('the talk to begin', lambda: c.times())
 
     def goes_on(what, since):
         until = max(since + 500000, w.now())
-        c.wait(f'the talk to go on after {what}',
-               lambda: talk.poll() is not None or c.times()[-1] > until)
+        c.wait(
+            f'the talk to go on after {what}',
+            lambda: talk.poll() is not None or c.times()[-1] > until,
+        )
         check(talk.poll() is None and load.poll() is None, f'{what}: a connection was cut')
         times = [since] + [t for t in c.times() if t > since]
         return f'{max(b - a for a, b in zip(times, times[1:])) / 1000:.0f} ms {what}'
@@ -178,7 +219,10 @@ def test_connections_survive_failover(use_cluster):
             c.cli(owner, 'group', 'move', 'wall', standby, '--wait')
         c.wait_owner([standby])
         gaps.append(goes_on(what, since))
-        check(last_online_event_contains(c, standby, ' connections are known'), f'{standby} does not say how many it knows')
+        check(
+            last_online_event_contains(c, standby, ' connections are known'),
+            f'{standby} does not say how many it knows',
+        )
         if fault == c.cut:
             c.mend(owner)
         elif fault:
@@ -189,23 +233,48 @@ def test_connections_survive_failover(use_cluster):
         pass
     check(served.wait(60) == load.wait(60) == 0, 'the download did not end')
     with open(f'{c.dir}/got', 'rb') as f, open(f'{c.dir}/served', encoding='ascii') as told_by:
-        check(hashlib.sha256(f.read()).hexdigest() == told_by.read().strip(), 'the download has gaps')
+        check(
+            hashlib.sha256(f.read()).hexdigest() == told_by.read().strip(), 'the download has gaps'
+        )
     check_single_owner(w, 0, w.now())
 
     c.wait_group(owner, 'wall')
     # Without conntrackd the group still moves, and the loss of the connections is reported.
     c.conntrackd_processes[standby].kill()
     c.conntrackd_processes[standby].wait()
-    result = sh('ip', 'netns', 'exec', c.ns(standby), 'sh', '-c', f'{c.own_mounts(standby)} {BIN}/holdfast-connections check', check=False)
+    result = sh(
+        'ip',
+        'netns',
+        'exec',
+        c.ns(standby),
+        'sh',
+        '-c',
+        f'{c.own_mounts(standby)} {BIN}/holdfast-connections check',
+        check=False,
+    )
     check(result.returncode == 1 and 'does not run' in result.stdout, f'check: {result.stdout}')
     c.cli(owner, 'group', 'move', 'wall', standby, '--wait')
-    check(last_online_event_contains(c, standby, 'open connections are lost: conntrackd does not run'), f'{standby} does not say that they are lost')
+    check(
+        last_online_event_contains(
+            c, standby, 'open connections are lost: conntrackd does not run'
+        ),
+        f'{standby} does not say that they are lost',
+    )
     report(f'longest silence of a connection: {", ".join(gaps)}')
 
 
 def run_check(c, node):
-    return sh('ip', 'netns', 'exec', c.ns(node), 'sh', '-c',
-              f'{c.own_mounts(node)} {BIN}/holdfast-connections check', check=False, timeout=60)
+    return sh(
+        'ip',
+        'netns',
+        'exec',
+        c.ns(node),
+        'sh',
+        '-c',
+        f'{c.own_mounts(node)} {BIN}/holdfast-connections check',
+        check=False,
+        timeout=60,
+    )
 
 
 @pytest.mark.slow
@@ -217,20 +286,29 @@ def test_conntrackd_is_cut_off_or_hangs(use_cluster):
     c.wait('the check to pass', lambda: run_check(c, standby).returncode == 0)
 
     # The kernel of the new owner tracks its heartbeats, but nothing was replicated to it.
-    c.run_in(standby, 'nft', 'table ip cut { chain c { type filter hook input priority 0; '
-             'udp dport 3780 drop; }; }')
+    c.run_in(
+        standby,
+        'nft',
+        'table ip cut { chain c { type filter hook input priority 0; ' 'udp dport 3780 drop; }; }',
+    )
     c.wait_monitor(owner, 'copying', 'Error', standby)
     check('hears no other node' in run_check(c, standby).stdout, 'the check does not say why')
     sh('conntrackd', '-C', f'{c.dir}/{standby}/conntrackd', '-f', 'external')
     c.cli(owner, 'group', 'move', 'wall', standby, '--wait')
-    check(last_online_event_contains(c, standby, ': 0 connections are known') or last_online_event_contains(c, standby, 'did not commit'),
-          f'a wrong count: {c.events(standby, "resource-online")}')
+    check(
+        last_online_event_contains(c, standby, ': 0 connections are known')
+        or last_online_event_contains(c, standby, 'did not commit'),
+        f'a wrong count: {c.events(standby, "resource-online")}',
+    )
 
     for node in (owner, standby):
         c.conntrackd_processes[node].send_signal(signal.SIGSTOP)
     c.cli(standby, 'group', 'move', 'wall', owner, '--wait')
     check(c.address_owners() == [owner], 'the floating IP has not moved')
-    check(last_online_event_contains(c, owner, 'did not commit within 1.000 s'), 'the event does not name the cause')
+    check(
+        last_online_event_contains(c, owner, 'did not commit within 1.000 s'),
+        'the event does not name the cause',
+    )
     for node in (owner, standby):
         check(not c.events(node, 'resource-timeout'), f'a resource has timed out on {node}')
     check('does not respond' in run_check(c, standby).stdout, 'the check does not say why')

@@ -41,11 +41,11 @@ NOTICEABLE_OUTAGE_MS = 200
 # Allowance beyond the printed budget, because dozens of daemons, fence agents and shells share two
 # cores.
 SLACK_MS = 2000
-GIVE_UP_S = 5     # After this additional time, the service counts as down rather than late.
+GIVE_UP_S = 5  # After this additional time, the service counts as down rather than late.
 # The time for all nodes to rejoin. One may be booting, and then waits for the others.
 REJOIN_TIMEOUT_S = 20
 STEP_S = 0.1
-QUIET_S = 0.8     # More than two detection times, so that a delayed wrong decision would be seen.
+QUIET_S = 0.8  # More than two detection times, so that a delayed wrong decision would be seen.
 
 
 class CuttableLinks:
@@ -67,24 +67,39 @@ class CuttableLinks:
                 if os.path.exists(f'/run/netns/{self.ns(node)}'):
                     self.apply_firewall_cuts(node)
             return
-        rules = ''.join(f'iifname "pn{a}-1" oifname "pn{b}-1" ether type != arp drop\n' for a, b in self.cuts)
+        rules = ''.join(
+            f'iifname "pn{a}-1" oifname "pn{b}-1" ether type != arp drop\n' for a, b in self.cuts
+        )
         self.filter('sw', 'bridge', 'forward', rules)
 
     def apply_firewall_cuts(self, node):
-        rules = ''.join(f'ip saddr {self.address(f"n{a}", 1)} {port} drop\n' for a, b in self.cuts if f'n{b}' == node
-                        for port in ('udp dport 7410', 'tcp dport 7411'))
+        rules = ''.join(
+            f'ip saddr {self.address(f"n{a}", 1)} {port} drop\n'
+            for a, b in self.cuts
+            if f'n{b}' == node
+            for port in ('udp dport 7410', 'tcp dport 7411')
+        )
         self.filter(node, 'inet', 'input', rules)
 
     def filter(self, name, family, hook, rules):
         """Replaces the nftables rules of a namespace in one transaction."""
-        sh('ip', 'netns', 'exec', self.ns(name), 'nft', '-f', '-', input=f'''table {family} cuts
+        sh(
+            'ip',
+            'netns',
+            'exec',
+            self.ns(name),
+            'nft',
+            '-f',
+            '-',
+            input=f'''table {family} cuts
 delete table {family} cuts
 table {family} cuts {{
 chain dropped {{
 type filter hook {hook} priority 0
 {rules}}}
 }}
-''')
+''',
+        )
 
     def make_host(self, name):
         super().make_host(name)
@@ -95,14 +110,17 @@ type filter hook {hook} priority 0
     def start_responder(self, node):
         super().start_responder(node)
         # Real-time priority: a line that is written late would be attributed to the next case.
-        self.spawn(node, ['chrt', '--fifo', '1', 'ip', '-o', 'monitor', 'address'],
-                   f'{node}.addresses')
+        self.spawn(
+            node, ['chrt', '--fifo', '1', 'ip', '-o', 'monitor', 'address'], f'{node}.addresses'
+        )
 
     def address_removals(self):
         """Returns how often the floating IP was removed from a node, however briefly."""
         count = 0
         for node in self.names:
-            with contextlib.suppress(FileNotFoundError), open(f'{self.dir}/{node}.addresses', encoding='utf-8') as f:
+            with contextlib.suppress(FileNotFoundError), open(
+                f'{self.dir}/{node}.addresses', encoding='utf-8'
+            ) as f:
                 count += sum(line.startswith('Deleted') and f' {VIP}/' in line for line in f)
         return count
 
@@ -111,7 +129,9 @@ type filter hook {hook} priority 0
 
     def budget_ms(self):
         """Returns the worst-case outage for an isolated owner that `config check` reports."""
-        result = sh(os.path.join(BIN, 'holdfast'), 'config', 'check', '--json', f'{self.dir}/n1/conf').stdout
+        result = sh(
+            os.path.join(BIN, 'holdfast'), 'config', 'check', '--json', f'{self.dir}/n1/conf'
+        ).stdout
         return json.loads(result)['budget']['takeover']['worst_us'] / 1000
 
     def watch_anew(self):
@@ -145,18 +165,28 @@ def make_cluster(mode, firewall=False, quarantine=False):
     """Creates a cluster. Without quarantine, earlier cases do not affect later ones."""
     # No outage in these tests is short enough to need a higher request rate.
     os.environ['PROBE_PERIOD_US'] = '5000'
-    c = {'lease': LeaseCluster, 'fence': FencedCluster}[mode](extra='' if quarantine else 'flap_limit = 8; flap_window = "5s";')
+    c = {'lease': LeaseCluster, 'fence': FencedCluster}[mode](
+        extra='' if quarantine else 'flap_limit = 8; flap_window = "5s";'
+    )
     c.firewall = firewall
     return c
 
 
 # ---- Expected outcomes ----
 
+
 def majorities(cuts):
     """Returns the sets of two or three nodes that are all connected."""
+
     def hear(group):
         return not any((a, b) in cuts for a, b in itertools.permutations(group, 2))
-    return [{f'n{n}' for n in group} for size in (2, 3) for group in itertools.combinations((1, 2, 3), size) if hear(group)]
+
+    return [
+        {f'n{n}' for n in group}
+        for size in (2, 3)
+        for group in itertools.combinations((1, 2, 3), size)
+        if hear(group)
+    ]
 
 
 def expected_outcome(owner, cuts):
@@ -183,12 +213,17 @@ def parse_case(name):
     """Returns the mode, the owner, and the cumulative set of cuts after each step."""
     mode, owner, text = name.split(':')
     steps = [{(int(x[0]), int(x[1])) for x in step.split('+')} for step in text.split(',')]
-    if mode not in MODES or owner not in ('n1', 'n2', 'n3') or not set().union(*steps) <= set(LINKS):
+    if (
+        mode not in MODES
+        or owner not in ('n1', 'n2', 'n3')
+        or not set().union(*steps) <= set(LINKS)
+    ):
         raise ValueError(name)
-    return mode, owner, [frozenset().union(*steps[:k + 1]) for k in range(len(steps))]
+    return mode, owner, [frozenset().union(*steps[: k + 1]) for k in range(len(steps))]
 
 
 # ---- Observed outcomes ----
+
 
 def serving_node(c):
     """Returns the node that serves the group as a member of a majority, or None."""
@@ -228,7 +263,12 @@ class Case:
     """Runs one case, from the cuts until full recovery. `wrong` lists the deviations."""
 
     def __init__(self, c, owner, steps, well=True):
-        self.c, self.owner, self.steps, self.want = c, owner, steps, expected_outcome(owner, steps[-1])
+        self.c, self.owner, self.steps, self.want = (
+            c,
+            owner,
+            steps,
+            expected_outcome(owner, steps[-1]),
+        )
         self.wrong, self.holder = [], owner
         self.limit_ms = c.budget_ms() + SLACK_MS
         if well:
@@ -247,10 +287,16 @@ class Case:
         """Checks that the group has neither moved nor been interrupted."""
         outage = self.watch.outage_ms(since, self.watch.now())
         moved = self.c.address_owners() != [self.holder]
-        self.expect(not moved, f'needless move {when}, from {self.holder} to {" ".join(self.c.address_owners()) or "nowhere"}, '
-                               f'{outage:.0f} ms without service')
-        self.expect(moved or (self.c.address_removals() == off and outage < NOTICEABLE_OUTAGE_MS),
-                    f'stopped and started again {when}, {outage:.0f} ms without service')
+        self.expect(
+            not moved,
+            f'needless move {when}, from {self.holder} to '
+            f'{" ".join(self.c.address_owners()) or "nowhere"}, '
+            f'{outage:.0f} ms without service',
+        )
+        self.expect(
+            moved or (self.c.address_removals() == off and outage < NOTICEABLE_OUTAGE_MS),
+            f'stopped and started again {when}, {outage:.0f} ms without service',
+        )
         self.holder = (self.c.address_owners() or [None])[0]
         return f'longest silence {outage:.0f} ms'
 
@@ -277,9 +323,16 @@ class Case:
         if not new_owner:
             self.wrong.append(f'down: not taken over within {outage:.0f} ms')
             return 'down'
-        self.expect(outage < self.limit_ms, f'late: taken over after {outage:.0f} ms, allowed are {self.limit_ms:.0f}')
-        self.expect(self.c.address_removals() <= off + 1, f'moved {self.c.address_removals() - off} times')
-        return f'on {new_owner} after {outage:.0f} ms' + (', fenced' if self.c.fenced(self.begin) else '')
+        self.expect(
+            outage < self.limit_ms,
+            f'late: taken over after {outage:.0f} ms, allowed are {self.limit_ms:.0f}',
+        )
+        self.expect(
+            self.c.address_removals() <= off + 1, f'moved {self.c.address_removals() - off} times'
+        )
+        return f'on {new_owner} after {outage:.0f} ms' + (
+            ', fenced' if self.c.fenced(self.begin) else ''
+        )
 
     def dark(self):
         now = self.watch.now()
@@ -293,7 +346,9 @@ class Case:
         c.cut_links(())
         ok = poll_until(lambda: healthy_owner(c), REJOIN_TIMEOUT_S)
         if not ok:
-            states = ', '.join(f'{n} {node_state(c, n, n)}' if c.status(n) else f'{n} off' for n in c.names)
+            states = ', '.join(
+                f'{n} {node_state(c, n, n)}' if c.status(n) else f'{n} off' for n in c.names
+            )
             self.wrong.append(f'not whole within {REJOIN_TIMEOUT_S} s after healing: {states}')
             if self.holder:
                 self.check_uninterrupted(since, off, 'after healing')
@@ -303,16 +358,23 @@ class Case:
         fenced = c.fenced(since)
         self.expect(not fenced, f'fenced after healing: {" ".join(sorted(fenced))}')
         text = f'whole after {took:.0f} ms'
-        return f'{text}, {self.check_uninterrupted(since, off, "after healing")}' if self.holder else text
+        return (
+            f'{text}, {self.check_uninterrupted(since, off, "after healing")}'
+            if self.holder
+            else text
+        )
 
     def story(self):
         """Yields the events of all nodes, for diagnosing a failure."""
         for node in self.c.names:
             if self.c.status(node):
-                yield from (f'{node}: {json.dumps(e)}' for e in self.c.events(node) if e['origin'] == node)
+                yield from (
+                    f'{node}: {json.dumps(e)}' for e in self.c.events(node) if e['origin'] == node
+                )
 
 
 # ---- Tests ----
+
 
 def run_cases(mode, names, firewall=False):
     """Runs all the cases, named without their mode, on one cluster, and reports failures at the
@@ -338,8 +400,7 @@ def test_owner_that_cannot_receive_fails_over():
 
 
 def test_standby_that_cannot_receive_is_harmless():
-    """A standby stops receiving, first from one node and then from both. The service is unaffected.
-    """
+    """A standby stops receiving, first from one node and then from both. The service is unaffected."""
     report(run_cases('fence', ['n3:32,12', 'n3:31,21', 'n3:12+32'], firewall=True))
 
 
@@ -352,11 +413,27 @@ def test_group_stays_in_connected_majority():
 
 def test_partitions_with_leases():
     """Runs one case of each kind. `make stress-partitions` runs all of them."""
-    report(run_cases('lease', ['n2:12', 'n3:23+32', 'n3:13+23', 'n1:12+13+21+31', 'n1:12+23+31', 'n2:12+13+21+23+31+32']))
+    report(
+        run_cases(
+            'lease',
+            [
+                'n2:12',
+                'n3:23+32',
+                'n3:13+23',
+                'n1:12+13+21+31',
+                'n1:12+23+31',
+                'n2:12+13+21+23+31+32',
+            ],
+        )
+    )
 
 
 def test_partitions_with_fencing():
-    report(run_cases('fence', ['n2:12+21', 'n3:32', 'n3:13+32', 'n1:12+13', 'n2:12+21+23+32', 'n2:12+23+31']))
+    report(
+        run_cases(
+            'fence', ['n2:12+21', 'n3:32', 'n3:13+32', 'n1:12+13', 'n2:12+21+23+32', 'n2:12+23+31']
+        )
+    )
 
 
 def flap_until_quarantined(c, node, witness, times=5):
@@ -365,9 +442,15 @@ def flap_until_quarantined(c, node, witness, times=5):
         c.cut_links(isolating_cuts(node))
         c.wait(f'{node} to be out', lambda: node not in c.status(witness)['view']['members'])
         c.cut_links(())
-        c.wait(f'{node} to be back or in quarantine', lambda: node in c.status(witness)['view']['members'] or
-               node_state(c, witness, node) == 'quarantined')
-    check(node_state(c, witness, node) == 'quarantined', f'{node} was lost {times} times and is not in quarantine')
+        c.wait(
+            f'{node} to be back or in quarantine',
+            lambda: node in c.status(witness)['view']['members']
+            or node_state(c, witness, node) == 'quarantined',
+        )
+    check(
+        node_state(c, witness, node) == 'quarantined',
+        f'{node} was lost {times} times and is not in quarantine',
+    )
 
 
 @pytest.mark.parametrize('mode', MODES)
@@ -380,7 +463,10 @@ def test_quarantined_node_is_admitted_when_needed(mode):
         w, off = c.watch_anew(), c.address_removals()
         since = w.now()
         flap_until_quarantined(c, 'n2', 'n1')
-        check(c.address_owners() == ['n1'] and c.address_removals() == off, 'the owner is not concerned')
+        check(
+            c.address_owners() == ['n1'] and c.address_removals() == off,
+            'the owner is not concerned',
+        )
         check_single_owner(w, since, w.now())
         first = Case(c, 'n1', [isolating_cuts('n1')], well=False)
         check(not first.wrong, f'n1 cut off: {"; ".join(first.wrong)}')
@@ -410,7 +496,10 @@ def test_random_partitions_keep_single_owner(mode, seconds=10):
         check(owner, f'seed {seed}: nobody serves {REJOIN_TIMEOUT_S} s after the last cut')
         took, off = (w.now() - healed) / 1000, c.address_removals()
         time.sleep(3 * QUIET_S)  # nodes that rejoin meanwhile must not move the group
-        check(c.address_owners() == [owner] and c.address_removals() == off, f'seed {seed}: a needless move from {owner}')
+        check(
+            c.address_owners() == [owner] and c.address_removals() == off,
+            f'seed {seed}: a needless move from {owner}',
+        )
         both = w.overlap_ms(since, w.now())
         check(both == 0, f'seed {seed}: two nodes answered at once for {both} ms')
         report(f'served {took:.0f} ms after the last cut')
@@ -426,13 +515,18 @@ def shared_clusters():
 
 
 @pytest.mark.stress
-@pytest.mark.parametrize('name', os.environ.get('CASES', '').split() or [
-    case_name(*case) for case in itertools.product(MODES, ('n1', 'n2', 'n3'), all_cut_sets())])
+@pytest.mark.parametrize(
+    'name',
+    os.environ.get('CASES', '').split()
+    or [case_name(*case) for case in itertools.product(MODES, ('n1', 'n2', 'n3'), all_cut_sets())],
+)
 def test_every_partition(shared_clusters, name):
-    """CASES selects other cases, such as fence:n1:21+31. FIREWALL=1 cuts in the nodes' firewalls.
-    """
+    """CASES selects other cases, such as fence:n1:21+31. FIREWALL=1 cuts in the nodes' firewalls."""
     mode, owner, steps = parse_case(name)
-    c = shared_clusters.pop(mode, None) or make_cluster(mode, firewall=bool(os.environ.get('FIREWALL'))).up()
+    c = (
+        shared_clusters.pop(mode, None)
+        or make_cluster(mode, firewall=bool(os.environ.get('FIREWALL'))).up()
+    )
     case = Case(c, owner, steps)
     check(not case.wrong, '\n'.join([*case.wrong, *case.story()]) if case.wrong else '')
     report(case.figures)

@@ -30,8 +30,10 @@ def test_missing_device_is_refused(use_cluster):
         return c.cli('n1', 'config', 'apply', write(new), '--yes', '--stop-groups', check=False)
 
     missing = text.replace(c.loop, '/dev/hf-missing')
-    for new, reason in ((missing, '/dev/hf-missing does not exist'),
-                        (text.replace(c.loop, '/dev/null'), '/dev/null is not a block device')):
+    for new, reason in (
+        (missing, '/dev/hf-missing does not exist'),
+        (text.replace(c.loop, '/dev/null'), '/dev/null is not a block device'),
+    ):
         r = apply(new)
         check(r.returncode == 1 and f'resource "data": {reason}' in r.stderr, f'apply: {r}')
     check(c.group('n1', 'db')['current'] == owner and c.mounted() == [owner], 'the group moved')
@@ -41,15 +43,22 @@ def test_missing_device_is_refused(use_cluster):
     def check_file(first_address, *options):
         addresses = iter([first_address, '203.0.113.2', '203.0.113.3'])
         new = re.sub(r'links = \[.*?\]', lambda _: f'links = [ "{next(addresses)}" ]', missing)
-        return sh(os.path.join(BIN, 'holdfast'), 'config', 'check', *options, write(new),
-                  check=False)
+        return sh(
+            os.path.join(BIN, 'holdfast'), 'config', 'check', *options, write(new), check=False
+        )
 
     r = check_file('127.0.0.1')
-    check(r.returncode == 2 and 'error: resource "data": /dev/hf-missing' in r.stderr,
-          f'on a node: {r}')
+    check(
+        r.returncode == 2 and 'error: resource "data": /dev/hf-missing' in r.stderr,
+        f'on a node: {r}',
+    )
     r = check_file('127.0.0.1', '--allow-missing-disks')  # as the Ansible role does
-    check(r.returncode == 0 and 'warning: resource "data": /dev/hf-missing' in r.stderr,
-          f'with --allow-missing-disks: {r}')
+    check(
+        r.returncode == 0 and 'warning: resource "data": /dev/hf-missing' in r.stderr,
+        f'with --allow-missing-disks: {r}',
+    )
     r = check_file('203.0.113.1')
-    check(r.returncode == 0 and 'if this machine is a node: /dev/hf-missing' in r.stderr,
-          f'on another machine: {r}')
+    check(
+        r.returncode == 0 and 'if this machine is a node: /dev/hf-missing' in r.stderr,
+        f'on another machine: {r}',
+    )

@@ -28,7 +28,10 @@ class DiskCluster(ServiceCluster):
         sh('truncate', '-s', '16M', f'{self.dir}/disk')
         sh('mkfs.ext4', '-q', '-F', f'{self.dir}/disk')
         self.loop = loop_device.attach(f'{self.dir}/disk')
-        disk = f'{{ type = "disk"; name = "data"; device = "{self.loop}"; mount_point = "{self.dir}/data"; {self.MORE} }}'
+        disk = (
+            f'{{ type = "disk"; name = "data"; device = "{self.loop}"; mount_point = '
+            f'"{self.dir}/data"; {self.MORE} }}'
+        )
         return [group_config('db', [disk, self.service('sdb', 'depends = [ "data" ];')])]
 
     def close(self):
@@ -54,8 +57,12 @@ class DiskCluster(ServiceCluster):
         """Starts a shell script in the mount namespace of the node's daemon, and returns its
         process.
         """
-        return subprocess.Popen(['nsenter', '-t', str(self.daemon_pid(node)), '-m', 'sh', '-c', script],
-                                stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True)
+        return subprocess.Popen(
+            ['nsenter', '-t', str(self.daemon_pid(node)), '-m', 'sh', '-c', script],
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            text=True,
+        )
 
 
 @pytest.mark.slow
@@ -78,7 +85,10 @@ def test_file_system_moves_with_group(use_cluster):
     target = other_node(c, owner)
     c.cli('n1', 'group', 'move', 'db', target, '--wait')
     shell.wait()
-    c.wait('who used it to be named', lambda: any('which still used it' in e['text'] for e in c.events('n1', 'resource-offline')))
+    c.wait(
+        'who used it to be named',
+        lambda: any('which still used it' in e['text'] for e in c.events('n1', 'resource-offline')),
+    )
     check(c.mounted() == [target], f'moved, and mounted on {c.mounted()}')
     read = c.within(target, f'cat {c.dir}/data/row')
     check(read.communicate()[0] == 'precious\n', 'what was written is not there')
@@ -98,10 +108,18 @@ def test_full_disk_is_reported(use_cluster):
     owner = c.group('n1', 'db')['current']
 
     def told(node):
-        return '1 of 1 group has a full disk' in c.cli(node, 'status', check=False).stdout.partition('\n')[0]
+        return (
+            '1 of 1 group has a full disk'
+            in c.cli(node, 'status', check=False).stdout.partition('\n')[0]
+        )
+
     c.within(owner, f'cat /dev/zero >{c.dir}/data/fill 2>/dev/null; sync').wait()
     c.wait('all nodes to say it', lambda: all(map(told, c.names)))
-    check(f'group db has a full disk on {owner}: no space left on {c.dir}/data' in c.status('n1')['verdict']['reasons'], 'where, and on which disk')
+    check(
+        f'group db has a full disk on {owner}: no space left on {c.dir}/data'
+        in c.status('n1')['verdict']['reasons'],
+        'where, and on which disk',
+    )
     c.within(owner, f'rm {c.dir}/data/fill').wait()
     c.wait('the end of it', lambda: not any(map(told, c.names)))
     check(c.group('n1', 'db')['current'] == owner, 'it has moved, and its disk with it')
@@ -120,12 +138,21 @@ def test_mount_on_standby_blocks_takeover(use_cluster):
     for n in c.names:
         c.wait(f'{n} to report it', lambda n=n: 'umount' in str(c.status(n)['verdict']['reasons']))
     told = c.status(free)['verdict']
-    check(told['level'] == 'unprotected' and any(f'umount {c.dir}/peek' in r for r in told['reasons']), f'the status says {told}')
-    check(c.group(free, 'db')['current'] == owner and c.mounted() == [owner], 'the group was stopped for it')
+    check(
+        told['level'] == 'unprotected'
+        and any(f'umount {c.dir}/peek' in r for r in told['reasons']),
+        f'the status says {told}',
+    )
+    check(
+        c.group(free, 'db')['current'] == owner and c.mounted() == [owner],
+        'the group was stopped for it',
+    )
     moved = c.cli('n1', 'group', 'move', 'db', free, check=False)
     check(moved.returncode != 0 and 'umount' in moved.stdout + moved.stderr, f'a move says {moved}')
     c.power_off(owner)
-    c.wait('the group to wait', lambda: (c.group(free, 'db')['blocked'] or {}).get('word') == 'in-use')
+    c.wait(
+        'the group to wait', lambda: (c.group(free, 'db')['blocked'] or {}).get('word') == 'in-use'
+    )
     check(c.mounted() == [], f'on two nodes: {c.mounted()}')
     c.within(borrower, f'umount {c.dir}/peek').wait()
     c.wait_group(free, 'db', current=[borrower, free])
@@ -134,23 +161,34 @@ def test_mount_on_standby_blocks_takeover(use_cluster):
     owner = c.group(free, 'db')['current']
     borrower = free if owner == borrower else borrower
     c.within(borrower, f'mount {c.loop} {c.dir}/data').wait()
-    c.wait('it to be found', lambda: any(e['node'] == borrower for e in c.events(owner, 'resource-found')))
+    c.wait(
+        'it to be found',
+        lambda: any(e['node'] == borrower for e in c.events(owner, 'resource-found')),
+    )
     c.wait('it to be unmounted', lambda: c.mounted() == [owner])
     # All test nodes share one kernel, so this node would consider its disk in use indefinitely.
     c.power_off(borrower)
 
 
 class NestedDiskCluster(DiskCluster):
-    """Two nested file systems. The inner one is configured first, and has no explicit dependency.
-    """
+    """Two nested file systems. The inner one is configured first, and has no explicit dependency."""
 
     def make_groups(self, _):
         super().make_groups(_)
         sh('truncate', '-s', '16M', f'{self.dir}/inner')
         sh('mkfs.ext4', '-q', '-F', f'{self.dir}/inner')
         self.inner = loop_device.attach(f'{self.dir}/inner')
-        return [group_config('db', [f'{{ type = "disk"; name = "log"; device = "{self.inner}"; mount_point = "{self.dir}/data/log"; }}',
-                             f'{{ type = "disk"; name = "data"; device = "{self.loop}"; mount_point = "{self.dir}/data/"; }}'])]
+        return [
+            group_config(
+                'db',
+                [
+                    f'{{ type = "disk"; name = "log"; device = "{self.inner}"; mount_point = '
+                    f'"{self.dir}/data/log"; }}',
+                    f'{{ type = "disk"; name = "data"; device = "{self.loop}"; mount_point = '
+                    f'"{self.dir}/data/"; }}',
+                ],
+            )
+        ]
 
     def close(self):
         sh('losetup', '-d', self.inner, check=False)
@@ -158,27 +196,41 @@ class NestedDiskCluster(DiskCluster):
 
     def disks(self, node):
         """Returns the devices behind the outer and the inner mount point on a node."""
-        return self.within(node, f'cd {self.dir}; findmnt -n -o SOURCE -T data; findmnt -n -o SOURCE -T data/log').communicate()[0].split()
+        return (
+            self.within(
+                node,
+                f'cd {self.dir}; findmnt -n -o SOURCE -T data; findmnt -n -o SOURCE -T data/log',
+            )
+            .communicate()[0]
+            .split()
+        )
 
 
 def test_nested_mounts(use_cluster):
-    """The outer file system is mounted first, and the inner one is unmounted even if it is hidden.
-    """
+    """The outer file system is mounted first, and the inner one is unmounted even if it is hidden."""
     c = use_cluster(NestedDiskCluster())
     c.up()
     c.ready('db')
     owner = c.group('n1', 'db')['current']
     check(c.disks(owner) == [c.loop, c.inner], f'mounted in the wrong order: {c.disks(owner)}')
-    c.within(owner, f'cd {c.dir}; umount data/log data; mkdir data/log; mount {c.inner} data/log; mount {c.loop} data').wait()
+    c.within(
+        owner,
+        f'cd {c.dir}; umount data/log data; mkdir data/log; mount {c.inner} data/log; mount '
+        f'{c.loop} data',
+    ).wait()
     target = other_node(c, owner)
     c.cli('n1', 'group', 'move', 'db', target, '--wait')
-    check(c.disks(target) == [c.loop, c.inner], f'moved, and mounted in the wrong order: {c.disks(target)}')
+    check(
+        c.disks(target) == [c.loop, c.inner],
+        f'moved, and mounted in the wrong order: {c.disks(target)}',
+    )
     left = c.within(owner, f'grep {c.dir}/data /proc/self/mountinfo').communicate()[0]
     check(not left, f'still mounted on {owner}: {left}')
 
 
 class ReservedDiskCluster(DiskCluster):
     """A disk with SCSI reservations. A fake libsgutils2 simulates the SCSI target."""
+
     MORE = 'reservation = true;'
 
     def own_mounts(self, node):
@@ -187,8 +239,10 @@ class ReservedDiskCluster(DiskCluster):
         for name in ('holdfast-disk', 'fence_holdfast_scsi'):
             wrapper = f'{self.dir}/{node}/{name}'
             with open(wrapper, 'w', encoding='ascii') as f:
-                f.write(f'#!/bin/sh\nLD_PRELOAD={self.dir}/target.so SCSI_TARGET={self.dir}/target '
-                        f'SCSI_HOST={self.number(node) - 1} exec {self.dir}/{name} "$@"\n')
+                f.write(
+                    f'#!/bin/sh\nLD_PRELOAD={self.dir}/target.so SCSI_TARGET={self.dir}/target '
+                    f'SCSI_HOST={self.number(node) - 1} exec {self.dir}/{name} "$@"\n'
+                )
             os.chmod(wrapper, 0o755)
             commands += f'mount --bind {wrapper} {BIN}/{name}; '
         return commands
@@ -196,14 +250,27 @@ class ReservedDiskCluster(DiskCluster):
     def up(self, start=True):
         for name in ('holdfast-disk', 'fence_holdfast_scsi'):
             shutil.copy(f'{BIN}/{name}', self.dir)
-        sh('gcc', '-std=gnu17', '-O2', '-D_GNU_SOURCE', '-I' + TOP, '-shared', '-fPIC', '-o', f'{self.dir}/target.so',
-           f'{TOP}/tests/e2e/scsi_target.c')
+        sh(
+            'gcc',
+            '-std=gnu17',
+            '-O2',
+            '-D_GNU_SOURCE',
+            '-I' + TOP,
+            '-shared',
+            '-fPIC',
+            '-o',
+            f'{self.dir}/target.so',
+            f'{TOP}/tests/e2e/scsi_target.c',
+        )
         return super().up(start)
 
     def fence(self, node, action, target):
         """Runs the fence agent on a node and returns its exit status."""
-        agent = self.within(node, f'{BIN}/fence_holdfast_scsi --action={action} --plug={target} --cluster=e2e '
-                                  f'--server-local={node} --devices={self.loop} 2>&1')
+        agent = self.within(
+            node,
+            f'{BIN}/fence_holdfast_scsi --action={action} --plug={target} --cluster=e2e '
+            f'--server-local={node} --devices={self.loop} 2>&1',
+        )
         print(end=agent.communicate()[0] if agent.wait() == 1 else '')
         return agent.returncode
 
@@ -225,7 +292,12 @@ def test_scsi_reservation(use_cluster):
     c.cli('n1', 'group', 'move', 'db', target, '--wait')
     check(c.writers() == [target], f'{target} has the group, and {c.writers()} can write')
     check(c.fence(owner, 'off', target) == 0, 'it is not cut off')
-    c.wait('the loss to be noticed', lambda: any(f'{owner} has taken the disk' in e['text'] for e in c.events('n1', 'resource-lost')))
+    c.wait(
+        'the loss to be noticed',
+        lambda: any(
+            f'{owner} has taken the disk' in e['text'] for e in c.events('n1', 'resource-lost')
+        ),
+    )
     # The group usually restarts in place, but moves if the reservation is lost again while
     # mounting.
     c.wait('it to be back', lambda: c.writers() == [c.group('n1', 'db')['current']])
@@ -239,14 +311,17 @@ class SlowToStop(ReservedDiskCluster):
 
     def service(self, name, extra=''):
         stop = f'while [ -e {self.dir}/hold ]; do sleep 0.1; done'
-        return (f'{{ type = "exec"; name = "{name}"; start = [ "/bin/true" ]; '
-                f'stop = [ "/bin/sh", "-c", "{stop}" ]; stop_timeout = "5m"; {extra} }}')
+        return (
+            f'{{ type = "exec"; name = "{name}"; start = [ "/bin/true" ]; '
+            f'stop = [ "/bin/sh", "-c", "{stop}" ]; stop_timeout = "5m"; {extra} }}'
+        )
 
     def own_mounts(self, node):
         commands = super().own_mounts(node)
         wrapper = pathlib.Path(self.dir, node, 'holdfast-disk')
-        wrapper.write_text(wrapper.read_text().replace(
-            '\n', f'\necho "$*" >>{self.dir}/{node}/calls\n', 1))
+        wrapper.write_text(
+            wrapper.read_text().replace('\n', f'\necho "$*" >>{self.dir}/{node}/calls\n', 1)
+        )
         return commands
 
     def calls(self, node, action):
@@ -279,8 +354,9 @@ def test_incomplete_stop(use_cluster):
     note = c.calls(owner, 'unblock')[0].split('note=')[1].split()[0]
     check(c.within(owner, f'echo dm-9999 >{note}:queueing').wait() == 0, 'no journal')
     c.cli(owner, 'group', 'start', 'db')
-    c.wait('queueing to be restored',
-           lambda: c.within(owner, f'test ! -s {note}:queueing').wait() == 0)
+    c.wait(
+        'queueing to be restored', lambda: c.within(owner, f'test ! -s {note}:queueing').wait() == 0
+    )
     hold.unlink()
     c.ready('db')
 
@@ -290,14 +366,19 @@ def test_incomplete_stop(use_cluster):
     inner = loop_device.attach(f'/proc/{c.daemon_pid(owner)}/root{image}')
     try:
         c.cli(owner, 'group', 'move', 'db', target)
-        c.wait('status to name the node', lambda: f'node {owner} has not released a disk'
-               in c.cli(target, 'status', check=False).stdout)
+        c.wait(
+            'status to name the node',
+            lambda: f'node {owner} has not released a disk'
+            in c.cli(target, 'status', check=False).stdout,
+        )
         check(not c.calls(target, 'start'), f'{target} tried to take the disk')
         check(c.writers() == [owner], f'{c.writers()} can write')
     finally:
         sh('losetup', '-d', inner)
-    c.wait('the loop device to be released', lambda: not os.path.exists(
-        f'/sys/block/{os.path.basename(inner)}/loop'))
+    c.wait(
+        'the loop device to be released',
+        lambda: not os.path.exists(f'/sys/block/{os.path.basename(inner)}/loop'),
+    )
     c.cli(owner, 'group', 'start', 'db')
     c.ready('db')
 
@@ -318,8 +399,11 @@ class StorageFencedCluster(ReservedDiskCluster):
 
     def make_groups(self, _):
         groups = super().make_groups(_)
-        self.more += (f'fencing = {{ devices = ( {{ name = "san"; agent = "{BIN}/fence_holdfast_scsi"; cuts = "storage"; '
-                      f'parameters = {{ devices = "{self.loop}"; cluster = "e2e"; }}; }} ); }};\n')
+        self.more += (
+            f'fencing = {{ devices = ( {{ name = "san"; agent = "{BIN}/fence_holdfast_scsi"; cuts '
+            '= "storage"; '
+            f'parameters = {{ devices = "{self.loop}"; cluster = "e2e"; }}; }} ); }};\n'
+        )
         return groups
 
     def more_of_node(self, node):
@@ -335,8 +419,10 @@ def test_takeover_after_storage_fencing(use_cluster):
     owner = c.group('n1', 'db')['current']
     left = other_node(c, owner)
     for n in c.names:  # This includes the standby nodes, which the reservation excludes.
-        c.wait(f'{n} to verify the fencing of the other nodes', lambda n=n: {
-            d['verification'] for d in c.fence_devices(n) or []} == {'seen-on'})
+        c.wait(
+            f'{n} to verify the fencing of the other nodes',
+            lambda n=n: {d['verification'] for d in c.fence_devices(n) or []} == {'seen-on'},
+        )
     c.power_off(owner)
     c.wait_group(left, 'db', current=[n for n in c.names if n != owner])
     messages = c.wait('the event', lambda: [e['text'] for e in c.events(left, 'fence-confirmed')])

@@ -16,12 +16,27 @@ pytestmark = pytest.mark.netns
 def start_drill(c, at, way):
     """Starts a drill. A node that has just joined is "Online" before it has a lease or accepts
     commands, and a drill refuses to begin then. --force excuses a late heartbeat after that."""
-    c.wait('all nodes to be healthy',
-           lambda: all(c.status(n)['verdict']['level'] == 'healthy' for n in c.names))
+    c.wait(
+        'all nodes to be healthy',
+        lambda: all(c.status(n)['verdict']['level'] == 'healthy' for n in c.names),
+    )
     c.wait_forwarding()
     with open(f'{c.dir}/drill.log', 'w', encoding='utf-8') as log:
-        return subprocess.Popen([os.path.join(BIN, 'holdfast'), '--socket', c.socket(at), 'drill',
-                                 'app', '--by', way, '--yes', '--force'], stdout=log, stderr=log)
+        return subprocess.Popen(
+            [
+                os.path.join(BIN, 'holdfast'),
+                '--socket',
+                c.socket(at),
+                'drill',
+                'app',
+                '--by',
+                way,
+                '--yes',
+                '--force',
+            ],
+            stdout=log,
+            stderr=log,
+        )
 
 
 def goes_on(c, drill):
@@ -35,8 +50,13 @@ def goes_on(c, drill):
 def is_cluster_healthy(c, names):
     """Returns whether all nodes are online, no monitor fails, and the group is online."""
     seen = [c.status(n) for n in names]
-    return all(s and all(x['status'] == 'Online' for x in s['servers'] if x['name'] in names) and
-               all(m['status'] == 'Normal' for m in s['monitors']) and s['groups'][0]['status'] == 'Online' for s in seen)
+    return all(
+        s
+        and all(x['status'] == 'Online' for x in s['servers'] if x['name'] in names)
+        and all(m['status'] == 'Normal' for m in s['monitors'])
+        and s['groups'][0]['status'] == 'Online'
+        for s in seen
+    )
 
 
 def node_mode(c, node):
@@ -51,10 +71,22 @@ def test_killed_drill_leaves_no_fault(use_cluster):
     The same holds if its node loses power, or if the daemon of the stopped node restarts. A node
     that an administrator stops meanwhile stays stopped.
     """
+
     def monitors(_):
-        return [script_monitor('watch', ['/bin/true'], 'target = "sapp"; restarts = 0; failovers = "nodes"; recovery = "app";')]
+        return [
+            script_monitor(
+                'watch',
+                ['/bin/true'],
+                'target = "sapp"; restarts = 0; failovers = "nodes"; recovery = "app";',
+            )
+        ]
+
     done = []
-    c = use_cluster(ServiceCluster(lambda c: [group_config('app', [c.service('sapp')])], monitors=monitors).up().ready('app'))
+    c = use_cluster(
+        ServiceCluster(lambda c: [group_config('app', [c.service('sapp')])], monitors=monitors)
+        .up()
+        .ready('app')
+    )
 
     def play(what, way, point, here=False, before=None, after=None, left=None):
         c.wait(f'all to be well before {what}', lambda: is_cluster_healthy(c, c.names))
@@ -84,13 +116,29 @@ def test_killed_drill_leaves_no_fault(use_cluster):
         c.wait('the next agent', lambda: c.status(owner))
 
     play('the order', 'server', lambda owner: c.events(owner, 'request-received'))
-    play('a stop that takes its time', 'server', lambda owner: node_mode(c, owner) == 'stopping',
-         before=lambda: c.order('sapp', 'slow-stop'), after=lambda *_: c.repair('sapp', 'slow-stop'))
+    play(
+        'a stop that takes its time',
+        'server',
+        lambda owner: node_mode(c, owner) == 'stopping',
+        before=lambda: c.order('sapp', 'slow-stop'),
+        after=lambda *_: c.repair('sapp', 'slow-stop'),
+    )
     play('a node that has stopped', 'server', stopped)
     play('one that stopped itself', 'server', stopped, here=True)
     play('one whose agent was killed, too', 'server', stopped, left=killed)
-    play('a node that lost its power', 'server', stopped, left=lambda at, _: c.power_off(at), after=lambda at, _: c.boot(at))
-    play('a monitor that fails', 'monitor', lambda owner: c.monitor(owner, 'watch')['status'] != 'Normal' or c.group(owner, 'app')['current'] != owner)
+    play(
+        'a node that lost its power',
+        'server',
+        stopped,
+        left=lambda at, _: c.power_off(at),
+        after=lambda at, _: c.boot(at),
+    )
+    play(
+        'a monitor that fails',
+        'monitor',
+        lambda owner: c.monitor(owner, 'watch')['status'] != 'Normal'
+        or c.group(owner, 'app')['current'] != owner,
+    )
     owner = c.group('n1', 'app')['current']
     at = next(n for n in c.names if n != owner)
     c.order('sapp', 'slow-start')
@@ -114,9 +162,18 @@ def run_scheduled_drill(c, *names):
     """Runs the script of holdfast-drill.timer on these nodes, and returns the exit statuses."""
     program, ends = os.path.join(TOP, 'packaging/holdfast-drill'), []
     for n in names:
-        env = dict(os.environ, PATH=f'{BIN}:{os.environ["PATH"]}', HOLDFAST_SOCKET=c.socket(n), STATE_DIRECTORY=f'{c.dir}/drills',
-                   NOTIFY=f'{c.dir}/tell')
-        ends.append(subprocess.run([program], env=env, check=False, timeout=240, stderr=subprocess.DEVNULL).returncode)
+        env = dict(
+            os.environ,
+            PATH=f'{BIN}:{os.environ["PATH"]}',
+            HOLDFAST_SOCKET=c.socket(n),
+            STATE_DIRECTORY=f'{c.dir}/drills',
+            NOTIFY=f'{c.dir}/tell',
+        )
+        ends.append(
+            subprocess.run(
+                [program], env=env, check=False, timeout=240, stderr=subprocess.DEVNULL
+            ).returncode
+        )
     return ends
 
 
@@ -124,28 +181,41 @@ def test_scheduled_drill_reports_regressions(use_cluster):
     """One node moves each group away and back. A notification is sent only if the result is worse
     than before.
     """
-    c = use_cluster(ServiceCluster(lambda c: [group_config('app', [c.service('sapp')])]).up().ready('app'))
+    c = use_cluster(
+        ServiceCluster(lambda c: [group_config('app', [c.service('sapp')])]).up().ready('app')
+    )
 
     def told():
         with open(f'{c.dir}/told', encoding='utf-8') as f:
             return [json.loads(line)['reasons'][0] for line in f]
+
     with open(f'{c.dir}/tell', 'w', encoding='ascii') as f:
         f.write(f'#!/bin/sh\ncat >> {c.dir}/told\n')
     os.chmod(f.name, 0o755)
 
     def well():
-        c.wait('all to be well', lambda: all(c.status(n)['verdict']['level'] == 'healthy' for n in c.names))
+        c.wait(
+            'all to be well',
+            lambda: all(c.status(n)['verdict']['level'] == 'healthy' for n in c.names),
+        )
+
     well()
     home, moves = c.group('n1', 'app')['current'], len(c.told('sapp'))
     check(run_scheduled_drill(c, *c.names) == [0, 0, 0], 'a drill must succeed')
     c.wait_group('n1', 'app', current=[home])
-    check([what for _, what in c.told('sapp')[moves:]] == ['stop', 'start'] * 2, f'{c.told("sapp")[moves:]}')
+    check(
+        [what for _, what in c.told('sapp')[moves:]] == ['stop', 'start'] * 2,
+        f'{c.told("sapp")[moves:]}',
+    )
     check(not os.path.exists(f'{c.dir}/told'), 'nothing was to be told')
     with open(f'{c.dir}/drills/app', encoding='ascii') as f:
         took = int(f.read().split()[1])
     # The recorded outage must be the one that the nodes measured, not one obtained by polling.
     coordinator = c.status('n1')['view']['coordinator']
-    known = [(f['outage_us'] or 0) // 1000 for f in json.loads(c.cli(coordinator, 'explain', '--list', '--json').stdout)['failovers']]
+    known = [
+        (f['outage_us'] or 0) // 1000
+        for f in json.loads(c.cli(coordinator, 'explain', '--list', '--json').stdout)['failovers']
+    ]
     # The two figures are computed at different times and rounded down separately.
     check(took > 0 and any(abs(took - ms) <= 1 for ms in known), f'{took} ms were kept, of {known}')
     well()
@@ -155,5 +225,8 @@ def test_scheduled_drill_reports_regressions(use_cluster):
     check(sorted(run_scheduled_drill(c, *c.names)) == [0, 0, 1], 'it took longer')
     check(len(told()) == 1 and 'group app took ' in told()[0], f'{told()}')
     c.cli('n1', 'cluster', 'suspend', '--wait')
-    check(run_scheduled_drill(c, *c.names) == [0, 0, 0] and len(told()) == 1, 'nothing in maintenance mode')
+    check(
+        run_scheduled_drill(c, *c.names) == [0, 0, 0] and len(told()) == 1,
+        'nothing in maintenance mode',
+    )
     report(told()[0])

@@ -20,8 +20,17 @@ class ClockSkewCluster(ConfigCluster):
         # The eBPF programs do not support time namespaces.
         super().__init__(extra='kernel_support = "off";', **kw)
         self.shim = f'{self.dir}/clockstep.so'
-        sh('gcc', '-shared', '-fPIC', '-O2', '-D_GNU_SOURCE', '-o', self.shim,
-           os.path.join(os.path.dirname(os.path.abspath(__file__)), 'clockstep.c'), '-ldl')
+        sh(
+            'gcc',
+            '-shared',
+            '-fPIC',
+            '-O2',
+            '-D_GNU_SOURCE',
+            '-o',
+            self.shim,
+            os.path.join(os.path.dirname(os.path.abspath(__file__)), 'clockstep.c'),
+            '-ldl',
+        )
         self.boots = dict.fromkeys(self.names, 0)
 
     def set_clock(self, node, hours):
@@ -36,8 +45,22 @@ class ClockSkewCluster(ConfigCluster):
         self.boots[name] += 1
         offset = str(100000 - 10000 * self.boots[name])
         clock = ['env', f'LD_PRELOAD={self.shim}', f'CLOCKSTEP_FILE={self.dir}/{name}/step']
-        return super().spawn(name, ['unshare', '--time', '--boottime', offset, '--monotonic', offset, '--fork', '--kill-child',
-                                    *clock, *args], log)
+        return super().spawn(
+            name,
+            [
+                'unshare',
+                '--time',
+                '--boottime',
+                offset,
+                '--monotonic',
+                offset,
+                '--fork',
+                '--kill-child',
+                *clock,
+                *args,
+            ],
+            log,
+        )
 
     def explain(self, node, *args):
         return json.loads(self.cli(node, 'explain', *args, '--json').stdout)
@@ -48,10 +71,16 @@ REQUIRED_EVENTS = ['node-silent', 'proof', 'group-placed', 'group-starting', 'gr
 
 def complete_timeline(c, node, owner, heir):
     """Waits until the events that other nodes recorded for this failover have reached `node`."""
+
     def complete():
         timeline = c.explain(node, 'web')
         names = {step['event']['name'] for step in timeline['steps']}
-        return f'from {owner} to {heir}' in timeline['title'] and names >= set(REQUIRED_EVENTS) and timeline
+        return (
+            f'from {owner} to {heir}' in timeline['title']
+            and names >= set(REQUIRED_EVENTS)
+            and timeline
+        )
+
     return c.wait(f'{node} to have all of {REQUIRED_EVENTS}', complete)
 
 
@@ -64,7 +93,10 @@ def check_timeline_order(told, owner, heir):
     names = [s['event']['name'] for s in steps]
     at = [names.index(n) for n in REQUIRED_EVENTS]
     check(at == sorted(at), f'{REQUIRED_EVENTS} are in the order {names}')
-    check(names.count('group-online') == 1 and names.count('group-placed') == 1, f'more than one story: {names}')
+    check(
+        names.count('group-online') == 1 and names.count('group-placed') == 1,
+        f'more than one story: {names}',
+    )
     check(steps[-1]['at_ms'] < 30000, f'it took {steps[-1]["at_ms"]} ms')
     for n in {s['origin'] for s in steps}:
         own = [s['event']['boot_us'] for s in steps[1:] if s['origin'] == n]
@@ -101,7 +133,9 @@ def test_timeline_order(use_cluster):
     for n in c.names:
         check_timeline_order(complete_timeline(c, n, second, third), second, third)
         placed = [e for e in c.events(n, 'group-placed') if e['group'] == 'web']
-        check({e['node'] for e in placed} >= {second, third}, f'{n} tells of other groups: {placed}')
+        check(
+            {e['node'] for e in placed} >= {second, third}, f'{n} tells of other groups: {placed}'
+        )
     c.apply(base, 'n1', '--stop-groups')
     c.wait_config_applied(2)
     for n in c.names:

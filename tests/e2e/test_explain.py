@@ -96,10 +96,22 @@ def do_nothing(*_):
 
 FAULTS = {
     'power': Fault(power_off, lambda c, o: c.boot(o), 'was unreachable'),
-    'cut': Fault(lambda c, o: set_all_links(c, o, 'down'), lambda c, o: set_all_links(c, o, 'up'), 'was unreachable'),
+    'cut': Fault(
+        lambda c, o: set_all_links(c, o, 'down'),
+        lambda c, o: set_all_links(c, o, 'up'),
+        'was unreachable',
+    ),
     'deaf': Fault(lambda c, o: c.deafen(o), lambda c, o: c.hear(o), 'was unreachable'),
-    'blocked': Fault(lambda c, o: set_forwarding(c, o, 0), lambda c, o: set_forwarding(c, o, 3), 'was unreachable'),
-    'cable': Fault(lambda c, o: set_client_link(c, o, 'down'), lambda c, o: set_client_link(c, o, 'up'), 'clients could not reach it there'),
+    'blocked': Fault(
+        lambda c, o: set_forwarding(c, o, 0),
+        lambda c, o: set_forwarding(c, o, 3),
+        'was unreachable',
+    ),
+    'cable': Fault(
+        lambda c, o: set_client_link(c, o, 'down'),
+        lambda c, o: set_client_link(c, o, 'up'),
+        'clients could not reach it there',
+    ),
     'blink': Fault(blink_client_link, do_nothing, 'clients could not reach group web on'),
     'frozen': Fault(lambda c, o: c.freeze(o), lambda c, o: c.thaw(o), 'did not respond'),
     'moved': Fault(move_group, do_nothing, 'by command'),
@@ -109,7 +121,17 @@ FAULTS = {
 }
 
 
-SHORT_FAULTS = ('cut', 'cable', 'blink', 'deaf', 'frozen', 'moved', 'restarted', 'stopped', 'quorum')
+SHORT_FAULTS = (
+    'cut',
+    'cable',
+    'blink',
+    'deaf',
+    'frozen',
+    'moved',
+    'restarted',
+    'stopped',
+    'quorum',
+)
 
 
 def cluster():
@@ -128,11 +150,17 @@ def wait_steady_service(c, w):
     """Waits until all nodes are members and one serves without gaps. Returns that node."""
     for n in c.names:
         c.wait_members(n, c.names)
-    c.wait('each node to be able to serve it', lambda: (lambda g: g['status'] == 'Online' and not g['obstacles'])(c.group(c.names[0], 'web')))
+    c.wait(
+        'each node to be able to serve it',
+        lambda: (lambda g: g['status'] == 'Online' and not g['obstacles'])(
+            c.group(c.names[0], 'web')
+        ),
+    )
 
     def answers():
         seen = [t for t, source in w.replies(w.now() - 300000) if source[0] != '=']
         return len(seen) > 100 and max(b - a for a, b in zip(seen, seen[1:])) < 30000
+
     c.wait('a client to be served without a gap', answers)
     return c.wait_owner()
 
@@ -140,7 +168,14 @@ def wait_steady_service(c, w):
 def are_events_replicated(c, node):
     """Returns whether the latest event of every node has been replicated to `node`."""
     known = [(e['origin'], e['boot_us']) for e in call_method(c, node, 'GetEvents')['events']]
-    newest = [[e['boot_us'] for e in call_method(c, n, 'GetEvents', limit=200)['events'] if e['origin'] == n][-1:] for n in c.names]
+    newest = [
+        [
+            e['boot_us']
+            for e in call_method(c, n, 'GetEvents', limit=200)['events']
+            if e['origin'] == n
+        ][-1:]
+        for n in c.names
+    ]
     return all((n, at) in known for n, last in zip(c.names, newest) for at in last)
 
 
@@ -150,12 +185,21 @@ def run_fault(c, w, name):
     """
     fault = FAULTS[name]
     owner = wait_steady_service(c, w)
-    before = {(r['origin'], r['wall_us'], r['group']) for r in call_method(c, owner, 'GetFailovers')['failovers']}
+    before = {
+        (r['origin'], r['wall_us'], r['group'])
+        for r in call_method(c, owner, 'GetFailovers')['failovers']
+    }
     since = w.now()
     fault.begin(c, owner)
     if name not in ('quorum', 'blink', 'moved', 'restarted'):
-        c.wait('another node to serve', lambda: any(
-            source in other_nodes(c, owner) for t, source in w.replies(w.now() - 100000) if source[0] != '='))
+        c.wait(
+            'another node to serve',
+            lambda: any(
+                source in other_nodes(c, owner)
+                for t, source in w.replies(w.now() - 100000)
+                if source[0] != '='
+            ),
+        )
     time.sleep(0.3)
     until = w.now()
     if name == 'quorum':
@@ -167,43 +211,75 @@ def run_fault(c, w, name):
         fault.end(c, owner)
     wait_steady_service(c, w)
     c.wait('all to be known', lambda: are_events_replicated(c, other_nodes(c, owner)[0]))
-    reported = [r for r in call_method(c, other_nodes(c, owner)[0], 'GetFailovers')['failovers']
-            if (r['origin'], r['wall_us'], r['group']) not in before]
+    reported = [
+        r
+        for r in call_method(c, other_nodes(c, owner)[0], 'GetFailovers')['failovers']
+        if (r['origin'], r['wall_us'], r['group']) not in before
+    ]
     return owner, seen, reported
 
 
 def compare_report(name, seen, told):
     """Returns the reported outage that is closest to the observed one, and an error text or ''."""
     words = FAULTS[name].words
-    rows = [(r['outage_us'] / 1000 if r['outage_us'] is not None else None, r['title']) for r in told]
+    rows = [
+        (r['outage_us'] / 1000 if r['outage_us'] is not None else None, r['title']) for r in told
+    ]
     if not any(words in title for _, title in rows):
         return None, f'"{words}" is in none of {rows}'
     least, most = seen
 
     def wrong(ms):
         return max(least - ms, ms - most, 0)
-    near = min((ms for ms, title in rows if words in title and ms is not None), key=wrong, default=None)
+
+    near = min(
+        (ms for ms, title in rows if words in title and ms is not None), key=wrong, default=None
+    )
     if near is not None and wrong(near) <= max(TOLERANCE_MS, most * TOLERANCE_RATIO):
         return near, ''
     return near, f'a client had no answer for {least:.0f} to {most:.0f} ms, told are {rows}'
 
 
 def format_diagnosis(c, w, since, node, told):
-    """Formats what the client and the cluster saw, in ms since the fault, for diagnosing a failure.
-    """
+    """Formats what the client and the cluster saw, in ms since the fault, for diagnosing a failure."""
     at = [t for t, source in w.replies(since) if source[0] != '=']
     last, first = max(zip([since, *at], at), key=lambda pair: pair[1] - pair[0])
-    lines = [((last - since) / 1000, 'client', 'last answer'), ((first - since) / 1000, 'client', 'answer again')]
-    lines += [((t - since) / 1000, 'client', f'stood still for {us / 1000:.0f} ms') for t, us in w.client_stalls() if t > since]
-    lines += [((t - since) / 1000, 'client', f'an answer came late: {text}') for t, text in w.late(since)]
+    lines = [
+        ((last - since) / 1000, 'client', 'last answer'),
+        ((first - since) / 1000, 'client', 'answer again'),
+    ]
+    lines += [
+        ((t - since) / 1000, 'client', f'stood still for {us / 1000:.0f} ms')
+        for t, us in w.client_stalls()
+        if t > since
+    ]
+    lines += [
+        ((t - since) / 1000, 'client', f'an answer came late: {text}') for t, text in w.late(since)
+    ]
     for source in c.names:
         at = [t for t, name in w.replies(since) if name == f'={source}']
-        runs = [(a, b) for a, b in zip([since - 10**9, *at], [*at, since + 10**12]) if b - a > 30000]
-        lines += [((b - since) / 1000, source, 'answers who asks it') for a, b in runs if b < since + 10**11]
-        lines += [((a - since) / 1000, source, 'answered for the last time') for a, b in runs if a > since - 10**8]
+        runs = [
+            (a, b) for a, b in zip([since - 10**9, *at], [*at, since + 10**12]) if b - a > 30000
+        ]
+        lines += [
+            ((b - since) / 1000, source, 'answers who asks it')
+            for a, b in runs
+            if b < since + 10**11
+        ]
+        lines += [
+            ((a - since) / 1000, source, 'answered for the last time')
+            for a, b in runs
+            if a > since - 10**8
+        ]
     for row in told:
         for step in call_method(c, node, 'Explain', number=row['number'])['steps']:
-            lines.append(((step['event']['boot_us'] - since) / 1000, step['origin'], step['event']['message']))
+            lines.append(
+                (
+                    (step['event']['boot_us'] - since) / 1000,
+                    step['origin'],
+                    step['event']['message'],
+                )
+            )
     return ''.join(f'    {ms:8.1f}  {source:6} {what}\n' for ms, source, what in sorted(set(lines)))
 
 
@@ -215,7 +291,11 @@ def check_fault_reports(c, w, names):
         owner, seen, reported = run_fault(c, w, name)
         ms, errmsg = compare_report(name, seen, reported)
         if os.environ.get('FAULTS') or errmsg:
-            print(f'witness: {name:10} {seen[0]:6.0f} to {seen[1]:6.0f} ms, told {ms or 0:6.0f} ms  {errmsg}', flush=True)
+            print(
+                f'witness: {name:10} {seen[0]:6.0f} to {seen[1]:6.0f} ms, told {ms or 0:6.0f} ms  '
+                f'{errmsg}',
+                flush=True,
+            )
         if errmsg:
             print(format_diagnosis(c, w, since, other_nodes(c, owner)[0], reported), flush=True)
         wrong += [f'{name}: {errmsg}'] if errmsg else []
@@ -235,14 +315,18 @@ def test_timeline_matches_client():
     for i in range(0, len(names), FAULTS_PER_CLUSTER):
         with cluster().up() as c:
             c.wait_group('n1', 'web')
-            wrong += check_fault_reports(c, start_served_watch(c), names[i:i + FAULTS_PER_CLUSTER])
-    check(not wrong, f'{len(wrong)} of {len(names)} are not told as a client saw them: {"; ".join(wrong)}')
+            wrong += check_fault_reports(
+                c, start_served_watch(c), names[i : i + FAULTS_PER_CLUSTER]
+            )
+    check(
+        not wrong,
+        f'{len(wrong)} of {len(names)} are not told as a client saw them: {"; ".join(wrong)}',
+    )
     report(f'{len(names)} faults, each told by its cause and with the time that a client saw')
 
 
 def test_returning_node_causes_one_event(cluster):
-    """The return of a gracefully stopped node causes exactly one notable event on the other nodes.
-    """
+    """The return of a gracefully stopped node causes exactly one notable event on the other nodes."""
     c = cluster
     c.wait_stable()
     c.cli('n1', 'server', 'stop', 'n3', '--wait', '--yes')
@@ -250,13 +334,18 @@ def test_returning_node_causes_one_event(cluster):
     before = c.events('n1')[-1]['number']
     c.cli('n1', 'server', 'start', 'n3', '--wait')
     c.wait_stable()
-    notable = [e for e in c.events('n1') if e['number'] > before and e['origin'] == 'n1' and e['severity'] != 'info']
+    notable = [
+        e
+        for e in c.events('n1')
+        if e['number'] > before and e['origin'] == 'n1' and e['severity'] != 'info'
+    ]
     notable = [e['message'] for e in notable if not e['name'].startswith('request-')]
     check(len(notable) == 1 and notable[0].startswith('n3 has joined the cluster'), f'{notable}')
     report(notable[0])
 
 
 # ---- The first line of the status ----
+
 
 def first_line(c, node):
     result = c.cli(node, 'status', check=False)
@@ -271,8 +360,11 @@ def test_unknown_is_not_online(use_cluster):
     """
     c = Cluster(extra='stall_timeout = "1s";')
     fip = '{{ type = "fip"; name = "ip{0}"; address = "10.90.0.{1}/24"; }}'
-    rows = [f'{{ name = "g{i}"; nodes = [ "n{i}", "n{i % 3 + 1}", "n{(i + 1) % 3 + 1}" ]; resources = ( {fip.format(i, 199 + i)} ); }}'
-            for i in (1, 2, 3)]
+    rows = [
+        f'{{ name = "g{i}"; nodes = [ "n{i}", "n{i % 3 + 1}", "n{(i + 1) % 3 + 1}" ]; resources = '
+        f'( {fip.format(i, 199 + i)} ); }}'
+        for i in (1, 2, 3)
+    ]
     c.groups = f'( {", ".join(rows)} )'
     use_cluster(c.up())
     for i in (1, 2, 3):
@@ -280,7 +372,9 @@ def test_unknown_is_not_online(use_cluster):
     c.cli('n3', 'server', 'stop', 'n1', '--yes', '--wait')
     c.wait_group('n3', 'g1', current=['n2', 'n3'])
     code, line = first_line(c, 'n3')
-    check(code == 3 and 'all groups are online' in line, f'after a planned stop: exit {code}, {line}')
+    check(
+        code == 3 and 'all groups are online' in line, f'after a planned stop: exit {code}, {line}'
+    )
     on = {g['name']: g['current'] for g in c.status('n3')['groups']}
     c.freeze('n2')
     lost = [g for g, n in on.items() if n == 'n2']
@@ -289,10 +383,24 @@ def test_unknown_is_not_online(use_cluster):
     words = f'down: {len(lost)} of 3 groups {"do" if len(lost) > 1 else "does"} not answer'
     check(code == 2 and line.startswith(words), f'exit {code}, {line}')
     rows = {g['name']: (g['service'], g['served'], g['status']) for g in c.status('n3')['groups']}
-    check(all(rows[g] == (('unknown', False, 'Unknown') if g in lost else ('online', True, 'Online')) for g in on), f'{rows}')
+    check(
+        all(
+            rows[g] == (('unknown', False, 'Unknown') if g in lost else ('online', True, 'Online'))
+            for g in on
+        ),
+        f'{rows}',
+    )
     for g, n in on.items():
-        c.wait(f'{g} to be as it is said', lambda g=g, n=n: (c.run_in(
-            'c', 'ping', '-c1', '-W1', f'10.90.0.{199 + int(g[1])}', check=False).returncode == 0) == (n != 'n2'))
+        c.wait(
+            f'{g} to be as it is said',
+            lambda g=g, n=n: (
+                c.run_in(
+                    'c', 'ping', '-c1', '-W1', f'10.90.0.{199 + int(g[1])}', check=False
+                ).returncode
+                == 0
+            )
+            == (n != 'n2'),
+        )
     c.thaw('n2')
     c.wait('all to be well', lambda: first_line(c, 'n3')[0] == 3)
     report(words)
@@ -305,9 +413,18 @@ def test_stop_is_reported(cluster):
     c = cluster
     c.wait_stable()
     c.wait('all to be well', lambda: first_line(c, 'n1')[0] == 0)
-    for stop, start in ((['resource', 'stop', 'fip1'], ['resource', 'start', 'fip1']), (['group', 'stop', 'web'], ['group', 'start', 'web'])):
+    for stop, start in (
+        (['resource', 'stop', 'fip1'], ['resource', 'start', 'fip1']),
+        (['group', 'stop', 'web'], ['group', 'start', 'web']),
+    ):
         c.cli('n1', *stop, '--wait')
-        c.wait('all nodes to say it', lambda: all(first_line(c, n) == (
-            1, 'degraded: 1 of 1 group is stopped by command (nodes 3 of 3)') for n in c.names))
+        c.wait(
+            'all nodes to say it',
+            lambda: all(
+                first_line(c, n)
+                == (1, 'degraded: 1 of 1 group is stopped by command (nodes 3 of 3)')
+                for n in c.names
+            ),
+        )
         c.cli('n1', *start, '--wait')
         c.wait('all to be well', lambda: first_line(c, 'n1')[0] == 0)

@@ -10,7 +10,13 @@ import pytest
 
 from lib import BUILD, Varlink, check
 from power import PoweredCluster, peers
-from test_fencing import wait_fencing_failed, fencing_entry, check_no_takeover, other_node, start_served_watch
+from test_fencing import (
+    wait_fencing_failed,
+    fencing_entry,
+    check_no_takeover,
+    other_node,
+    start_served_watch,
+)
 
 pytestmark = [pytest.mark.netns, pytest.mark.root]
 
@@ -28,14 +34,17 @@ class ClusterWithDmi(PoweredCluster):
 
 def wait_verification(c, target, state, nodes=None):
     for n in nodes or c.names:
-        c.wait(f'{n} to show the fencing of {target} as {state}',
-               lambda n=n: (fencing_entry(c, n, target) or {}).get('verification') == state)
+        c.wait(
+            f'{n} to show the fencing of {target} as {state}',
+            lambda n=n: (fencing_entry(c, n, target) or {}).get('verification') == state,
+        )
 
 
 def wait_verdict(c, node, text):
     def verdict():
         found = (c.status(node) or {}).get('verdict', {})
         return found if text in json.dumps(found) else None
+
     return c.wait(f'the status of {node} to say "{text}"', verdict)
 
 
@@ -76,8 +85,10 @@ def test_device_reads_off(use_cluster):
     for n in c.names:
         check(wait_verdict(c, n, message)['level'] != 'healthy', f'{c.status(n)}')
     check(c.cli(standby, 'fence', 'status', check=False).returncode == 1, 'fence status succeeds')
-    check(c.cli(standby, 'fence', 'off', owner, '--yes', check=False).returncode != 0,
-          'fence off succeeds')
+    check(
+        c.cli(standby, 'fence', 'off', owner, '--yes', check=False).returncode != 0,
+        'fence off succeeds',
+    )
 
     # The standby must survive in order to have a chance of taking over wrongly.
     c.bmc[standby].set_behaviour('lie')
@@ -88,8 +99,7 @@ def test_device_reads_off(use_cluster):
 
 
 def test_swapped_bmcs(use_cluster):
-    """The status names both affected nodes. Corrected settings are verified and pass a power cycle.
-    """
+    """The status names both affected nodes. Corrected settings are verified and pass a power cycle."""
     c = ClusterWithDmi()
     c.devices = {'bmc-n1': c.ipmi('n2'), 'bmc-n2': c.ipmi('n1')}
     use_cluster(c.up())
@@ -119,18 +129,26 @@ def test_node_survives_its_fencing(use_cluster):
     """A script that reports success without effect is not trusted until it passes the test."""
     c = PoweredCluster()
     for n in c.names:
-        c.program(f'{c.dir}/stop-{n}', '#!/bin/sh\n[ "$CLP_FORCESTOP_MODE" = 0 ] || '
-                  '[ ! -e DIR/repaired ] || DIR/NODE.bmc/machine 0\n', node=n)
-        c.devices[f'bmc-{n}'] = (f'agent = "{BUILD}/bin/fence_holdfast_script"; '
-                                 f'parameters = {{ script = "{c.dir}/stop-{n}"; }};')
+        c.program(
+            f'{c.dir}/stop-{n}',
+            '#!/bin/sh\n[ "$CLP_FORCESTOP_MODE" = 0 ] || '
+            '[ ! -e DIR/repaired ] || DIR/NODE.bmc/machine 0\n',
+            node=n,
+        )
+        c.devices[f'bmc-{n}'] = (
+            f'agent = "{BUILD}/bin/fence_holdfast_script"; '
+            f'parameters = {{ script = "{c.dir}/stop-{n}"; }};'
+        )
     use_cluster(c.up())
     owner = c.wait_stable()
     standby = other_node(c, owner)
     c.cli(owner, 'fence', 'off', standby, '--yes')
     wait_verification(c, standby, 'test-failed')
     wait_verdict(c, owner, f'node {standby} was confirmed off but is still a member')
-    check(c.cli(owner, 'fence', 'off', standby, '--yes', check=False).returncode != 0,
-          'the script is still used')
+    check(
+        c.cli(owner, 'fence', 'off', standby, '--yes', check=False).returncode != 0,
+        'the script is still used',
+    )
 
     peers.write(f'{c.dir}/repaired', '')
     c.wait_stable()
@@ -155,8 +173,10 @@ def test_swapped_outlets_and_cold_start(use_cluster):
         c.wait_stable()
     wait_verification(c, 'n2', 'seen-on')
     result = c.cli('n1', 'fence', 'test', 'n2', '--power-cycle', '--yes', check=False)
-    check(result.returncode == 1 and 'node n3 went away instead of node n2' in result.stderr,
-          f'{result}')
+    check(
+        result.returncode == 1 and 'node n3 went away instead of node n2' in result.stderr,
+        f'{result}',
+    )
     c.wait_stable()
     for n in c.names:
         wait_verdict(c, n, 'power-cycle test')

@@ -27,7 +27,13 @@ def wait_fencing_ready(c, nodes=None):
     """Waits until the cluster is stable and all devices are checked. Returns the owner."""
     owner = c.wait_stable()
     for n in nodes or c.names:
-        c.wait(f'{n} to know all devices', lambda n=n: all(f['check'] != 'Unknown' for f in (c.status(n) or {'fencing': [{'check': 'Unknown'}]})['fencing']))
+        c.wait(
+            f'{n} to know all devices',
+            lambda n=n: all(
+                f['check'] != 'Unknown'
+                for f in (c.status(n) or {'fencing': [{'check': 'Unknown'}]})['fencing']
+            ),
+        )
     return owner
 
 
@@ -43,7 +49,9 @@ def other_node(c, node):
 
 def fencing_entry(c, node, target):
     """Returns the fencing entry for `target` in the status of `node`."""
-    return next((f for f in (c.status(node) or {'fencing': []})['fencing'] if f['server'] == target), None)
+    return next(
+        (f for f in (c.status(node) or {'fencing': []})['fencing'] if f['server'] == target), None
+    )
 
 
 def first_reply(c, node, since):
@@ -67,7 +75,10 @@ def check_fenced_takeover(c, owner, since, among=None):
 
 def check_rejoin(c, owner, heir, since):
     """Checks that the fenced node is powered on and rejoins without disturbing the service."""
-    c.wait(f'{owner} to be switched on', lambda: [x for x in c.power_log(owner) if x[1] == 'on' and x[0] > since])
+    c.wait(
+        f'{owner} to be switched on',
+        lambda: [x for x in c.power_log(owner) if x[1] == 'on' and x[0] > since],
+    )
     before = c.watch.now()
     wait_fencing_ready(c)
     check(c.address_owners() == [heir], 'the group must stay where it is')
@@ -80,17 +91,23 @@ def check_no_takeover(c, owner, seconds):
     """Checks for `seconds` that no other node has the address or answers for it."""
     since, end = c.watch.now(), time.monotonic() + seconds
     while time.monotonic() < end:
-        check(not [n for n in c.address_owners() if n != owner], f'taken over without a proof: {c.address_owners()}')
+        check(
+            not [n for n in c.address_owners() if n != owner],
+            f'taken over without a proof: {c.address_owners()}',
+        )
         time.sleep(0.02)
     check(set(c.watch.answering_nodes(since, c.watch.now())) <= {owner}, 'another node answered')
 
 
 def wait_fencing_failed(c, node, target):
-    return c.wait(f'{node} to say that {target} cannot be fenced',
-                  lambda: (fencing_entry(c, node, target) or {}).get('state') == 'failed')
+    return c.wait(
+        f'{node} to say that {target} cannot be fenced',
+        lambda: (fencing_entry(c, node, target) or {}).get('state') == 'failed',
+    )
 
 
 # ---- Two nodes whose interconnect is cut ----
+
 
 def run_fence_race(c):
     """Runs one fence race, which only the owner should survive. Returns the measurements and
@@ -103,8 +120,11 @@ def run_fence_race(c):
     c.cut_interconnect()
     c.wait('a node to be fenced', lambda: [n for n in c.names for t in c.offs(n) if t > since])
     # there is no survivor
-    c.wait('the survivor to know it', lambda: all([t for t in c.offs(n) if t > since] for n in c.names) or
-           any((fencing_entry(c, n, other_node(c, n)) or {}).get('off') for n in c.names))
+    c.wait(
+        'the survivor to know it',
+        lambda: all([t for t in c.offs(n) if t > since] for n in c.names)
+        or any((fencing_entry(c, n, other_node(c, n)) or {}).get('off') for n in c.names),
+    )
     offs = {n: [t for t in c.offs(n) if t > since] for n in c.names}
     if all(offs.values()):  # no node is left to power the other on
         for n in c.names:
@@ -116,9 +136,15 @@ def run_fence_race(c):
     wait_fencing_ready(c)
     now = w.now()
     offs = {n: [t for t in c.power_cuts(n) if t > since] for n in c.names}
-    return {'owner': owner, 'outage': w.outage_ms(since, now), 'off': (min(min(o) for o in offs.values() if o) - since) / 1000,
-            'survived': not offs[owner] and len(offs[loser]) == 1, 'mutual': all(offs.values()), 'both': w.overlap_ms(since, now),
-            'owns': c.address_owners() == [owner]}
+    return {
+        'owner': owner,
+        'outage': w.outage_ms(since, now),
+        'off': (min(min(o) for o in offs.values() if o) - since) / 1000,
+        'survived': not offs[owner] and len(offs[loser]) == 1,
+        'mutual': all(offs.values()),
+        'both': w.overlap_ms(since, now),
+        'owns': c.address_owners() == [owner],
+    }
 
 
 @pytest.mark.root
@@ -139,7 +165,10 @@ def test_fence_race():
             if BENCHMARK_REPS:
                 print(f'{k + 1}: {r}', flush=True)
             else:
-                check(r['survived'] and r['owns'] and not r['mutual'] and r['both'] == 0, f'{r}; {c.power_log("n1")}, {c.power_log("n2")}')
+                check(
+                    r['survived'] and r['owns'] and not r['mutual'] and r['both'] == 0,
+                    f'{r}; {c.power_log("n1")}, {c.power_log("n2")}',
+                )
         report(summarize_races(rows))
 
 
@@ -147,23 +176,43 @@ def summarize_races(rows):
     def most(key):
         values = sorted(r[key] for r in rows)
         return f'{values[len(values) // 2]:.0f} ms (most {values[-1]:.0f})'
-    return (f'{len(rows)} cuts: the owner survived {sum(r["survived"] and r["owns"] for r in rows)}, mutual kills '
-            f'{sum(r["mutual"] for r in rows)}, double answers {sum(r["both"] > 0 for r in rows)}, off after {most("off")}, '
-            f'longest silence {most("outage")}')
+
+    return (
+        f'{len(rows)} cuts: the owner survived {sum(r["survived"] and r["owns"] for r in rows)}, '
+        'mutual kills '
+        f'{sum(r["mutual"] for r in rows)}, double answers {sum(r["both"] > 0 for r in rows)}, '
+        f'off after {most("off")}, '
+        f'longest silence {most("outage")}'
+    )
 
 
 # ---- Loss of the owner ----
+
 
 def start_drbd_fence_handler(c, node, peer):
     """Starts the fence-peer handler as DRBD does when it loses its peer, with fake DRBD tools."""
     tools = f'{c.dir}/tools'
     os.mkdir(tools)
-    for name, text in (('drbdsetup', 'fencing resource-and-stonith;'), ('drbdadm', 'UpToDate/DUnknown')):
+    for name, text in (
+        ('drbdsetup', 'fencing resource-and-stonith;'),
+        ('drbdadm', 'UpToDate/DUnknown'),
+    ):
         with open(f'{tools}/{name}', 'w', encoding='ascii') as f:
             f.write(f'#!/bin/sh\necho "{text}"\n')
         os.chmod(f'{tools}/{name}', 0o755)
-    return c.spawn(node, ['env', f'PATH={tools}:{BIN}:{os.environ["PATH"]}', 'DRBD_RESOURCE=r0', f'DRBD_PEER={peer}',
-                          f'{TOP}/resource/holdfast-fence-peer', '--socket', c.socket(node)], f'{node}.drbd')
+    return c.spawn(
+        node,
+        [
+            'env',
+            f'PATH={tools}:{BIN}:{os.environ["PATH"]}',
+            'DRBD_RESOURCE=r0',
+            f'DRBD_PEER={peer}',
+            f'{TOP}/resource/holdfast-fence-peer',
+            '--socket',
+            c.socket(node),
+        ],
+        f'{node}.drbd',
+    )
 
 
 def test_fence_test_does_not_switch_power(use_cluster):
@@ -219,11 +268,13 @@ def test_powered_off_owner_needs_no_delay():
 @pytest.mark.slow
 def test_delayed_off_reading_ends_fence_delay():
     """The BMC reports "off" only after a delay, so it must be queried again."""
+
     def fail(c, owner):
         c.crash(owner)
         other = next(n for n in c.names if n != owner)
         c.wait('the order that waits', lambda: c.events(other, 'fence-delayed'))
         c.die(owner)
+
     report(check_power_loss_takeover(fail))
 
 
@@ -231,7 +282,9 @@ def test_delayed_off_reading_ends_fence_delay():
 @pytest.mark.slow
 def test_hung_owner_is_fenced(use_cluster):
     """First the daemon hangs, then all processes. The node is fenced before each takeover."""
-    c = use_cluster(PoweredCluster(extra='stall_timeout = "1s";', fencing='priority_delay = "1s";').up())
+    c = use_cluster(
+        PoweredCluster(extra='stall_timeout = "1s";', fencing='priority_delay = "1s";').up()
+    )
     wait_fencing_ready(c)
     w, outages = start_served_watch(c), []
     for whole in (False, True):
@@ -267,6 +320,7 @@ def test_majority_fences_without_delay(use_cluster):
 
 
 # ---- Failing devices ----
+
 
 def add_pdu_level(c):
     c.devices['pdu'] = c.strip()
@@ -337,7 +391,8 @@ def test_false_bmc_success_prevents_takeover(use_cluster):
     # Only the wait for "off" is short, because this BMC does reply, if slowly under load.
     for n in c.names:
         c.devices[f'bmc-{n}'] = c.ipmi(
-            n, timeout='20s', more='power_timeout = "2"; workaround_flags = "opensesspriv";')
+            n, timeout='20s', more='power_timeout = "2"; workaround_flags = "opensesspriv";'
+        )
     use_cluster(c.up())
     owner = wait_fencing_ready(c)
     w = start_served_watch(c)
@@ -358,7 +413,9 @@ def test_fencing_with_fence_ipmilan(use_cluster):
     """Uses fence_ipmilan from the fence-agents package as the device."""
     c = PoweredCluster()
     for n in c.names:
-        c.devices[f'bmc-{n}'] = c.ipmi(n, timeout='20s', agent='fence_ipmilan', more='lanplus = "1"; power_wait = "0";')
+        c.devices[f'bmc-{n}'] = c.ipmi(
+            n, timeout='20s', agent='fence_ipmilan', more='lanplus = "1"; power_wait = "0";'
+        )
     use_cluster(c.up())
     owner = wait_fencing_ready(c)
     w = start_served_watch(c)
@@ -371,11 +428,11 @@ def test_fencing_with_fence_ipmilan(use_cluster):
 
 # ---- Cases without fencing ----
 
+
 @pytest.mark.root
 @pytest.mark.slow
 def test_graceful_shutdown_is_not_fenced(use_cluster):
-    """The standby stops gracefully without any lost reply, and later the owner. No node is fenced.
-    """
+    """The standby stops gracefully without any lost reply, and later the owner. No node is fenced."""
     c = use_cluster(PoweredCluster().up())
     owner = wait_fencing_ready(c)
     heir, w = other_node(c, owner), start_served_watch(c)
@@ -396,7 +453,10 @@ def test_graceful_shutdown_is_not_fenced(use_cluster):
     c.wait('the heir to answer', lambda: first_reply(c, heir, since))
     outage = w.outage_ms(since, w.now())
     check_single_owner(w, since, w.now())
-    check(not c.offs('n1') + c.offs('n2') and not any(b.orders() for b in c.bmc.values()), 'somebody was fenced')
+    check(
+        not c.offs('n1') + c.offs('n2') and not any(b.orders() for b in c.bmc.values()),
+        'somebody was fenced',
+    )
     report(f'{asked - lost} of {asked} answered; the owner left: outage {outage:.0f} ms')
 
 

@@ -17,7 +17,9 @@ from lib import BIN, VIP, Cluster, check, other_node, report, sh
 
 pytestmark = pytest.mark.netns
 
-HTTPD_PROGRAM = next((p for p in ('/usr/sbin/apache2', '/usr/sbin/httpd') if os.path.exists(p)), '/usr/sbin/apache2')
+HTTPD_PROGRAM = next(
+    (p for p in ('/usr/sbin/apache2', '/usr/sbin/httpd') if os.path.exists(p)), '/usr/sbin/apache2'
+)
 MODULES = ('/usr/lib/apache2/modules', '/usr/lib64/httpd/modules', '/usr/lib/httpd/modules')
 LISTENER = """import socket
 s = socket.create_server(('127.0.0.1', 2345), backlog=512)
@@ -28,27 +30,34 @@ while True:
 
 def group_config(name, resources, nodes=('n1', 'n2', 'n3'), extra=''):
     hosts = ', '.join(f'"{n}"' for n in nodes)
-    return (f'{{ name = "{name}"; nodes = [ {hosts} ]; accept_split_brain_risk = true; {extra} '
-            f'resources = ( {", ".join(resources)} ); }}')
+    return (
+        f'{{ name = "{name}"; nodes = [ {hosts} ]; accept_split_brain_risk = true; {extra} '
+        f'resources = ( {", ".join(resources)} ); }}'
+    )
 
 
 def script_monitor(name, command, extra='', timeout='5s'):
     argv = ', '.join(f'"{a}"' for a in command)
-    return (f'{{ name = "{name}"; type = "script"; command = [ {argv} ]; interval = "200ms"; timeout = "{timeout}"; '
-            f'first_wait = "0"; {extra} }}')
+    return (
+        f'{{ name = "{name}"; type = "script"; command = [ {argv} ]; interval = "200ms"; timeout '
+        f'= "{timeout}"; '
+        f'first_wait = "0"; {extra} }}'
+    )
 
 
 class ServiceCluster(Cluster):
-    """A cluster with fake services. `make(cluster)` returns the configuration text of each group.
-    """
+    """A cluster with fake services. `make(cluster)` returns the configuration text of each group."""
 
     def __init__(self, make, monitors=None, exclusions=None, power=True, **kw):
         super().__init__(**kw)
         self.make_service()
         self.power = f'{self.dir}/power'
         with open(f'{self.dir}/power.sh', 'w', encoding='ascii') as f:
-            f.write('#!/bin/sh\nnode=n$(ip -4 -o addr show eth0 | sed -n "1s/.*inet 10[.]90[.]0[.]\\([0-9]*\\)[/].*/\\1/p")\n'
-                    f'echo "$node $1" >> {self.power}\n')
+            f.write(
+                '#!/bin/sh\nnode=n$(ip -4 -o addr show eth0 | sed -n "1s/.*inet '
+                '10[.]90[.]0[.]\\([0-9]*\\)[/].*/\\1/p")\n'
+                f'echo "$node $1" >> {self.power}\n'
+            )
         os.chmod(f'{self.dir}/power.sh', 0o755)
         os.makedirs(f'{self.dir}/scripts')
         self.agent += f' script_directory = "{self.dir}/scripts";'
@@ -100,26 +109,44 @@ class ServiceCluster(Cluster):
 
 def check_rejected(c, node, *args, code=None, says=''):
     r = c.cli(node, *args, check=False)
-    check(r.returncode != 0 and (code is None or r.returncode == code), f'{args}: exit {r.returncode}')
+    check(
+        r.returncode != 0 and (code is None or r.returncode == code), f'{args}: exit {r.returncode}'
+    )
     check(says in r.stderr, f'{args}: "{r.stderr.strip()}" does not say "{says}"')
 
 
 # ---- Groups ----
 
+
 def test_exclusion_rules(use_cluster):
-    """An absolute exclusion blocks a group whose only node is occupied; a normal one is overridden.
-    """
-    rules = ['{ name = "apart"; kind = "absolute"; groups = [ "a", "b" ]; }',
-             '{ name = "rather"; kind = "normal"; groups = [ "a", "d" ]; }']
-    c = use_cluster(ServiceCluster(lambda c: [group_config(g, [c.service(f's{g}')], nodes=('n1', 'n2')) for g in ('a', 'b', 'd')],
-                             exclusions=rules).up().ready('a', 'b', 'd'))
+    """An absolute exclusion blocks a group whose only node is occupied; a normal one is overridden."""
+    rules = [
+        '{ name = "apart"; kind = "absolute"; groups = [ "a", "b" ]; }',
+        '{ name = "rather"; kind = "normal"; groups = [ "a", "d" ]; }',
+    ]
+    c = use_cluster(
+        ServiceCluster(
+            lambda c: [
+                group_config(g, [c.service(f's{g}')], nodes=('n1', 'n2')) for g in ('a', 'b', 'd')
+            ],
+            exclusions=rules,
+        )
+        .up()
+        .ready('a', 'b', 'd')
+    )
     a, b = (c.group('n3', g)['current'] for g in ('a', 'b'))
     check(a != b, f'a and b are both on {a}')
     check(c.group('n3', 'd')['current'] == b, 'd rather keeps away from a')
     check_rejected(c, 'n3', 'group', 'move', 'b', a, says='an exclusion rule forbids it')
     c.power_off(a)
-    c.wait('a to be blocked', lambda: (c.group('n3', 'a').get('blocked') or {}).get('word') == 'excluded')
-    check(c.group('n3', 'b')['current'] == b and not c.running('sa'), 'the rule holds while a node is away')
+    c.wait(
+        'a to be blocked',
+        lambda: (c.group('n3', 'a').get('blocked') or {}).get('word') == 'excluded',
+    )
+    check(
+        c.group('n3', 'b')['current'] == b and not c.running('sa'),
+        'the rule holds while a node is away',
+    )
     c.boot(a)
     c.wait_group('n3', 'a', current=[a])
     c.check_no_double_start()
@@ -131,18 +158,30 @@ def test_group_ordering(use_cluster):
     """Tests start and stop ordering between groups, commands on single resources, and concurrent
     moves.
     """
+
     def make(c):
         app = 'start_after = [ "db" ]; start_after_same_node = true; start_wait = "60s";'
         db = 'stop_after = [ "app" ]; stop_wait_on = [ "cluster", "group" ]; stop_wait = "60s";'
-        return [group_config('db', [c.service('sdb')], extra=db), group_config('app', [c.service('sapp')], extra=app),
-                group_config('three', [c.service('base'), c.service('top', depends='base'), c.service('side')])]
+        return [
+            group_config('db', [c.service('sdb')], extra=db),
+            group_config('app', [c.service('sapp')], extra=app),
+            group_config(
+                'three', [c.service('base'), c.service('top', depends='base'), c.service('side')]
+            ),
+        ]
+
     c = use_cluster(ServiceCluster(make).up().ready('db', 'app', 'three'))
     check(c.group('n1', 'db')['current'] == c.group('n1', 'app')['current'], 'on the same server')
     c.cli('n1', 'group', 'stop', 'app', '--wait')
     c.cli('n1', 'group', 'stop', 'db', '--wait')
     c.cli('n1', 'group', 'start', 'app')
-    c.wait('app to wait for db', lambda: (c.group('n1', 'app').get('blocked') or {}).get('word') == 'wait')
-    check(c.group('n1', 'app')['waits_for'] == 'db' and not c.running('sapp'), 'nothing was started')
+    c.wait(
+        'app to wait for db',
+        lambda: (c.group('n1', 'app').get('blocked') or {}).get('word') == 'wait',
+    )
+    check(
+        c.group('n1', 'app')['waits_for'] == 'db' and not c.running('sapp'), 'nothing was started'
+    )
     c.cli('n2', 'group', 'start', 'db', '--wait')
     c.wait_group('n1', 'app')
     at = c.group('n1', 'app')['current']
@@ -150,7 +189,9 @@ def test_group_ordering(use_cluster):
     c.cli('n1', 'group', 'stop', 'app')
     c.cli('n1', 'group', 'stop', 'db')
     c.wait('the stop of app', lambda: c.told('sapp')[-1] == (at, 'stop'))
-    check(c.running('sdb') == [at] and c.told('sdb')[-1] == (at, 'start'), 'db waits for app to stop')
+    check(
+        c.running('sdb') == [at] and c.told('sdb')[-1] == (at, 'start'), 'db waits for app to stop'
+    )
     c.repair('sapp', 'slow-stop')
     c.wait_group('n1', 'db', 'Offline')
     check(not c.running('sapp') and not c.running('sdb'), 'both stopped')
@@ -163,7 +204,10 @@ def test_group_ordering(use_cluster):
 def check_single_resource_commands(c):
     at = c.group('n2', 'three')['current']
     c.cli('n2', 'resource', 'stop', 'base', '--wait')
-    check(not c.running('base') and not c.running('top') and c.running('side') == [at], 'what depends on it stops, no more')
+    check(
+        not c.running('base') and not c.running('top') and c.running('side') == [at],
+        'what depends on it stops, no more',
+    )
     c.cli('n1', 'group', 'stop', 'three', '--wait')
     c.cli('n1', 'resource', 'start', 'top', '--wait')
     check(c.running('top') and c.running('base') and not c.running('side'), 'top and base alone')
@@ -180,13 +224,33 @@ def check_concurrent_moves(c):
 
     def answers(node):
         return sum(e['origin'] == node for e in c.events(node, 'request-answered'))
+
     earlier = {n: answers(n) for n in moves}
-    both = {n: subprocess.Popen([os.path.join(BIN, 'holdfast'), '--socket', c.socket(n), 'group', 'move', 'three', to,
-                                 '--wait', '--timeout', '60'], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
-            for n, to in moves.items()}
+    both = {
+        n: subprocess.Popen(
+            [
+                os.path.join(BIN, 'holdfast'),
+                '--socket',
+                c.socket(n),
+                'group',
+                'move',
+                'three',
+                to,
+                '--wait',
+                '--timeout',
+                '60',
+            ],
+            stdout=subprocess.PIPE,
+            stderr=subprocess.PIPE,
+            text=True,
+        )
+        for n, to in moves.items()
+    }
     c.wait('the stop', lambda: c.told('base')[-1] == ('n1', 'stop'))
-    c.wait('both orders to be taken in', lambda: all(
-        p.poll() is not None or answers(n) > earlier[n] for n, p in both.items()))
+    c.wait(
+        'both orders to be taken in',
+        lambda: all(p.poll() is not None or answers(n) > earlier[n] for n, p in both.items()),
+    )
     c.repair('base', 'slow-stop')
     ends = {n: (p.communicate(timeout=60), p.returncode) for n, p in both.items()}
     c.wait_group('n1', 'three', current=['n2', 'n3'])
@@ -203,8 +267,14 @@ def check_concurrent_moves(c):
 @pytest.mark.root
 @pytest.mark.slow
 def test_manual_failover_and_auto_failback(use_cluster):
-    c = use_cluster(ServiceCluster(lambda c: [group_config('man', [c.service('sman')], extra='failover = "manual";'),
-                                        group_config('back', [c.service('sback')], extra='failback = "auto";')]).up())
+    c = use_cluster(
+        ServiceCluster(
+            lambda c: [
+                group_config('man', [c.service('sman')], extra='failover = "manual";'),
+                group_config('back', [c.service('sback')], extra='failback = "auto";'),
+            ]
+        ).up()
+    )
     c.ready('man', 'back')
     check(c.group('n2', 'back')['current'] == 'n1', 'by policy')
     c.power_off('n1')
@@ -221,31 +291,52 @@ def test_manual_failover_and_auto_failback(use_cluster):
 
 # ---- Failures ----
 
+
 @pytest.mark.root
 @pytest.mark.slow
 def test_start_and_stop_failures(use_cluster):
     """Tests the failover limit, a hung start, a hung stop, and final actions with a fake power
     command.
     """
+
     def make(c):
-        return [group_config('bad', [c.service('sbad')], extra='failover_limit = 1;'),
-                group_config('slow', [c.service('sslow', start_timeout='4s')]),
-                group_config('app', [c.service('sapp', extra='stop_retries = 1;', stop_timeout='2s')]),
-                group_config('fin', [c.service('sfin', extra='failovers = 0; on_start_failure = "reboot";')], extra='autostart = false;')]
+        return [
+            group_config('bad', [c.service('sbad')], extra='failover_limit = 1;'),
+            group_config('slow', [c.service('sslow', start_timeout='4s')]),
+            group_config('app', [c.service('sapp', extra='stop_retries = 1;', stop_timeout='2s')]),
+            group_config(
+                'fin',
+                [c.service('sfin', extra='failovers = 0; on_start_failure = "reboot";')],
+                extra='autostart = false;',
+            ),
+        ]
 
     def monitors(c):
-        return [script_monitor('watch', [f'{c.dir}/svc', 'sbad', 'check'], 'target = "sbad"; restarts = 0; failovers = "nodes";')]
+        return [
+            script_monitor(
+                'watch',
+                [f'{c.dir}/svc', 'sbad', 'check'],
+                'target = "sbad"; restarts = 0; failovers = "nodes";',
+            )
+        ]
+
     c = use_cluster(ServiceCluster(make, monitors=monitors))
     c.order('sslow', 'hang-start', 'n1')
     c.up().ready('bad', 'slow', 'app')
-    check(c.group('n1', 'slow')['current'] == 'n2', 'a start that hangs is ended by its timeout, and it goes on')
+    check(
+        c.group('n1', 'slow')['current'] == 'n2',
+        'a start that hangs is ended by its timeout, and it goes on',
+    )
     check(c.told('sslow')[0] == ('n1', 'start') and not c.running('sslow')[1:], c.told('sslow'))
     check_failover_limit(c)
     check_hung_stop(c)
     c.order('sfin', 'start')
     c.cli('n3', 'group', 'start', 'fin', check=False)
     c.wait('a reboot', lambda: c.powered())
-    c.wait('it to be suppressed where nobody else is left', lambda: any(c.events(n, 'final-suppressed') for n in c.names[1:]))
+    c.wait(
+        'it to be suppressed where nobody else is left',
+        lambda: any(c.events(n, 'final-suppressed') for n in c.names[1:]),
+    )
     check(c.powered() == [('n1', 'reboot')], f'{c.powered()}')
     c.check_no_double_start()
 
@@ -253,7 +344,10 @@ def test_start_and_stop_failures(use_cluster):
 def check_failover_limit(c):
     first = c.group('n1', 'bad')['current']
     c.order('sbad', 'check')  # on every node
-    c.wait('the end of the recovery', lambda: any(c.events(n, 'final-action') for n in c.names if n != first))
+    c.wait(
+        'the end of the recovery',
+        lambda: any(c.events(n, 'final-action') for n in c.names if n != first),
+    )
     starts = [n for n, v in c.told('sbad') if v == 'start']
     check(starts[0] == first and len(starts) == 2, f'one failover, not more: {starts}')
     check(c.running('sbad') == starts[1:], 'where it cannot go on, it is left running')
@@ -276,13 +370,22 @@ def check_hung_stop(c):
     starts = [e for e in c.told('sapp') if e[1] == 'start']
     c.order('sapp', 'hang-stop')
     r = c.cli('n1', 'group', 'move', 'app', '--wait', '--timeout', '30', check=False)
-    check(r.returncode == 1 and 'app did not stop' in r.stderr, f'a move that fails must be told: {r}')
+    check(
+        r.returncode == 1 and 'app did not stop' in r.stderr, f'a move that fails must be told: {r}'
+    )
     check([v for _, v in c.told('sapp')].count('stop') >= 2, 'it is tried twice')
-    c.wait('the failed stop to be shown', lambda: any(
-        (r['name'], r['status']) == ('sapp', 'Offline Failure')
-        for r in c.status('n1')['resources']))
+    c.wait(
+        'the failed stop to be shown',
+        lambda: any(
+            (r['name'], r['status']) == ('sapp', 'Offline Failure')
+            for r in c.status('n1')['resources']
+        ),
+    )
     check(c.running('sapp') == [at], f'it runs on {c.running("sapp")}')
-    check([e for e in c.told('sapp') if e[1] == 'start'] == starts, 'started elsewhere although it may run')
+    check(
+        [e for e in c.told('sapp') if e[1] == 'start'] == starts,
+        'started elsewhere although it may run',
+    )
     c.repair('sapp', 'hang-stop')
     c.cli('n1', 'group', 'move', 'app', other_node(c, at))
     c.wait_group('n1', 'app', current=[n for n in c.names if n != at])
@@ -318,7 +421,9 @@ def write_httpd_config(c):
     os.chmod(c.dir, 0o755)  # Apache's child processes run as another user.
     with open(f'{c.dir}/httpd/modules', 'w', encoding='ascii') as f:
         for name in ('mpm_event', 'authz_core', 'authz_host', 'status'):
-            path = next((p for p in (f'{d}/mod_{name}.so' for d in MODULES) if os.path.exists(p)), None)
+            path = next(
+                (p for p in (f'{d}/mod_{name}.so' for d in MODULES) if os.path.exists(p)), None
+            )
             if path:
                 f.write(f'LoadModule {name}_module {path}\n')
     with open(f'{c.dir}/httpd.conf', 'w', encoding='ascii') as f:
@@ -329,22 +434,59 @@ def write_httpd_config(c):
 @pytest.mark.slow
 def test_real_ocf_agents(use_cluster, request, tmp_path):
     """Runs Dummy, Filesystem (on a loop device), apache and IPaddr2 from resource-agents."""
+
     def make(c):
         def ocf(name, agent, depends, **parameters):
             d = f' depends = [ "{depends}" ];' if depends else ''
             p = ' '.join(f'{k} = "{v}";' for k, v in parameters.items())
-            return f'{{ type = "ocf"; name = "{name}"; agent = "{agent}";{d} parameters = {{ {p} }}; }}'
-        return [group_config('web', [
-            ocf('dummy', 'heartbeat:Dummy', None, state=f'{c.dir}/dummy.state'),
-            ocf('disk', 'ocf:heartbeat:Filesystem', 'dummy', device=device, directory=f'{c.dir}/mnt', fstype='ext4',
-                run_fsck='no'),
-            ocf('httpd', 'heartbeat:apache', 'disk', configfile=f'{c.dir}/httpd.conf', httpd=HTTPD_PROGRAM,
-                statusurl='http://127.0.0.1:8080/server-status', testregex='Apache'),
-            ocf('ip', 'heartbeat:IPaddr2', 'httpd', ip=VIP, cidr_netmask='24', nic='eth0', arp_bg='false')])]
+            return (
+                f'{{ type = "ocf"; name = "{name}"; agent = "{agent}";{d} parameters = {{ {p} }}; '
+                f'}}'
+            )
+
+        return [
+            group_config(
+                'web',
+                [
+                    ocf('dummy', 'heartbeat:Dummy', None, state=f'{c.dir}/dummy.state'),
+                    ocf(
+                        'disk',
+                        'ocf:heartbeat:Filesystem',
+                        'dummy',
+                        device=device,
+                        directory=f'{c.dir}/mnt',
+                        fstype='ext4',
+                        run_fsck='no',
+                    ),
+                    ocf(
+                        'httpd',
+                        'heartbeat:apache',
+                        'disk',
+                        configfile=f'{c.dir}/httpd.conf',
+                        httpd=HTTPD_PROGRAM,
+                        statusurl='http://127.0.0.1:8080/server-status',
+                        testregex='Apache',
+                    ),
+                    ocf(
+                        'ip',
+                        'heartbeat:IPaddr2',
+                        'httpd',
+                        ip=VIP,
+                        cidr_netmask='24',
+                        nic='eth0',
+                        arp_bg='false',
+                    ),
+                ],
+            )
+        ]
 
     def monitors(c):
-        return ['{ name = "pages"; type = "http"; url = "http://127.0.0.1:8080/page"; interval = "200ms"; timeout = "5s"; '
-                'retries = 1; target = "httpd"; restarts = 1; failovers = 1; }']
+        return [
+            '{ name = "pages"; type = "http"; url = "http://127.0.0.1:8080/page"; interval = '
+            '"200ms"; timeout = "5s"; '
+            'retries = 1; target = "httpd"; restarts = 1; failovers = 1; }'
+        ]
+
     sh('truncate', '-s', '16M', f'{tmp_path}/disk')
     device = loop_device.attach(f'{tmp_path}/disk')
     request.addfinalizer(lambda: sh('losetup', '-d', device))
@@ -359,12 +501,18 @@ def test_real_ocf_agents(use_cluster, request, tmp_path):
     sh('mkfs.ext4', '-q', '-d', f'{c.dir}/pages', device)
     c.up().ready('web')
     at = c.group('n1', 'web')['current']
-    check(c.address_owners() == [at] and os.path.exists(f'{c.dir}/dummy.state'), 'the agents did their work')
+    check(
+        c.address_owners() == [at] and os.path.exists(f'{c.dir}/dummy.state'),
+        'the agents did their work',
+    )
     check(mounted_nodes(c) == [at], f'mounted on {mounted_nodes(c)}')
     c.wait_monitor('n1', 'pages', 'Normal')
     c.cli('n1', 'group', 'move', 'web', '--wait')
     to = c.group('n1', 'web')['current']
-    check(to != at and c.address_owners() == [to] and mounted_nodes(c) == [to], f'it moved to {to}, mounted on {mounted_nodes(c)}')
+    check(
+        to != at and c.address_owners() == [to] and mounted_nodes(c) == [to],
+        f'it moved to {to}, mounted on {mounted_nodes(c)}',
+    )
     page = c.run_in('c', 'curl', '-sS', '--max-time', '10', f'http://{VIP}:8080/page').stdout
     check(page == 'the page\n', f'the page moved along: {page!r}')
     with open(f'{c.dir}/httpd/run/pid', encoding='ascii') as f:
@@ -376,7 +524,12 @@ def test_real_ocf_agents(use_cluster, request, tmp_path):
     c.wait_group('n1', 'web', current=[to])
     c.wait_monitor('n1', 'pages', 'Normal')
     c.cli('n1', 'group', 'stop', 'web', '--wait')
-    check(not c.address_owners() and not mounted_nodes(c) and not os.path.exists(f'{c.dir}/dummy.state'), 'stopped')
+    check(
+        not c.address_owners()
+        and not mounted_nodes(c)
+        and not os.path.exists(f'{c.dir}/dummy.state'),
+        'stopped',
+    )
 
 
 @pytest.mark.root
@@ -385,8 +538,18 @@ def test_failed_ocf_resource_is_recovered(use_cluster):
     """A failed OCF resource is restarted in place and then fails over, without a configured
     monitor.
     """
+
     def make(c):
-        return [group_config('web', [f'{{ type = "ocf"; name = "dummy"; agent = "heartbeat:Dummy"; parameters = {{ state = "{c.dir}/dummy.state"; }}; }}'])]
+        return [
+            group_config(
+                'web',
+                [
+                    f'{{ type = "ocf"; name = "dummy"; agent = "heartbeat:Dummy"; parameters = {{ '
+                    f'state = "{c.dir}/dummy.state"; }}; }}'
+                ],
+            )
+        ]
+
     c = use_cluster(ServiceCluster(make))
     c.up().ready('web')
     at = c.group('n1', 'web')['current']
@@ -397,7 +560,10 @@ def test_failed_ocf_resource_is_recovered(use_cluster):
         os.unlink(f'{c.dir}/dummy.state')
         c.wait('its loss to be found', lambda n=n: len(c.events(at, 'resource-lost')) > n)
     lost = c.events(at, 'resource-lost')[0]
-    check('No process state file found' in json.dumps(lost), f'the reason of the agent is missing: {lost}')
+    check(
+        'No process state file found' in json.dumps(lost),
+        f'the reason of the agent is missing: {lost}',
+    )
     c.wait('a failover', lambda: c.group('n1', 'web')['current'] not in (at, None))
     c.wait_group('n1', 'web')
 
@@ -406,22 +572,36 @@ def test_failed_ocf_resource_is_recovered(use_cluster):
 @pytest.mark.slow
 def test_blind_ocf_monitor(use_cluster):
     """Both services are found running on every node, but only one monitor notices the stop."""
+
     class OwnAgents(ServiceCluster):
         def own_mounts(self, node):
             return f'mount --bind {self.dir}/agents /usr/lib/ocf/resource.d;'
 
-    c = use_cluster(OwnAgents(lambda _: [group_config('web', [
-        f'{{ type = "ocf"; name = "{name}"; agent = "test:agent"; }}'
-        for name in ('honest', 'blind')], nodes=('n1', 'n2'))]))
+    c = use_cluster(
+        OwnAgents(
+            lambda _: [
+                group_config(
+                    'web',
+                    [
+                        f'{{ type = "ocf"; name = "{name}"; agent = "test:agent"; }}'
+                        for name in ('honest', 'blind')
+                    ],
+                    nodes=('n1', 'n2'),
+                )
+            ]
+        )
+    )
     os.makedirs(f'{c.dir}/agents/test')
     with open(f'{c.dir}/agents/test/agent', 'w', encoding='ascii') as f:
-        f.write(f'''#!/bin/sh
+        f.write(
+            f'''#!/bin/sh
 stopped={c.dir}/$OCF_RESOURCE_INSTANCE.stopped.$(stat -Lc %i /proc/self/ns/net)
 case $1/$OCF_RESOURCE_INSTANCE in
 stop/*) : >"$stopped" ;;
 monitor/honest) [ ! -e "$stopped" ] || {{ : >{c.dir}/asked; exit 7; }} ;;
 esac
-''')
+'''
+        )
     os.chmod(f'{c.dir}/agents/test/agent', 0o755)
     c.up().ready('web')
     standby = 'n2' if c.group('n1', 'web')['current'] == 'n1' else 'n1'
@@ -438,17 +618,33 @@ def test_maintenance_mode_allows_manual_changes(use_cluster):
     """In maintenance mode, an administrator can stop and start a resource without affecting its
     address. A resource that is left stopped is started when the mode ends.
     """
+
     def make(c):
-        return [group_config(f'g{i}', [f'{{ type = "fip"; name = "ip{i}"; address = "10.90.0.20{i}/24"; }}',
-                                f'{{ type = "ocf"; name = "d{i}"; agent = "heartbeat:Dummy"; parameters = {{ state = "{c.dir}/d{i}.state"; }}; }}']) for i in '12']
+        return [
+            group_config(
+                f'g{i}',
+                [
+                    f'{{ type = "fip"; name = "ip{i}"; address = "10.90.0.20{i}/24"; }}',
+                    f'{{ type = "ocf"; name = "d{i}"; agent = "heartbeat:Dummy"; parameters = {{ '
+                    f'state = "{c.dir}/d{i}.state"; }}; }}',
+                ],
+            )
+            for i in '12'
+        ]
+
     c = use_cluster(ServiceCluster(make))
     c.up().ready('g1', 'g2')
     at = [c.group('n1', f'g{i}')['current'] for i in '12']
     c.cli('n1', 'cluster', 'suspend', '--wait')
     for i, n in zip('12', at):
         os.unlink(f'{c.dir}/d{i}.state')
-        c.wait('it to be missed', lambda i=i, n=n: any(
-            e['resource'] == f'd{i}' and 'until maintenance mode ends' in json.dumps(e) for e in c.events(n, 'resource-lost')))
+        c.wait(
+            'it to be missed',
+            lambda i=i, n=n: any(
+                e['resource'] == f'd{i}' and 'until maintenance mode ends' in json.dumps(e)
+                for e in c.events(n, 'resource-lost')
+            ),
+        )
         # this changes the indices of the groups
         c.apply(c.config_text('n1').replace(c.groups, f'( {", ".join(reversed(make(c)))} )'))
     with open(f'{c.dir}/d1.state', 'w', encoding='ascii'):
@@ -473,16 +669,31 @@ def mounted_nodes(c):
 
 # ---- Monitors ----
 
+
 def test_recovery_escalation(use_cluster):
     """Recovery escalates from restart to failover to the final action, with a hook before each."""
+
     def monitors(c):
-        before = ' '.join(f'before_{s} = [ "{c.dir}/note", "{s}" ];' for s in ('restart', 'failover', 'final'))
-        return [script_monitor('watch', [f'{c.dir}/svc', 'sapp', 'check'], 'target = "sapp"; restarts = 1; failovers = 1; '
-                       f'final_action = "stop-group"; final_action_on_last_node = true; {before}')]
+        before = ' '.join(
+            f'before_{s} = [ "{c.dir}/note", "{s}" ];' for s in ('restart', 'failover', 'final')
+        )
+        return [
+            script_monitor(
+                'watch',
+                [f'{c.dir}/svc', 'sapp', 'check'],
+                'target = "sapp"; restarts = 1; failovers = 1; '
+                f'final_action = "stop-group"; final_action_on_last_node = true; {before}',
+            )
+        ]
 
     def make(c):
-        return [group_config('app', [c.service('sapp')]),
-                group_config('alone', [c.service('sal', extra='failovers = 0; on_start_failure = "bmc-reset";')])]
+        return [
+            group_config('app', [c.service('sapp')]),
+            group_config(
+                'alone', [c.service('sal', extra='failovers = 0; on_start_failure = "bmc-reset";')]
+            ),
+        ]
+
     c = use_cluster(ServiceCluster(make, monitors=monitors, power=False))
     c.order('sal', 'start')
     with open(f'{c.dir}/note', 'w', encoding='ascii') as f:
@@ -492,15 +703,24 @@ def test_recovery_escalation(use_cluster):
     at = c.group('n1', 'app')['current']
     c.wait_monitor('n1', 'watch', 'Normal')
     os.unlink(f'{c.dir}/sapp.on.{at}')  # simulate the death of the service
-    c.wait('a restart in place', lambda: [
-        t for t in c.told('sapp') if t[1] != 'check'][-2:] == [(at, 'stop'), (at, 'start')])
+    c.wait(
+        'a restart in place',
+        lambda: [t for t in c.told('sapp') if t[1] != 'check'][-2:]
+        == [(at, 'stop'), (at, 'start')],
+    )
     c.wait_group('n1', 'app', current=[at])
     c.wait_monitor('n1', 'watch', 'Normal')
     c.order('sapp', 'check')  # the check now fails permanently on all nodes
-    new_owner = c.wait('a failover', lambda: next((n for n, verb in c.told('sapp') if verb == 'start' and n != at), None))
+    new_owner = c.wait(
+        'a failover',
+        lambda: next((n for n, verb in c.told('sapp') if verb == 'start' and n != at), None),
+    )
     c.wait('the final action', lambda: any(c.events(n, 'final-action') for n in c.names))
     g = c.wait_group('n1', 'app', 'Error')
-    check(g['blocked']['word'] == 'halted' and not c.running('sapp'), f'it is to be stopped everywhere: {g}')
+    check(
+        g['blocked']['word'] == 'halted' and not c.running('sapp'),
+        f'it is to be stopped everywhere: {g}',
+    )
     with open(f'{c.dir}/notes', encoding='ascii') as f:
         notes = f.read().split()
     # Recovery steps are counted per node. The third node has no failover target left.
@@ -515,21 +735,35 @@ def test_recovery_escalation(use_cluster):
 @pytest.mark.slow
 def test_critical_monitor_bans_node(use_cluster):
     """No group is placed on a node where a critical monitor fails."""
-    c = use_cluster(ServiceCluster(lambda c: [group_config('app', [c.service('sapp')], extra='autostart = false;')],
-                             monitors=lambda c: [script_monitor('crit', [f'{c.dir}/svc', 'node', 'look'], 'critical = true; recovery = "none";')]))
+    c = use_cluster(
+        ServiceCluster(
+            lambda c: [group_config('app', [c.service('sapp')], extra='autostart = false;')],
+            monitors=lambda c: [
+                script_monitor(
+                    'crit', [f'{c.dir}/svc', 'node', 'look'], 'critical = true; recovery = "none";'
+                )
+            ],
+        )
+    )
     c.order('node', 'look', 'n1')
     c.order('node', 'look', 'n2')
     c.up()
     for n in ('n1', 'n2'):
         c.wait_monitor('n3', 'crit', 'Error', n)
     c.cli('n3', 'group', 'start', 'app', '--wait')
-    check(c.group('n3', 'app')['current'] == 'n3', 'the third in its list, but the only one that is well')
+    check(
+        c.group('n3', 'app')['current'] == 'n3',
+        'the third in its list, but the only one that is well',
+    )
     c.order('node', 'look', 'n3')
     c.wait_monitor('n3', 'crit', 'Error')
     check(c.group('n3', 'app')['current'] == 'n3', 'what runs stays')
     c.cli('n3', 'group', 'stop', 'app', '--wait')
     c.cli('n3', 'group', 'start', 'app', check=False)
-    c.wait('it to be blocked', lambda: (c.group('n3', 'app').get('blocked') or {}).get('word') == 'unfit')
+    c.wait(
+        'it to be blocked',
+        lambda: (c.group('n3', 'app').get('blocked') or {}).get('word') == 'unfit',
+    )
     c.repair('node', 'look', 'n2')
     c.wait_group('n3', 'app', current=['n2'])
 
@@ -540,12 +774,24 @@ def test_misbehaving_monitors_are_isolated(use_cluster):
     """A hung, a flooding and a suspended failing monitor disturb neither other monitors nor
     heartbeats.
     """
+
     def monitors(c):
-        return [script_monitor('hangs', ['/bin/sleep', '600'], timeout='1s'),
-                script_monitor('floods', ['/bin/sh', '-c', 'yes holdfast | head -c 20000000; exit 1']),
-                script_monitor('quiet', [f'{c.dir}/svc', 'node', 'look'], 'target = "sapp"; restarts = 0; failovers = "nodes";'),
-                script_monitor('fine', ['/bin/true'])]
-    c = use_cluster(ServiceCluster(lambda c: [group_config('app', [c.service('sapp')])], monitors=monitors).up().ready('app'))
+        return [
+            script_monitor('hangs', ['/bin/sleep', '600'], timeout='1s'),
+            script_monitor('floods', ['/bin/sh', '-c', 'yes holdfast | head -c 20000000; exit 1']),
+            script_monitor(
+                'quiet',
+                [f'{c.dir}/svc', 'node', 'look'],
+                'target = "sapp"; restarts = 0; failovers = "nodes";',
+            ),
+            script_monitor('fine', ['/bin/true']),
+        ]
+
+    c = use_cluster(
+        ServiceCluster(lambda c: [group_config('app', [c.service('sapp')])], monitors=monitors)
+        .up()
+        .ready('app')
+    )
     at = c.group('n1', 'app')['current']
     epoch = c.status('n1')['view']['epoch']
     c.cli('n1', 'monitor', 'suspend', 'quiet', '--wait')
@@ -554,8 +800,13 @@ def test_misbehaving_monitors_are_isolated(use_cluster):
         c.wait_monitor('n1', m, 'Error')
     c.wait_monitor('n1', 'fine', 'Normal')
     before = c.monitor('n1', 'fine')['statistics']['checks']
-    c.wait('it to go on checking', lambda: c.monitor('n1', 'fine')['statistics']['checks'] > before + 5)
-    check(c.group('n1', 'app')['current'] == at and len(c.told('sapp')) == 1, 'a suspended monitor causes nothing')
+    c.wait(
+        'it to go on checking', lambda: c.monitor('n1', 'fine')['statistics']['checks'] > before + 5
+    )
+    check(
+        c.group('n1', 'app')['current'] == at and len(c.told('sapp')) == 1,
+        'a suspended monitor causes nothing',
+    )
     check(c.status('n1')['view']['epoch'] == epoch, 'a view changed')
     size = max(os.path.getsize(f'{c.dir}/{n}.log') for n in c.names)
     check(size < 200_000, f'the log has {size} bytes')
@@ -569,13 +820,28 @@ def test_misbehaving_monitors_are_isolated(use_cluster):
 @pytest.mark.serial
 def test_many_monitors_do_not_delay_heartbeats(count=512):
     """512 monitors with an interval of 1 s on one node do not delay heartbeats."""
+
     def monitors(c):
-        return ['{ name = "m%d"; nodes = [ "n1" ]; interval = "1s"; timeout = "20s"; recovery = "server"; %s }' % (i, (
-            'type = "script"; command = [ "/bin/true" ];', 'type = "tcp"; address = "127.0.0.1"; port = 2345;',
-            'type = "process"; process = "holdfastd";', 'type = "disk"; path = "/"; limit = "100%";')[i % 4]) for i in range(count)]
+        return [
+            '{ name = "m%d"; nodes = [ "n1" ]; interval = "1s"; timeout = "20s"; recovery = '
+            '"server"; %s }'
+            % (
+                i,
+                (
+                    'type = "script"; command = [ "/bin/true" ];',
+                    'type = "tcp"; address = "127.0.0.1"; port = 2345;',
+                    'type = "process"; process = "holdfastd";',
+                    'type = "disk"; path = "/"; limit = "100%";',
+                )[i % 4],
+            )
+            for i in range(count)
+        ]
+
     figures = []
     for load in (None, monitors):
-        with ServiceCluster(lambda c: [group_config('app', [c.service('sapp')])], monitors=load) as c:
+        with ServiceCluster(
+            lambda c: [group_config('app', [c.service('sapp')])], monitors=load
+        ) as c:
             c.up(start=False)
             listener = c.spawn('n1', [sys.executable, '-c', LISTENER], 'listener')
             c.wait('the listener', lambda c=c: ':2345 ' in c.run_in('n1', 'ss', '-Hltn').stdout)
@@ -583,27 +849,46 @@ def test_many_monitors_do_not_delay_heartbeats(count=512):
                 c.start(n)
             c.ready('app')
             if load:
-                c.wait('every monitor to have checked', lambda: all(
-                    (m['statistics'] or {}).get('checks', 0) >= 2 for m in c.status('n1')['monitors']))
+                c.wait(
+                    'every monitor to have checked',
+                    lambda: all(
+                        (m['statistics'] or {}).get('checks', 0) >= 2
+                        for m in c.status('n1')['monitors']
+                    ),
+                )
             figures.append(measure_heartbeats(c, 6))
             if load:
-                wrong = [(m['name'], m['status'], m['statistics']['text']) for m in c.status('n1')['monitors'] if m['status'] != 'Normal']
+                wrong = [
+                    (m['name'], m['status'], m['statistics']['text'])
+                    for m in c.status('n1')['monitors']
+                    if m['status'] != 'Normal'
+                ]
                 check(not wrong, f'{len(wrong)} are not normal: {wrong[:4]}')
-                check(not c.events('n1', 'monitor-error') and c.told('sapp') == [(c.group('n1', 'app')['current'], 'start')],
-                      'something was recovered')
+                check(
+                    not c.events('n1', 'monitor-error')
+                    and c.told('sapp') == [(c.group('n1', 'app')['current'], 'start')],
+                    'something was recovered',
+                )
             check(listener.poll() is None, 'the listener died')
     report(f'without: {figures[0]}; with {count}: {figures[1]}')
 
 
 def measure_heartbeats(c, seconds):
     """Checks the heartbeat counters over an idle period of `seconds`, and returns a summary."""
+
     def links(s):
-        return [link for server in s['servers'] for link in server['links'] if server['name'] != 'n1']
+        return [
+            link for server in s['servers'] for link in server['links'] if server['name'] != 'n1'
+        ]
+
     first = c.status('n1')
     time.sleep(seconds)
     last = c.status('n1')
     check(last['view']['epoch'] == first['view']['epoch'], 'a view changed')
-    check(not c.events('n1', 'node-silent') and not c.events('n2', 'node-silent'), 'a node was taken for dead')
+    check(
+        not c.events('n1', 'node-silent') and not c.events('n2', 'node-silent'),
+        'a node was taken for dead',
+    )
     late = sum(x['late'] for x in links(last)) - sum(x['late'] for x in links(first))
     check(late == 0, f'{late} beats came late')
     got = sum(x['received'] for x in links(last)) - sum(x['received'] for x in links(first))
@@ -611,10 +896,14 @@ def measure_heartbeats(c, seconds):
     worst = last['counters']['loop_late_us_max']
     check(worst < last['timeout_us'], f'the loop was late by {worst} us')
     rtt = [max(x[k] for x in links(last)) for k in ('rtt_us_p50', 'rtt_us_p99', 'rtt_us_max')]
-    return f'late beats {late} of {got}, loop late at most {worst} us, rtt p50/p99/max {"/".join(map(str, rtt))} us'
+    return (
+        f'late beats {late} of {got}, loop late at most {worst} us, rtt p50/p99/max '
+        f'{"/".join(map(str, rtt))} us'
+    )
 
 
 # ---- Simulation and drills ----
+
 
 @pytest.mark.root
 @pytest.mark.slow
@@ -622,12 +911,24 @@ def test_simulate_and_drill_match_reality(use_cluster):
     """`simulate` predicts the placement after a node failure, a monitor failure and a node stop,
     and `drill` exercises the failover.
     """
+
     def make(c):
-        return [group_config('a', [c.service('sa')]), group_config('b', [c.service('sb')], nodes=('n2', 'n3', 'n1')),
-                group_config('d', [c.service('sd')], nodes=('n1', 'n3', 'n2')), group_config('pinned', [c.service('sp')], nodes=('n3',))]
+        return [
+            group_config('a', [c.service('sa')]),
+            group_config('b', [c.service('sb')], nodes=('n2', 'n3', 'n1')),
+            group_config('d', [c.service('sd')], nodes=('n1', 'n3', 'n2')),
+            group_config('pinned', [c.service('sp')], nodes=('n3',)),
+        ]
 
     def monitors(c):
-        return [script_monitor('watch', ['/bin/true'], 'target = "sa"; restarts = 0; failovers = "nodes"; recovery = "a";')]
+        return [
+            script_monitor(
+                'watch',
+                ['/bin/true'],
+                'target = "sa"; restarts = 0; failovers = "nodes"; recovery = "a";',
+            )
+        ]
+
     c = use_cluster(ServiceCluster(make, monitors=monitors).up().ready('a', 'b', 'd', 'pinned'))
     c.wait_monitor('n2', 'watch', 'Normal')
     result = simulate_fault(c, 'n2', '--fail', 'watch@n1')
@@ -651,7 +952,10 @@ def test_simulate_and_drill_match_reality(use_cluster):
     took = [run_drill(c, 'a', way) for way in ('move', 'monitor', 'server')]
     c.wait('a healthy cluster', lambda: c.status('n1')['verdict']['level'] == 'healthy')
     r = c.cli('n1', 'drill', 'pinned', '--by', 'move', '--yes', check=False)
-    check(r.returncode == 1 and 'another node can run the group' in r.stdout, f'a group that cannot move: {r}')
+    check(
+        r.returncode == 1 and 'another node can run the group' in r.stdout,
+        f'a group that cannot move: {r}',
+    )
     check(c.running('sp') == ['n3'] and len(c.told('sp')) == 1, 'and nothing was tried')
     r = c.cli('n1', 'drill', 'a', c.group('n1', 'a')['current'], '--yes', check=False)
     check(r.returncode == 1 and 'online there already' in r.stdout, f'to where it is: {r}')
@@ -684,13 +988,21 @@ def run_drill(c, name, way):
     c.wait_monitor(node, 'watch', 'Normal')
     c.wait('a healthy cluster', lambda: c.status(node)['verdict']['level'] == 'healthy')
     r = c.cli(node, 'drill', name, '--by', way, '--yes', '--json', check=False)
-    check(r.returncode == 0, f'drill by {way}: {r.returncode} {r.stdout[-2000:]} {r.stderr[-2000:]}')
+    check(
+        r.returncode == 0, f'drill by {way}: {r.returncode} {r.stdout[-2000:]} {r.stderr[-2000:]}'
+    )
     result = json.loads(r.stdout)
-    check(result['passed'] and result['from'] == at and result['to'] == c.group(node, name)['current'] != at, f'{result}')
+    check(
+        result['passed']
+        and result['from'] == at
+        and result['to'] == c.group(node, name)['current'] != at,
+        f'{result}',
+    )
     return f'{result["outage_us"] / 1e6:.1f} s'
 
 
 # ---- Cluster operations ----
+
 
 @pytest.mark.root
 @pytest.mark.slow
@@ -698,7 +1010,9 @@ def test_timeout_ratio_survives_restart(use_cluster):
     """The timeout multiplier survives a daemon restart and masks a long link cut. Resetting it does
     not evict any node.
     """
-    c = use_cluster(ServiceCluster(lambda c: [group_config('app', [c.service('sapp')])]).up().ready('app'))
+    c = use_cluster(
+        ServiceCluster(lambda c: [group_config('app', [c.service('sapp')])]).up().ready('app')
+    )
     at = c.group('n1', 'app')['current']
     rest = [n for n in c.names if n != at]
     c.cli(rest[0], 'toratio', 'set', '20', '10m', '--wait')
@@ -724,8 +1038,19 @@ def test_timeout_ratio_survives_restart(use_cluster):
 
 def run_as_group_member(c, group, node, *args):
     """Runs the CLI as an unprivileged user whose only group is `group`."""
-    return sh('setpriv', '--reuid', '65534', '--regid', group, '--clear-groups', os.path.join(BIN, 'holdfast'), '--socket',
-              c.socket(node), *args, check=False)
+    return sh(
+        'setpriv',
+        '--reuid',
+        '65534',
+        '--regid',
+        group,
+        '--clear-groups',
+        os.path.join(BIN, 'holdfast'),
+        '--socket',
+        c.socket(node),
+        *args,
+        check=False,
+    )
 
 
 def run_as_viewer(c, node, *args):
@@ -742,13 +1067,17 @@ def check_script_logs(c):
     os.mkdir(f'{c.dir}/logs')
     os.chmod(f'{c.dir}/logs', 0o1777)
     for way in ([], ['-h', 'n2']):
-        r = run_as_group_member(c, 'daemon', 'n1', *way, 'script', 'run', 'hello', '--log', f'{c.dir}/logs/hello')
+        r = run_as_group_member(
+            c, 'daemon', 'n1', *way, 'script', 'run', 'hello', '--log', f'{c.dir}/logs/hello'
+        )
         check(r.returncode == 3, f'the script ends with 3: {r}')
     with open(f'{c.dir}/logs/hello', encoding='ascii') as f:
         check(f.read() == 'hello from root\n' * 2, 'both outputs are in the log')
     check(os.stat(f'{c.dir}/logs/hello').st_uid == 65534, 'the log is of nobody')
     r = run_as_group_member(c, 'daemon', 'n1', 'script', 'run', 'hello', '--log', f'{c.dir}/hello')
-    check(r.returncode == 1 and 'the log file cannot be opened' in r.stderr, f'a folder of root: {r}')
+    check(
+        r.returncode == 1 and 'the log file cannot be opened' in r.stderr, f'a folder of root: {r}'
+    )
     check(not os.path.exists(f'{c.dir}/hello'), 'nothing was made there')
     c.cli('n1', 'script', 'run', 'hello', '--log', f'{c.dir}/hello', check=False)
     check(os.stat(f'{c.dir}/hello').st_uid == 0, 'root may')
@@ -761,10 +1090,19 @@ def check_no_privilege_escalation(c):
     with open(f'{c.dir}/n1/conf', encoding='utf-8') as f:
         text = f.read()
     with open(theirs, 'w', encoding='utf-8') as f:
-        f.write(text + f'monitors = ({{ name = "m"; type = "script"; command = [ "/usr/bin/touch", "{proof}" ]; }});\n')
+        f.write(
+            text
+            + (
+                f'monitors = ({{ name = "m"; type = "script"; command = [ "/usr/bin/touch", '
+                f'"{proof}" ]; }});\n'
+            )
+        )
     os.chmod(theirs, 0o644)
     for way in ([], ['-h', 'n2']):
-        for args in (('config', 'apply', '--yes', theirs), ('config', 'export', '--yes', f'{c.dir}/logs/out')):
+        for args in (
+            ('config', 'apply', '--yes', theirs),
+            ('config', 'export', '--yes', f'{c.dir}/logs/out'),
+        ):
             r = run_as_group_member(c, 'daemon', 'n1', *way, *args)
             check(r.returncode == 77 and 'configuration' in r.stderr, f'{args} is refused: {r}')
     check(not os.path.exists(proof), 'nothing ran')
@@ -774,7 +1112,12 @@ def check_no_privilege_escalation(c):
 @pytest.mark.slow
 def test_remote_commands_keep_permissions(use_cluster):
     """Every node can be queried from every node, and read-only users stay read-only remotely."""
-    c = use_cluster(ServiceCluster(lambda c: [group_config('app', [c.service('sapp')])], agent='operate_group = "daemon"; view_group = "nogroup";'))
+    c = use_cluster(
+        ServiceCluster(
+            lambda c: [group_config('app', [c.service('sapp')])],
+            agent='operate_group = "daemon"; view_group = "nogroup";',
+        )
+    )
     os.chmod(c.dir, 0o755)
     c.up().ready('app')
     c.wait_forwarding()
@@ -782,15 +1125,25 @@ def test_remote_commands_keep_permissions(use_cluster):
         for at in c.names:
             output = json.loads(c.cli(at, '--host', n, 'status', '--json').stdout)
             check(output['self'] == n, f'{output["self"]} answered for {n}')
-    check(json.loads(c.cli('n1', '-h', c.address('n2', 0), 'status', '--json').stdout)['self'] == 'n2', 'by its address')
+    check(
+        json.loads(c.cli('n1', '-h', c.address('n2', 0), 'status', '--json').stdout)['self']
+        == 'n2',
+        'by its address',
+    )
     c.cli('n1', '-h', 'n3', 'group', 'stop', 'app', '--wait')
     check(not c.running('sapp'), 'it obeys from afar')
     r = run_as_viewer(c, 'n1', '-h', 'n2', 'status', '--json')
     check(json.loads(r.stdout).get('self') == 'n2', f'a viewer may look: {r}')
     for way in ([], ['-h', 'n2'], ['-h', 'n1']):
         r = run_as_viewer(c, 'n1', *way, 'group', 'start', 'app')
-        check(r.returncode not in (0, 4) and 'ermission' in r.stderr + r.stdout, f'a viewer may not change: {way}, {r}')
-    check(c.group('n1', 'app')['status'] == 'Offline' and not c.running('sapp'), 'and nothing was done')
+        check(
+            r.returncode not in (0, 4) and 'ermission' in r.stderr + r.stdout,
+            f'a viewer may not change: {way}, {r}',
+        )
+    check(
+        c.group('n1', 'app')['status'] == 'Offline' and not c.running('sapp'),
+        'and nothing was done',
+    )
     check_script_logs(c)
     check_no_privilege_escalation(c)
     check_rejected(c, 'n1', '-h', 'nowhere', 'status', says='nowhere')

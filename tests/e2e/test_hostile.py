@@ -16,22 +16,62 @@ import time
 
 import pytest
 
-from lib import BIN, SETTLE_TIME, VIP, Cluster, Failure, Varlink, build_helper, check, check_single_owner, other_node, report, sh, node_state
+from lib import (
+    BIN,
+    SETTLE_TIME,
+    VIP,
+    Cluster,
+    Failure,
+    Varlink,
+    build_helper,
+    check,
+    check_single_owner,
+    other_node,
+    report,
+    sh,
+    node_state,
+)
 
 pytestmark = pytest.mark.netns
 
 FLOOD_SECONDS = 3
-FLOOD_KINDS = ['junk', 'truncated', 'oversized', 'replayed', 'reflected', 'flipped', 'version', 'key', 'stranger', 'length']
+FLOOD_KINDS = [
+    'junk',
+    'truncated',
+    'oversized',
+    'replayed',
+    'reflected',
+    'flipped',
+    'version',
+    'key',
+    'stranger',
+    'length',
+]
 
 
 # ---- Helpers ----
 
+
 def start_flood(c, node, peer, kinds, seconds=FLOOD_SECONDS):
     """Starts a flooder that captures at the node's switch port. It sends once it reads a line."""
-    args = [build_helper('flood'), f'p{node}-0', c.macs[node], c.address(node, 0), c.address(peer, 0), '10.90.0.253', '7410',
-            str(seconds), *kinds]
-    p = subprocess.Popen(['ip', 'netns', 'exec', c.ns('sw'), *args], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                         text=True, start_new_session=True)
+    args = [
+        build_helper('flood'),
+        f'p{node}-0',
+        c.macs[node],
+        c.address(node, 0),
+        c.address(peer, 0),
+        '10.90.0.253',
+        '7410',
+        str(seconds),
+        *kinds,
+    ]
+    p = subprocess.Popen(
+        ['ip', 'netns', 'exec', c.ns('sw'), *args],
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+        text=True,
+        start_new_session=True,
+    )
     c.processes.append(p)
     check(p.stdout.readline() == 'recorded\n', 'the flood heard no heartbeats')
     return p
@@ -73,9 +113,11 @@ def count_descriptors(pid):
 
 
 def resource_usage(c, nodes=None):
-    """Returns a dict that maps each node to the RSS in kB and the descriptor count of its daemon.
-    """
-    return {n: (memory_kb(c.agents[n].pid), count_descriptors(c.agents[n].pid)) for n in nodes or c.names}
+    """Returns a dict that maps each node to the RSS in kB and the descriptor count of its daemon."""
+    return {
+        n: (memory_kb(c.agents[n].pid), count_descriptors(c.agents[n].pid))
+        for n in nodes or c.names
+    }
 
 
 def check_no_leak(before, after, kb=1024):
@@ -104,6 +146,7 @@ def stop_agent(c, node):
 
 # ---- The heartbeat port ----
 
+
 @pytest.mark.root
 @pytest.mark.slow
 @pytest.mark.serial
@@ -122,7 +165,10 @@ def test_heartbeat_flood(cluster):
     os.sched_setscheduler(flood.pid, os.SCHED_RR, os.sched_param(1))
     release_flood(flood)
     while flood.poll() is None:
-        check(c.cli(owner, 'status', check=False).returncode in (0, 1), 'the command line during the flood')
+        check(
+            c.cli(owner, 'status', check=False).returncode in (0, 1),
+            'the command line during the flood',
+        )
         time.sleep(0.5)
     n = flood_counts(flood)['total']
     outage = w.outage_ms(since, w.now())
@@ -132,15 +178,20 @@ def test_heartbeat_flood(cluster):
     check(outage < 200, f'the service was silent for {outage} ms')
     now = c.status(owner)['counters']['refused']
     for reason in ('size', 'magic', 'version', 'key', 'hmac', 'sender', 'replay'):
-        check(now[reason] > refused[reason] + 100, f'{reason}: {refused[reason]}, now {now[reason]}')
+        check(
+            now[reason] > refused[reason] + 100, f'{reason}: {refused[reason]}, now {now[reason]}'
+        )
     grown = check_no_leak(before, resource_usage(c))
     messages = log_lines(c, owner)[lines:]
     warnings = [x for x in messages if 'invalid packets' in x]
     check(warnings, f'no word about it in the log: {messages}')
     check(len(messages) <= 12, f'{len(messages)} log lines: {messages}')
     counted = sum(now.values()) - sum(refused.values())
-    report(f'{n // FLOOD_SECONDS // 1000} thousand a second, {counted * 100 // n} % counted, {len(messages)} log lines, '
-           f'+{grown} kB, longest silence {outage:.0f} ms')
+    report(
+        f'{n // FLOOD_SECONDS // 1000} thousand a second, {counted * 100 // n} % counted, '
+        f'{len(messages)} log lines, '
+        f'+{grown} kB, longest silence {outage:.0f} ms'
+    )
 
 
 @pytest.mark.root
@@ -177,10 +228,14 @@ def test_replayed_heartbeats(cluster):
     check_single_owner(w, since, w.now())
     c.boot(victim)
     c.wait_stable()
-    report(f'out {lost:.0f} ms after its end in spite of its recordings; a restarted agent was not fooled; rejoined')
+    report(
+        f'out {lost:.0f} ms after its end in spite of its recordings; a restarted agent was not '
+        'fooled; rejoined'
+    )
 
 
 # ---- The state disk ----
+
 
 @contextlib.contextmanager
 def small_disk(c, node, size='6m'):
@@ -232,7 +287,10 @@ def test_full_state_disk():
         stop_agent(c, 'n1')
         c.start('n1')
         c.wait_stable()
-        report(f'first start refused (exit {code}), started when freed; nothing needs room later, not even a restart')
+        report(
+            f'first start refused (exit {code}), started when freed; nothing needs room later, '
+            'not even a restart'
+        )
 
 
 def fail_writes(pid, fail=True):
@@ -254,9 +312,16 @@ def test_failing_state_disk(use_cluster):
     check(r.returncode == 1 and 'state directory' in r.stderr, f'exit {r.returncode}: {r.stderr}')
     owner = c.wait_owner()
     third = next(n for n in c.names if n not in (owner, bad))
-    for args in (('group', 'stop', 'web'), ('group', 'move', 'web', third), ('server', 'stop', owner, '--yes')):
+    for args in (
+        ('group', 'stop', 'web'),
+        ('group', 'move', 'web', third),
+        ('server', 'stop', owner, '--yes'),
+    ):
         r = c.cli(third, *args, check=False)
-        check(r.returncode == 1 and 'state directory' in r.stderr, f'{args}: exit {r.returncode}: {r.stderr}')
+        check(
+            r.returncode == 1 and 'state directory' in r.stderr,
+            f'{args}: exit {r.returncode}: {r.stderr}',
+        )
     time.sleep(SETTLE_TIME)
     check(c.address_owners() == [owner], 'a refused command was carried out')
     c.wait('the failure to be shown', lambda: not c.status(bad)['store_ok'])
@@ -271,8 +336,10 @@ def test_failing_state_disk(use_cluster):
     c.wait('the recovery to be told', lambda: c.events(bad, 'store-recovered'))
     c.wait('the verdict', lambda: c.status(bad)['store_ok'])
     target = next(n for n in (bad, third) if n != new_owner)
-    c.wait('a command to be accepted', lambda: c.cli(third, 'group', 'move', 'web', target, '--wait',
-                                                     check=False).returncode == 0)
+    c.wait(
+        'a command to be accepted',
+        lambda: c.cli(third, 'group', 'move', 'web', target, '--wait', check=False).returncode == 0,
+    )
     check_single_owner(w, since, w.now())
     report(f'commands refused, failover in {outage:.0f} ms, recovered')
 
@@ -300,23 +367,31 @@ def test_hanging_state_disk(use_cluster):
         check(view_epochs(c, [bad, third]) == epoch, 'beats depend on the disk')
     finally:
         os.kill(child, signal.SIGCONT)
-    c.wait('a command to be accepted', lambda: c.cli(third, 'group', 'start', 'web', '--wait',
-                                                     check=False).returncode == 0)
+    c.wait(
+        'a command to be accepted',
+        lambda: c.cli(third, 'group', 'start', 'web', '--wait', check=False).returncode == 0,
+    )
     before = len(c.events(bad))
     os.kill(child, signal.SIGKILL)
-    c.wait('the store to be started again', lambda: c.cli(third, 'group', 'stop', 'web', '--wait',
-                                                          check=False).returncode == 0)
+    c.wait(
+        'the store to be started again',
+        lambda: c.cli(third, 'group', 'stop', 'web', '--wait', check=False).returncode == 0,
+    )
     c.wait('another child', lambda: store_child(c, bad) != child)
     c.kill_agent(bad)
     c.start(bad)
     c.wait('it to be back', lambda: (c.status(bad) or {}).get('view'))
     check(c.address_owners() in ([], [owner]), 'the stop was forgotten')
     check(len(c.events(bad)) >= before, 'events were lost')
-    report(f'hanging: command answered "{r.stderr.strip()}" (exit {r.returncode}), failover {outage:.0f} ms; '
-           f'store process killed: nothing lost')
+    report(
+        f'hanging: command answered "{r.stderr.strip()}" (exit {r.returncode}), failover '
+        f'{outage:.0f} ms; '
+        f'store process killed: nothing lost'
+    )
 
 
 # ---- Problems at startup ----
+
 
 @pytest.mark.root
 @pytest.mark.slow
@@ -340,7 +415,10 @@ def test_missing_and_recreated_interface(use_cluster):
     c.wait('the loser to let go', lambda: c.status(owner)['groups'][0]['current'] != owner)
     c.make_link(owner, 0, address=False)
     time.sleep(1.5)  # longer than the interval at which addresses are checked again
-    check(not c.status(owner)['view'] or owner not in c.status(new_owner)['view']['members'], 'a member without address')
+    check(
+        not c.status(owner)['view'] or owner not in c.status(new_owner)['view']['members'],
+        'a member without address',
+    )
     c.make_link(owner, 0)
     c.wait_stable()
     check(c.address_owners() == [new_owner], f'{c.address_owners()} instead of {new_owner}')
@@ -360,14 +438,33 @@ def test_startup_errors_name_their_cause(use_cluster):
         ('an unknown option', good.replace('port =', 'prot ='), 78, r'conf:1.*prot'),
         ('a syntax error', good.replace('};', '}', 1).replace('{', '', 1), 78, r'conf:\d+'),
         ('a bad number', good.replace('7410', '74100'), 78, r'conf:1.*port'),
-        ('an unknown node in a group', good.replace('[ "n1", "n2", "n3" ]', '[ "n1", "n9" ]'), 78, r'conf:.*n9'),
+        (
+            'an unknown node in a group',
+            good.replace('[ "n1", "n2", "n3" ]', '[ "n1", "n9" ]'),
+            78,
+            r'conf:.*n9',
+        ),
         ('nothing', ' ', 78, 'cluster'),
         ('binary rubbish', '\x00\x01\x02\x7f' * 1000, 78, 'conf'),
         ('deep nesting', 'a = ' + '(' * 100000, 78, 'conf'),
-        ('a state directory that cannot be made', good.replace(f'{c.dir}/n1/state', '/proc/none/state'), None,
-         '/proc/none/state'),
-        ('a state directory that is a file', good.replace(f'{c.dir}/n1/state', f'{c.dir}/rubbish'), None, 'rubbish'),
-        ('a socket path that is too long', good.replace(c.socket('n1'), '/tmp/' + 'x' * 200), 78, r'conf:.*socket'),
+        (
+            'a state directory that cannot be made',
+            good.replace(f'{c.dir}/n1/state', '/proc/none/state'),
+            None,
+            '/proc/none/state',
+        ),
+        (
+            'a state directory that is a file',
+            good.replace(f'{c.dir}/n1/state', f'{c.dir}/rubbish'),
+            None,
+            'rubbish',
+        ),
+        (
+            'a socket path that is too long',
+            good.replace(c.socket('n1'), '/tmp/' + 'x' * 200),
+            78,
+            r'conf:.*socket',
+        ),
     ]
     with open(f'{c.dir}/rubbish', 'wb') as f:
         f.write(os.urandom(1000))
@@ -411,7 +508,12 @@ def test_ports_in_use(use_cluster):
     c.wait('the ports to be held', lambda: 'held' in read_log(c, 'holder'))
     c.start('n1')
     for words in ('UDP port 7410', 'TCP port 7411'):
-        c.wait(f'a word on {words}', lambda words=words: re.search(f'{words}.*(python3.*)?user nobody', read_log(c, 'n1.log')))
+        c.wait(
+            f'a word on {words}',
+            lambda words=words: re.search(
+                f'{words}.*(python3.*)?user nobody', read_log(c, 'n1.log')
+            ),
+        )
     check(f'process {holder.pid} (python3)' in read_log(c, 'n1.log'), 'who it is')
     c.wait('holdfastd to answer', lambda: c.status('n1'))
     c.wait('an event', lambda: any('nobody' in e['message'] for e in c.events('n1', 'port-held')))
@@ -420,9 +522,15 @@ def test_ports_in_use(use_cluster):
     holder.wait()
     c.wait_members('n2', c.names)
     c.wait('an event', lambda: 'port-free' in c.cli('n1', 'events', '--json').stdout)
-    c.wait('the channel', lambda: c.cli('n2', '-h', 'n1', 'status', '--json', check=False).returncode != 4)
+    c.wait(
+        'the channel',
+        lambda: c.cli('n2', '-h', 'n1', 'status', '--json', check=False).returncode != 4,
+    )
     second = c.spawn('n1', c.agents['n1'].args[4:], 'second')
-    check(second.wait(60) == 75 and 'another holdfastd' in read_log(c, 'second'), 'a second agent is still refused')
+    check(
+        second.wait(60) == 75 and 'another holdfastd' in read_log(c, 'second'),
+        'a second agent is still refused',
+    )
 
 
 @pytest.mark.root
@@ -433,15 +541,24 @@ def test_unsafe_path_permissions(use_cluster):
     """
     c = Cluster()
     use_cluster(c.up(start=False))
-    c.write_config('n1', c.config_text('n1').replace('agent = {', f'agent = {{ script_directory = "{c.dir}/n1/scripts"; '))
+    c.write_config(
+        'n1',
+        c.config_text('n1').replace(
+            'agent = {', f'agent = {{ script_directory = "{c.dir}/n1/scripts"; '
+        ),
+    )
     os.mkdir(f'{c.dir}/n1/scripts')
     for place in ('state', 'run', 'conf', '../key', '.'):
         path = os.path.normpath(f'{c.dir}/n1/{place}')
         mode = os.stat(path).st_mode & 0o7777
-        for loosen, words in ((lambda path=path, mode=mode: os.chmod(path, mode | 0o020), f'chmod go-w {path}'),
-                              (lambda path=path: os.chown(path, 65534, 65534), f'chown root {path}')):
+        for loosen, words in (
+            (lambda path=path, mode=mode: os.chmod(path, mode | 0o020), f'chmod go-w {path}'),
+            (lambda path=path: os.chown(path, 65534, 65534), f'chown root {path}'),
+        ):
             loosen()
-            check_start_fails(c, f'{place} of others', [], 77, re.escape(words) if place != '../key' else '')
+            check_start_fails(
+                c, f'{place} of others', [], 77, re.escape(words) if place != '../key' else ''
+            )
             os.chmod(path, mode)
             os.chown(path, 0, 0)
     os.chmod(f'{c.dir}/n1/scripts', 0o777)
@@ -453,20 +570,30 @@ def test_unsafe_path_permissions(use_cluster):
     os.chmod(f'{c.dir}/n1/scripts/mine', 0o755)
     r = c.cli('n1', 'script', 'run', 'mine', check=False)
     check(r.returncode == 1 and 'script directory' in r.stderr, r)
-    c.wait('the remedy in the log',
-           lambda: f'chmod go-w {c.dir}/n1/scripts' in read_log(c, 'n1.log'))
+    c.wait(
+        'the remedy in the log', lambda: f'chmod go-w {c.dir}/n1/scripts' in read_log(c, 'n1.log')
+    )
 
 
 def check_start_fails(c, what, args, code, words, node='n1'):
     base = [os.path.join(BIN, 'holdfastd'), '--config', f'{c.dir}/n1/conf', '--node', 'n1']
-    r = subprocess.run(['ip', 'netns', 'exec', c.ns(node), *base, *args], capture_output=True, timeout=20, check=False)
+    r = subprocess.run(
+        ['ip', 'netns', 'exec', c.ns(node), *base, *args],
+        capture_output=True,
+        timeout=20,
+        check=False,
+    )
     text = r.stderr.decode(errors='replace')
-    check(r.returncode in ({1, 64, 65, 66, 75, 77, 78} if code is None else {code}), f'{what}: exit {r.returncode}: {text}')
+    check(
+        r.returncode in ({1, 64, 65, 66, 75, 77, 78} if code is None else {code}),
+        f'{what}: exit {r.returncode}: {text}',
+    )
     check(re.search(words, text), f'{what}: "{text}" does not name it')
     check(len(text) < 20000, f'{what}: {len(text)} bytes of messages')
 
 
 # ---- The local socket ----
+
 
 def connect(path):
     k = socket.socket(socket.AF_UNIX)
@@ -476,8 +603,7 @@ def connect(path):
 
 
 def flood_socket(path, chunk, total):
-    """Sends `total` bytes or until the daemon stops reading. Returns the count and the last reply.
-    """
+    """Sends `total` bytes or until the daemon stops reading. Returns the count and the last reply."""
     n, last = 0, b''
     with connect(path) as k, contextlib.suppress(OSError):
         k.settimeout(0.7)
@@ -508,7 +634,9 @@ def abuse_socket(path):
     flood_socket(path, b'\0' * 65536, 4 << 20)
     flood_socket(path, b'[' * 60000 + b'\0', 1 << 20)
     flood_socket(path, b'{"method":' * 6000 + b'\0', 1 << 20)
-    flood_socket(path, b'{"method":"a.b.C","parameters":{"a":' + b'[' * 2000 + b']' * 2000 + b'}}\0', 1 << 20)
+    flood_socket(
+        path, b'{"method":"a.b.C","parameters":{"a":' + b'[' * 2000 + b']' * 2000 + b'}}\0', 1 << 20
+    )
     many = b'{"method":"io.holdfast.Agent.GetStatus"}\0'
     for more in (b'', b',"more":true', b',"oneway":true'):
         # the replies are never read
@@ -521,9 +649,28 @@ def abuse_socket(path):
             slow[-1].send(follow * 20)
     for k in slow[:10]:
         k.close()
-    for method in ('GroupMove', 'GroupStart', 'ServerStop', 'Explain', 'GetEvents', 'Nothing', '', 'GetConfig'):
-        for parameters in ({}, {'group': None}, {'group': 'x' * 60000}, {'group': 7, 'server': []}, {'server': 'n9'},
-                           {'since': -1, 'limit': 1 << 62}, {'number': -1}, [], 'x', {'group': 'web\n\x1b[2J', 'server': '%s%n'}):
+    for method in (
+        'GroupMove',
+        'GroupStart',
+        'ServerStop',
+        'Explain',
+        'GetEvents',
+        'Nothing',
+        '',
+        'GetConfig',
+    ):
+        for parameters in (
+            {},
+            {'group': None},
+            {'group': 'x' * 60000},
+            {'group': 7, 'server': []},
+            {'server': 'n9'},
+            {'since': -1, 'limit': 1 << 62},
+            {'number': -1},
+            [],
+            'x',
+            {'group': 'web\n\x1b[2J', 'server': '%s%n'},
+        ):
             m = {'method': f'io.holdfast.Agent.{method}', 'parameters': parameters}
             with contextlib.suppress(OSError), connect(path) as k:
                 k.send(json.dumps(m).encode() + b'\0')
@@ -536,8 +683,7 @@ def abuse_socket(path):
 
 
 def abuse_socket_as(path, uid):
-    """Runs abuse_socket() in a child process as `uid`. Returns its pid and a pipe with the result.
-    """
+    """Runs abuse_socket() in a child process as `uid`. Returns its pid and a pipe with the result."""
     read, write = os.pipe()
     pid = os.fork()
     if pid == 0:
@@ -575,7 +721,10 @@ def test_socket_abuse(cluster):
             worst = max(worst, time.monotonic() - start)
             # Root's 200 connections may exhaust the connection limit; those of an ordinary user
             # must not.
-            check(code in (0, 1) or uid == 0 and code == 4, f'the command line of root: exit {code}, abused by {uid}')
+            check(
+                code in (0, 1) or uid == 0 and code == 4,
+                f'the command line of root: exit {code}, abused by {uid}',
+            )
         messages = out.read()
         out.close()
         check(os.waitpid(pid, 0)[1] == 0, f'the abuser with uid {uid} failed')
@@ -583,14 +732,20 @@ def test_socket_abuse(cluster):
         check(len(words[-1]) == 1, f'taken from {uid}: {words[-1][1:]}')
     check(view_epochs(c) == epoch and c.address_owners() == [owner], 'views or groups changed')
     check(c.cli(owner, 'status', check=False).returncode in (0, 1), 'the command line afterwards')
-    c.wait('the connections to be gone', lambda: count_descriptors(c.agents[owner].pid) <= before[owner][1] + 2)
+    c.wait(
+        'the connections to be gone',
+        lambda: count_descriptors(c.agents[owner].pid) <= before[owner][1] + 2,
+    )
     grown = check_no_leak(before, resource_usage(c), 6 * 1024)
     more = {n: len(c.events(n, 'node-late')) - late[n] for n in c.names}
     check(sum(more.values()) <= 2, f'late beats: {more}')
     outage = w.outage_ms(since, w.now())
     check_single_owner(w, since, w.now())
-    report(f'{words[0][0]}, +{grown} kB, {sum(more.values())} late beats, longest silence {outage:.0f} ms, '
-           f'status took at most {worst * 1000:.0f} ms')
+    report(
+        f'{words[0][0]}, +{grown} kB, {sum(more.values())} late beats, longest silence '
+        f'{outage:.0f} ms, '
+        f'status took at most {worst * 1000:.0f} ms'
+    )
 
 
 # ---- Damaged state files ----
@@ -602,35 +757,40 @@ RECORD = 256
 
 
 def crc32c(data):
-    crc = 0xffffffff
+    crc = 0xFFFFFFFF
     for b in data:
         crc ^= b
         for _ in range(8):
-            crc = crc >> 1 ^ (0x82f63b78 if crc & 1 else 0)
-    return crc ^ 0xffffffff
+            crc = crc >> 1 ^ (0x82F63B78 if crc & 1 else 0)
+    return crc ^ 0xFFFFFFFF
 
 
 def with_other_version(state):
     """Returns the same state with valid checksums but another format version."""
     out = bytearray(state)
     for slot in (0, SLOT):
-        payload = bytearray(b''.join(state[slot + i * SECTOR + 24:slot + i * SECTOR + 508] for i in range(SLOT // SECTOR)))
+        payload = bytearray(
+            b''.join(
+                state[slot + i * SECTOR + 24 : slot + i * SECTOR + 508]
+                for i in range(SLOT // SECTOR)
+            )
+        )
         payload[0:4] = struct.pack('>I', 99)
         payload[4:8] = struct.pack('>I', crc32c(bytes(payload[0:4] + payload[8:])))
         for i in range(SLOT // SECTOR):
             at = slot + i * SECTOR
-            out[at + 24:at + 508] = payload[i * 484:(i + 1) * 484]
-            out[at + 508:at + 512] = struct.pack('>I', crc32c(bytes(out[at:at + 508])))
+            out[at + 24 : at + 508] = payload[i * 484 : (i + 1) * 484]
+            out[at + 508 : at + 512] = struct.pack('>I', crc32c(bytes(out[at : at + 508])))
     return bytes(out)
 
 
 def flip_bit(data, at, bit=0):
-    return data[:at] + bytes([data[at] ^ 1 << bit]) + data[at + 1:]
+    return data[:at] + bytes([data[at] ^ 1 << bit]) + data[at + 1 :]
 
 
 def last_record(events):
     """Returns the index of the record with the highest sequence number."""
-    records = [events[i:i + RECORD] for i in range(RING_HEADER, len(events), RECORD)]
+    records = [events[i : i + RECORD] for i in range(RING_HEADER, len(events), RECORD)]
     return max(range(len(records)), key=lambda i: struct.unpack('>Q', records[i][16:24])[0])
 
 
@@ -646,15 +806,37 @@ def test_damaged_state_prevents_start(cluster):
     directory = f'{c.dir}/n3/state'
     state, events = (open(f'{directory}/{f}', 'rb').read() for f in ('state', 'events'))
     last = RING_HEADER + last_record(events) * RECORD
-    cases = [('state', 'truncated', state[:-1]), ('state', 'empty', b''), ('state', 'one slot', state[:SLOT]),
-             ('state', 'oversized', state + b'\0'), ('state', 'zeros', bytes(len(state))),
-             ('state', 'another version', with_other_version(state)), ('state', 'a sparse terabyte', None)]
-    cases += [('state', f'bit {b} of byte {at}', flip_bit(state, at, b)) for at, b in
-              ((0, 0), (5, 1), (9, 3), (24, 7), (600, 2), (SLOT - 1, 0), (SLOT, 5), (2 * SLOT - 1, 7))]
-    cases += [('events', 'truncated', events[:-1]), ('events', 'empty', b''), ('events', 'oversized', events + b'\0'),
-              ('events', 'zeros', bytes(len(events))), ('events', 'flipped header', flip_bit(events, 20)),
-              ('events', 'a flipped early record', flip_bit(events, RING_HEADER + 30)),
-              ('events', 'rubbish far away', flip_bit(events, len(events) - 7))]
+    cases = [
+        ('state', 'truncated', state[:-1]),
+        ('state', 'empty', b''),
+        ('state', 'one slot', state[:SLOT]),
+        ('state', 'oversized', state + b'\0'),
+        ('state', 'zeros', bytes(len(state))),
+        ('state', 'another version', with_other_version(state)),
+        ('state', 'a sparse terabyte', None),
+    ]
+    cases += [
+        ('state', f'bit {b} of byte {at}', flip_bit(state, at, b))
+        for at, b in (
+            (0, 0),
+            (5, 1),
+            (9, 3),
+            (24, 7),
+            (600, 2),
+            (SLOT - 1, 0),
+            (SLOT, 5),
+            (2 * SLOT - 1, 7),
+        )
+    ]
+    cases += [
+        ('events', 'truncated', events[:-1]),
+        ('events', 'empty', b''),
+        ('events', 'oversized', events + b'\0'),
+        ('events', 'zeros', bytes(len(events))),
+        ('events', 'flipped header', flip_bit(events, 20)),
+        ('events', 'a flipped early record', flip_bit(events, RING_HEADER + 30)),
+        ('events', 'rubbish far away', flip_bit(events, len(events) - 7)),
+    ]
     for name, what, data in cases:
         damage_file(c, directory, name, data)
         check_damage_detected(c, directory, name, what)
@@ -665,7 +847,9 @@ def test_damaged_state_prevents_start(cluster):
     write_file(f'{directory}/events', flip_bit(events, last + 100))  # simulate a torn last write
     c.start('n3')
     c.wait_stable()
-    c.wait('the torn record to be logged', lambda: 'not written completely' in read_log(c, 'n3.log'))
+    c.wait(
+        'the torn record to be logged', lambda: 'not written completely' in read_log(c, 'n3.log')
+    )
     report(f'{len(cases) + 1} damages refused with exit 65 and advice; a torn last record accepted')
 
 
@@ -688,10 +872,17 @@ def check_damage_detected(c, folder, name, what):
             with contextlib.suppress(FileNotFoundError), open(f'{folder}/{f}', 'rb') as file:
                 out[f] = os.path.getsize(f'{folder}/{f}'), file.read(8 << 20)
         return out
+
     before = look()
     start = time.monotonic()
-    check_start_fails(c, f'{name}: {what}', ['--node', 'n3', '--config', f'{c.dir}/n3/conf'], 65,
-                'reset-state|Install the version that wrote it' if name == 'state' else 'move|Move', node='n3')
+    check_start_fails(
+        c,
+        f'{name}: {what}',
+        ['--node', 'n3', '--config', f'{c.dir}/n3/conf'],
+        65,
+        'reset-state|Install the version that wrote it' if name == 'state' else 'move|Move',
+        node='n3',
+    )
     check(time.monotonic() - start < 10, f'{name}: {what}: took {time.monotonic() - start} s')
     check(look() == before, f'{name}: {what}: the file was changed')
 
@@ -699,8 +890,7 @@ def check_damage_detected(c, folder, name, what):
 @pytest.mark.root
 @pytest.mark.slow
 def test_reset_state(cluster):
-    """Follows the section "Recovery" of docs/disk-formats.md, and also tries the likely mistakes.
-    """
+    """Follows the section "Recovery" of docs/disk-formats.md, and also tries the likely mistakes."""
     c = cluster
     c.wait_stable()
     config = f'{c.dir}/n3/conf'
@@ -714,19 +904,42 @@ def test_reset_state(cluster):
     path = f'{c.dir}/n3/state/state'
     good = open(path, 'rb').read()
     write_file(path, flip_bit(good, 700))
-    for wrong in ([], args[:4], ['--epoch', '0', *args[2:]], [*args[:5], '0'], ['--epoch', '99999999999999999999', *args[2:]]):
+    for wrong in (
+        [],
+        args[:4],
+        ['--epoch', '0', *args[2:]],
+        [*args[:5], '0'],
+        ['--epoch', '99999999999999999999', *args[2:]],
+    ):
         r = sh(*tool, *wrong, check=False)
         check(r.returncode == 64 and r.stderr.strip(), f'{wrong}: exit {r.returncode}: {r.stderr}')
-    r = sh(os.path.join(BIN, 'holdfast-once'), '--reset-state', '0' * 16, config, '1', '1', '1s', check=False)
-    check(r.returncode == 1 and 'another version' in r.stderr, f'for another build: exit {r.returncode}: {r.stderr}')
-    check_start_fails(c, 'damaged', ['--node', 'n3', '--config', config], 65, 'reset-state', node='n3')
+    r = sh(
+        os.path.join(BIN, 'holdfast-once'),
+        '--reset-state',
+        '0' * 16,
+        config,
+        '1',
+        '1',
+        '1s',
+        check=False,
+    )
+    check(
+        r.returncode == 1 and 'another version' in r.stderr,
+        f'for another build: exit {r.returncode}: {r.stderr}',
+    )
+    check_start_fails(
+        c, 'damaged', ['--node', 'n3', '--config', config], 65, 'reset-state', node='n3'
+    )
     time.sleep(1)  # longer than the lease
     seen = [c.status(n) for n in ('n1', 'n2')]
     epoch = max(s['view']['epoch'] for s in seen)
     incarnation = max(k['incarnation'] for s in seen for k in s['servers'] if k['name'] == 'n3')
     r = sh(*tool, '--epoch', str(epoch), '--incarnation', str(incarnation), '--lease', '2s')
     kept = [f for f in os.listdir(os.path.dirname(path)) if f.startswith('state.damaged')]
-    check(kept and open(f'{os.path.dirname(path)}/{kept[0]}', 'rb').read() == flip_bit(good, 700), 'the damaged file is kept')
+    check(
+        kept and open(f'{os.path.dirname(path)}/{kept[0]}', 'rb').read() == flip_bit(good, 700),
+        'the damaged file is kept',
+    )
     c.start('n3')
     c.wait_stable()
     now = next(k['incarnation'] for k in c.status('n1')['servers'] if k['name'] == 'n3')
@@ -771,9 +984,16 @@ def group_status(c, at='n1'):
 def restart_group(c):
     """Stops and starts the group. Returns whether it is online afterwards."""
     c.cli('n1', 'group', 'stop', 'web', '--wait', check=False)
-    c.wait('the group to be offline', lambda: group_status(c) == 'Offline' and not c.address_owners())
+    c.wait(
+        'the group to be offline', lambda: group_status(c) == 'Offline' and not c.address_owners()
+    )
     c.cli('n1', 'group', 'start', 'web', '--wait', check=False)
-    return c.wait('the start to end', lambda: group_status(c) in ('Online', 'Error') and group_status(c)) == 'Online'
+    return (
+        c.wait(
+            'the start to end', lambda: group_status(c) in ('Online', 'Error') and group_status(c)
+        )
+        == 'Online'
+    )
 
 
 @pytest.mark.root
@@ -823,7 +1043,9 @@ def test_misbehaving_programs(use_cluster):
     for pid in left:
         with contextlib.suppress(ProcessLookupError):
             os.kill(int(pid), signal.SIGKILL)
-    report(f'{len(nice)} odd programs started, {len(bad) + 2} failures told and survived, +{grown} kB')
+    report(
+        f'{len(nice)} odd programs started, {len(bad) + 2} failures told and survived, +{grown} kB'
+    )
 
 
 @pytest.mark.root
@@ -838,14 +1060,22 @@ def test_failed_stop_blocks_takeover(use_cluster):
     set_app_behaviour(c, 'START=true', 'STOP="echo cannot let go; exit 9"')
     r = c.cli(owner, 'group', 'move', 'web', other_node(c, owner), '--wait', check=False)
     check(r.returncode != 0, f'a move whose stop failed: exit {r.returncode}, {r.stdout}')
-    c.wait('the group to be shown in error', lambda: group_status(c, other_node(c, owner)) == 'Error')
+    c.wait(
+        'the group to be shown in error', lambda: group_status(c, other_node(c, owner)) == 'Error'
+    )
     time.sleep(SETTLE_TIME)
     check(not [n for n in c.address_owners() if n != owner], 'another node took it')
     texts = ' '.join(e['message'] for e in c.events(owner, 'resource-stop-failed'))
     check('exit status 9' in texts, f'events: {texts}')
-    check(c.status(other_node(c, owner))['groups'][0]['current'] == owner, f"{c.status(owner)['groups']}")
+    check(
+        c.status(other_node(c, owner))['groups'][0]['current'] == owner,
+        f"{c.status(owner)['groups']}",
+    )
     verdict = c.status(owner)['verdict']
-    check(verdict['level'] != 'healthy' and 'web' in ' '.join([verdict['text'], *verdict['reasons']]), f'{verdict}')
+    check(
+        verdict['level'] != 'healthy' and 'web' in ' '.join([verdict['text'], *verdict['reasons']]),
+        f'{verdict}',
+    )
     set_app_behaviour(c, 'START=true')
     start = time.monotonic()
     c.cli(owner, 'group', 'stop', 'web', '--wait')
@@ -882,6 +1112,7 @@ def flap_member(c, times):
         def members(n):
             view = v.status()['view']
             return view and len(view['members']) == n
+
         for _ in range(times):
             c.block(bad)
             c.wait('it to be out', lambda: members(2))
@@ -907,11 +1138,16 @@ def flap_repeatedly(times):
         after = resource_usage(c)
         check(epochs_seen >= 2 * times, f'{epochs_seen} views for {times} flaps')
         grown = check_no_leak(before, after, 256)
-        report(f'{times} flaps, {epochs_seen} views: RSS {max(r for r, _ in before.values())} kB, then '
-               f'{max(r for r, _ in after.values())} kB (at most +{grown}), {max(f for _, f in after.values())} descriptors')
+        report(
+            f'{times} flaps, {epochs_seen} views: RSS {max(r for r, _ in before.values())} kB, '
+            'then '
+            f'{max(r for r, _ in after.values())} kB (at most +{grown}), '
+            f'{max(f for _, f in after.values())} descriptors'
+        )
 
 
 # ---- Changes under load ----
+
 
 @pytest.mark.root
 @pytest.mark.slow
@@ -945,13 +1181,19 @@ def test_key_rotation_under_load(use_cluster):
     # With an invalid key file, the current key stays in use.
     write_file(f'{c.dir}/n2/key', b'rubbish\n')
     c.signal('n2', signal.SIGHUP, tree=False)
-    c.wait('the complaint', lambda: [x for x in log_lines(c, 'n2') if f'{c.dir}/n2/key' in x and 'again' not in x])
+    c.wait(
+        'the complaint',
+        lambda: [x for x in log_lines(c, 'n2') if f'{c.dir}/n2/key' in x and 'again' not in x],
+    )
     # A node that has only the old key is excluded.
     write_file(f'{c.dir}/n3/key', (keys[1] + '\n').encode())
     c.signal('n3', signal.SIGHUP, tree=False)
     c.wait_members('n1', ['n1', 'n2'])
     check_single_owner(w, since, w.now())
-    report(f'{moves} moves, no view lost, no beat refused; a broken file changes nothing; the old key alone is kept out')
+    report(
+        f'{moves} moves, no view lost, no beat refused; a broken file changes nothing; the old '
+        'key alone is kept out'
+    )
 
 
 @pytest.mark.root

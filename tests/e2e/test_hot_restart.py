@@ -12,7 +12,12 @@ import lib
 from lib import SETTLE_TIME, VIP, check, check_single_owner, other_node, report, node_state
 from test_arbiter import GATEWAY, Pair
 from test_hostile import view_epochs
-from test_kernel import make_bpf_cluster, wait_new_owner_answers, check_no_request_lost, wait_datapath_ready
+from test_kernel import (
+    make_bpf_cluster,
+    wait_new_owner_answers,
+    check_no_request_lost,
+    wait_datapath_ready,
+)
 
 pytestmark = pytest.mark.root
 
@@ -66,7 +71,9 @@ def test_all_daemons_killed_at_once(use_cluster):
     for n in c.names:
         c.kill_agent(n)
     time.sleep(RESTART_DELAY_S)
-    check(not w.answering_nodes(w.now() - 300000, w.now()), 'an address is answered without any lease')
+    check(
+        not w.answering_nodes(w.now() - 300000, w.now()), 'an address is answered without any lease'
+    )
     for n in c.names:
         c.start(n)
     owner = c.wait_stable()
@@ -191,7 +198,9 @@ def check_cold_start(c, w, node, why):
     since = w.now()
     c.start(node)
     c.wait('the next agent to answer', lambda: c.status(node))
-    c.wait('it to say why', lambda: any(why in e['text'] for e in c.events(node, 'agent-not-resumed')))
+    c.wait(
+        'it to say why', lambda: any(why in e['text'] for e in c.events(node, 'agent-not-resumed'))
+    )
     owner = c.wait_stable()
     c.wait('one to answer', lambda: w.answering_nodes(w.now() - 200000, w.now()) == [owner])
     check_single_owner(w, since, w.now())
@@ -217,7 +226,9 @@ def test_crash_loop_forces_cold_start(use_cluster):
     before = view_epochs(c)
     for _ in range(3):
         kill_and_start(c, owner, 0.3)
-        c.wait('it to be heard again', lambda: node_state(c, other_node(c, owner), owner) == 'member')
+        c.wait(
+            'it to be heard again', lambda: node_state(c, other_node(c, owner), owner) == 'member'
+        )
     check(view_epochs(c) == before, 'views changed')
     c.kill_agent(owner)
     check_cold_start(c, w, owner, 'several times')
@@ -236,16 +247,29 @@ def test_stopped_node_stays_stopped_on_restart(use_cluster):
 
     def still(what, n):
         c.wait('the next agent to answer', lambda: c.status(owner))
-        c.wait('the next agent to say so', lambda: len([e for e in c.events(owner, 'agent-started') if 'stays stopped' in e['text']]) == n)
+        c.wait(
+            'the next agent to say so',
+            lambda: len(
+                [e for e in c.events(owner, 'agent-started') if 'stays stopped' in e['text']]
+            )
+            == n,
+        )
         time.sleep(SETTLE_TIME)
         for at in c.names:
-            check(node_state(c, at, owner) in ('left', 'self'), f'{what}: {at} says that it is {node_state(c, at, owner)}')
+            check(
+                node_state(c, at, owner) in ('left', 'self'),
+                f'{what}: {at} says that it is {node_state(c, at, owner)}',
+            )
         check(c.address_owners() == [new_owner], f'{what}: {c.address_owners()}')
 
     c.kill_agent(owner)
     c.start(owner)
     still('killed', 1)
-    upgrade = c.spawn(owner, [f'{programs}/holdfastd', '--hand-over', '--config', f'{c.dir}/{owner}/conf'], 'hand-over.log')
+    upgrade = c.spawn(
+        owner,
+        [f'{programs}/holdfastd', '--hand-over', '--config', f'{c.dir}/{owner}/conf'],
+        'hand-over.log',
+    )
     c.agents[owner].wait()
     c.start(owner, programs)
     check(upgrade.wait() == 0, 'the upgrade says that it has failed')
@@ -285,18 +309,34 @@ def test_hot_upgrade_without_outage(use_cluster):
     with open(conf, 'w', encoding='utf-8') as f:
         f.write(text.replace('10.90.0.200/24', '10.90.0.201/24'))
     edited = c.run_in(owner, f'{programs}/holdfastd', '--hand-over', '--config', conf, check=False)
-    check(edited.returncode == 75 and 'is not in force yet' in edited.stderr + edited.stdout, f'{edited}')
+    check(
+        edited.returncode == 75 and 'is not in force yet' in edited.stderr + edited.stdout,
+        f'{edited}',
+    )
     with open(conf, 'w', encoding='utf-8') as f:
         f.write(text)
-    upgrade = c.spawn(owner, [f'{programs}/holdfastd', '--hand-over', '--config', f'{c.dir}/{owner}/conf'], 'hand-over.log')
+    upgrade = c.spawn(
+        owner,
+        [f'{programs}/holdfastd', '--hand-over', '--config', f'{c.dir}/{owner}/conf'],
+        'hand-over.log',
+    )
     ended = c.agents[owner].wait()
     check(ended == lib.EXIT_HOT_RESTART, f'exit status {ended}')
     with open(f'{lib.TOP}/packaging/holdfast.service', encoding='utf-8') as f:
         unit = f.read().splitlines()
-    check({f'SuccessExitStatus={ended}', f'RestartForceExitStatus={ended}'} <= set(unit),
-          'systemd would record a failure, or start no successor')
-    c.run_in(owner, 'env', 'SERVICE_RESULT=success', f'{programs}/holdfastd', '--cleanup',
-             '--config', conf)  # ExecStopPost
+    check(
+        {f'SuccessExitStatus={ended}', f'RestartForceExitStatus={ended}'} <= set(unit),
+        'systemd would record a failure, or start no successor',
+    )
+    c.run_in(
+        owner,
+        'env',
+        'SERVICE_RESULT=success',
+        f'{programs}/holdfastd',
+        '--cleanup',
+        '--config',
+        conf,
+    )  # ExecStopPost
     c.start(owner, programs)
     status = upgrade.wait()
     with open(f'{c.dir}/hand-over.log', encoding='utf-8') as f:
@@ -323,9 +363,9 @@ def rename_saved_field(c, node, old, new):
         types = f.read(types_size)
         check(types.count(b'\0' + old + b'\0') == 1, f'the core has no field {old}')
         types = types.replace(b'\0' + old + b'\0', b'\0' + new + b'\0')
-        fnv1a = 0xcbf29ce484222325
+        fnv1a = 0xCBF29CE484222325
         for byte in types:
-            fnv1a = (fnv1a ^ byte) * 0x100000001b3 % 2**64
+            fnv1a = (fnv1a ^ byte) * 0x100000001B3 % 2**64
         os.pwrite(f.fileno(), types, CORE_OFFSET + core_size)
         os.pwrite(f.fileno(), struct.pack('Q', fnv1a), 40)
 
@@ -338,10 +378,18 @@ def test_unmappable_state_is_not_resumed(use_cluster):
     owner, w = wait_datapath_ready(c)
     since, reason = w.now(), 'cannot map the saved state: lease.quorum_limit.us no longer exists'
     rename_saved_field(c, owner, b'quorum_until', b'quorum_limit')
-    upgrade = c.run_in(owner, f'{lib.BIN}/holdfastd', '--hand-over', '--config',
-                     f'{c.dir}/{owner}/conf', check=False)
+    upgrade = c.run_in(
+        owner,
+        f'{lib.BIN}/holdfastd',
+        '--hand-over',
+        '--config',
+        f'{c.dir}/{owner}/conf',
+        check=False,
+    )
     check(upgrade.returncode == 75 and reason in upgrade.stderr, f'{upgrade}')
-    check(c.agents[owner].poll() is None and c.address_owners() == [owner], 'the old daemon has ended')
+    check(
+        c.agents[owner].poll() is None and c.address_owners() == [owner], 'the old daemon has ended'
+    )
     check_no_request_lost(c, w, since)
     c.kill_agent(owner)
     check_cold_start(c, w, owner, reason)
@@ -353,12 +401,20 @@ def test_other_state_version(use_cluster):
     owner, w = wait_datapath_ready(c)
     since, reason = w.now(), 'this version of holdfastd cannot go on'
     with open(f'{c.dir}/{owner}/run/memory', 'r+b') as f:
-        version, = struct.unpack('Q', os.pread(f.fileno(), 8, 8))  # after the magic number
+        (version,) = struct.unpack('Q', os.pread(f.fileno(), 8, 8))  # after the magic number
         os.pwrite(f.fileno(), struct.pack('Q', version - 1), 8)
-    upgrade = c.run_in(owner, f'{lib.BIN}/holdfastd', '--hand-over', '--config',
-                       f'{c.dir}/{owner}/conf', check=False)
+    upgrade = c.run_in(
+        owner,
+        f'{lib.BIN}/holdfastd',
+        '--hand-over',
+        '--config',
+        f'{c.dir}/{owner}/conf',
+        check=False,
+    )
     check(upgrade.returncode == 75 and reason in upgrade.stderr, f'{upgrade}')
-    check(c.agents[owner].poll() is None and c.address_owners() == [owner], 'the old daemon has ended')
+    check(
+        c.agents[owner].poll() is None and c.address_owners() == [owner], 'the old daemon has ended'
+    )
     check_no_request_lost(c, w, since)
     c.kill_agent(owner)
     check_cold_start(c, w, owner, reason)
@@ -379,8 +435,12 @@ def test_pair_hot_restart_without_peer(use_cluster):
 
     def serves_alone():
         status = c.status(owner)
-        return (status and status.get('view') and len(status['view']['members']) == 1
-                and w.answering_nodes(w.now() - 200000, w.now()) == [owner])
+        return (
+            status
+            and status.get('view')
+            and len(status['view']['members']) == 1
+            and w.answering_nodes(w.now() - 200000, w.now()) == [owner]
+        )
 
     c.power_off(peer)
     c.wait('the owner to serve alone', serves_alone)
@@ -393,7 +453,9 @@ def test_pair_hot_restart_without_peer(use_cluster):
     since = w.now()
     c.start(owner)
     c.wait('the owner to serve again without startup_wait', serves_alone)
-    report(f'silent peer: served again {(w.replies(since)[0][0] - since) / 1000:.0f} ms after start')
+    report(
+        f'silent peer: served again {(w.replies(since)[0][0] - since) / 1000:.0f} ms after start'
+    )
 
     c.boot(peer)
     c.wait_stable()

@@ -20,8 +20,12 @@ def status_reasons(c, node):
 
 
 def wait_healthy(c):
-    c.wait('all nodes to be healthy', lambda: all(
-        (c.status(n) or {}).get('verdict', {}).get('level') == 'healthy' for n in c.names))
+    c.wait(
+        'all nodes to be healthy',
+        lambda: all(
+            (c.status(n) or {}).get('verdict', {}).get('level') == 'healthy' for n in c.names
+        ),
+    )
 
 
 def test_shared_device_and_interface_down_are_reported(use_cluster):
@@ -33,12 +37,18 @@ def test_shared_device_and_interface_down_are_reported(use_cluster):
 
     check(not warned('n1'), 'separate interfaces are reported as shared')
     c.ip('n3', 'link set eth1 down')
-    c.wait('n1 to know why', lambda: 'node n3: interface eth1 of link 2 was taken down'
-           in status_reasons(c, 'n1'))
+    c.wait(
+        'n1 to know why',
+        lambda: 'node n3: interface eth1 of link 2 was taken down' in status_reasons(c, 'n1'),
+    )
 
     # Link 2 of n3 now runs over eth0, like a VLAN on a trunk port.
-    c.ip('n3', 'addr flush dev eth1', 'link add mv0 link eth0 up type macvlan',
-         f'addr add {c.address("n3", 1)}/24 dev mv0')
+    c.ip(
+        'n3',
+        'addr flush dev eth1',
+        'link add mv0 link eth0 up type macvlan',
+        f'addr add {c.address("n3", 1)}/24 dev mv0',
+    )
     for node in c.names:
         c.wait(f'{node} to warn', lambda node=node: warned(node))
     check('node n3' in warned('n1')[0], f'the warning does not name the node: {warned("n1")}')
@@ -63,9 +73,13 @@ class Ifupdown:
             self.write(f'etc/network/if-{phase}.d/holdfast', hook)
         for phase in ('pre-up', 'post-down'):
             os.makedirs(f'{self.dir}/etc/network/if-{phase}.d')
-        self.write('etc/network/interfaces', ''.join(
-            f'auto eth{k}\niface eth{k} inet static\n address {c.address(node, k)}/24\n'
-            for k in range(c.links)))
+        self.write(
+            'etc/network/interfaces',
+            ''.join(
+                f'auto eth{k}\niface eth{k} inet static\n address {c.address(node, k)}/24\n'
+                for k in range(c.links)
+            ),
+        )
         self.write('run/network/ifstate', 'eth0=eth0\neth1=eth1\n')
         for k in range(c.links):
             self.write(f'run/network/ifstate.eth{k}', f'eth{k}\n')
@@ -78,13 +92,20 @@ class Ifupdown:
 
     def run(self, command):
         """Runs an ifupdown command. Hooks get a fixed PATH, so the CLI is put in /usr/local/bin."""
-        self.write('bin/holdfast',
-                   f'#!/bin/sh\nexec {BIN}/holdfast --socket {self.c.socket(self.node)} "$@"\n')
-        return self.c.run_in(self.node, 'sh', '-ec', f'''
+        self.write(
+            'bin/holdfast',
+            f'#!/bin/sh\nexec {BIN}/holdfast --socket {self.c.socket(self.node)} "$@"\n',
+        )
+        return self.c.run_in(
+            self.node,
+            'sh',
+            '-ec',
+            f'''
             mount -t overlay -o lowerdir={self.dir}/etc:/etc none /etc
             mount --bind {self.dir}/run /run
             mount --bind {self.dir}/bin /usr/local/bin
-            exec {DAEMONS}/sbin/{command}''').stderr
+            exec {DAEMONS}/sbin/{command}''',
+        ).stderr
 
 
 @pytest.mark.root
@@ -107,8 +128,12 @@ def test_restart_of_networking_hands_over(use_cluster):
 
     check('leaving the cluster' in ifupdown.run('ifdown -a'), 'it did not say that it leaves')
     c.wait_owner([standby])
-    c.wait('the node to be silent', lambda: not any(
-        link['status'] == 'Normal' for s in c.status(standby)['servers'] for link in s['links']))
+    c.wait(
+        'the node to be silent',
+        lambda: not any(
+            link['status'] == 'Normal' for s in c.status(standby)['servers'] for link in s['links']
+        ),
+    )
     time.sleep(FENCE_DELAY_S)
     check('rejoining' in ifupdown.run('ifup -a'), 'it did not say that it rejoins')
     c.wait_stable()

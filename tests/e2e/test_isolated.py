@@ -52,11 +52,27 @@ class IsolatedUnitCluster(VolumeCluster):
         bus, directory = f'{self.dir}/{node}/bus', f'{self.dir}/{node}/systemd'
         if node not in self.units:
             os.makedirs(f'{directory}/system')
-            args = [build_helper('units', '-lsystemd', '-lbpf'), bus, f'{self.cgroups()[0]}/{self.ns(node)}', self.bpf, directory, self.probe, 'respond', node, str(PORT)]
+            args = [
+                build_helper('units', '-lsystemd', '-lbpf'),
+                bus,
+                f'{self.cgroups()[0]}/{self.ns(node)}',
+                self.bpf,
+                directory,
+                self.probe,
+                'respond',
+                node,
+                str(PORT),
+            ]
             # Use nsenter, because `ip netns exec` hides the cgroup hierarchy.
-            self.units[node] = self.spawn_on_host(['nsenter', f'--net=/run/netns/{self.ns(node)}', *args], f'{node}.units')
+            self.units[node] = self.spawn_on_host(
+                ['nsenter', f'--net=/run/netns/{self.ns(node)}', *args], f'{node}.units'
+            )
             self.wait('its socket', lambda: os.path.exists(bus))
-        return f'mkdir -p /run/systemd; mount --bind {directory} /run/systemd; mount --bind {self.bpf} /sys/fs/bpf; export DBUS_SYSTEM_BUS_ADDRESS=unix:path={bus}; {super().own_mounts(node)}'
+        return (
+            f'mkdir -p /run/systemd; mount --bind {directory} /run/systemd; mount --bind '
+            f'{self.bpf} /sys/fs/bpf; export DBUS_SYSTEM_BUS_ADDRESS=unix:path={bus}; '
+            f'{super().own_mounts(node)}'
+        )
 
     def close(self):
         for process in self.units.values():
@@ -77,7 +93,9 @@ class IsolatedUnitCluster(VolumeCluster):
         """Queries the service at the node's own address, which the floating IP filter does not
         cover. Returns the reply.
         """
-        return self.run_in('c', 'python3', '-c', QUERY_SCRIPT, self.address(node, 0), str(PORT), str(seconds)).stdout.strip()
+        return self.run_in(
+            'c', 'python3', '-c', QUERY_SCRIPT, self.address(node, 0), str(PORT), str(seconds)
+        ).stdout.strip()
 
 
 def test_unit_is_isolated_when_daemon_hangs(use_cluster):
@@ -85,7 +103,10 @@ def test_unit_is_isolated_when_daemon_hangs(use_cluster):
 
     The old instance is isolated from the network, and is stopped as soon as its daemon resumes.
     """
-    group = '( { name = "app"; nodes = [ "n1", "n2" ]; resources = ( %s { type = "systemd"; name = "service"; unit = "app.service"; isolate_on_quorum_loss = true; } ); } )'
+    group = (
+        '( { name = "app"; nodes = [ "n1", "n2" ]; resources = ( %s { type = "systemd"; name = '
+        '"service"; unit = "app.service"; isolate_on_quorum_loss = true; } ); } )'
+    )
     # Configure isolation from the start, because a lease granted before a configuration change is
     # waited for under the old terms.
     c = use_cluster(IsolatedUnitCluster(extra='stall_timeout = "1s";', groups=group % ''))

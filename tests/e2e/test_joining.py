@@ -33,7 +33,9 @@ def process_uid(pid):
 
 def process_memory(pid):
     """Yields the writable memory of a process, as an attacker who compromises it would see it."""
-    with open(f'/proc/{pid}/maps', encoding='ascii') as maps, open(f'/proc/{pid}/mem', 'rb', 0) as mem:
+    with open(f'/proc/{pid}/maps', encoding='ascii') as maps, open(
+        f'/proc/{pid}/mem', 'rb', 0
+    ) as mem:
         for line in maps:
             start, end = (int(n, 16) for n in line.split()[0].split('-'))
             if ' rw' in line:
@@ -64,7 +66,20 @@ class SetupMachines(FreshMachines):
         """Starts a holdfast command in the background. said() returns its output."""
         log = f'{node}.{command[0]}'
         open(f'{self.dir}/{log}', 'w', encoding='ascii').close()
-        return self.spawn(node, ['nsenter', '-t', str(self.responders[node].pid), '-m', '-u', f'{BIN}/holdfast', *command], log, stdin)
+        return self.spawn(
+            node,
+            [
+                'nsenter',
+                '-t',
+                str(self.responders[node].pid),
+                '-m',
+                '-u',
+                f'{BIN}/holdfast',
+                *command,
+            ],
+            log,
+            stdin,
+        )
 
     def begin_join(self, node, address, code):
         """Starts `holdfast join` and supplies the join code on standard input, as an administrator
@@ -81,16 +96,27 @@ class SetupMachines(FreshMachines):
             return f.read()
 
     def command(self, but=(), of='setup'):
-        """Waits for a command on n1 to print join instructions. Returns the address and the code.
-        """
-        return self.wait('a code', lambda: [m.groups() for m in JOIN_INSTRUCTIONS.finditer(self.said('n1', of)) if m.groups() not in but])[-1]
+        """Waits for a command on n1 to print join instructions. Returns the address and the code."""
+        return self.wait(
+            'a code',
+            lambda: [
+                m.groups()
+                for m in JOIN_INSTRUCTIONS.finditer(self.said('n1', of))
+                if m.groups() not in but
+            ],
+        )[-1]
 
     def lose(self, node):
         """Replaces a node with a blank machine that has the same name and addresses."""
         self.kill_agent(node)
         del self.agents[node]
         self.on(node, 'holdfastd', '--cleanup', check=False)
-        sh('sh', '-c', f'rm -rf {self.dir}/{node}.starts {self.dir}/{node}.root/etc/holdfast/* {self.dir}/{node}.root/var/* {self.dir}/{node}.root/run/holdfast')
+        sh(
+            'sh',
+            '-c',
+            f'rm -rf {self.dir}/{node}.starts {self.dir}/{node}.root/etc/holdfast/* '
+            f'{self.dir}/{node}.root/var/* {self.dir}/{node}.root/run/holdfast',
+        )
 
     def ended(self, process, what):
         """Waits for a command to exit, and returns its status.
@@ -98,14 +124,32 @@ class SetupMachines(FreshMachines):
         Meanwhile it starts daemons as systemd would, and checks that no command line exposes the
         join code.
         """
+
         def done():
-            check(not [a for a in all_command_lines() if self.code and self.code in a], 'every local user can read the code')
-            for n in [n for n, agent in self.agents.items() if agent.poll() in (-9, EXIT_HOT_RESTART)]:
+            check(
+                not [a for a in all_command_lines() if self.code and self.code in a],
+                'every local user can read the code',
+            )
+            for n in [
+                n for n, agent in self.agents.items() if agent.poll() in (-9, EXIT_HOT_RESTART)
+            ]:
                 del self.agents[n]
             for n in self.names:
                 if os.path.exists(f'{self.dir}/{n}.starts') and n not in self.agents:
-                    self.agents[n] = self.spawn(n, ['nsenter', '-t', str(self.responders[n].pid), '-m', '-u', f'{BIN}/holdfastd'], f'{n}.log')
+                    self.agents[n] = self.spawn(
+                        n,
+                        [
+                            'nsenter',
+                            '-t',
+                            str(self.responders[n].pid),
+                            '-m',
+                            '-u',
+                            f'{BIN}/holdfastd',
+                        ],
+                        f'{n}.log',
+                    )
             return process.poll() is not None
+
         self.wait(f'{what} to end', done, 150)
         return process.returncode
 
@@ -118,19 +162,30 @@ class SetupMachines(FreshMachines):
         """Connects without a join code, and returns the pid of the process on n1 that handles the
         connection.
         """
-        self.spawn(node, ['bash', '-c', f'exec 3<>/dev/tcp/{address}; exec sleep 60'], f'{node}.knock')
+        self.spawn(
+            node, ['bash', '-c', f'exec 3<>/dev/tcp/{address}; exec sleep 60'], f'{node}.knock'
+        )
 
         def strangers():
             for pid in filter(str.isdigit, os.listdir('/proc')):
                 with contextlib.suppress(OSError):
-                    if os.readlink(f'/proc/{pid}/exe').endswith('/holdfast-setup') and os.stat(f'/proc/{pid}/ns/net').st_ino == home and process_uid(pid) == 65534:
+                    if (
+                        os.readlink(f'/proc/{pid}/exe').endswith('/holdfast-setup')
+                        and os.stat(f'/proc/{pid}/ns/net').st_ino == home
+                        and process_uid(pid) == 65534
+                    ):
                         yield pid
 
         home = os.stat(f'/proc/{self.responders["n1"].pid}/ns/net').st_ino
         return self.wait('somebody to speak to a stranger', lambda: list(strangers()))[0]
 
     def is_unconfigured(self):
-        return not [n for n in self.names for f in ('key', 'holdfast.conf') if os.path.exists(f'{self.dir}/{n}.root/etc/holdfast/{f}')]
+        return not [
+            n
+            for n in self.names
+            for f in ('key', 'holdfast.conf')
+            if os.path.exists(f'{self.dir}/{n}.root/etc/holdfast/{f}')
+        ]
 
 
 def test_setup_and_join(use_cluster):
@@ -141,16 +196,25 @@ def test_setup_and_join(use_cluster):
     address, code = c.command()
     check(address == '10.0.0.1', address)
     joined = c.begin_join('n2', address, code)
-    check(c.ended(setup, 'setup') == 0 and c.ended(joined, 'join') == 0, c.said('n1', 'setup') + c.said('n2', 'join'))
+    check(
+        c.ended(setup, 'setup') == 0 and c.ended(joined, 'join') == 0,
+        c.said('n1', 'setup') + c.said('n2', 'join'),
+    )
     for n in c.names:
-        c.wait(f'{n} to be healthy',
-               lambda n=n: c.on(n, f'{BIN}/holdfast', 'status', check=False).returncode == 0)
+        c.wait(
+            f'{n} to be healthy',
+            lambda n=n: c.on(n, f'{BIN}/holdfast', 'status', check=False).returncode == 0,
+        )
         output = c.on(n, f'{BIN}/holdfast', 'status').stdout
         check(output.startswith('healthy: all groups are online'), output)
         check('for full protection: ' in output and 'network' not in output, output)
     with open(f'{c.dir}/n2.root/etc/holdfast/holdfast.conf', encoding='utf-8') as f:
         text = f.read()
-    check('"10.0.0.2", "10.1.0.2"' in text and 'arbiter = "10.0.0.254"; detection_time = "240ms"' in text, text)
+    check(
+        '"10.0.0.2", "10.1.0.2"' in text
+        and 'arbiter = "10.0.0.254"; detection_time = "240ms"' in text,
+        text,
+    )
     vip = re.search(r'type = "fip".*address = "([0-9.]+)/24"', text).group(1)
     c.run_in('c', 'ping', '-c', '1', '-W', '5', vip)
     again = c.join('n2', address, code)
@@ -163,8 +227,12 @@ def test_setup_skips_link_on_same_device(use_cluster):
     """The second network of n2 is stacked on its first interface, like a VLAN on a bond."""
     c = use_cluster(SetupMachines(links=2))
     c.make_net()
-    c.ip('n2', 'addr flush dev eth1', 'link add mv0 link eth0 up type macvlan',
-         'addr add 10.1.0.2/24 dev mv0')
+    c.ip(
+        'n2',
+        'addr flush dev eth1',
+        'link add mv0 link eth0 up type macvlan',
+        'addr add 10.1.0.2/24 dev mv0',
+    )
     setup = c.begin('n1', 'setup', '--yes', '--ip', '10.0.0.100/24')
     joined = c.begin_join('n2', *c.command())
     check(c.ended(setup, 'setup') == 0 and c.ended(joined, 'join') == 0, c.said('n1', 'setup'))
@@ -187,21 +255,39 @@ def test_failed_join_changes_nothing(use_cluster):
     check(wrong[0] == 1 and 'does not know this code' in wrong[1] and setup.poll() is None, wrong)
     c.on('n2', 'hostname', 'n1')
     taken = c.join('n2', *first)
-    check(taken[0] == 1 and 'there is a node n1 already' in taken[1] and 'hostnamectl' in c.said('n1', 'setup'), taken)
+    check(
+        taken[0] == 1
+        and 'there is a node n1 already' in taken[1]
+        and 'hostnamectl' in c.said('n1', 'setup'),
+        taken,
+    )
     c.on('n2', 'hostname', 'n2')
     second = c.command(but=[first])
     used = c.join('n2', *first)
     check(used[0] == 1 and 'does not know this code' in used[1], used)
-    sh('ip', 'netns', 'exec', c.ns('n2'), 'nft', 'add table inet f; add chain inet f in { type filter hook input priority 0; }; '
-       'add rule inet f in udp dport 7410 drop')
+    sh(
+        'ip',
+        'netns',
+        'exec',
+        c.ns('n2'),
+        'nft',
+        'add table inet f; add chain inet f in { type filter hook input priority 0; }; '
+        'add rule inet f in udp dport 7410 drop',
+    )
     blocked = c.join('n2', *second)
     check(blocked[0] == 1 and 'Let UDP port 7410 pass' in blocked[1], blocked)
-    check(c.ended(setup, 'setup') == 1 and 'Let UDP port 7410 pass' in c.said('n1', 'setup'), c.said('n1', 'setup'))
+    check(
+        c.ended(setup, 'setup') == 1 and 'Let UDP port 7410 pass' in c.said('n1', 'setup'),
+        c.said('n1', 'setup'),
+    )
     check(c.is_unconfigured() and not c.agents, 'something was written')
     c.run_in('n2', 'nft', 'delete', 'table', 'inet', 'f')
     setup = c.begin('n1', 'setup', '--yes', '--cluster', 'front', '--ip', '10.0.0.100/24')
     joined = c.begin_join('n2', *c.command())
-    check(c.ended(setup, 'setup') == 0 and c.ended(joined, 'join') == 0, c.said('n1', 'setup') + c.said('n2', 'join'))
+    check(
+        c.ended(setup, 'setup') == 0 and c.ended(joined, 'join') == 0,
+        c.said('n1', 'setup') + c.said('n2', 'join'),
+    )
 
 
 @pytest.mark.slow
@@ -213,19 +299,36 @@ def test_node_replaced(use_cluster):
     c.make_net()
     setup = c.begin('n1', 'setup', '--yes', '--ip', '10.0.0.100/24')
     joined = c.begin_join('n2', *c.command())
-    check(c.ended(setup, 'setup') == 0 and c.ended(joined, 'join') == 0, c.said('n1', 'setup') + c.said('n2', 'join'))
+    check(
+        c.ended(setup, 'setup') == 0 and c.ended(joined, 'join') == 0,
+        c.said('n1', 'setup') + c.said('n2', 'join'),
+    )
     there = c.begin('n1', 'node', 'replace', 'n2')
-    check(there.wait() == 1 and 'n2 is still there' in c.said('n1', 'node'), (there.returncode, c.said('n1', 'node')))
+    check(
+        there.wait() == 1 and 'n2 is still there' in c.said('n1', 'node'),
+        (there.returncode, c.said('n1', 'node')),
+    )
     c.lose('n2')
-    c.wait('n2 to be missed', lambda: '"state": "silent"' in c.on('n1', f'{BIN}/holdfast', 'status', '--json', check=False).stdout.replace('":"', '": "'))
+    c.wait(
+        'n2 to be missed',
+        lambda: '"state": "silent"'
+        in c.on('n1', f'{BIN}/holdfast', 'status', '--json', check=False).stdout.replace(
+            '":"', '": "'
+        ),
+    )
     replace = c.begin('n1', 'node', 'replace', 'n2')
     first = c.command(of='node')
     c.on('n2', 'hostname', 'n3')
     named = c.join('n2', *first)
-    check(named[0] == 1 and 'Name it as the old one: hostnamectl set-hostname n2' in named[1], named)
+    check(
+        named[0] == 1 and 'Name it as the old one: hostnamectl set-hostname n2' in named[1], named
+    )
     c.on('n2', 'hostname', 'n2')
     joined = c.begin_join('n2', *c.command(but=[first], of='node'))
-    check(c.ended(replace, 'replace') == 0 and c.ended(joined, 'join') == 0, c.said('n1', 'node') + c.said('n2', 'join'))
+    check(
+        c.ended(replace, 'replace') == 0 and c.ended(joined, 'join') == 0,
+        c.said('n1', 'node') + c.said('n2', 'join'),
+    )
     check(c.has('n1') and not c.has('n2'), 'the service was touched')
     c.on('n1', f'{BIN}/holdfast', 'group', 'move', 'main', 'n2', '--wait')
     check(c.has('n2') and not c.has('n1'), 'it does not run on the new machine')
@@ -240,35 +343,57 @@ def test_node_is_added_removed_and_added_again(use_cluster):
     c.make_net()
     setup = c.begin('n1', 'setup', '--yes', '--ip', '10.0.0.100/24')
     joined = c.begin_join('n2', *c.command())
-    check(c.ended(setup, 'setup') == 0 and c.ended(joined, 'join') == 0, c.said('n1', 'setup') + c.said('n2', 'join'))
+    check(
+        c.ended(setup, 'setup') == 0 and c.ended(joined, 'join') == 0,
+        c.said('n1', 'setup') + c.said('n2', 'join'),
+    )
     volume = ('volume', 'create', 'db', '8M', '--volume-group', 'vg0')
     create = c.begin('n1', *volume)
-    check(create.wait() == 1 and 'holdfast node add' in c.said('n1', 'volume'), c.said('n1', 'volume'))
+    check(
+        create.wait() == 1 and 'holdfast node add' in c.said('n1', 'volume'), c.said('n1', 'volume')
+    )
     add = c.begin('n1', 'node', 'add')
     first = c.command(of='node')
     with open(f'{c.dir}/n1.root/etc/holdfast/key', 'rb') as f:
         key = f.read().split()[-1]
-    check(not [m for m in process_memory(c.connect_without_code('n3', first[0])) if key in m], 'whoever speaks to strangers knows the key of the cluster')
+    check(
+        not [m for m in process_memory(c.connect_without_code('n3', first[0])) if key in m],
+        'whoever speaks to strangers knows the key of the cluster',
+    )
     c.on('n3', 'hostname', 'n2')
     named = c.join('n3', *first)
     check(named[0] == 1 and 'there is a node n2 already' in named[1], named)
     c.on('n3', 'hostname', 'n3')
     joined = c.begin_join('n3', *c.command(but=[first], of='node'))
-    check(c.ended(add, 'node add') == 0 and c.ended(joined, 'join') == 0, c.said('n1', 'node') + c.said('n3', 'join'))
+    check(
+        c.ended(add, 'node add') == 0 and c.ended(joined, 'join') == 0,
+        c.said('n1', 'node') + c.said('n3', 'join'),
+    )
     check(c.has('n1') and not c.has('n2') and not c.has('n3'), 'the service was touched')
     c.on('n1', f'{BIN}/holdfast', 'group', 'move', 'main', 'n3', '--wait')
     check(c.has('n3') and not c.has('n1'), 'it does not run on the new machine')
     remove = c.begin('n1', 'node', 'remove', 'n3', '--yes')
-    check(c.ended(remove, 'node remove') == 0 and 'n3 was removed' in c.said('n1', 'node'), c.said('n1', 'node'))
+    check(
+        c.ended(remove, 'node remove') == 0 and 'n3 was removed' in c.said('n1', 'node'),
+        c.said('n1', 'node'),
+    )
     c.wait('n3 to end', lambda: c.agents['n3'].poll() == 78)
-    check(c.has('n1') != c.has('n2') and not c.has('n3'), 'the service does not run on one of the two')
+    check(
+        c.has('n1') != c.has('n2') and not c.has('n3'), 'the service does not run on one of the two'
+    )
     last = c.begin('n1', 'node', 'remove', 'n2', '--yes')
-    check(last.wait() == 1 and 'only one node would be left' in c.said('n1', 'node'), c.said('n1', 'node'))
+    check(
+        last.wait() == 1 and 'only one node would be left' in c.said('n1', 'node'),
+        c.said('n1', 'node'),
+    )
     del c.agents['n3']
     os.unlink(f'{c.dir}/n3.starts')
     add = c.begin('n1', 'node', 'add')
     joined = c.begin_join('n3', *c.command(of='node'))
-    check(c.ended(add, 'node add') == 0 and c.ended(joined, 'join') == 0, c.said('n1', 'node') + c.said('n3', 'join'))
+    check(
+        c.ended(add, 'node add') == 0 and c.ended(joined, 'join') == 0,
+        c.said('n1', 'node') + c.said('n3', 'join'),
+    )
     c.on('n1', f'{BIN}/holdfast', 'group', 'move', 'main', 'n3', '--wait')
     create = c.begin('n1', *volume)
     check(c.ended(create, 'volume create') == 0, c.said('n1', 'volume'))

@@ -11,9 +11,30 @@ import time
 
 import pytest
 
-from lib import (BIN, SETTLE_TIME, TOP, Cluster, build_helper, check, check_lost_requests, trigger_failover,
-                 check_single_owner, other_node, report, sh, node_state)
-from test_hostile import release_flood, check_no_leak, view_epochs, log_lines, read_log, resource_usage, start_served_watch
+from lib import (
+    BIN,
+    SETTLE_TIME,
+    TOP,
+    Cluster,
+    build_helper,
+    check,
+    check_lost_requests,
+    trigger_failover,
+    check_single_owner,
+    other_node,
+    report,
+    sh,
+    node_state,
+)
+from test_hostile import (
+    release_flood,
+    check_no_leak,
+    view_epochs,
+    log_lines,
+    read_log,
+    resource_usage,
+    start_served_watch,
+)
 
 pytestmark = pytest.mark.root
 
@@ -37,11 +58,18 @@ def wait_datapath_active(c, nodes=None):
     """Waits until the BPF datapath is active on these nodes and each has probe replies from the
     others.
     """
+
     def on(node):
         s = c.status(node)
         if not s or s['kernel']['state'] != 'on' or not s['kernel']['lease_valid']:
             return False
-        return all(k['kernel_answers'] > 0 for p in s['servers'] if p['name'] in nodes and not p['self'] for k in p['links'])
+        return all(
+            k['kernel_answers'] > 0
+            for p in s['servers']
+            if p['name'] in nodes and not p['self']
+            for k in p['links']
+        )
+
     nodes = nodes or c.names
     for n in nodes:
         c.wait(f'the kernel path of {n}', lambda n=n: on(n))
@@ -78,10 +106,12 @@ def wait_new_owner_answers(c, w, owner):
     def heir():
         seen = w.answering_nodes(w.now() - 200000, w.now())
         return seen[0] if len(seen) == 1 and seen[0] != owner else None
+
     return c.wait('another node alone to answer', heir)
 
 
 # ---- Stopped daemons ----
+
 
 def test_short_daemon_stall_causes_no_failover(use_cluster):
     """The owner's daemon is stopped for less than stall_timeout. The kernel keeps the service
@@ -98,9 +128,14 @@ def test_short_daemon_stall_causes_no_failover(use_cluster):
     seen = (time.monotonic() - stopped) * 1000
     text = c.cli(peers[0], 'status', check=False).stdout
     check('has not responded' in text, f'status does not say it: {text}')
-    check_continuously(c, STOP_DURATION_S - (time.monotonic() - stopped), [
-        ('it is not stalled all the time', lambda: node_state(c, peers[1], owner) == 'stalled'),
-        ('a view changed', lambda: c.status(peers[0])['view']['epoch'] == before[peers[0]])])
+    check_continuously(
+        c,
+        STOP_DURATION_S - (time.monotonic() - stopped),
+        [
+            ('it is not stalled all the time', lambda: node_state(c, peers[1], owner) == 'stalled'),
+            ('a view changed', lambda: c.status(peers[0])['view']['epoch'] == before[peers[0]]),
+        ],
+    )
     c.thaw(owner)
     for n in peers:
         c.wait(f'{n} to hear it again', lambda n=n: node_state(c, n, owner) == 'member')
@@ -124,7 +159,10 @@ def test_long_daemon_stall_causes_failover(use_cluster):
     stopped = time.monotonic()
     heir = wait_new_owner_answers(c, w, owner)
     outage = w.outage_ms(since, w.now())
-    check(owner in c.address_owners(), 'the stopped agent has not taken its address away: the kernel hides it')
+    check(
+        owner in c.address_owners(),
+        'the stopped agent has not taken its address away: the kernel hides it',
+    )
     time.sleep(max(0.0, STOP_DURATION_S - (time.monotonic() - stopped)))
     c.thaw(owner)
     c.wait('the thawed agent to let go', lambda: c.address_owners() == [heir])
@@ -146,7 +184,10 @@ def test_killed_daemon_fails_over_after_timeout(use_cluster):
     heir = wait_new_owner_answers(c, w, owner)
     outage = w.outage_ms(since, w.now())
     last = max(t for t, who in w.replies(since) if who == f'={owner}')
-    check(last - since >= 800000, f'it answered for {(last - since) / 1000} ms only: peers did not wait')
+    check(
+        last - since >= 800000,
+        f'it answered for {(last - since) / 1000} ms only: peers did not wait',
+    )
     # The takeover does not wait for the lease. tests/stories/stall.story checks its duration.
     proof = c.wait('the proof', lambda: c.events(heir, 'proof'))[0]['message']
     check('its kernel has taken its floating IPs off the network' in proof, proof)
@@ -162,7 +203,10 @@ def test_killed_daemon_fails_over_after_timeout(use_cluster):
     c.cli(heir, 'group', 'move', 'web', owner, '--wait')
     c.wait('it to answer', lambda: w.answering_nodes(w.now() - 200000, w.now()) == [owner])
     check_single_owner(w, since, w.now())
-    report(f'dark {(last - since) / 1000:.0f} ms after the kill, outage {outage:.0f} ms, nobody else answered')
+    report(
+        f'dark {(last - since) / 1000:.0f} ms after the kill, outage {outage:.0f} ms, nobody else '
+        'answered'
+    )
 
 
 def isolate(c, node, isolated=True):
@@ -170,14 +214,25 @@ def isolate(c, node, isolated=True):
     if not isolated:
         c.run_in('sw', 'nft', 'delete', 'table', 'bridge', 'isolated')
         return
-    rules = [f'{direction}name "p{node}-{k}" udp dport 7410 drop' for k in range(c.links) for direction in ('iif', 'oif')]
-    text = ['table bridge isolated {', 'chain cut {', 'type filter hook forward priority 0', *rules, '}', '}', '']
+    rules = [
+        f'{direction}name "p{node}-{k}" udp dport 7410 drop'
+        for k in range(c.links)
+        for direction in ('iif', 'oif')
+    ]
+    text = [
+        'table bridge isolated {',
+        'chain cut {',
+        'type filter hook forward priority 0',
+        *rules,
+        '}',
+        '}',
+        '',
+    ]
     sh('ip', 'netns', 'exec', c.ns('sw'), 'nft', '-f', '-', input='\n'.join(text))
 
 
 def test_isolated_hung_owner_blocks_its_address(use_cluster):
-    """An isolated node with a stopped daemon blocks its floating IP, though clients can reach it.
-    """
+    """An isolated node with a stopped daemon blocks its floating IP, though clients can reach it."""
     c = use_cluster(make_bpf_cluster().up())
     owner, w = wait_datapath_ready(c)
     since = w.now()
@@ -195,14 +250,20 @@ def test_isolated_hung_owner_blocks_its_address(use_cluster):
     check(owner in c.address_owners(), 'its agent did nothing: it is the kernel that is silent')
     isolate(c, owner, False)
     time.sleep(SETTLE_TIME)
-    check(w.answering_nodes(w.now() - 300000, w.now()) == [heir], 'mended, but frozen: what is over stays over')
+    check(
+        w.answering_nodes(w.now() - 300000, w.now()) == [heir],
+        'mended, but frozen: what is over stays over',
+    )
     c.thaw(owner)
     c.wait('the thawed agent to let go', lambda: c.address_owners() == [heir])
     c.wait_stable()
     time.sleep(SETTLE_TIME)
     check(c.address_owners() == [heir], 'it stays where it is')
     check_single_owner(w, since, w.now())
-    report(f'dark {dark:.0f} ms after the cut (lease {LEASE_MS} ms), outage {outage:.0f} ms, nobody else answered')
+    report(
+        f'dark {dark:.0f} ms after the cut (lease {LEASE_MS} ms), outage {outage:.0f} ms, nobody '
+        'else answered'
+    )
 
 
 @pytest.mark.slow
@@ -222,9 +283,14 @@ def test_kernel_grants_lease_for_hung_daemon(use_cluster):
     c.freeze(granter)
     stopped = time.monotonic()
     c.wait('it to be stalled', lambda: node_state(c, owner, granter) == 'stalled')
-    check_continuously(c, STOP_DURATION_S - (time.monotonic() - stopped), [
-        ('the lease was lost', lambda: c.status(owner)['lease_valid']),
-        ('it is not stalled all the time', lambda: node_state(c, owner, granter) == 'stalled')])
+    check_continuously(
+        c,
+        STOP_DURATION_S - (time.monotonic() - stopped),
+        [
+            ('the lease was lost', lambda: c.status(owner)['lease_valid']),
+            ('it is not stalled all the time', lambda: node_state(c, owner, granter) == 'stalled'),
+        ],
+    )
     c.thaw(granter)
     c.wait('it to be heard', lambda: node_state(c, owner, granter) == 'member')
     time.sleep(SETTLE_TIME)
@@ -238,6 +304,7 @@ def test_kernel_grants_lease_for_hung_daemon(use_cluster):
 
 # ---- Overload ----
 
+
 def memory_hog_mb(most=2048):
     """Returns a quarter of the available memory, so that the OOM killer is not triggered."""
     with open('/proc/meminfo', encoding='ascii') as f:
@@ -246,8 +313,12 @@ def memory_hog_mb(most=2048):
 
 
 def start_load(c, seconds, loops=64):
-    load = subprocess.Popen([build_helper('load'), str(loops), str(memory_hog_mb()), str(seconds)], stdout=subprocess.PIPE,
-                            text=True, start_new_session=True)
+    load = subprocess.Popen(
+        [build_helper('load'), str(loops), str(memory_hog_mb()), str(seconds)],
+        stdout=subprocess.PIPE,
+        text=True,
+        start_new_session=True,
+    )
     c.processes.append(load)
     check(load.stdout.readline() == 'loaded\n', 'no load')
     return load
@@ -270,29 +341,43 @@ def overload_run(c, seconds):
     c.wait_stable()
     views = max(e - before[n] for n, e in view_epochs(c).items())
     answered = w.answering_nodes(since, after)
-    return {'views': views, 'failovers': len(answered) - 1, 'silence_ms': w.outage_ms(since, after),
-            'both_ms': w.overlap_ms(since, after), 'owner': owner, 'lost': w.lost(since, after)}
+    return {
+        'views': views,
+        'failovers': len(answered) - 1,
+        'silence_ms': w.outage_ms(since, after),
+        'both_ms': w.overlap_ms(since, after),
+        'owner': owner,
+        'lost': w.lost(since, after),
+    }
 
 
 @pytest.mark.slow
 @pytest.mark.serial
 def test_overload_causes_no_failover(use_cluster):
-    """Runs 64 busy loops and a memory hog. tests/bench/overload is the longer, comparative version.
-    """
+    """Runs 64 busy loops and a memory hog. tests/bench/overload is the longer, comparative version."""
     c = make_bpf_cluster(stall='5s', extra=OVERLOAD)
     use_cluster(c.up())
     wait_datapath_ready(c)
     r = overload_run(c, 5)
     check(r['failovers'] == 0 and r['views'] == 0, f'{r}')
     check(r['both_ms'] == 0, f"two answered for {r['both_ms']} ms")
-    report(f"no failover, no view change; longest silence {r['silence_ms']:.0f} ms, {r['lost'][0]} of {r['lost'][1]} replies late or lost")
+    report(
+        f"no failover, no view change; longest silence {r['silence_ms']:.0f} ms, {r['lost'][0]} "
+        f"of {r['lost'][1]} replies late or lost"
+    )
 
 
 # ---- Invalid input ----
 
+
 def start_forger(c, where, *args):
-    p = subprocess.Popen(['ip', 'netns', 'exec', c.ns(where), sys.executable, FORGE, *args], stdin=subprocess.PIPE,
-                         stdout=subprocess.PIPE, text=True, start_new_session=True)
+    p = subprocess.Popen(
+        ['ip', 'netns', 'exec', c.ns(where), sys.executable, FORGE, *args],
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+        text=True,
+        start_new_session=True,
+    )
     c.processes.append(p)
     check(p.stdout.readline() in ('recorded\n', 'listening\n'), 'forge.py heard no probes')
     return p
@@ -308,16 +393,34 @@ def test_invalid_probes_are_dropped(use_cluster):
     peer, victim = other_node(c, owner), owner
     number = {n: str(i) for i, n in enumerate(c.names)}
     times = 20
-    send = start_forger(c, 'sw', 'send', f'p{victim}-0', c.macs[victim], f'{c.dir}/key', 'e2e', '7410', number[victim],
-                 number[peer], '10.90.0.254', str(times))
+    send = start_forger(
+        c,
+        'sw',
+        'send',
+        f'p{victim}-0',
+        c.macs[victim],
+        f'{c.dir}/key',
+        'e2e',
+        '7410',
+        number[victim],
+        number[peer],
+        '10.90.0.254',
+        str(times),
+    )
     listen = {n: start_forger(c, 'sw', 'count', f'p{n}-0') for n in (peer, 'c')}
-    before, counters, memory = view_epochs(c), c.status(victim)['kernel']['counters'], resource_usage(c)
+    before, counters, memory = (
+        view_epochs(c),
+        c.status(victim)['kernel']['counters'],
+        resource_usage(c),
+    )
     refused = sum(c.status(victim)['counters']['refused'].values())
     lines, since = len(log_lines(c, victim)), w.now()
     release_flood(send)
     reported = json.loads(send.communicate(timeout=60)[0])
     time.sleep(SETTLE_TIME)
-    heard = {n: json.loads(p.communicate(timeout=60)[0].splitlines()[-1]) for n, p in listen.items()}
+    heard = {
+        n: json.loads(p.communicate(timeout=60)[0].splitlines()[-1]) for n, p in listen.items()
+    }
     check(view_epochs(c) == before and c.address_owners() == [owner], 'something happened')
     now = c.status(victim)['kernel']['counters']
     for reason, n in reported['sent'].items():
@@ -325,29 +428,56 @@ def test_invalid_probes_are_dropped(use_cluster):
             more = sum(c.status(victim)['counters']['refused'].values()) - refused
             check(more >= n, f'{more} of {n} replayed answers refused')
         else:
-            check(now[reason] - counters[reason] >= n, f'{reason}: {n} sent, {now[reason] - counters[reason]} counted')
+            check(
+                now[reason] - counters[reason] >= n,
+                f'{reason}: {n} sent, {now[reason] - counters[reason]} counted',
+            )
     reasons = ('mac', 'key', 'version', 'cluster', 'size', 'sender', 'format', 'replay')
-    total, counted = reported['flood'] + sum(reported['sent'].values()), sum(now[r] - counters[r] for r in reasons)
+    total, counted = reported['flood'] + sum(reported['sent'].values()), sum(
+        now[r] - counters[r] for r in reasons
+    )
     check(counted >= (total - reported['sent']['answers']) * 0.95, f'{counted} of {total} counted')
     check(not heard['c'], f'a third party heard {heard["c"]}')
     asked = heard[peer].get(f'{c.address(peer, 0)} {c.address(victim, 0)} 1', 0)
     answered = heard[peer].get(f'{c.address(victim, 0)} {c.address(peer, 0)} 2', 0)
     check(0 < answered <= asked + 1, f'{answered} answers to {asked} probes')
-    check(now['grant'] - counters['grant'] < 1000 and now['refusal'] == counters['refusal'], f'grants {now}')
+    check(
+        now['grant'] - counters['grant'] < 1000 and now['refusal'] == counters['refusal'],
+        f'grants {now}',
+    )
     check_single_owner(w, since, w.now())
     check_lost_requests(c, w, since, 200)
-    grown, new_log_lines = check_no_leak(memory, resource_usage(c)), len(log_lines(c, victim)) - lines
+    grown, new_log_lines = (
+        check_no_leak(memory, resource_usage(c)),
+        len(log_lines(c, victim)) - lines,
+    )
     check(new_log_lines <= 12, f'{new_log_lines} log lines')
-    report(f'{total} bad probes, {counted} counted by reason; {answered} answers to {asked} genuine probes; +{grown} kB, {new_log_lines} log lines')
+    report(
+        f'{total} bad probes, {counted} counted by reason; {answered} answers to {asked} genuine '
+        f'probes; +{grown} kB, {new_log_lines} log lines'
+    )
 
 
 # ---- Missing BPF support, coexistence, attaching and detaching ----
 
+
 def start_without_bpf(c, node):
     """Starts the daemon without the capabilities for BPF, as in a container."""
     drop = '-sys_admin,-bpf,-perfmon'
-    c.agents[node] = c.spawn(node, ['setpriv', f'--bounding-set={drop}', f'--inh-caps={drop}', os.path.join(BIN, 'holdfastd'),
-                                    '--config', f'{c.dir}/{node}/conf', '--node', node], f'{node}.log')
+    c.agents[node] = c.spawn(
+        node,
+        [
+            'setpriv',
+            f'--bounding-set={drop}',
+            f'--inh-caps={drop}',
+            os.path.join(BIN, 'holdfastd'),
+            '--config',
+            f'{c.dir}/{node}/conf',
+            '--node',
+            node,
+        ],
+        f'{node}.log',
+    )
 
 
 @pytest.mark.slow
@@ -363,10 +493,16 @@ def test_node_without_bpf_permission(use_cluster):
     check(kernel['state'] == 'refused' and kernel['reason'], f'status: {kernel}')
     check('CAP_BPF' in kernel['reason'], f'it does not say what is missing: {kernel["reason"]}')
     check(kernel['reason'] in read_log(c, 'n1.log'), 'the log does not say why')
-    check('kernel support: not available' in c.cli('n1', 'status', check=False).stdout, 'status does not show it')
+    check(
+        'kernel support: not available' in c.cli('n1', 'status', check=False).stdout,
+        'status does not show it',
+    )
     wait_datapath_active(c, ['n2', 'n3'])
     check(not attached_programs(c, 'n1'), 'what was refused has left something')
-    check('kernel support not available' in c.cli('n1', 'status', '-n', check=False).stdout, 'status -n')
+    check(
+        'kernel support not available' in c.cli('n1', 'status', '-n', check=False).stdout,
+        'status -n',
+    )
     since = w.now()
     _, heir, outage, _ = trigger_failover(c, c.cut)
     check_single_owner(w, since, w.now())
@@ -398,11 +534,26 @@ def attached_programs(c, node, interface='eth0'):
         for i in ids or []:
             name = json.loads(sh('bpftool', '-j', 'prog', 'show', 'id', str(i)).stdout)['name']
             out += [(direction, name, i)] if name.startswith('hf_') else []
-        text = sh('ip', 'netns', 'exec', c.ns(node), 'tc', '-j', 'filter', 'show', 'dev', interface, direction, check=False).stdout
+        text = sh(
+            'ip',
+            'netns',
+            'exec',
+            c.ns(node),
+            'tc',
+            '-j',
+            'filter',
+            'show',
+            'dev',
+            interface,
+            direction,
+            check=False,
+        ).stdout
         for f in json.loads(text or '[]'):
             options = f.get('options', {})
             if options.get('handle') in TC_HANDLES:
-                out.append((direction, options['bpf_name'].partition(':')[0], options['prog']['id']))
+                out.append(
+                    (direction, options['bpf_name'].partition(':')[0], options['prog']['id'])
+                )
     return out
 
 
@@ -410,9 +561,16 @@ def foreign_filter_counts(c, node, interface='eth0'):
     """Returns the number of packets that third-party filters have seen, for each direction."""
     seen = {}
     for direction in ('ingress', 'egress'):
-        rows = json.loads(c.run_in(node, 'tc', '-s', '-j', 'filter', 'show', 'dev', interface, direction).stdout or '[]')
-        seen[direction] = sum(a['stats']['packets'] for f in rows if f['kind'] == 'u32'
-                        for a in f.get('options', {}).get('actions', []))
+        rows = json.loads(
+            c.run_in(node, 'tc', '-s', '-j', 'filter', 'show', 'dev', interface, direction).stdout
+            or '[]'
+        )
+        seen[direction] = sum(
+            a['stats']['packets']
+            for f in rows
+            if f['kind'] == 'u32'
+            for a in f.get('options', {}).get('actions', [])
+        )
     return seen
 
 
@@ -423,8 +581,30 @@ def mirror_port(c, node):
         c.run_in(node, 'ip', 'link', 'set', interface, 'up')
     c.run_in(node, 'tc', 'qdisc', 'add', 'dev', 'eth0', 'clsact')
     for direction in ('ingress', 'egress'):
-        c.run_in(node, 'tc', 'filter', 'add', 'dev', 'eth0', direction, 'pref', '100', 'protocol', 'all', 'u32', 'match', 'u32', '0', '0',
-                 'action', 'mirred', 'egress', 'mirror', 'dev', 'mirror')
+        c.run_in(
+            node,
+            'tc',
+            'filter',
+            'add',
+            'dev',
+            'eth0',
+            direction,
+            'pref',
+            '100',
+            'protocol',
+            'all',
+            'u32',
+            'match',
+            'u32',
+            '0',
+            '0',
+            'action',
+            'mirred',
+            'egress',
+            'mirror',
+            'dev',
+            'mirror',
+        )
 
 
 @pytest.mark.slow
@@ -437,10 +617,29 @@ def test_coexists_with_other_tc_filters(use_cluster):
     for n in c.names:
         c.start(n)
     owner, w = wait_datapath_ready(c)
-    check(owner == 'n1' and len(attached_programs(c, owner)) == 2, f'filters {attached_programs(c, owner)}')
+    check(
+        owner == 'n1' and len(attached_programs(c, owner)) == 2,
+        f'filters {attached_programs(c, owner)}',
+    )
     before, ids = foreign_filter_counts(c, owner), attached_programs(c, owner)
-    ping = subprocess.Popen(['ip', 'netns', 'exec', c.ns('c'), 'ping', '-q', '-i', '0.002', '-w', '8', c.address(owner, 0)],
-                            stdout=subprocess.PIPE, text=True, start_new_session=True)
+    ping = subprocess.Popen(
+        [
+            'ip',
+            'netns',
+            'exec',
+            c.ns('c'),
+            'ping',
+            '-q',
+            '-i',
+            '0.002',
+            '-w',
+            '8',
+            c.address(owner, 0),
+        ],
+        stdout=subprocess.PIPE,
+        text=True,
+        start_new_session=True,
+    )
     c.processes.append(ping)
     since = w.now()
     c.kill_agent(owner)
@@ -449,15 +648,26 @@ def test_coexists_with_other_tc_filters(use_cluster):
     wait_datapath_active(c)
     now = attached_programs(c, owner)
     check([f[:2] for f in now] == [f[:2] for f in ids], f'programs {ids}, now {now}')
-    check({f[2] for f in now}.isdisjoint({f[2] for f in ids}), f'the programs were not replaced: {ids}, {now}')
+    check(
+        {f[2] for f in now}.isdisjoint({f[2] for f in ids}),
+        f'the programs were not replaced: {ids}, {now}',
+    )
     text = ping.communicate(timeout=60)[0]
     check(' 0% packet loss' in text, f'other traffic suffered: {text}')
     seen = foreign_filter_counts(c, owner)
-    check(all(seen[direction] > before[direction] + 1000 for direction in seen), f'a filter of others saw {before}, then {seen}')
+    check(
+        all(seen[direction] > before[direction] + 1000 for direction in seen),
+        f'a filter of others saw {before}, then {seen}',
+    )
     check_single_owner(w, since, w.now())
     programs = stop_and_detach(c)
-    check(foreign_filter_counts(c, 'n1')['ingress'] >= seen['ingress'], 'the filter of others is gone')
-    report(f'{text.split("transmitted")[0].split()[-2]} pings through a restart, none lost; {programs} programs gone from the kernel')
+    check(
+        foreign_filter_counts(c, 'n1')['ingress'] >= seen['ingress'], 'the filter of others is gone'
+    )
+    report(
+        f'{text.split("transmitted")[0].split()[-2]} pings through a restart, none lost; '
+        f'{programs} programs gone from the kernel'
+    )
 
 
 ACCEPT = ('protocol', 'all', 'pref', '1', 'bpf', 'bytecode', '1,6 0 0 4294967295,', 'flowid', '1:1')
@@ -475,7 +685,10 @@ def test_tc_filters_are_restored(use_cluster):
     began = time.time() * 1e6
     for direction in ('ingress', 'egress'):
         c.run_in(owner, 'tc', 'filter', 'add', 'dev', 'eth0', direction, *ACCEPT)
-    first = (c.wait('ours to be first again', lambda: c.events(owner, 'kernel-first'))[-1]['wall_us'] - began) / 1000
+    first = (
+        c.wait('ours to be first again', lambda: c.events(owner, 'kernel-first'))[-1]['wall_us']
+        - began
+    ) / 1000
     reported, began = len(c.events(owner, 'kernel-path')), time.time() * 1e6
     c.run_in(owner, 'tc', 'qdisc', 'del', 'dev', 'eth0', 'clsact')
     c.wait('our programs to be back', lambda: len(attached_programs(c, owner)) == 2)
@@ -505,14 +718,30 @@ def test_ingress_qdisc(use_cluster):
     c.env['HOLDFAST_NO_TCX'] = '1'
     c.start('n2')
     owner, w = c.wait_stable(), start_served_watch(c)
-    check(owner == 'n1' and not c.status('n1')['kernel']['unenforced'], f"{c.status('n1')['kernel']}")
+    check(
+        owner == 'n1' and not c.status('n1')['kernel']['unenforced'], f"{c.status('n1')['kernel']}"
+    )
     reported = c.wait('n2 to report the interface', lambda: c.status('n2')['kernel']['unenforced'])
     check([t['interface'] for t in reported] == ['eth0'], f'status: {reported}')
     for n in c.names:
-        c.wait(f'{n} to tell it of the group', lambda n=n: c.group(n, 'web')['obstacles'] == [{'server': 'n2', 'what': 'lease'}])
-        c.wait(f'{n} to be degraded', lambda n=n: 'web is not protected if holdfastd hangs on n2' in str(c.status(n)['verdict']))
-    check(c.group('n2', 'web')['enforcement'] == 'agent' and c.group('n1', 'web')['enforcement'] == 'kernel', 'enforcement')
-    c.wait('the event on another node', lambda: [e for e in c.events('n3', 'kernel-interface') if 'eth0' in str(e)])
+        c.wait(
+            f'{n} to tell it of the group',
+            lambda n=n: c.group(n, 'web')['obstacles'] == [{'server': 'n2', 'what': 'lease'}],
+        )
+        c.wait(
+            f'{n} to be degraded',
+            lambda n=n: 'web is not protected if holdfastd hangs on n2'
+            in str(c.status(n)['verdict']),
+        )
+    check(
+        c.group('n2', 'web')['enforcement'] == 'agent'
+        and c.group('n1', 'web')['enforcement'] == 'kernel',
+        'enforcement',
+    )
+    c.wait(
+        'the event on another node',
+        lambda: [e for e in c.events('n3', 'kernel-interface') if 'eth0' in str(e)],
+    )
     since = w.now()
     c.freeze('n1')
     wait_new_owner_answers(c, w, 'n1')
@@ -524,24 +753,38 @@ def test_ingress_qdisc(use_cluster):
 
 @pytest.mark.slow
 def test_missing_interface(use_cluster):
-    """A standby lacks the interface of a group. This is reported in advance, until it is created.
-    """
+    """A standby lacks the interface of a group. This is reported in advance, until it is created."""
     c = make_bpf_cluster()
-    c.groups = c.default_groups().replace('/24";', '/24"; interface = "svc0";').replace('accept_split_brain_risk = true;', '').replace('"n2", ', '')
+    c.groups = (
+        c.default_groups()
+        .replace('/24";', '/24"; interface = "svc0";')
+        .replace('accept_split_brain_risk = true;', '')
+        .replace('"n2", ', '')
+    )
 
     def add(node):
         c.run_in(node, 'ip', 'link', 'add', 'svc0', 'type', 'veth', 'peer', 'name', 'svc1')
         for i in ('svc0', 'svc1'):
             c.run_in(node, 'ip', 'link', 'set', i, 'up')
+
     use_cluster(c.up(start=False))
     add('n1')
     for n in c.names:
         c.start(n)
     c.wait_group('n1', 'web', current='n1')
     for n in c.names:
-        c.wait(f'{n} to know it', lambda n=n: c.group(n, 'web')['obstacles'] == [{'server': 'n3', 'what': 'missing'}])
-        c.wait(f'{n} to miss a spare node', lambda n=n: c.status(n)['verdict']['level'] == 'unprotected')
-    c.wait('the event on another node', lambda: 'there is no interface svc0' in str(c.events('n1', 'group-obstacle')[-1:]))
+        c.wait(
+            f'{n} to know it',
+            lambda n=n: c.group(n, 'web')['obstacles'] == [{'server': 'n3', 'what': 'missing'}],
+        )
+        c.wait(
+            f'{n} to miss a spare node',
+            lambda n=n: c.status(n)['verdict']['level'] == 'unprotected',
+        )
+    c.wait(
+        'the event on another node',
+        lambda: 'there is no interface svc0' in str(c.events('n1', 'group-obstacle')[-1:]),
+    )
     refused = c.cli('n1', 'group', 'move', 'web', 'n3', check=False)
     check(refused.returncode and 'cannot run on node n3' in refused.stderr, f'{refused}')
     tried = c.cli('n1', 'simulate', '--leave', 'n1').stdout
@@ -567,9 +810,15 @@ def test_missing_program(use_cluster):
     c.wait_members('n3', c.names)
     c.wait('both nodes to miss it', lambda: len(c.group('n3', 'web')['obstacles']) == 2)
     c.cli('n3', 'group', 'start', 'web')
-    c.wait('it to be blocked', lambda: (c.group('n3', 'web')['blocked'] or {}).get('word') == 'missing')
-    reasons = c.wait('the status to give the reason', lambda: [
-        r for r in c.status('n3')['verdict']['reasons'] if 'there is no such program' in r])
+    c.wait(
+        'it to be blocked', lambda: (c.group('n3', 'web')['blocked'] or {}).get('word') == 'missing'
+    )
+    reasons = c.wait(
+        'the status to give the reason',
+        lambda: [
+            r for r in c.status('n3')['verdict']['reasons'] if 'there is no such program' in r
+        ],
+    )
     os.symlink('/bin/true', program)
     c.wait_group('n3', 'web', current=('n1', 'n2'))  # whichever node detects the program first
     check(not c.group('n3', 'web')['failed_on'], 'failed where it was not tried')
@@ -582,12 +831,16 @@ def test_group_follows_uplinks(use_cluster):
     is better.
     """
     c = make_bpf_cluster()
-    c.groups = c.default_groups().replace('/24";', '/24"; interface = "svc0"; uplinks = [ "up1", "up2" ];').replace(
-        'accept_split_brain_risk = true;', '')
+    c.groups = (
+        c.default_groups()
+        .replace('/24";', '/24"; interface = "svc0"; uplinks = [ "up1", "up2" ];')
+        .replace('accept_split_brain_risk = true;', '')
+    )
 
     def link(node, up, *names):
         for name in names or ('up1', 'up2'):
             c.run_in(node, 'ip', 'link', 'set', f'{name}-far', 'up' if up else 'down')
+
     use_cluster(c.up(start=False))
     for n in c.names:
         for i in ('svc0', 'up1', 'up2'):
@@ -598,7 +851,10 @@ def test_group_follows_uplinks(use_cluster):
     c.wait_group('n1', 'web', current='n1')
     link('n1', False, 'up1')
     time.sleep(SETTLE_TIME)
-    check(c.group('n1', 'web')['current'] == 'n1' and not c.group('n1', 'web')['obstacles'], 'one link is enough')
+    check(
+        c.group('n1', 'web')['current'] == 'n1' and not c.group('n1', 'web')['obstacles'],
+        'one link is enough',
+    )
     began = time.monotonic()
     link('n1', False)
     c.wait_group('n2', 'web', current='n2')
@@ -626,10 +882,17 @@ def stop_and_detach(c):
         c.run_in(n, os.path.join(BIN, 'holdfastd'), '--kernel-detach')
         check(not attached_programs(c, n), f'left on {n}: {attached_programs(c, n)}')
         qdiscs = c.run_in(n, 'tc', 'qdisc', 'show', 'dev', 'eth0').stdout
-        check(('clsact' in qdiscs) == (n == 'n1'), f'clsact of others stays, ours goes: {n}: {qdiscs}')
+        check(
+            ('clsact' in qdiscs) == (n == 'n1'), f'clsact of others stays, ours goes: {n}: {qdiscs}'
+        )
 
     def left():
-        return [i for i in ids if sh('bpftool', 'prog', 'show', 'id', str(i), check=False).returncode == 0]
+        return [
+            i
+            for i in ids
+            if sh('bpftool', 'prog', 'show', 'id', str(i), check=False).returncode == 0
+        ]
+
     c.wait('the programs to be gone from the kernel', lambda: not left())
     return len(ids)
 
@@ -642,10 +905,15 @@ def test_kernel_support_off(use_cluster):
     c = Cluster(extra='kernel_support = "off";')
     use_cluster(c.up())
     owner, w = c.wait_stable(), start_served_watch(c)
-    check(c.status(owner)['kernel']['state'] == 'off' and not attached_programs(c, owner), 'something is attached')
+    check(
+        c.status(owner)['kernel']['state'] == 'off' and not attached_programs(c, owner),
+        'something is attached',
+    )
     listen, since = start_forger(c, 'sw', 'count', f'p{owner}-0'), w.now()
     c.freeze(owner)
-    heir = c.wait('another node to hold it', lambda: [n for n in c.address_owners() if n != owner])[0]
+    heir = c.wait('another node to hold it', lambda: [n for n in c.address_owners() if n != owner])[
+        0
+    ]
     check(node_state(c, heir, owner) != 'stalled', 'nobody can tell')
     time.sleep(1)
     both, thawed = w.overlap_ms(since, w.now()), w.now()
@@ -657,20 +925,22 @@ def test_kernel_support_off(use_cluster):
     check(c.address_owners() == [heir] and adds <= 2, f'{adds} starts: a storm after a stall')
     probes = json.loads(listen.communicate(timeout=60)[0].splitlines()[-1])
     check(not probes, f'probes were sent: {probes}')
-    report(f'no probes; a stopped agent: both answered {both:.0f} ms (accepted risk), '
-           f'{w.overlap_ms(thawed, w.now()):.0f} ms after the thaw')
+    report(
+        f'no probes; a stopped agent: both answered {both:.0f} ms (accepted risk), '
+        f'{w.overlap_ms(thawed, w.now()):.0f} ms after the thaw'
+    )
 
 
 def test_attach_helper_is_replaced(use_cluster):
-    """holdfastd delegates attaching to a child process, and replaces that process if it dies (K13).
-    """
+    """holdfastd delegates attaching to a child process, and replaces that process if it dies (K13)."""
     c = use_cluster(make_bpf_cluster().up())
     owner, w = wait_datapath_ready(c)
     since = w.now()
 
     def helpers():
-        return sh('pgrep', '-P', str(c.agents[owner].pid), '-x', 'holdfast-attach',
-                  check=False).stdout.split()
+        return sh(
+            'pgrep', '-P', str(c.agents[owner].pid), '-x', 'holdfast-attach', check=False
+        ).stdout.split()
 
     def filtered():
         return c.status(owner)['kernel']['interfaces']

@@ -44,8 +44,10 @@ def run_realtime_shell(c, node, text):
 
 def own_address_commands(c, node, interface='eth0'):
     """Returns the shell commands that configure the node's own addresses."""
-    return (f'ip addr add {c.address(node, 0)}/24 dev {interface}; '
-            f'ip -6 addr add fd90::{c.number(node)}/64 dev {interface} nodad')
+    return (
+        f'ip addr add {c.address(node, 0)}/24 dev {interface}; '
+        f'ip -6 addr add fd90::{c.number(node)}/64 dev {interface} nodad'
+    )
 
 
 def wait_reply_ms(c, w, since, what):
@@ -73,7 +75,9 @@ def test_switch_outage(use_cluster):
     set_client_ports(c, c.names, 'down')
     time.sleep(3)
     verdict = c.status(owner)['verdict']
-    check(verdict['level'] == 'down' and 'cannot be reached' in str(verdict['reasons']), f'{verdict}')
+    check(
+        verdict['level'] == 'down' and 'cannot be reached' in str(verdict['reasons']), f'{verdict}'
+    )
     check(c.address_owners() == [owner], 'no node is better')
     set_client_ports(c, [owner], 'up')
     same = wait_reply_ms(c, w, w.now(), 'the owner to answer')
@@ -102,7 +106,9 @@ def test_flapping_port(use_cluster):
             time.sleep(0.15)
             set_client_ports(c, [owner], 'up')
         time.sleep(0.3)
-    check(c.address_owners() == [owner] and not c.events(owner, 'group-stopping'), 'the group moved')
+    check(
+        c.address_owners() == [owner] and not c.events(owner, 'group-stopping'), 'the group moved'
+    )
     set_client_ports(c, [owner], 'down')
     cut = w.now()
     c.wait('another node to have it', lambda: c.address_owners() not in ([], [owner]))
@@ -124,10 +130,26 @@ def test_interface_recreated(use_cluster):
         c.run_in(node, 'ip', 'link', 'del', 'eth0')
 
     def make(node):
-        sh('ip', '-n', c.ns('sw'), 'link', 'add', f'p{node}-0', 'type', 'veth', 'peer', 'name', 'eth0',
-           'address', c.macs[node], 'netns', c.ns(node))
+        sh(
+            'ip',
+            '-n',
+            c.ns('sw'),
+            'link',
+            'add',
+            f'p{node}-0',
+            'type',
+            'veth',
+            'peer',
+            'name',
+            'eth0',
+            'address',
+            c.macs[node],
+            'netns',
+            c.ns(node),
+        )
         run_realtime_shell(c, node, f'ip link set eth0 up; {own_address_commands(c, node)}')
         sh('ip', '-n', c.ns('sw'), 'link', 'set', f'p{node}-0', 'master', 'br0', 'up')
+
     with realtime_priority():
         remove(owner)
         make(owner)
@@ -153,16 +175,31 @@ def test_interface_moved_into_bridge(use_cluster):
     c = use_cluster(make_link_cluster(nodes='[ "n1" ]').up())
     owner, w = wait_served(c)
     since = w.now()
-    run_realtime_shell(c, owner, 'ip link add br9 type bridge; ip link set br9 up; ip link set eth0 master br9; '
-                    f'ip addr flush dev eth0; {own_address_commands(c, owner, "br9")}')
+    run_realtime_shell(
+        c,
+        owner,
+        'ip link add br9 type bridge; ip link set br9 up; ip link set eth0 master br9; '
+        f'ip addr flush dev eth0; {own_address_commands(c, owner, "br9")}',
+    )
     up = w.now()
     took = wait_reply_ms(c, w, up, 'the bridge to answer')
-    c.wait('the IPv6 address on the bridge',
-           lambda: f' {VIP6}/' in c.run_in(owner, 'ip', 'addr', 'show', 'dev', 'br9').stdout)
+    c.wait(
+        'the IPv6 address on the bridge',
+        lambda: f' {VIP6}/' in c.run_in(owner, 'ip', 'addr', 'show', 'dev', 'br9').stdout,
+    )
     where = c.run_in(owner, 'ip', '-o', 'addr', 'show').stdout
 
     def on(interface):
-        return [ip for ip in (VIP, VIP6) if [line for line in where.splitlines() if f' {ip}/' in line and f' {interface} ' in line]]
+        return [
+            ip
+            for ip in (VIP, VIP6)
+            if [
+                line
+                for line in where.splitlines()
+                if f' {ip}/' in line and f' {interface} ' in line
+            ]
+        ]
+
     check(on('br9') == [VIP, VIP6] and not on('eth0'), where)
     check(not c.events(owner, 'group-stopping'), 'the group moved')
     check_no_failure(c, w, since)
@@ -184,7 +221,9 @@ def test_addresses_flushed(use_cluster):
         wait_reply_ms(c, w, w.now(), 'the address to be restored')
         gaps.append(w.outage_ms(start, w.now()))
         time.sleep(0.25)  # Removals within 100 ms are attributed to the same command (net/fip.c).
-    check(c.address_owners() == [owner] and not c.events(owner, 'group-stopping'), 'the group moved')
+    check(
+        c.address_owners() == [owner] and not c.events(owner, 'group-stopping'), 'the group moved'
+    )
     check_no_failure(c, w, since)
     # A scheduling delay lengthens one gap. A growing back-off would lengthen all later ones.
     check(sorted(gaps)[-2] < GAP_MS, f'no answer for {gaps} ms')
@@ -199,8 +238,16 @@ def test_address_briefly_rejected(use_cluster):
     other = next(n for n in ('n1', 'n2') if n != owner)
     since = w.now()
     off = '/proc/sys/net/ipv6/conf/eth0/disable_ipv6'
-    run_realtime_shell(c, owner, f'echo 1 >{off}; sleep 1.5; echo 0 >{off}; ip -6 addr add fd90::{c.number(owner)}/64 dev eth0 nodad')
-    c.wait('it to be back', lambda: VIP6 in c.run_in(owner, 'ip', '-6', 'addr', 'show', 'dev', 'eth0').stdout)
+    run_realtime_shell(
+        c,
+        owner,
+        f'echo 1 >{off}; sleep 1.5; echo 0 >{off}; ip -6 addr add fd90::{c.number(owner)}/64 dev '
+        'eth0 nodad',
+    )
+    c.wait(
+        'it to be back',
+        lambda: VIP6 in c.run_in(owner, 'ip', '-6', 'addr', 'show', 'dev', 'eth0').stdout,
+    )
     c.cli(owner, 'group', 'move', 'web', other, '--wait')
     set_client_ports(c, [other], 'down')
     c.wait('the group to go where clients reach it', lambda: c.address_owners() == [owner])
@@ -213,9 +260,16 @@ def test_zero_link_timeout_ignores_link_state(use_cluster):
     c = use_cluster(make_link_cluster(patience='0').up())
     owner, w = wait_served(c)
     since = w.now()
-    run_realtime_shell(c, owner, f'ip link set eth0 down; sleep 0.1; ip link set eth0 up; ip -6 addr add fd90::{c.number(owner)}/64 dev eth0 nodad')
+    run_realtime_shell(
+        c,
+        owner,
+        'ip link set eth0 down; sleep 0.1; ip link set eth0 up; ip -6 addr add '
+        f'fd90::{c.number(owner)}/64 dev eth0 nodad',
+    )
     wait_reply_ms(c, w, w.now(), 'the interface to answer')
-    check(c.address_owners() == [owner] and not c.events(owner, 'group-stopping'), 'the group moved')
+    check(
+        c.address_owners() == [owner] and not c.events(owner, 'group-stopping'), 'the group moved'
+    )
     check_no_failure(c, w, since)
 
 
@@ -225,12 +279,22 @@ def test_lossy_link_is_reported(use_cluster):
     """
     c = use_cluster(Cluster(links=2, detection='1s').up())
     c.wait_stable()
-    c.run_in('sw', 'nft', 'table bridge loss { chain frames { type filter hook forward priority 0; '
-             'iifname "pn2-1" numgen random mod 100 < 70 drop; }; }')
+    c.run_in(
+        'sw',
+        'nft',
+        'table bridge loss { chain frames { type filter hook forward priority 0; '
+        'iifname "pn2-1" numgen random mod 100 < 70 drop; }; }',
+    )
     for node, peer in (('n1', 'n2'), ('n2', 'n1')):
-        c.wait(f'{node} to report the loss', lambda node=node, peer=peer: any(
-            reason.startswith(f'link 2 between {node} and {peer}') and 'loses most' in reason
-            for reason in c.status(node)['verdict']['reasons']))
+        c.wait(
+            f'{node} to report the loss',
+            lambda node=node, peer=peer: any(
+                reason.startswith(f'link 2 between {node} and {peer}') and 'loses most' in reason
+                for reason in c.status(node)['verdict']['reasons']
+            ),
+        )
     c.run_in('sw', 'nft', 'delete table bridge loss')
-    c.wait('a healthy cluster',
-           lambda: all(c.status(node)['verdict']['level'] == 'healthy' for node in c.names))
+    c.wait(
+        'a healthy cluster',
+        lambda: all(c.status(node)['verdict']['level'] == 'healthy' for node in c.names),
+    )

@@ -24,8 +24,18 @@ from test_kernel import check_no_request_lost
 
 pytestmark = [pytest.mark.root, pytest.mark.slow]
 
-FAILOVERS = ('cut', 'blocked_port', 'kill_node', 'kill_agent', 'partition', 'planned_move', 'deaf_owner',
-             'one_of_two_links', 'coordinator_lost', 'graceful_shutdown')
+FAILOVERS = (
+    'cut',
+    'blocked_port',
+    'kill_node',
+    'kill_agent',
+    'partition',
+    'planned_move',
+    'deaf_owner',
+    'one_of_two_links',
+    'coordinator_lost',
+    'graceful_shutdown',
+)
 
 
 def manager_pid(c, node):
@@ -41,14 +51,27 @@ def test_faulty_manager_is_replaced(cluster):
     """After each kind of fault, the next command succeeds, the service is unaffected, and an event
     subscriber keeps receiving events.
     """
+
     def followed():
         with open(f'{c.dir}/follower.log', encoding='utf-8') as f:
             return len(f.readlines())
+
     c = cluster
     owner, w = c.wait_stable(), start_served_watch(c)
     begin, before, queried_node = w.now(), view_epochs(c), other_node(c, owner)
     wait_healthy(c, queried_node)
-    c.spawn_on_host([os.path.join(BIN, 'holdfast'), '--socket', c.socket(queried_node), 'events', '--follow', '-n', '3'], 'follower.log')
+    c.spawn_on_host(
+        [
+            os.path.join(BIN, 'holdfast'),
+            '--socket',
+            c.socket(queried_node),
+            'events',
+            '--follow',
+            '-n',
+            '3',
+        ],
+        'follower.log',
+    )
     c.wait('the newest events', lambda: followed() >= 3)
     for what, make in trouble.MANAGER_FAULTS.items():
         for command in (['status'], ['explain']):
@@ -56,7 +79,10 @@ def test_faulty_manager_is_replaced(cluster):
             make(manager)
             result = c.cli(queried_node, *command, check=False)
             check(result.returncode == 0, f'{command} after {what}: {result.stdout}{result.stderr}')
-            check(manager_pid(c, queried_node) != manager, f'the manager was not replaced after {what}')
+            check(
+                manager_pid(c, queried_node) != manager,
+                f'the manager was not replaced after {what}',
+            )
     outage = check_no_request_lost(c, w, begin)
     check(view_epochs(c) == before and c.address_owners() == [owner], 'something happened')
     check('holdfast-manager on' in c.cli(queried_node, 'events').stdout, 'no event tells of it')
@@ -72,13 +98,28 @@ def test_faulty_manager_is_replaced(cluster):
 
 def read_status_socket(path, uid=0):
     """Connects to the status socket as `uid`, and returns the number of bytes received."""
-    code = 'import socket, sys; s = socket.socket(socket.AF_UNIX); s.connect(sys.argv[1]); print(len(s.makefile("rb").read()))'
+    code = (
+        'import socket, sys; s = socket.socket(socket.AF_UNIX); s.connect(sys.argv[1]); '
+        'print(len(s.makefile("rb").read()))'
+    )
     directory, name = os.path.split(path)
-    return int(subprocess.run(['/usr/bin/python3', '-c', code, name], cwd=directory, user=uid, group=uid, extra_groups=[], capture_output=True, check=True).stdout)
+    return int(
+        subprocess.run(
+            ['/usr/bin/python3', '-c', code, name],
+            cwd=directory,
+            user=uid,
+            group=uid,
+            extra_groups=[],
+            capture_output=True,
+            check=True,
+        ).stdout
+    )
 
 
 def accepts_passed_fds(path):
-    with socket.socket(socket.AF_UNIX) as s, open(os.devnull, 'rb') as null, contextlib.suppress(PermissionError):
+    with socket.socket(socket.AF_UNIX) as s, open(os.devnull, 'rb') as null, contextlib.suppress(
+        PermissionError
+    ):
         s.connect(path)
         return socket.send_fds(s, [b' '], [null.fileno()]) > 0
     return False
@@ -94,7 +135,10 @@ def test_status_fast_path(cluster):
     path = c.socket(queried_node)
     os.rename(path, f'{path}.away')
     os.mknod(path)
-    c.wait('a status without the socket of the agent', lambda: c.cli(queried_node, 'status', check=False).returncode == 0)
+    c.wait(
+        'a status without the socket of the agent',
+        lambda: c.cli(queried_node, 'status', check=False).returncode == 0,
+    )
     os.rename(f'{path}.away', path)
 
     for _ in range(10):
@@ -114,7 +158,10 @@ def test_status_fast_path(cluster):
     os.mknod(path)
     # The manager's user now differs from the owner of the daemon's socket.
     os.chown(path, 65534, -1)
-    check('not reachable' in c.cli(queried_node, 'status', check=False).stderr, 'the shortcut of another user was believed')
+    check(
+        'not reachable' in c.cli(queried_node, 'status', check=False).stderr,
+        'the shortcut of another user was believed',
+    )
     os.rename(f'{path}.away', path)
 
     c.agents[queried_node].send_signal(signal.SIGSTOP)
@@ -123,7 +170,10 @@ def test_status_fast_path(cluster):
     c.wait('a status again', lambda: read_status_socket(f'{path}.status') > 0)
     c.agents[queried_node].terminate()
     c.agents[queried_node].wait()
-    check('not reachable' in c.cli(queried_node, 'status', check=False).stderr, 'a status of an agent that has ended')
+    check(
+        'not reachable' in c.cli(queried_node, 'status', check=False).stderr,
+        'a status of an agent that has ended',
+    )
 
 
 @pytest.mark.serial
@@ -140,7 +190,10 @@ def test_failover_with_manager_faults(monkeypatch):
                 scenario(cluster=stack.enter_context(Cluster().up()))
             else:
                 scenario(use_cluster=stack.enter_context)
-    check(all(trouble.fault_counts[what] for what in trouble.MANAGER_FAULTS), f'too little was done to them: {dict(trouble.fault_counts)}')
+    check(
+        all(trouble.fault_counts[what] for what in trouble.MANAGER_FAULTS),
+        f'too little was done to them: {dict(trouble.fault_counts)}',
+    )
 
 
 def make_private_program_dir(c):
@@ -148,7 +201,9 @@ def make_private_program_dir(c):
     programs = f'{c.dir}/programs'
     os.mkdir(programs)
     for name in os.listdir(BIN):
-        (shutil.copy if name in ('holdfastd', 'holdfast-manager') else os.symlink)(os.path.realpath(f'{BIN}/{name}'), f'{programs}/{name}')
+        (shutil.copy if name in ('holdfastd', 'holdfast-manager') else os.symlink)(
+            os.path.realpath(f'{BIN}/{name}'), f'{programs}/{name}'
+        )
     return programs
 
 
@@ -171,12 +226,24 @@ def test_incompatible_manager_binary(use_cluster):
     c.agents[alone].terminate()
     c.agents[alone].wait()
     c.start(alone, programs)
-    c.wait('its refusal', lambda: 'holdfast-manager does not answer' in c.cli(alone, 'status', check=False).stderr)
-    c.wait('a command without a manager', lambda: c.cli(alone, 'group', 'move', 'web', alone, check=False).returncode == 0)
+    c.wait(
+        'its refusal',
+        lambda: 'holdfast-manager does not answer' in c.cli(alone, 'status', check=False).stderr,
+    )
+    c.wait(
+        'a command without a manager',
+        lambda: c.cli(alone, 'group', 'move', 'web', alone, check=False).returncode == 0,
+    )
     c.wait('the group to move', lambda: c.address_owners() == [alone])
     # Send the request as the API server does, first to a node without a manager and then to one
     # with.
     for queried_node, to in ((alone, owner), (owner, alone)):
         c.wait_group(owner, 'web')
-        check(DaemonConnection(c, queried_node).call('GroupMove', group='web', server=to, idle=True)['answer'] == 'accepted', f'idle on {queried_node}')
+        check(
+            DaemonConnection(c, queried_node).call('GroupMove', group='web', server=to, idle=True)[
+                'answer'
+            ]
+            == 'accepted',
+            f'idle on {queried_node}',
+        )
         c.wait('the group to move', lambda: c.address_owners() == [to])

@@ -49,7 +49,12 @@ def known_node_names(c, node):
 
 def link_statuses(c, node):
     """Returns the status of each link to the other nodes."""
-    return [k['status'] for s in (c.status(node) or {'servers': []})['servers'] if not s['self'] for k in s['links']]
+    return [
+        k['status']
+        for s in (c.status(node) or {'servers': []})['servers']
+        if not s['self']
+        for k in s['links']
+    ]
 
 
 def write_new_config(c, text):
@@ -79,15 +84,22 @@ def test_node_added(use_cluster):
     since = w.now()
     with FakeServiceManager(c) as manager:
         result = apply_config(c, other_node(c, owner), c.config_text(owner))
-        c.wait('all to know all nodes', lambda: all(known_node_names(c, n) == all_nodes for n in all_nodes))
+        c.wait(
+            'all to know all nodes',
+            lambda: all(known_node_names(c, n) == all_nodes for n in all_nodes),
+        )
         c.wait_stable()
-    check(sorted(manager.started) == all_nodes[:-1], f'{manager.started} were started again: {result}')
+    check(
+        sorted(manager.started) == all_nodes[:-1], f'{manager.started} were started again: {result}'
+    )
     check(c.address_owners() == [owner], 'the group moved')
     check_single_owner(w, since, w.now())
     longest_gap = check_no_request_lost(c, w, since)
     c.cli(owner, 'group', 'move', 'web', new, '--wait')
     c.wait('the new node to own the group', lambda: c.address_owners() == [new])
-    report(f'no reply lost, longest silence {longest_gap:.0f} ms; then the group moved to the new node')
+    report(
+        f'no reply lost, longest silence {longest_gap:.0f} ms; then the group moved to the new node'
+    )
 
 
 @pytest.mark.slow
@@ -101,9 +113,22 @@ def test_votes_and_links(use_cluster):
     with FakeServiceManager(c):
         more = c.config_text(owner).replace(f'name = "{owner}";', f'name = "{owner}"; votes = 2;')
         apply_config(c, owner, more)
-        c.wait('the other votes', lambda: all((c.status(n) or {}).get('votes_total') == 4 for n in c.names))
-        refused = c.cli(owner, 'config', 'apply', write_new_config(c, more.replace('votes = 2', 'votes = 9')), '--yes', check=False)
-        check(refused.returncode and 'One vote or node at a time' in refused.stdout + refused.stderr, refused)
+        c.wait(
+            'the other votes',
+            lambda: all((c.status(n) or {}).get('votes_total') == 4 for n in c.names),
+        )
+        refused = c.cli(
+            owner,
+            'config',
+            'apply',
+            write_new_config(c, more.replace('votes = 2', 'votes = 9')),
+            '--yes',
+            check=False,
+        )
+        check(
+            refused.returncode and 'One vote or node at a time' in refused.stdout + refused.stderr,
+            refused,
+        )
         c.heartbeat = [0, 1]
         apply_config(c, other_node(c, owner), c.config_text(owner))
         c.wait('both links', lambda: all(link_statuses(c, n) == ['Normal'] * 4 for n in c.names))
@@ -113,8 +138,7 @@ def test_votes_and_links(use_cluster):
 
 
 def remove_node(c, node, gone):
-    """Removes `gone` with a command on `node`, waits for its daemon to exit, and returns the owner.
-    """
+    """Removes `gone` with a command on `node`, waits for its daemon to exit, and returns the owner."""
     c.cli(node, 'node', 'remove', gone, '--yes')
     c.names = [n for n in c.names if n != gone]
     c.others = [*c.others, gone]  # its namespace still exists and must be cleaned up
@@ -135,7 +159,10 @@ def test_node_removed(use_cluster):
     gone = other_node(c, owner)
     since = w.now()
     with FakeServiceManager(c):
-        check(remove_node(c, next(n for n in all_nodes if n not in (owner, gone)), gone) == owner, 'the group moved')
+        check(
+            remove_node(c, next(n for n in all_nodes if n not in (owner, gone)), gone) == owner,
+            'the group moved',
+        )
         check_single_owner(w, since, w.now())
         longest_gap = check_no_request_lost(c, w, since)
         text = (c.status(owner) or {})['verdict']['text']
@@ -144,9 +171,15 @@ def test_node_removed(use_cluster):
         c.write_config(gone, old(gone))
         c.names = [n for n in all_nodes if n != gone]
         c.start(gone)
-        c.wait('it to be seen', lambda: f'node {gone} was removed, but holdfastd still runs there' in c.cli(owner, 'status', check=False).stdout)
+        c.wait(
+            'it to be seen',
+            lambda: f'node {gone} was removed, but holdfastd still runs there'
+            in c.cli(owner, 'status', check=False).stdout,
+        )
         check(not (c.status(gone) or {'view': None})['view'], 'who was removed has a view')
-        check(c.wait_stable() == owner and not c.has_address(gone), 'who was removed runs something')
+        check(
+            c.wait_stable() == owner and not c.has_address(gone), 'who was removed runs something'
+        )
         c.kill_agent(gone)
         del c.agents[gone]
         sh('rm', '-rf', f'{c.dir}/{gone}/state')
@@ -154,11 +187,17 @@ def test_node_removed(use_cluster):
         c.write_config(gone)
         c.start(gone)
         apply_config(c, owner, c.config_text(owner))
-        c.wait('all to know all nodes', lambda: all(known_node_names(c, n) == all_nodes for n in all_nodes))
+        c.wait(
+            'all to know all nodes',
+            lambda: all(known_node_names(c, n) == all_nodes for n in all_nodes),
+        )
         c.wait_stable()
         c.cli(owner, 'group', 'move', 'web', gone, '--wait')
         c.wait('the new one to own the group', lambda: c.address_owners() == [gone])
-    report(f'no reply lost, longest silence {longest_gap:.0f} ms; the new machine of that name runs the group')
+    report(
+        f'no reply lost, longest silence {longest_gap:.0f} ms; the new machine of that name runs '
+        'the group'
+    )
 
 
 @pytest.mark.slow
@@ -171,7 +210,10 @@ def test_owner_removed(use_cluster):
     owner, w = wait_datapath_ready(c)
     command_node = other_node(c, owner)
     since = w.now()
-    for name, message in ((command_node, 'is the node that is asked'), ('n9', 'there is no node n9')):
+    for name, message in (
+        (command_node, 'is the node that is asked'),
+        ('n9', 'there is no node n9'),
+    ):
         refused = c.cli(command_node, 'node', 'remove', name, '--yes', check=False)
         check(refused.returncode == 1 and message in refused.stderr, refused)
     with FakeServiceManager(c):
@@ -186,8 +228,7 @@ def test_owner_removed(use_cluster):
 
 
 def test_node_with_two_votes_is_removed_in_steps(use_cluster):
-    """A node with too many votes for a single-step removal is not stopped by the rejected command.
-    """
+    """A node with too many votes for a single-step removal is not stopped by the rejected command."""
     c = use_cluster(make_supervised_cluster(4))
     old = c.more_of_node
     c.more_of_node = lambda n: 'votes = 2;' if n == 'n4' else old(n)
@@ -199,25 +240,39 @@ def test_node_with_two_votes_is_removed_in_steps(use_cluster):
     c.more_of_node = old
     with FakeServiceManager(c):
         apply_config(c, 'n1', c.config_text('n1'))
-        c.wait('the other votes', lambda: all((c.status(n) or {}).get('votes_total') == 4 for n in c.names))
+        c.wait(
+            'the other votes',
+            lambda: all((c.status(n) or {}).get('votes_total') == 4 for n in c.names),
+        )
         c.wait_stable()
         remove_node(c, 'n1', 'n4')
 
 
 class SwitchableCluster(PoweredCluster):
     """A cluster whose nodes have BMCs, so that it supports both takeover modes."""
+
     takeover = 'lease'
 
     def config_text(self, node):
-        arbiter = f'; arbiter = "{self.address("c", 0)}"' if len(self.names) == 2 and self.takeover == 'lease' else ''
-        return super().config_text(node).replace('takeover = "fence"', f'takeover = "{self.takeover}"{arbiter}')
+        arbiter = (
+            f'; arbiter = "{self.address("c", 0)}"'
+            if len(self.names) == 2 and self.takeover == 'lease'
+            else ''
+        )
+        return (
+            super()
+            .config_text(node)
+            .replace('takeover = "fence"', f'takeover = "{self.takeover}"{arbiter}')
+        )
 
 
 class SwitchableQdiskCluster(QdiskFencedCluster):
     takeover = 'lease'
 
     def config_text(self, node):
-        return super().config_text(node).replace('takeover = "fence"', f'takeover = "{self.takeover}"')
+        return (
+            super().config_text(node).replace('takeover = "fence"', f'takeover = "{self.takeover}"')
+        )
 
 
 def change_takeover(c, takeover):
@@ -254,10 +309,15 @@ def test_takeover_changed(use_cluster):
     c.crash(new_owner)
     c.wait('another node to serve', lambda: [n for n in c.address_owners() if n != new_owner])
     c.wait('its replies', lambda: c.watch.replies(c.watch.now() - 200000))
-    check(not [t for t in c.offs(new_owner) if t > since], 'it was switched off, though leases decide')
+    check(
+        not [t for t in c.offs(new_owner) if t > since], 'it was switched off, though leases decide'
+    )
     leased = c.watch.outage_ms(since, c.watch.now())
-    report(f'no reply lost, longest silence {max(longest_gaps):.0f} ms; then a failover by fencing took {fenced:.0f} ms, '
-           f'by leases {leased:.0f} ms')
+    report(
+        f'no reply lost, longest silence {max(longest_gaps):.0f} ms; then a failover by fencing '
+        f'took {fenced:.0f} ms, '
+        f'by leases {leased:.0f} ms'
+    )
 
 
 def crash_unfenced(c):
@@ -280,7 +340,10 @@ def test_takeover_changed_on_pair(use_cluster):
     c.up()
     longest_gap = max(change_takeover(c, takeover) for takeover in ('fence', 'lease'))
     outage = crash_unfenced(c)
-    report(f'no reply lost, longest silence {longest_gap:.0f} ms; then a failover by the arbiter took {outage:.0f} ms')
+    report(
+        f'no reply lost, longest silence {longest_gap:.0f} ms; then a failover by the arbiter '
+        f'took {outage:.0f} ms'
+    )
 
 
 def wait_qdisk_normal(c):
@@ -295,7 +358,9 @@ def test_member_change_with_quorum_disk(use_cluster):
     c = use_cluster(QdiskFipCluster(nodes=3))
     c.env['INVOCATION_ID'] = 'test'
     all_nodes, new = c.names, c.names[-1]
-    c.names, all_groups = all_nodes[:-1], c.default_groups().replace('accept_split_brain_risk = true;', '')
+    c.names, all_groups = all_nodes[:-1], c.default_groups().replace(
+        'accept_split_brain_risk = true;', ''
+    )
     c.groups = all_groups.replace(f', "{new}"', '')
     c.up()
     owner, w = wait_datapath_ready(c)
@@ -308,12 +373,20 @@ def test_member_change_with_quorum_disk(use_cluster):
     since = w.now()
     with FakeServiceManager(c):
         apply_config(c, owner, c.config_text(owner))
-        c.wait('all to know all nodes', lambda: all(known_node_names(c, n) == all_nodes for n in all_nodes))
+        c.wait(
+            'all to know all nodes',
+            lambda: all(known_node_names(c, n) == all_nodes for n in all_nodes),
+        )
         c.wait_stable()
         more = c.config_text(owner).replace(f'name = "{owner}";', f'name = "{owner}"; votes = 2;')
         for text, votes in ((more, 4), (c.config_text(owner), 3)):
             apply_config(c, owner, text)
-            c.wait('the other votes', lambda votes=votes: all((c.status(n) or {}).get('votes_total') == votes for n in c.names))
+            c.wait(
+                'the other votes',
+                lambda votes=votes: all(
+                    (c.status(n) or {}).get('votes_total') == votes for n in c.names
+                ),
+            )
             c.wait_stable()
         check(remove_node(c, owner, new) == owner, 'the group moved')
     check_single_owner(w, since, w.now())
@@ -325,7 +398,10 @@ def test_member_change_with_quorum_disk(use_cluster):
     c.block(other_node(c, owner), False)
     check(c.wait_stable() == owner, 'the group moved')
     check_single_owner(w, since, w.now())
-    report(f'no reply lost, longest silence {longest_gap:.0f} ms; then the disk decided in {w.outage_ms(since, w.now()):.0f} ms')
+    report(
+        f'no reply lost, longest silence {longest_gap:.0f} ms; then the disk decided in '
+        f'{w.outage_ms(since, w.now()):.0f} ms'
+    )
 
 
 @pytest.mark.slow
@@ -340,4 +416,6 @@ def test_takeover_with_quorum_disk(use_cluster):
     longest_gap = max(change_takeover(c, takeover) for takeover in ('fence', 'lease'))
     wait_qdisk_normal(c)
     outage = crash_unfenced(c)
-    report(f'no reply lost, longest silence {longest_gap:.0f} ms; then a failover took {outage:.0f} ms')
+    report(
+        f'no reply lost, longest silence {longest_gap:.0f} ms; then a failover took {outage:.0f} ms'
+    )

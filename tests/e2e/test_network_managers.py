@@ -13,7 +13,17 @@ import time
 
 import pytest
 
-from lib import VIP, VIP6, Cluster, Failure, check, require_dependency, realtime_priority, report, sh
+from lib import (
+    VIP,
+    VIP6,
+    Cluster,
+    Failure,
+    check,
+    require_dependency,
+    realtime_priority,
+    report,
+    sh,
+)
 
 pytestmark = [pytest.mark.root, pytest.mark.slow]
 
@@ -26,7 +36,10 @@ QUIET_PERIOD_S = 0.3
 # moves the floating IP behind the node's own address.
 MAX_REMOVALS = 8
 OWN_ADDRESSES = ('10.90.0.1', 'fd90::1')
-ROUTES = 'routes = [ "10.9.0.0/16 via 10.90.0.254", "default via 10.90.0.254 table 101" ]; rules = [ "table 101" ];'
+ROUTES = (
+    'routes = [ "10.9.0.0/16 via 10.90.0.254", "default via 10.90.0.254 table 101" ]; rules = [ '
+    '"table 101" ];'
+)
 ROUTES6 = 'routes = [ "fd99::/64 via fd90::254" ];'
 SET_OWN = 'ip addr add 10.90.0.1/24 dev eth0; ip addr add fd90::1/64 dev eth0 nodad'
 
@@ -78,7 +91,9 @@ class InterfaceLog:
         return [(a, b or time.time()) for a, b in out]
 
     def removals(self, since, address):
-        return sum(text.startswith('Deleted') and f' {address}/' in text for _, text in self.lines(since))
+        return sum(
+            text.startswith('Deleted') and f' {address}/' in text for _, text in self.lines(since)
+        )
 
     def taken(self, since, address):
         """Returns whether another program removed the address.
@@ -88,8 +103,12 @@ class InterfaceLog:
         temporary /32.
         """
         rows = [text for _, text in self.lines(since) if f' {address}/' in text]
-        return any(row.startswith('Deleted') and 'noprefixroute' not in before + row and not (' secondary' in row and ' secondary' not in after)
-                   for before, row, after in zip(['', *rows], rows, [*rows[1:], ' secondary']))
+        return any(
+            row.startswith('Deleted')
+            and 'noprefixroute' not in before + row
+            and not (' secondary' in row and ' secondary' not in after)
+            for before, row, after in zip(['', *rows], rows, [*rows[1:], ' secondary'])
+        )
 
     def quiet(self):
         return not any(self.lines(time.time() - QUIET_PERIOD_S))
@@ -97,6 +116,7 @@ class InterfaceLog:
 
 class PingClient:
     """A client that pings every 10 ms."""
+
     REPLY = re.compile(r'\[([0-9.]+)\] .*icmp_seq=([0-9]+) ttl')
 
     def __init__(self, c, address):
@@ -131,9 +151,14 @@ class NetworkManagerCluster(Cluster):
 
     def __init__(self):
         super().__init__(links=2)
-        rows = ', '.join(f'{{ type = "fip"; name = "fip{i}"; address = "{a}"; check = "100ms"; link_timeout = "30s"; {more} }}'
-                         for i, (a, more) in enumerate(((f'{VIP}/24', ROUTES), (f'{VIP6}/64', ROUTES6))))
-        self.groups = f'( {{ name = "web"; nodes = [ "n1", "n2", "n3" ]; resources = ( {rows} ); }} )'
+        rows = ', '.join(
+            f'{{ type = "fip"; name = "fip{i}"; address = "{a}"; check = "100ms"; link_timeout = '
+            f'"30s"; {more} }}'
+            for i, (a, more) in enumerate(((f'{VIP}/24', ROUTES), (f'{VIP6}/64', ROUTES6)))
+        )
+        self.groups = (
+            f'( {{ name = "web"; nodes = [ "n1", "n2", "n3" ]; resources = ( {rows} ); }} )'
+        )
         self.interface_log = self.manager = None
         self.clients = {}
         self.said = []  # one summary for each step
@@ -143,20 +168,42 @@ class NetworkManagerCluster(Cluster):
     # ---- Running the other software ----
     def here(self, node='n1'):
         here = f'{self.dir}/{node}/own'
-        for d in ('run/dbus', 'run/network', 'run/systemd/network', 'run/systemd/netif', 'run/NetworkManager/conf.d',
-                  'run/NetworkManager/system-connections', 'lib/NetworkManager'):
+        for d in (
+            'run/dbus',
+            'run/network',
+            'run/systemd/network',
+            'run/systemd/netif',
+            'run/NetworkManager/conf.d',
+            'run/NetworkManager/system-connections',
+            'lib/NetworkManager',
+        ):
             os.makedirs(f'{here}/{d}', exist_ok=True)
         return here
 
     def write(self, path, text, node='n1'):
-        with open(f'{self.here(node)}/run/{path}', 'w', encoding='ascii', opener=lambda p, flags: os.open(p, flags, 0o600)) as f:
+        with open(
+            f'{self.here(node)}/run/{path}',
+            'w',
+            encoding='ascii',
+            opener=lambda p, flags: os.open(p, flags, 0o600),
+        ) as f:
             f.write(text)
 
     def inside(self, *args, node='n1'):
-        return ['unshare', '--uts', 'sh', '-c', INSIDE.replace('HERE', self.here(node)), 'sh', *args]
+        return [
+            'unshare',
+            '--uts',
+            'sh',
+            '-c',
+            INSIDE.replace('HERE', self.here(node)),
+            'sh',
+            *args,
+        ]
 
     def daemon(self, *args, node='n1'):
-        return self.spawn(node, self.inside(*args, node=node), f'{node}.{os.path.basename(args[0])}')
+        return self.spawn(
+            node, self.inside(*args, node=node), f'{node}.{os.path.basename(args[0])}'
+        )
 
     def tell(self, *args, check=True):
         return self.run_in('n1', *self.inside(*args), check=check).stdout
@@ -173,7 +220,9 @@ class NetworkManagerCluster(Cluster):
 
     # ---- Inspecting the node ----
     def addresses(self, node='n1'):
-        links = json.loads(sh('ip', '-j', '-n', self.ns(node), 'addr', 'show', 'dev', 'eth0').stdout)
+        links = json.loads(
+            sh('ip', '-j', '-n', self.ns(node), 'addr', 'show', 'dev', 'eth0').stdout
+        )
         return [a.get('local') for link in links for a in link.get('addr_info', [])]
 
     def source(self, to):
@@ -182,8 +231,14 @@ class NetworkManagerCluster(Cluster):
 
     def routes(self):
         """Returns the numbers of IPv4 routes, IPv6 routes and rules of the floating IPs."""
-        commands = ('-4 route show table all proto 72', '-6 route show table all proto 72', '-4 rule show table 101')
-        return [len(sh('ip', '-n', self.ns('n1'), *a.split()).stdout.splitlines()) for a in commands]
+        commands = (
+            '-4 route show table all proto 72',
+            '-6 route show table all proto 72',
+            '-4 rule show table 101',
+        )
+        return [
+            len(sh('ip', '-n', self.ns('n1'), *a.split()).stdout.splitlines()) for a in commands
+        ]
 
     def faults(self):
         """Returns a list of the deviations from the expected state."""
@@ -197,8 +252,14 @@ class NetworkManagerCluster(Cluster):
             out.append(f'routes and rules of the addresses: {routes}')
         if (group['status'], group['current']) != ('Online', 'n1'):
             out.append(f'the group is {group["status"]} on {group["current"]}')
-        out += [f'{key} of the group: {group[key]}' for key in ('failed_on', 'obstacles') if group[key]]
-        if s['kernel']['state'] != 'on' or not s['kernel']['lease_valid'] or s['kernel']['unenforced']:
+        out += [
+            f'{key} of the group: {group[key]}' for key in ('failed_on', 'obstacles') if group[key]
+        ]
+        if (
+            s['kernel']['state'] != 'on'
+            or not s['kernel']['lease_valid']
+            or s['kernel']['unenforced']
+        ):
             out.append(f'the lease is not enforced: {s["kernel"]}')
         return out
 
@@ -243,8 +304,12 @@ class NetworkManagerCluster(Cluster):
         do()
         self.wrong += [f'{what}: {fault}' for fault in self.settle()]
         repaired = len(self.events('n1', 'fip-repaired'))
-        until, removals = time.time(), max(self.interface_log.removals(since, a) for a in (VIP, VIP6))
-        self.wait('the newest replies', lambda: all(p.answered(until) for p in self.clients.values()))
+        until, removals = time.time(), max(
+            self.interface_log.removals(since, a) for a in (VIP, VIP6)
+        )
+        self.wait(
+            'the newest replies', lambda: all(p.answered(until) for p in self.clients.values())
+        )
         missed = [self.clients[a].missed(since, self.interface_log.dark()) for a in (VIP, VIP6)]
         if missed[0] > MAX_LOST_PINGS or missed[1] > MAX_LOST_PINGS + ipv6_off:
             self.wrong.append(f'{what}: {missed[0]} pings had no answer, by IPv6 {missed[1]}')
@@ -252,9 +317,15 @@ class NetworkManagerCluster(Cluster):
             self.wrong.append(f'{what}: the address was removed {removals} times')
         if told and any(self.interface_log.taken(since, a) for a in (VIP, VIP6)):
             try:
-                self.wait('an event to say that the address was removed', lambda: len(self.events('n1', 'fip-repaired')) > self.repaired, 10)
+                self.wait(
+                    'an event to say that the address was removed',
+                    lambda: len(self.events('n1', 'fip-repaired')) > self.repaired,
+                    10,
+                )
             except Failure as failure:
-                self.wrong.append(f'{what}: {failure}: {[text for _, text in self.interface_log.lines(since)]}')
+                self.wrong.append(
+                    f'{what}: {failure}: {[text for _, text in self.interface_log.lines(since)]}'
+                )
         # A late removal by the previous command and one by this command produce a single event if
         # they are less than 0.1 s apart.
         self.repaired = repaired
@@ -278,15 +349,27 @@ def test_network_manager(shared):
 
     def start():
         c.manager = c.daemon('NetworkManager', '-n')
-        c.wait('NetworkManager', lambda: 'eth0:connected' in c.tell('nmcli', '-t', '-f', 'DEVICE,STATE', 'device', check=False))
+        c.wait(
+            'NetworkManager',
+            lambda: 'eth0:connected'
+            in c.tell('nmcli', '-t', '-f', 'DEVICE,STATE', 'device', check=False),
+        )
 
     def begin():
         c.start_bus()
-        c.write('NetworkManager/conf.d/test.conf', '[main]\nauth-polkit=false\nhostname-mode=none\ndns=none\n'
-                '[device]\nmatch-device=interface-name:eth1\nmanaged=0\n')
-        c.write('NetworkManager/system-connections/lan.nmconnection', '[connection]\nid=lan\ntype=ethernet\ninterface-name=eth0\n'
-                '[ipv4]\nmethod=manual\naddress1=10.90.0.1/24\n[ipv6]\nmethod=manual\naddress1=fd90::1/64\n')
+        c.write(
+            'NetworkManager/conf.d/test.conf',
+            '[main]\nauth-polkit=false\nhostname-mode=none\ndns=none\n'
+            '[device]\nmatch-device=interface-name:eth1\nmanaged=0\n',
+        )
+        c.write(
+            'NetworkManager/system-connections/lan.nmconnection',
+            '[connection]\nid=lan\ntype=ethernet\ninterface-name=eth0\n'
+            '[ipv4]\nmethod=manual\naddress1=10.90.0.1/24\n[ipv6]\nmethod=manual\n'
+            'address1=fd90::1/64\n',
+        )
         start()
+
     c.begin(begin)
     c.step('con up', lambda: c.tell('nmcli', 'connection', 'up', 'lan'), ipv6_off=40)
     c.step('reapply', lambda: c.tell('nmcli', 'device', 'reapply', 'eth0'))
@@ -297,15 +380,27 @@ def test_network_manager(shared):
 @pytest.mark.serial
 def test_networkd(shared):
     c = shared
-    unit = '[Match]\nName=eth0\n[Network]\nIPv6AcceptRA=no\nAddress=10.90.0.1/24\nAddress=fd90::1/64\n'
+    unit = (
+        '[Match]\nName=eth0\n[Network]\nIPv6AcceptRA=no\nAddress=10.90.0.1/24\nAddress=fd90::1/64\n'
+    )
     # The same capabilities as in its unit. The unit's user may not exist on this machine.
     capabilities = '+net_admin,+net_bind_service,+net_broadcast,+net_raw'
     nobody = 65534
 
     def start():
-        c.manager = c.daemon('setpriv', f'--reuid={nobody}', f'--regid={nobody}', '--clear-groups', f'--inh-caps={capabilities}',
-                             f'--ambient-caps={capabilities}', '/lib/systemd/systemd-networkd')
-        c.wait('networkd', lambda: '(configured)' in c.tell('networkctl', 'status', 'eth0', check=False))
+        c.manager = c.daemon(
+            'setpriv',
+            f'--reuid={nobody}',
+            f'--regid={nobody}',
+            '--clear-groups',
+            f'--inh-caps={capabilities}',
+            f'--ambient-caps={capabilities}',
+            '/lib/systemd/systemd-networkd',
+        )
+        c.wait(
+            'networkd',
+            lambda: '(configured)' in c.tell('networkctl', 'status', 'eth0', check=False),
+        )
 
     def configure(text):
         c.write('systemd/network/lan.network', text)
@@ -321,6 +416,7 @@ def test_networkd(shared):
         c.cut('n1', 0)
         c.wait('the link to be away', lambda: OWN_ADDRESSES[0] not in c.addresses())
         c.mend('n1', 0)
+
     c.begin(begin)
     c.step('reload', lambda: (configure(unit + 'LLDP=no\n'), c.tell('networkctl', 'reload')))
     # Known problem: networkd also removes the node's own address, and in about one of fifteen runs
@@ -336,12 +432,21 @@ def test_ifupdown(shared):
     c = shared
 
     def ifupdown_with(options):
-        return lambda: c.tell('sh', '-c', f'ifdown -i /run/network/interfaces {options}; ifup -i /run/network/interfaces {options}')
+        return lambda: c.tell(
+            'sh',
+            '-c',
+            f'ifdown -i /run/network/interfaces {options}; ifup -i /run/network/interfaces '
+            f'{options}',
+        )
 
     def begin():
-        c.write('network/interfaces', 'auto eth0\niface eth0 inet static\n\taddress 10.90.0.1/24\n'
-                'iface eth0 inet6 static\n\taddress fd90::1/64\n\tdad-attempts 0\n')
+        c.write(
+            'network/interfaces',
+            'auto eth0\niface eth0 inet static\n\taddress 10.90.0.1/24\n'
+            'iface eth0 inet6 static\n\taddress fd90::1/64\n\tdad-attempts 0\n',
+        )
         c.tell('ifup', '-i', '/run/network/interfaces', 'eth0')
+
     c.begin(begin)
     c.step('ifdown, ifup', ifupdown_with('eth0'))
     c.step('restart', ifupdown_with('-a --exclude=lo'))
@@ -349,7 +454,14 @@ def test_ifupdown(shared):
 
 
 def start_keepalived(c, node, address, priority='100', router='51'):
-    c.write('keepalived.conf', VRRP.replace('NODE', node).replace('ROUTER', router).replace('PRIORITY', priority).replace('ADDRESS', address), node)
+    c.write(
+        'keepalived.conf',
+        VRRP.replace('NODE', node)
+        .replace('ROUTER', router)
+        .replace('PRIORITY', priority)
+        .replace('ADDRESS', address),
+        node,
+    )
     return c.daemon('keepalived', '-P', '-n', '-l', '-D', '-f', '/run/keepalived.conf', node=node)
 
 
@@ -364,7 +476,10 @@ def test_keepalived(shared):
 
     def take():
         c.manager = start_keepalived(c, 'n1', keepalived_vip, '200')
-        c.wait('it to be here', lambda: keepalived_vip in c.addresses() and keepalived_vip not in c.addresses('n2'))
+        c.wait(
+            'it to be here',
+            lambda: keepalived_vip in c.addresses() and keepalived_vip not in c.addresses('n2'),
+        )
 
     def leave():
         c.end(c.manager)
@@ -374,8 +489,11 @@ def test_keepalived(shared):
         interface_log = InterfaceLog(c, 'n2')
         rival = start_keepalived(c, 'n2', VIP, router='52')
         c.wait('it to be removed, and taken again', lambda: interface_log.removals(0, VIP) >= 5)
-        c.wait('the status to name n2', lambda: 'n2' in ' '.join(c.status('n1')['verdict']['reasons']))
+        c.wait(
+            'the status to name n2', lambda: 'n2' in ' '.join(c.status('n1')['verdict']['reasons'])
+        )
         c.end(rival)
+
     c.begin()
     other = start_keepalived(c, 'n2', keepalived_vip)
     c.step('start', take)
@@ -391,7 +509,18 @@ def test_ip_addr(use_cluster):
     """Uses `ip addr` as administrators and scripts do."""
     c = use_cluster(NetworkManagerCluster())
     c.begin()
-    c.step('flush and add', lambda: c.run_ip_commands(f'ip addr flush dev eth0 scope global; {SET_OWN}'))
-    c.step('removed', lambda: c.run_ip_commands(f'ip addr del {VIP}/24 dev eth0; ip addr del {VIP6}/64 dev eth0'))
-    c.step('own one anew', lambda: c.run_ip_commands('ip addr del 10.90.0.1/24 dev eth0; ip addr add 10.90.0.1/24 dev eth0'))
+    c.step(
+        'flush and add',
+        lambda: c.run_ip_commands(f'ip addr flush dev eth0 scope global; {SET_OWN}'),
+    )
+    c.step(
+        'removed',
+        lambda: c.run_ip_commands(f'ip addr del {VIP}/24 dev eth0; ip addr del {VIP6}/64 dev eth0'),
+    )
+    c.step(
+        'own one anew',
+        lambda: c.run_ip_commands(
+            'ip addr del 10.90.0.1/24 dev eth0; ip addr add 10.90.0.1/24 dev eth0'
+        ),
+    )
     report(c.finish())

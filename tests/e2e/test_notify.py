@@ -22,9 +22,17 @@ class NotifyingCluster(ServiceCluster):
     """Each node runs the packaged notifier, with a handler that logs the messages."""
 
     def listen(self, node):
-        own = {'PATH': f'{BIN}:{os.environ["PATH"]}', 'HOLDFAST_SOCKET': self.socket(node), 'STATE_DIRECTORY': f'{self.dir}/{node}',
-               'PROGRAM': f'{self.dir}/program', 'AFTER': '2'}
-        return self.spawn_on_host(['env', *(f'{k}={v}' for k, v in own.items()), f'{TOP}/packaging/holdfast-notify'], f'{node}.notify')
+        own = {
+            'PATH': f'{BIN}:{os.environ["PATH"]}',
+            'HOLDFAST_SOCKET': self.socket(node),
+            'STATE_DIRECTORY': f'{self.dir}/{node}',
+            'PROGRAM': f'{self.dir}/program',
+            'AFTER': '2',
+        }
+        return self.spawn_on_host(
+            ['env', *(f'{k}={v}' for k, v in own.items()), f'{TOP}/packaging/holdfast-notify'],
+            f'{node}.notify',
+        )
 
     def messages(self, what):
         """Returns the messages whose reasons match `what`, as (state, sending node)."""
@@ -35,12 +43,18 @@ class NotifyingCluster(ServiceCluster):
             return []
         # A closing message has the latest wording of a reason, such as "node n1: ...".
         ends = {'problem': ' ', 'over': r'\b'}
-        return [(m['state'], m['node']) for m in told
-                if any(re.search(what + ends[m['state']], r) for r in m['reasons'])]
+        return [
+            (m['state'], m['node'])
+            for m in told
+            if any(re.search(what + ends[m['state']], r) for r in m['reasons'])
+        ]
 
     def state_saved_at(self, node):
         """Returns the time when the notifier last saved its state."""
-        return os.path.exists(f'{self.dir}/{node}/told') and os.stat(f'{self.dir}/{node}/told').st_mtime_ns
+        return (
+            os.path.exists(f'{self.dir}/{node}/told')
+            and os.stat(f'{self.dir}/{node}/told').st_mtime_ns
+        )
 
 
 def check_isolated_node_is_quiet(c):
@@ -48,33 +62,51 @@ def check_isolated_node_is_quiet(c):
     c.order('sapp', 'start')
     c.cli('n1', 'group', 'move', 'app', check=False)
     c.wait('a message', lambda: c.messages('group app'))
-    isolated = next(n for n in c.names if n not in (c.messages('group app')[0][1], c.status(n)['view']['coordinator']))
+    isolated = next(
+        n
+        for n in c.names
+        if n not in (c.messages('group app')[0][1], c.status(n)['view']['coordinator'])
+    )
 
     def rows():
         with open(f'{c.dir}/{isolated}/told', encoding='utf-8') as f:
             return [row for name, row in json.load(f).items() if name.startswith('group app')]
+
     # Each notifier polls on its own schedule.
-    c.wait('it to note that this was told', lambda: c.state_saved_at(isolated) and any(row['incident'] for row in rows()))
+    c.wait(
+        'it to note that this was told',
+        lambda: c.state_saved_at(isolated) and any(row['incident'] for row in rows()),
+    )
     c.cut(isolated)
     c.wait('it to be alone', lambda: not c.status(isolated)['quorate'])
     since = time.time()
 
     def noted():  # Wait for longer than the notifier needs to report the end of an incident.
         return any(row['seen'] > since + 4 for row in rows())
+
     c.wait('it to have looked for a while', lambda: noted() or len(c.messages('group app')) > 1)
-    check([state for state, _ in c.messages('group app')] == ['problem'], f'{c.messages("group app")}')
+    check(
+        [state for state, _ in c.messages('group app')] == ['problem'], f'{c.messages("group app")}'
+    )
 
 
 def test_incident_is_notified_once(use_cluster):
     """The coordinator dies and later returns. Its successor reports that once, even if its notifier
     restarts.
     """
-    c = use_cluster(NotifyingCluster(lambda c: [group_config('app', [c.service('sapp')])]).up().ready('app'))
+    c = use_cluster(
+        NotifyingCluster(lambda c: [group_config('app', [c.service('sapp')])]).up().ready('app')
+    )
     # The handler logs a message only if it gets the documented environment.
     with open(f'{c.dir}/program', 'w', encoding='ascii') as f:
-        f.write(f'#!/bin/sh\n[ "$HOLDFAST_STATE" ] && [ "$HOLDFAST_TEXT" ] && echo "$(cat)" >> {c.dir}/messages\n')
+        f.write(
+            '#!/bin/sh\n[ "$HOLDFAST_STATE" ] && [ "$HOLDFAST_TEXT" ] && echo "$(cat)" >> '
+            f'{c.dir}/messages\n'
+        )
     os.chmod(f.name, 0o755)
-    c.wait('all to be well', lambda: all(c.status(n)['verdict']['level'] == 'healthy' for n in c.names))
+    c.wait(
+        'all to be well', lambda: all(c.status(n)['verdict']['level'] == 'healthy' for n in c.names)
+    )
     listeners = {n: c.listen(n) for n in c.names}
     lost = c.status('n1')['view']['coordinator']
     c.power_off(lost)
@@ -85,12 +117,22 @@ def test_incident_is_notified_once(use_cluster):
     before = c.state_saved_at(sender)
     c.listen(sender)
     c.wait('the new one to have looked', lambda: c.state_saved_at(sender) != before)
-    check(c.messages(f'node {lost}') == [('problem', sender)], f'after a restart: {c.messages("node " + lost)}')
+    check(
+        c.messages(f'node {lost}') == [('problem', sender)],
+        f'after a restart: {c.messages("node " + lost)}',
+    )
     c.boot(lost)
-    c.wait('the node to be healthy again', lambda: all(
-        (c.status(n) or {}).get('verdict', {}).get('level') == 'healthy' for n in c.names))
+    c.wait(
+        'the node to be healthy again',
+        lambda: all(
+            (c.status(n) or {}).get('verdict', {}).get('level') == 'healthy' for n in c.names
+        ),
+    )
     c.wait('it to be over', lambda: len(c.messages(f'node {lost}')) > 1)
-    check(c.messages(f'node {lost}') == [('problem', sender), ('over', sender)], f'{c.messages("node " + lost)}')
+    check(
+        c.messages(f'node {lost}') == [('problem', sender), ('over', sender)],
+        f'{c.messages("node " + lost)}',
+    )
     check_isolated_node_is_quiet(c)
     report(f'3 nodes, 2 messages by {sender}')
 
@@ -108,17 +150,44 @@ def test_notify_examples():
             self.end_headers()
 
     def run(name, **env):
-        told = {'HOLDFAST_CLUSTER': 'front', 'HOLDFAST_STATE': 'over', 'HOLDFAST_TEXT': 'a $b', 'HOLDFAST_REASONS': 'a $b\nc'}
-        return subprocess.run(['/bin/sh', f'{TOP}/packaging/examples/notify-{name}'], input=message, env=told | env, text=True, capture_output=True,
-                              check=False)
-    with tempfile.TemporaryDirectory() as directory, http.server.HTTPServer(('127.0.0.1', 0), Hook) as server:
+        told = {
+            'HOLDFAST_CLUSTER': 'front',
+            'HOLDFAST_STATE': 'over',
+            'HOLDFAST_TEXT': 'a $b',
+            'HOLDFAST_REASONS': 'a $b\nc',
+        }
+        return subprocess.run(
+            ['/bin/sh', f'{TOP}/packaging/examples/notify-{name}'],
+            input=message,
+            env=told | env,
+            text=True,
+            capture_output=True,
+            check=False,
+        )
+
+    with tempfile.TemporaryDirectory() as directory, http.server.HTTPServer(
+        ('127.0.0.1', 0), Hook
+    ) as server:
         for name, package in (('mail', 'bsd-mailx'), ('webhook', 'curl')):
             result = run(name, PATH=directory)
-            check(result.returncode and f'apt install {package}' in result.stderr, f'without its program: {result}')
+            check(
+                result.returncode and f'apt install {package}' in result.stderr,
+                f'without its program: {result}',
+            )
         threading.Thread(target=server.serve_forever, daemon=True).start()
-        codes = [run('webhook', PATH=os.environ['PATH'], URL=f'http://127.0.0.1:{server.server_port}/{path}').returncode for path in ('hook', 'broken')]
+        codes = [
+            run(
+                'webhook',
+                PATH=os.environ['PATH'],
+                URL=f'http://127.0.0.1:{server.server_port}/{path}',
+            ).returncode
+            for path in ('hook', 'broken')
+        ]
         server.shutdown()
-        check(got == [message] * 2 and codes[0] == 0 and codes[1], f'the server got {got}, and it ended with {codes}')
+        check(
+            got == [message] * 2 and codes[0] == 0 and codes[1],
+            f'the server got {got}, and it ended with {codes}',
+        )
         with open(f'{directory}/mail', 'w', encoding='ascii') as f:
             f.write('#!/bin/sh\nprintf "%s|" "$@"; exec /bin/cat\n')
         os.chmod(f.name, 0o755)

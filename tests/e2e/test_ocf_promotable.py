@@ -44,14 +44,30 @@ class DatabaseMixin:
         self.hosts = hosts
         os.chmod(self.dir, 0o711)
         os.mkdir(self.here)
-        write_text(f'{self.dir}/hosts', '127.0.0.1 localhost\n' + ''.join(f'{self.address(n, 0)} {n}\n' for n in self.names))
-        write_text(f'{self.dir}/nsswitch', 'passwd: files\ngroup: files\nshadow: files\nhosts: files\n')
+        write_text(
+            f'{self.dir}/hosts',
+            '127.0.0.1 localhost\n' + ''.join(f'{self.address(n, 0)} {n}\n' for n in self.names),
+        )
+        write_text(
+            f'{self.dir}/nsswitch', 'passwd: files\ngroup: files\nshadow: files\nhosts: files\n'
+        )
         for n in self.names:
             os.makedirs(self.home(n))
-        self.groups = '( ' + group_config('app', [
-            f'{{ type = "ocf"; name = "db"; agent = "heartbeat:{agent}"; everywhere = true; monitor_interval = "2s"; '
-            f'parameters = {config_group(**parameters)}; secrets = {config_group(**secrets or {})}; }}',
-            f'{{ type = "fip"; name = "ip"; address = "{VIP}/24"; depends = "db"; }}'], nodes=hosts) + ' )'
+        self.groups = (
+            '( '
+            + group_config(
+                'app',
+                [
+                    f'{{ type = "ocf"; name = "db"; agent = "heartbeat:{agent}"; everywhere = '
+                    'true; monitor_interval = "2s"; '
+                    f'parameters = {config_group(**parameters)}; secrets = '
+                    f'{config_group(**secrets or {})}; }}',
+                    f'{{ type = "fip"; name = "ip"; address = "{VIP}/24"; depends = "db"; }}',
+                ],
+                nodes=hosts,
+            )
+            + ' )'
+        )
 
     @property
     def here(self):
@@ -61,9 +77,13 @@ class DatabaseMixin:
         return f'{self.dir}/{node}/home'
 
     def own_mounts(self, node):
-        return (f'mount --bind {self.home(node)} {self.here}; mount --bind {self.dir}/hosts /etc/hosts; '
-                f'mount --bind {self.dir}/nsswitch /etc/nsswitch.conf; mount -t tmpfs tmpfs /dev/shm; '
-                f'mkdir -p {self.dir}/{node}/agents {AGENTS_RUN}; mount --bind {self.dir}/{node}/agents {AGENTS_RUN};')
+        return (
+            f'mount --bind {self.home(node)} {self.here}; mount --bind {self.dir}/hosts '
+            '/etc/hosts; '
+            f'mount --bind {self.dir}/nsswitch /etc/nsswitch.conf; mount -t tmpfs tmpfs /dev/shm; '
+            f'mkdir -p {self.dir}/{node}/agents {AGENTS_RUN}; mount --bind '
+            f'{self.dir}/{node}/agents {AGENTS_RUN};'
+        )
 
     def until(self, what, condition):
         """Like wait(), but polls slowly, because most conditions start a client process."""
@@ -81,34 +101,61 @@ class DatabaseMixin:
         return sh(f'{BIN}/holdfast-ocf', '--socket', self.socket(node), *args, check=check)
 
     def values(self, node):
-        return dict(line.split(' = ', 1) for line in self.tool(node, 'show', 'db', check=False).stdout.splitlines())
+        return dict(
+            line.split(' = ', 1)
+            for line in self.tool(node, 'show', 'db', check=False).stdout.splitlines()
+        )
 
     def says(self, node, words):
-        self.until(f'the status to say "{words}"', lambda: words in ' '.join((self.status(node) or {'verdict': {'reasons': []}})['verdict']['reasons']))
+        self.until(
+            f'the status to say "{words}"',
+            lambda: words
+            in ' '.join((self.status(node) or {'verdict': {'reasons': []}})['verdict']['reasons']),
+        )
 
     def serving(self, node, among=None):
         def online():
             g = (self.status(node) or {'groups': [{'status': ''}]})['groups'][0]
-            return g['status'] == 'Online' and g['current'] in (among or self.hosts) and g['current']
+            return (
+                g['status'] == 'Online' and g['current'] in (among or self.hosts) and g['current']
+            )
+
         return self.until(f'the group to run on {among or self.hosts}', online)
 
     def wait_eligible_standby(self, node):
         def free():
             s = self.status(node)
-            return s and node in s['resources'][0]['standby'] and not [o for o in s['groups'][0]['obstacles'] if o['server'] == node]
+            return (
+                s
+                and node in s['resources'][0]['standby']
+                and not [o for o in s['groups'][0]['obstacles'] if o['server'] == node]
+            )
+
         self.until(f'{node} to be a standby without an obstacle', free)
 
 
 # ---- Redis ----
 
+
 class Redis(DatabaseMixin):
     def prepare(self, hosts):
         require_dependency('databases')
-        self.serve(hosts, 'redis', bin=f'{self.dir}/redis-server', config=f'{self.dir}/redis.conf', user='nobody', rundir=f'{self.here}/run')
+        self.serve(
+            hosts,
+            'redis',
+            bin=f'{self.dir}/redis-server',
+            config=f'{self.dir}/redis.conf',
+            user='nobody',
+            rundir=f'{self.here}/run',
+        )
         # Both names are the same binary. Installing the redis-server package would start a service.
         os.symlink(shutil.which('redis-check-rdb'), f'{self.dir}/redis-server')
-        write_text(f'{self.dir}/redis.conf', f'dir {self.here}\nprotected-mode no\nappendonly yes\nappendfsync always\nrepl-diskless-sync-delay 0\n'
-              f'logfile {self.here}/log\n')
+        write_text(
+            f'{self.dir}/redis.conf',
+            f'dir {self.here}\nprotected-mode no\nappendonly yes\nappendfsync always\n'
+            'repl-diskless-sync-delay 0\n'
+            f'logfile {self.here}/log\n',
+        )
         for n in hosts:
             shutil.chown(self.home(n), 'nobody')
         return self
@@ -117,14 +164,19 @@ class Redis(DatabaseMixin):
         """Runs a Redis command on `node`, or through the floating IP if `node` is None."""
         where = ['-s', f'{self.home(node)}/run/redis.sock'] if node else ['-h', VIP]
         limit = '20' if node else '3'  # only requests to the floating IP are lost and repeated
-        return self.run_in('c', 'timeout', limit, 'redis-cli', *where, *words,
-                           check=False).stdout.strip()
+        return self.run_in(
+            'c', 'timeout', limit, 'redis-cli', *where, *words, check=False
+        ).stdout.strip()
 
     def put(self, key, *copies):
         self.until(f'{key} to be written', lambda: self.ask(None, 'set', key, 'yes') == 'OK')
         for n in copies:
             self.until(f'{key} to be on {n}', lambda n=n: self.ask(n, 'get', key) == 'yes')
-        masters = [n for n in self.hosts if self.ask(n, 'role').startswith('master') and self.ask(n, 'get', key) == 'yes']
+        masters = [
+            n
+            for n in self.hosts
+            if self.ask(n, 'role').startswith('master') and self.ask(n, 'get', key) == 'yes'
+        ]
         check(len(masters) == 1, f'these take writes: {masters}')
 
     def keys(self):
@@ -156,7 +208,9 @@ def test_ocf_redis(use_cluster):
     # The isolated node loses quorum and is demoted. When it returns, it restarts as a standby.
     c.block(b)
     c.serving('n3', [a])
-    c.until('the one that is cut off to take no writes', lambda: c.ask(b, 'role').startswith('slave'))
+    c.until(
+        'the one that is cut off to take no writes', lambda: c.ask(b, 'role').startswith('slave')
+    )
     c.put('cut')
     c.block(b, False)
     c.put('mended', b)
@@ -175,7 +229,12 @@ def test_ocf_redis(use_cluster):
     check(c.keys() == ['back', 'cut', 'first', 'mended', 'missed', 'moved'], c.keys())
     c.wait_eligible_standby(b)
     c.cli('n3', 'group', 'stop', 'app', '--wait')
-    c.until('both to stop', lambda: not c.ask(a, 'ping') and not c.ask(b, 'ping') and not c.status('n3')['resources'][0]['standby'])
+    c.until(
+        'both to stop',
+        lambda: not c.ask(a, 'ping')
+        and not c.ask(b, 'ping')
+        and not c.status('n3')['resources'][0]['standby'],
+    )
     c.cli('n3', 'group', 'start', 'app', '--wait')
     check(len(c.keys()) == 6, c.keys())
 
@@ -190,9 +249,16 @@ def test_ocf_without_managers(use_cluster):
         c.start(n)
     a = c.serving('n3')
     b = 'n2' if a == 'n1' else 'n1'
-    check('holdfast-manager does not answer' in c.cli(b, 'status', check=False).stderr, 'there is a manager')
+    check(
+        'holdfast-manager does not answer' in c.cli(b, 'status', check=False).stderr,
+        'there is a manager',
+    )
     c.put('first', b)
-    c.until(f'{b} to stand by', lambda: b in c.status('n3')['resources'][0]['standby'] and not c.status('n3')['groups'][0]['obstacles'])
+    c.until(
+        f'{b} to stand by',
+        lambda: b in c.status('n3')['resources'][0]['standby']
+        and not c.status('n3')['groups'][0]['obstacles'],
+    )
     c.lose(a)
     c.serving('n3', [b])
     c.put('second')
@@ -210,14 +276,23 @@ def test_ocf_two_nodes(use_cluster):
     b = 'n2' if a == 'n1' else 'n1'
     c.put('first', b)
     c.wait_eligible_standby(b)
-    c.until('all devices to be checked', lambda: all(f['check'] != 'Unknown' for f in c.status(b)['fencing']))
+    c.until(
+        'all devices to be checked',
+        lambda: all(f['check'] != 'Unknown' for f in c.status(b)['fencing']),
+    )
     c.die(a)
     c.serving(b, [b])
     c.put('missed')
     c.die(b)
     c.press_power_button(a)
     c.until('its agent', lambda: c.status(a))
-    c.until('the word that the other one is off', lambda: c.cli(a, 'fence', 'confirm', b, '--i-checked-that-it-is-off', check=False).returncode == 0)
+    c.until(
+        'the word that the other one is off',
+        lambda: c.cli(
+            a, 'fence', 'confirm', b, '--i-checked-that-it-is-off', check=False
+        ).returncode
+        == 0,
+    )
     c.says(a, f'waits for node {b}, which may know of newer data')
     check(not c.ask(a, 'ping'), 'its agent has not been asked anything')
     c.tool(a, 'promote', 'db', '--accept-data-loss')
@@ -276,6 +351,7 @@ def test_ocf_failures(use_cluster):
     def pid(node):
         with open(f'{c.home(node)}/run/redis-server.pid', encoding='ascii') as f:
             return int(f.read())
+
     c.up()
     a = c.serving('n1')
     rest = [n for n in c.names if n != a]
@@ -287,7 +363,9 @@ def test_ocf_failures(use_cluster):
         os.unlink(f'{c.home(a)}/dump.rdb')
     os.kill(pid(a), signal.SIGKILL)
     c.wait('a new server', lambda: os.path.exists(f'{c.home(a)}/appendonlydir'))
-    check(not [n for n in rest if a in c.ask(n, 'role').split()], 'nobody follows it when it starts')
+    check(
+        not [n for n in rest if a in c.ask(n, 'role').split()], 'nobody follows it when it starts'
+    )
     b = c.serving(rest[0], rest)
     c.put('second', *c.names)
     check(c.keys() == ['first', 'second'], c.keys())
@@ -301,9 +379,22 @@ def test_ocf_failures(use_cluster):
     c.start(a)
     c.wait_eligible_standby(a)
     c.wait_members(b, c.names)
-    write_text(f'{c.dir}/new.conf', c.config_text(b).replace('groups = ( ', 'groups = ( ' + group_config('plain', [
-        '{ type = "ocf"; name = "dummy"; agent = "heartbeat:Dummy"; everywhere = true; promotable = false; monitor_interval = "1s"; '
-        f'parameters = {config_group(state=f"{c.here}/dummy")}; }}']) + ', '))
+    write_text(
+        f'{c.dir}/new.conf',
+        c.config_text(b).replace(
+            'groups = ( ',
+            'groups = ( '
+            + group_config(
+                'plain',
+                [
+                    '{ type = "ocf"; name = "dummy"; agent = "heartbeat:Dummy"; everywhere = '
+                    'true; promotable = false; monitor_interval = "1s"; '
+                    f'parameters = {config_group(state=f"{c.here}/dummy")}; }}'
+                ],
+            )
+            + ', ',
+        ),
+    )
     c.cli(b, 'config', 'apply', f'{c.dir}/new.conf', '--yes')
     c.until('the clone to run on all', lambda: len(c.status(b)['resources'][0]['standby']) == 2)
     os.unlink(f'{c.home(a)}/dummy')
@@ -314,44 +405,106 @@ def test_ocf_failures(use_cluster):
 
 # ---- MariaDB ----
 
+
 class Mariadb(DatabaseMixin, Cluster):
     def prepare(self, hosts):
         require_dependency('databases')
-        self.serve(hosts, 'mariadb', binary=shutil.which('mariadbd'), client_binary='mariadb', config=f'{self.here}/my.cnf', datadir=f'{self.here}/data',
-                   user='nobody', group='root', log=f'{self.here}/log', pid=f'{self.here}/pid', socket=f'{self.here}/sock', node_list=' '.join(hosts),
-                   replication_user='copy', secrets={'replication_passwd': f'{self.dir}/password'})
+        self.serve(
+            hosts,
+            'mariadb',
+            binary=shutil.which('mariadbd'),
+            client_binary='mariadb',
+            config=f'{self.here}/my.cnf',
+            datadir=f'{self.here}/data',
+            user='nobody',
+            group='root',
+            log=f'{self.here}/log',
+            pid=f'{self.here}/pid',
+            socket=f'{self.here}/sock',
+            node_list=' '.join(hosts),
+            replication_user='copy',
+            secrets={'replication_passwd': f'{self.dir}/password'},
+        )
         # Without a password, MariaDB 11 does not trust the certificate of its peer.
         write_text(f'{self.dir}/password', 'test')
         os.chmod(f'{self.dir}/password', 0o600)
-        write_text(f'{self.dir}/init.sql', "set sql_log_bin = 0;\ncreate user if not exists root@'%';\ngrant all on *.* to root@'%';\n" +
-              ''.join(f"grant all on *.* to copy@'{host}' identified by 'test';\n" for host in ('%', 'localhost')))
+        write_text(
+            f'{self.dir}/init.sql',
+            "set sql_log_bin = 0;\ncreate user if not exists root@'%';\n"
+            "grant all on *.* to root@'%';\n"
+            + ''.join(
+                f"grant all on *.* to copy@'{host}' identified by 'test';\n"
+                for host in ('%', 'localhost')
+            ),
+        )
         for n in hosts:
             shutil.chown(self.home(n), 'nobody')
-            write_text(f'{self.home(n)}/my.cnf', f'[mysqld]\nserver_id = {self.number(n)}\nlog_basename = db\nlog_bin\nskip_name_resolve\ninit_file = {self.dir}/init.sql\n'
-                  'innodb_buffer_pool_size = 16M\ninnodb_log_file_size = 4M\ninnodb_use_native_aio = 0\naria_pagecache_buffer_size = 1M\nkey_buffer_size = 1M\n')
+            write_text(
+                f'{self.home(n)}/my.cnf',
+                f'[mysqld]\nserver_id = {self.number(n)}\nlog_basename = db\nlog_bin\n'
+                f'skip_name_resolve\ninit_file = {self.dir}/init.sql\n'
+                'innodb_buffer_pool_size = 16M\ninnodb_log_file_size = 4M\n'
+                'innodb_use_native_aio = 0\naria_pagecache_buffer_size = 1M\n'
+                'key_buffer_size = 1M\n',
+            )
         data = f'{self.home(hosts[0])}/data'
-        sh('mariadb-install-db', '--no-defaults', '--user=nobody', f'--datadir={data}', '--auth-root-authentication-method=normal', '--skip-name-resolve',
-           '--skip-test-db', '--innodb-log-file-size=4M', '--innodb-use-native-aio=0')
+        sh(
+            'mariadb-install-db',
+            '--no-defaults',
+            '--user=nobody',
+            f'--datadir={data}',
+            '--auth-root-authentication-method=normal',
+            '--skip-name-resolve',
+            '--skip-test-db',
+            '--innodb-log-file-size=4M',
+            '--innodb-use-native-aio=0',
+        )
         sh('cp', '-a', data, self.home(hosts[1]))
         return self
 
     def own_mounts(self, node):
         """Also sets the host name, which the OCF agent publishes to the other nodes."""
-        return super().own_mounts(node) + f""" set -- unshare --uts sh -c 'hostname {node}; exec "$@"' sh "$@";"""
+        return (
+            super().own_mounts(node)
+            + f""" set -- unshare --uts sh -c 'hostname {node}; exec "$@"' sh "$@";"""
+        )
 
     def sql(self, node, statement):
         """Runs SQL on `node`, or through the floating IP if `node` is None. Returns None on
         failure.
         """
         where = ['-S', f'{self.home(node)}/sock'] if node else ['-h', VIP]
-        r = self.run_in('c', 'timeout', '15', 'mariadb', '--no-defaults', '--skip-ssl', '-sN', '-u', 'root', *where, '-e', statement, check=False)
+        r = self.run_in(
+            'c',
+            'timeout',
+            '15',
+            'mariadb',
+            '--no-defaults',
+            '--skip-ssl',
+            '-sN',
+            '-u',
+            'root',
+            *where,
+            '-e',
+            statement,
+            check=False,
+        )
         return None if r.returncode else r.stdout.split()
 
     def put(self, word, *copies):
-        self.until(f'{word} to be written', lambda: self.sql(
-            None, f"create database if not exists d; create table if not exists d.t (w text); insert into d.t values ('{word}')") is not None)
+        self.until(
+            f'{word} to be written',
+            lambda: self.sql(
+                None,
+                "create database if not exists d; create table if not exists d.t (w text); "
+                f"insert into d.t values ('{word}')",
+            )
+            is not None,
+        )
         for n in copies:
-            self.until(f'{word} to be on {n}', lambda n=n: word in (self.sql(n, 'select w from d.t') or []))
+            self.until(
+                f'{word} to be on {n}', lambda n=n: word in (self.sql(n, 'select w from d.t') or [])
+            )
 
 
 @pytest.mark.slow
@@ -365,7 +518,10 @@ def test_ocf_mariadb(use_cluster):
     c.says('n3', 'waits for its agent to give a score')
     check(not c.address_owners(), 'nobody is promoted without a score')
     for n in c.hosts:
-        c.until(f'{n} to have a position', lambda n=n: c.sql(n, "set global gtid_slave_pos = '0-1-1'") is not None)
+        c.until(
+            f'{n} to have a position',
+            lambda n=n: c.sql(n, "set global gtid_slave_pos = '0-1-1'") is not None,
+        )
     a = c.serving('n3')
     b = 'n2' if a == 'n1' else 'n1'
     c.put('first', b)
@@ -378,30 +534,57 @@ def test_ocf_mariadb(use_cluster):
     # After a plain move, the agent would elect the same node again.
     c.cli('n3', 'server', 'stop', b, '--wait', '--yes')
     c.serving('n3', [a])
-    c.until('it to have left', lambda: not c.sql(b, 'select 1') and b not in c.status('n3')['view']['members'])
+    c.until(
+        'it to have left',
+        lambda: not c.sql(b, 'select 1') and b not in c.status('n3')['view']['members'],
+    )
     c.cli(b, 'server', 'start', b)
     c.put('third', b)
     check(c.sql(b, 'select @@read_only') == ['1'], 'the former one takes no writes')
-    check(c.sql(None, 'select distinct w from d.t order by w') == ['first', 'second', 'third'], 'all rows are there')
+    check(
+        c.sql(None, 'select distinct w from d.t order by w') == ['first', 'second', 'third'],
+        'all rows are there',
+    )
 
 
 # ---- PostgreSQL ----
 
+
 class Postgres(DatabaseMixin, Cluster):
     def prepare(self, hosts):
         require_dependency('databases')
-        self.bin = os.path.dirname(max(glob.glob('/usr/lib/postgresql/*/bin/initdb') or ['/usr/bin/initdb']))
-        self.serve(hosts, 'pgsql', pgctl=f'{self.bin}/pg_ctl', psql=f'{self.bin}/psql', pgdata=f'{self.here}/data', tmpdir=f'{self.here}/tmp',
-                   socketdir=self.here, logfile=f'{self.here}/log', rep_mode='sync', node_list=' '.join(hosts), master_ip=VIP,
-                   restore_command='false', xlog_check_count='2')
+        self.bin = os.path.dirname(
+            max(glob.glob('/usr/lib/postgresql/*/bin/initdb') or ['/usr/bin/initdb'])
+        )
+        self.serve(
+            hosts,
+            'pgsql',
+            pgctl=f'{self.bin}/pg_ctl',
+            psql=f'{self.bin}/psql',
+            pgdata=f'{self.here}/data',
+            tmpdir=f'{self.here}/tmp',
+            socketdir=self.here,
+            logfile=f'{self.here}/log',
+            rep_mode='sync',
+            node_list=' '.join(hosts),
+            master_ip=VIP,
+            restore_command='false',
+            xlog_check_count='2',
+        )
         for n in hosts:
             shutil.chown(self.home(n), 'postgres')
         data = f'{self.home(hosts[0])}/data'
         self.run_as_postgres('initdb', '-N', '-A', 'trust', '--wal-segsize=1', data)
         with open(f'{data}/postgresql.conf', 'a', encoding='ascii') as f:
-            f.write(f"listen_addresses = '*'\nunix_socket_directories = '{self.here}'\nshared_buffers = 8MB\nwal_keep_size = 64MB\nfsync = off\n"
-                    "wal_retrieve_retry_interval = 200ms\nwal_sender_timeout = 5s\nwal_receiver_timeout = 5s\ndynamic_shared_memory_type = mmap\n")
-        write_text(f'{data}/pg_hba.conf', 'local all all trust\nhost all,replication all all trust\n')
+            f.write(
+                f"listen_addresses = '*'\nunix_socket_directories = '{self.here}'\n"
+                "shared_buffers = 8MB\nwal_keep_size = 64MB\nfsync = off\n"
+                "wal_retrieve_retry_interval = 200ms\nwal_sender_timeout = 5s\n"
+                "wal_receiver_timeout = 5s\ndynamic_shared_memory_type = mmap\n"
+            )
+        write_text(
+            f'{data}/pg_hba.conf', 'local all all trust\nhost all,replication all all trust\n'
+        )
         sh('cp', '-a', data, self.home(hosts[1]))
         return self
 
@@ -410,31 +593,73 @@ class Postgres(DatabaseMixin, Cluster):
         return super().own_mounts(node) + ' set -- unshare --ipc "$@";'
 
     def run_as_postgres(self, program, *args, within=()):
-        sh(*within, 'setpriv', '--reuid=postgres', '--regid=postgres', '--clear-groups', f'{self.bin}/{program}', *args, cwd='/')
+        sh(
+            *within,
+            'setpriv',
+            '--reuid=postgres',
+            '--regid=postgres',
+            '--clear-groups',
+            f'{self.bin}/{program}',
+            *args,
+            cwd='/',
+        )
 
     def sql(self, node, statement):
         """Runs SQL on `node`, or through the floating IP if `node` is None. Returns None on
         failure.
         """
-        r = self.run_in('c', 'timeout', '5', f'{self.bin}/psql', '-XqAt', '-U', 'postgres', '-h', self.home(node) if node else VIP,
-                        '-c', statement, check=False)
+        r = self.run_in(
+            'c',
+            'timeout',
+            '5',
+            f'{self.bin}/psql',
+            '-XqAt',
+            '-U',
+            'postgres',
+            '-h',
+            self.home(node) if node else VIP,
+            '-c',
+            statement,
+            check=False,
+        )
         return None if r.returncode else r.stdout.split()
 
     def put(self, word):
-        self.until(f'{word} to be written', lambda: self.sql(None, f"create table if not exists t (w text); insert into t values ('{word}')") is not None)
+        self.until(
+            f'{word} to be written',
+            lambda: self.sql(
+                None, f"create table if not exists t (w text); insert into t values ('{word}')"
+            )
+            is not None,
+        )
 
     def words(self):
-        return self.until('an answer', lambda: self.sql(None, 'select distinct w from t order by w'))
+        return self.until(
+            'an answer', lambda: self.sql(None, 'select distinct w from t order by w')
+        )
 
     def in_sync(self, node):
-        self.until(f'{node} to be in sync', lambda: self.values('n3').get(f'forever/{node}/db-data-status') == 'STREAMING|SYNC'
-                   and self.values('n3').get(f'reboot/{node}/master-db') == '100')
+        self.until(
+            f'{node} to be in sync',
+            lambda: self.values('n3').get(f'forever/{node}/db-data-status') == 'STREAMING|SYNC'
+            and self.values('n3').get(f'reboot/{node}/master-db') == '100',
+        )
         self.wait_eligible_standby(node)
 
     def reinitialize_replica(self, node):
         """Reinitializes a previous primary, which the pgsql agent leaves to the administrator."""
         shutil.rmtree(f'{self.home(node)}/data')
-        self.run_as_postgres('pg_basebackup', '-N', '-c', 'fast', '-h', VIP, '-D', f'{self.home(node)}/data', within=('ip', 'netns', 'exec', self.ns('c')))
+        self.run_as_postgres(
+            'pg_basebackup',
+            '-N',
+            '-c',
+            'fast',
+            '-h',
+            VIP,
+            '-D',
+            f'{self.home(node)}/data',
+            within=('ip', 'netns', 'exec', self.ns('c')),
+        )
         os.unlink(f'{self.home(node)}/tmp/PGSQL.lock')
 
 
@@ -453,8 +678,16 @@ def test_ocf_pgsql(use_cluster):
     # and must not treat it as the only instance.
     c.block(a)
     c.serving('n3', [b])
-    c.until('its demotion', lambda: [e for e in c.events(a, 'resource-offline') if e['resource'] == 'db' and e['origin'] == a])
-    check(c.sql(a, 'select 1') is None and os.path.exists(f'{c.home(a)}/tmp/PGSQL.lock'), 'it is down, and stays so')
+    c.until(
+        'its demotion',
+        lambda: [
+            e for e in c.events(a, 'resource-offline') if e['resource'] == 'db' and e['origin'] == a
+        ],
+    )
+    check(
+        c.sql(a, 'select 1') is None and os.path.exists(f'{c.home(a)}/tmp/PGSQL.lock'),
+        'it is down, and stays so',
+    )
     c.lose(a)
     check(c.words() == ['first'], c.words())
     c.put('second')
@@ -474,7 +707,10 @@ def test_ocf_pgsql(use_cluster):
     # knows that the standby is stale.
     c.lose(b)
     c.put('missed')
-    check(c.values('n3').get(f'forever/{b}/db-data-status') == 'DISCONNECT', f'acknowledged before it was noted: {c.values("n3")}')
+    check(
+        c.values('n3').get(f'forever/{b}/db-data-status') == 'DISCONNECT',
+        f'acknowledged before it was noted: {c.values("n3")}',
+    )
     c.lose(a)
     c.lose('n3')
     c.boot('n3')

@@ -17,15 +17,20 @@ DETECTION_TIME = '100ms'  # gives a heartbeat interval of 20 ms
 
 def count_heartbeats_sent(c, node, beats=50):
     """Returns how many heartbeats the node sends while its kernel answers `beats` probes."""
+
     def counts():
         s = c.status(node)
-        return s['kernel']['counters']['answered'], max(k['sent'] for p in s['servers'] if not p['self'] for k in p['links'])
+        return s['kernel']['counters']['answered'], max(
+            k['sent'] for p in s['servers'] if not p['self'] for k in p['links']
+        )
+
     answered, sent = counts()
 
     def enough():
         time.sleep(0.2)
         now = counts()
         return now[0] - answered >= beats and now
+
     return c.wait('probes to come', enough)[1] - sent
 
 
@@ -43,12 +48,18 @@ def test_offload(use_cluster):
     standby, since = other_node(c, owner), w.now()
     wait_asleep(c, standby)
     s = c.status(standby)
-    check(s['lease_valid'] and s['verdict']['level'] == c.status(owner)['verdict']['level'], f'in its sleep it says {s["verdict"]}')
+    check(
+        s['lease_valid'] and s['verdict']['level'] == c.status(owner)['verdict']['level'],
+        f'in its sleep it says {s["verdict"]}',
+    )
     c.freeze(owner)
     c.wait('the owner to be stalled', lambda: node_state(c, standby, owner) == 'stalled')
     c.thaw(owner)
     wait_asleep(c, standby)
-    check(c.address_owners() == [owner] and not c.events(owner, 'lease-expired'), 'a stopped owner has lost its lease')
+    check(
+        c.address_owners() == [owner] and not c.events(owner, 'lease-expired'),
+        'a stopped owner has lost its lease',
+    )
     c.cut(owner)
     wait_new_owner_answers(c, w, owner)
     c.wait('the standby to miss the owner', lambda: c.events(standby, 'node-silent'))
@@ -64,15 +75,26 @@ def test_offload_reconfigured(use_cluster):
     c = use_cluster(make_bpf_cluster(detection=DETECTION_TIME).up())
     owner, w = wait_datapath_ready(c)
     standby, since = other_node(c, owner), w.now()
-    c.wait('the standby to reach all', lambda: all(c.cli(standby, '-h', n, 'group', 'list', check=False).returncode == 0 for n in c.names))
+    c.wait(
+        'the standby to reach all',
+        lambda: all(
+            c.cli(standby, '-h', n, 'group', 'list', check=False).returncode == 0 for n in c.names
+        ),
+    )
     for steps in ((1000, 90), (100,)):
         wait_asleep(c, standby)
         for ms in steps:
             c.detection = f'{ms}ms'
             apply_config(c, standby, c.config_text(standby))
-            c.wait(f'all to go by {ms} ms', lambda ms=ms: all(c.status(n)['timeout_us'] == 1000 * ms for n in c.names))
+            c.wait(
+                f'all to go by {ms} ms',
+                lambda ms=ms: all(c.status(n)['timeout_us'] == 1000 * ms for n in c.names),
+            )
     wait_asleep(c, standby)
-    check(w.answering_nodes(since, w.now()) == [owner] and not c.events(owner, 'lease-expired'), 'a change has cost the owner its lease')
+    check(
+        w.answering_nodes(since, w.now()) == [owner] and not c.events(owner, 'lease-expired'),
+        'a change has cost the owner its lease',
+    )
     c.cut(owner)
     wait_new_owner_answers(c, w, owner)
     check_single_owner(w, since, w.now())
@@ -81,8 +103,7 @@ def test_offload_reconfigured(use_cluster):
 
 @pytest.mark.serial
 def test_offload_without_timers(use_cluster):
-    """Without BPF timers (before Linux 5.15) nothing could wake a daemon, so offload is not used.
-    """
+    """Without BPF timers (before Linux 5.15) nothing could wake a daemon, so offload is not used."""
     c = make_bpf_cluster(detection=DETECTION_TIME)
     c.env['HOLDFAST_NO_TIMERS'] = '1'
     use_cluster(c.up())

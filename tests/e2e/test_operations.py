@@ -38,8 +38,11 @@ class FlagFileCluster(Cluster):
 
     def program(self, name, **keys):
         more = ' '.join(f'{k} = {v};' for k, v in keys.items())
-        return (f'{{ type = "exec"; name = "{name}"; {more} start = [ "{self.dir}/driver", "start", "{name}" ]; '
-                f'stop = [ "{self.dir}/driver", "stop", "{name}" ]; }}')
+        return (
+            f'{{ type = "exec"; name = "{name}"; {more} start = [ "{self.dir}/driver", "start", '
+            f'"{name}" ]; '
+            f'stop = [ "{self.dir}/driver", "stop", "{name}" ]; }}'
+        )
 
     def config_text(self, node):
         groups = self.groups(self) if callable(self.groups) else self.groups
@@ -60,14 +63,21 @@ class FlagFileCluster(Cluster):
     def up(self, start=True):
         # The scripts identify their node by its network namespace. The power command also logs any
         # service that is still running.
-        self.script(f'{self.dir}/driver', f'cd {self.dir}\n'
-                    'while [ -e "slow-$1-$2" ]; do sleep 0.05; done\n'
-                    '[ ! -e "fail-$1-$2" ] || { echo "told to fail" >&2; exit 1; }\n'
-                    'here=$(readlink /proc/self/ns/net)\n'
-                    'if [ $1 = start ]; then : >"runs-$2-$here"; else rm -f "runs-$2-$here"; fi\n')
+        self.script(
+            f'{self.dir}/driver',
+            f'cd {self.dir}\n'
+            'while [ -e "slow-$1-$2" ]; do sleep 0.05; done\n'
+            '[ ! -e "fail-$1-$2" ] || { echo "told to fail" >&2; exit 1; }\n'
+            'here=$(readlink /proc/self/ns/net)\n'
+            'if [ $1 = start ]; then : >"runs-$2-$here"; else rm -f "runs-$2-$here"; fi\n',
+        )
         for n in self.names:
-            self.script(f'{self.dir}/{n}-power', f'cd {self.dir}\nfor r in runs-*-$(readlink /proc/self/ns/net); do\n'
-                        f'  [ ! -e "$r" ] || echo "while $r" >>{n}-powered\ndone\necho "$1" >>{n}-powered\n')
+            self.script(
+                f'{self.dir}/{n}-power',
+                f'cd {self.dir}\nfor r in runs-*-$(readlink /proc/self/ns/net); do\n'
+                f'  [ ! -e "$r" ] || echo "while $r" >>{n}-powered\ndone\n'
+                f'echo "$1" >>{n}-powered\n',
+            )
         super().up(start)
         if start:
             self.settle()
@@ -76,8 +86,14 @@ class FlagFileCluster(Cluster):
     def settle(self):
         for n in self.names:
             self.wait_members(n, self.names)
-        self.wait('all that is wanted to be online', lambda: all(
-            g['status'] == 'Online' for g in self.status(self.names[0])['groups'] if g['wanted'] == 'online'))
+        self.wait(
+            'all that is wanted to be online',
+            lambda: all(
+                g['status'] == 'Online'
+                for g in self.status(self.names[0])['groups']
+                if g['wanted'] == 'online'
+            ),
+        )
 
     def flag(self, name, on=True):
         path = f'{self.dir}/{name}'
@@ -109,8 +125,11 @@ class FlagFileCluster(Cluster):
 
     def wait_state(self, node, kind, name, status):
         try:
-            return self.wait(f'{name} to be {status} at {node}',
-                             lambda: self.state(node, kind, name) == status, 30)
+            return self.wait(
+                f'{name} to be {status} at {node}',
+                lambda: self.state(node, kind, name) == status,
+                30,
+            )
         except Failure as e:
             raise Failure(f'{e}; it is {self.state(node, kind, name)}') from e
 
@@ -122,17 +141,25 @@ class FlagFileCluster(Cluster):
 
     def refused(self, node, *words, code=1, says):
         r = self.cli(node, *words, check=False)
-        check(r.returncode == code and says in r.stderr,
-              f"'{' '.join(words)}' should be refused with {says!r}: exit {r.returncode}, {r.stderr!r}")
+        check(
+            r.returncode == code and says in r.stderr,
+            f"'{' '.join(words)}' should be refused with {says!r}: exit {r.returncode}, "
+            f"{r.stderr!r}",
+        )
 
 
 def group_config(name, *programs, **keys):
     more = ' '.join(f'{k} = {v};' for k, v in keys.items())
-    return f'{{ name = "{name}"; accept_split_brain_risk = true; {more} resources = ( {", ".join(programs)} ); }}'
+    return (
+        f'{{ name = "{name}"; accept_split_brain_risk = true; {more} resources = ( '
+        f'{", ".join(programs)} ); }}'
+    )
 
 
 def one_group(c):
-    return '( ' + group_config('web', c.program('a'), c.program('b', depends=config_list('a'))) + ' )'
+    return (
+        '( ' + group_config('web', c.program('a'), c.program('b', depends=config_list('a'))) + ' )'
+    )
 
 
 def test_resource_commands_follow_dependencies(use_cluster):
@@ -149,7 +176,10 @@ def test_resource_commands_follow_dependencies(use_cluster):
     c.do('n1', 'resource', 'stop', 'b')
     check(c.state('n1', 'resources', 'a') == 'Online', 'a does not depend on b')
     output = c.cli('n3', 'status', check=False).stdout
-    check('resource b of group web is stopped by command' in output, f'who misses it should learn why: {output}')
+    check(
+        'resource b of group web is stopped by command' in output,
+        f'who misses it should learn why: {output}',
+    )
     c.flag('slow-start-b')
     c.cli('n1', 'resource', 'start', 'b')
     c.wait_state('n2', 'resources', 'b', 'Online Pending')
@@ -174,13 +204,18 @@ def test_resource_commands_follow_dependencies(use_cluster):
 @pytest.mark.slow
 def test_start_failure(use_cluster):
     """With no other node, the final action 'none' leaves the resource in Online Failure."""
+
     def groups(c):
         return '( ' + group_config('web', c.program('a'), nodes=config_list('n1')) + ' )'
+
     c = use_cluster(FlagFileCluster(groups).up())
     c.do('n1', 'group', 'stop', 'web')
     c.flag('fail-start-a')
     r = c.cli('n1', 'group', 'start', 'web', '--wait', '--timeout', '30', check=False)
-    check(r.returncode == 1, f'a start that fails must be told: exit {r.returncode} {r.stdout}{r.stderr}')
+    check(
+        r.returncode == 1,
+        f'a start that fails must be told: exit {r.returncode} {r.stdout}{r.stderr}',
+    )
     c.wait_state('n2', 'resources', 'a', 'Online Failure')
     c.wait_state('n2', 'groups', 'web', 'Error')
     report(r.stderr.strip().splitlines()[-1])  # The earlier lines of the output depend on timing.
@@ -197,19 +232,36 @@ def test_maintenance_mode_prevents_failover(use_cluster):
     owner = c.current('n1', 'web')
     rest = [n for n in c.names if n != owner]
     for n in c.names:
-        check(c.status(n)['status'] == 'Suspend' and c.status(n)['mode'] == 'suspended', f'{n} does not say so')
-    check(c.cli(rest[0], 'status', check=False).returncode == 3, 'a suspended cluster is not protected')
-    for words in (['group', 'move', 'web'], ['group', 'stop', 'web'], ['group', 'start', 'web'],
-                  ['resource', 'stop', 'a'], ['server', 'stop', owner, '--yes'], ['cluster', 'stop', '--yes']):
+        check(
+            c.status(n)['status'] == 'Suspend' and c.status(n)['mode'] == 'suspended',
+            f'{n} does not say so',
+        )
+    check(
+        c.cli(rest[0], 'status', check=False).returncode == 3,
+        'a suspended cluster is not protected',
+    )
+    for words in (
+        ['group', 'move', 'web'],
+        ['group', 'stop', 'web'],
+        ['group', 'start', 'web'],
+        ['resource', 'stop', 'a'],
+        ['server', 'stop', owner, '--yes'],
+        ['cluster', 'stop', '--yes'],
+    ):
         c.refused(rest[0], *words, says='maintenance mode')
     c.power_off(owner)
     c.wait('the death to be seen', lambda: owner not in c.status(rest[0])['view']['members'])
-    c.wait('the group to be blocked',
-           lambda: (c.object(rest[0], 'groups', 'web')['blocked'] or {}).get('word') == 'suspended')
+    c.wait(
+        'the group to be blocked',
+        lambda: (c.object(rest[0], 'groups', 'web')['blocked'] or {}).get('word') == 'suspended',
+    )
     output = c.cli(rest[0], 'status', check=False).stdout
     check('not started: the cluster is in maintenance mode' in output, 'the verdict must say why')
     check(f'node {owner} is unreachable\n' in output, output)
-    check(c.cli(rest[0], 'status', check=False).returncode == 2, 'a service is down, in maintenance mode too')
+    check(
+        c.cli(rest[0], 'status', check=False).returncode == 2,
+        'a service is down, in maintenance mode too',
+    )
     check(c.current(rest[0], 'web') is None, 'nobody may take it over')
     for n in rest:  # The mode survives a restart of the daemons.
         c.kill_agent(n)
@@ -234,7 +286,9 @@ def test_node_stop_start_reboot_shutdown(use_cluster):
     c = use_cluster(FlagFileCluster(one_group).up())
     owner = c.current('n1', 'web')
     c.refused(owner, 'server', 'stop', owner, code=64, says='will probably move to')
-    c.refused(owner, 'server', 'reboot', 'n3' if owner != 'n3' else 'n2', code=64, says='will be rebooted')
+    c.refused(
+        owner, 'server', 'reboot', 'n3' if owner != 'n3' else 'n2', code=64, says='will be rebooted'
+    )
     c.do(owner, 'server', 'stop', owner, '--yes')
     rest = [n for n in c.names if n != owner]
     c.wait_state(rest[0], 'groups', 'web', 'Online')
@@ -251,8 +305,10 @@ def test_node_stop_start_reboot_shutdown(use_cluster):
     c.wait_state(rest[0], 'groups', 'web', 'Online')
     c.do(rest[0], 'server', 'shutdown', rest[1], '--yes', '--force')
     c.wait('the shutdown', lambda: c.powered(rest[1]) == ['shutdown'])
-    c.wait('the timeline to show the orderly stop',
-           lambda: 'was stopped' in c.cli(rest[0], 'explain', 'web').stdout)
+    c.wait(
+        'the timeline to show the orderly stop',
+        lambda: 'was stopped' in c.cli(rest[0], 'explain', 'web').stdout,
+    )
     check(c.powered(rest[0]) == [], 'nobody else is touched')
 
 
@@ -260,21 +316,45 @@ def test_node_stop_start_reboot_shutdown(use_cluster):
 @pytest.mark.slow
 def test_stopping_last_needed_voter_needs_force(use_cluster):
     """With one node down, stopping either of the other two requires --force."""
+
     def groups(c):
-        return '( ' + group_config('web', c.program('a'), nodes=config_list('n1', 'n2')) + ', ' + group_config('db', c.program('b'), nodes=config_list('n2')) + ' )'
+        return (
+            '( '
+            + group_config('web', c.program('a'), nodes=config_list('n1', 'n2'))
+            + ', '
+            + group_config('db', c.program('b'), nodes=config_list('n2'))
+            + ' )'
+        )
 
     c = use_cluster(FlagFileCluster(groups).up())
     c.power_off('n3')
     c.wait('it to be gone', lambda: c.object('n1', 'servers', 'n3')['state'] == 'silent')
     for verb, node in (('stop', 'n2'), ('reboot', 'n1')):
-        c.refused('n1', 'server', verb, node, '--yes', says=f'node {node} is needed: without it the other nodes lose quorum '
-                  'and all groups stop. Start n3 first.')
+        c.refused(
+            'n1',
+            'server',
+            verb,
+            node,
+            '--yes',
+            says=f'node {node} is needed: without it the other nodes lose quorum '
+            'and all groups stop. Start n3 first.',
+        )
     time.sleep(1)
-    check((c.current('n1', 'web'), c.current('n1', 'db')) == ('n1', 'n2') and not c.powered('n1'), 'it was refused')
-    c.refused('n1', 'server', 'stop', 'n1', '--force', code=64, says='group db will stop on n2, too')
+    check(
+        (c.current('n1', 'web'), c.current('n1', 'db')) == ('n1', 'n2') and not c.powered('n1'),
+        'it was refused',
+    )
+    c.refused(
+        'n1', 'server', 'stop', 'n1', '--force', code=64, says='group db will stop on n2, too'
+    )
     c.do('n1', 'server', 'stop', 'n1', '--yes', '--force')
     c.wait('all groups to stop', lambda: not c.runs())
-    c.wait('who insisted to be told', lambda: any('server stop n1 --force' in e['message'] for e in c.events('n2', 'request-answered')))
+    c.wait(
+        'who insisted to be told',
+        lambda: any(
+            'server stop n1 --force' in e['message'] for e in c.events('n2', 'request-answered')
+        ),
+    )
 
 
 @pytest.mark.root
@@ -287,8 +367,10 @@ def test_cluster_stop_start_reboot_shutdown(use_cluster):
     placed = len([e for e in c.events('n1', 'group-starting')])
     c.refused('n1', 'cluster', 'stop', code=64, says='group web will stop')
     c.do('n1', 'cluster', 'stop', '--yes')
-    c.wait('all to have stopped', lambda: all(
-        c.object(n, 'servers', n)['mode'] == 'stopped' for n in c.names))
+    c.wait(
+        'all to have stopped',
+        lambda: all(c.object(n, 'servers', n)['mode'] == 'stopped' for n in c.names),
+    )
     check(len(c.events('n1', 'group-starting')) == placed, 'a group wandered during the stop')
     check(not c.runs(), f'still running: {c.runs()}')
     check(c.cli('n2', 'status', check=False).returncode == 2, 'all services are down')
@@ -301,7 +383,10 @@ def test_cluster_stop_start_reboot_shutdown(use_cluster):
     c.do('n1', 'cluster', 'start')
     c.settle()
     c.do('n1', 'cluster', 'shutdown', '--yes')
-    c.wait('all to be powered off', lambda: all(c.powered(n) == ['reboot', 'shutdown'] for n in c.names))
+    c.wait(
+        'all to be powered off',
+        lambda: all(c.powered(n) == ['reboot', 'shutdown'] for n in c.names),
+    )
 
 
 def pause_under_ratio(c):
@@ -309,8 +394,12 @@ def pause_under_ratio(c):
     # The command returns once the record is replicated. The ratio takes effect only after the
     # longer lease is saved to disk (P4).
     for n in c.names:
-        c.wait(f'the ratio to be in force at {n}', lambda n=n: (lambda s: s['ratio'] == 10 and s['timeout_in_force_us']
-                                                                == 10 * s['timeout_us'])(c.status(n)))
+        c.wait(
+            f'the ratio to be in force at {n}',
+            lambda n=n: (
+                lambda s: s['ratio'] == 10 and s['timeout_in_force_us'] == 10 * s['timeout_us']
+            )(c.status(n)),
+        )
     left = json.loads(c.cli('n3', 'toratio', 'show', '--json').stdout)['left_us']
     check(0 < left <= 6000000, f'left {left}')
     c.freeze('n3')
@@ -321,8 +410,7 @@ def pause_under_ratio(c):
 @pytest.mark.root
 @pytest.mark.slow
 def test_timeout_ratio_applies_and_expires(use_cluster):
-    """The timeout multiplier applies on all nodes, masks a long pause, and expires automatically.
-    """
+    """The timeout multiplier applies on all nodes, masks a long pause, and expires automatically."""
     c = use_cluster(FlagFileCluster(one_group).up())
     with realtime_priority():  # the pause must end before the ratio expires
         pause_under_ratio(c)
@@ -330,13 +418,17 @@ def test_timeout_ratio_applies_and_expires(use_cluster):
     c.wait('the ratio to end', lambda: all(c.status(n)['ratio'] == 1 for n in c.names))
     for n in c.names:
         c.wait(f'{n} to say that it ended', lambda n=n: c.events(n, 'ratio-ended'))
-    began, ended = (min(e['wall_us'] for e in c.events('n1', name))
-                    for name in ('ratio-set', 'ratio-ended'))
+    began, ended = (
+        min(e['wall_us'] for e in c.events('n1', name)) for name in ('ratio-set', 'ratio-ended')
+    )
     took = (ended - began) / 1e6
     check(5 < took < 12, f'it was in force for {took:.1f} s instead of 6')
     c.do('n2', 'toratio', 'set', '2', '30d')
     c.do('n3', 'toratio', 'reset')
-    c.wait('the reset', lambda: c.cli('n1', 'toratio', 'show').stdout.startswith('present toratio : 1\n'))
+    c.wait(
+        'the reset',
+        lambda: c.cli('n1', 'toratio', 'show').stdout.startswith('present toratio : 1\n'),
+    )
     c.do('n1', 'toratio', 'set', '2', '1h')
     c.do('n1', 'toratio', 'set', '1')
     c.wait('ratio 1 to restore', lambda: c.status('n2')['ratio'] == 1)
@@ -349,15 +441,22 @@ def monitor_program(c):
 
 def monitor_configs(c):
     check_of = monitor_program(c)
-    return ', '.join([
-        f'{{ name = "well"; type = "script"; command = {check_of % "well"}; interval = "100ms"; timeout = "30s"; '
-        f'nodes = [ "n1", "n2" ]; }}',
-        f'{{ name = "patient"; type = "script"; command = {check_of % "patient"}; interval = "100ms"; timeout = "30s"; '
-        f'retries = 100; }}',
-        f'{{ name = "critical"; type = "script"; command = {check_of % "critical"}; interval = "100ms"; timeout = "30s"; '
-        f'critical = true; nodes = [ "n3" ]; }}',
-        f'{{ name = "follower"; type = "script"; command = {check_of % "follower"}; interval = "100ms"; timeout = "30s"; '
-        f'target = "b"; timing = "active"; first_wait = "0"; restarts = 1; failovers = 1; }}'])
+    return ', '.join(
+        [
+            f'{{ name = "well"; type = "script"; command = {check_of % "well"}; interval = '
+            '"100ms"; timeout = "30s"; '
+            f'nodes = [ "n1", "n2" ]; }}',
+            f'{{ name = "patient"; type = "script"; command = {check_of % "patient"}; interval = '
+            '"100ms"; timeout = "30s"; '
+            f'retries = 100; }}',
+            f'{{ name = "critical"; type = "script"; command = {check_of % "critical"}; interval '
+            '= "100ms"; timeout = "30s"; '
+            f'critical = true; nodes = [ "n3" ]; }}',
+            f'{{ name = "follower"; type = "script"; command = {check_of % "follower"}; interval '
+            '= "100ms"; timeout = "30s"; '
+            f'target = "b"; timing = "active"; first_wait = "0"; restarts = 1; failovers = 1; }}',
+        ]
+    )
 
 
 @pytest.mark.root
@@ -370,14 +469,20 @@ def test_monitor_states(use_cluster):
     for m in ('well', 'patient', 'critical', 'follower'):
         c.wait_state('n1', 'monitors', m, 'Normal')
     lines = dict(line.split(None, 1) for line in c.cli('n1', 'monitor', 'list').stdout.splitlines())
-    check(f'{owner}=Normal' in lines['follower'] and f'{idle}=Offline' in lines['follower'], lines['follower'])
+    check(
+        f'{owner}=Normal' in lines['follower'] and f'{idle}=Offline' in lines['follower'],
+        lines['follower'],
+    )
     c.flag('sick-patient')
     c.wait_state('n2', 'monitors', 'patient', 'Caution')
     c.flag('sick-patient', False)
     c.wait_state('n2', 'monitors', 'patient', 'Normal')
     c.flag('sick-critical')
     c.wait_state('n2', 'monitors', 'critical', 'Error')
-    check(c.object('n2', 'servers', 'n3')['critical_in_error'] == ['critical'], 'the server must say so')
+    check(
+        c.object('n2', 'servers', 'n3')['critical_in_error'] == ['critical'],
+        'the server must say so',
+    )
     c.wait_state('n1', 'monitors', 'critical', 'Error')
     c.refused('n1', 'group', 'move', 'web', 'n3', says='a monitor reports an error on node n3')
     c.flag('sick-critical', False)
@@ -413,13 +518,31 @@ def test_monitor_recovery(use_cluster):
     owner = c.current('n1', 'web')
     c.wait_state('n1', 'monitors', 'follower', 'Normal')
     c.do('n1', 'monitor', 'fail', 'follower', '--server', owner)
-    new_owner = c.wait('the group to move', lambda: next(
-        (n for n in c.names if n not in (owner, None) and c.current(n, 'web') == n
-         and c.state(n, 'groups', 'web') == 'Online'), None))
-    for part in ('a monitor reported an error', 'monitor reports an error: follower', 'restart by monitor: follower',
-                 # The events of other nodes arrive with a short delay.
-                 'failover by monitor: follower', 'group online'):
-        c.wait(f'the timeline to have {part!r}', lambda p=part: p in c.cli(new_owner, 'explain', 'web', '--detail').stdout)
+    new_owner = c.wait(
+        'the group to move',
+        lambda: next(
+            (
+                n
+                for n in c.names
+                if n not in (owner, None)
+                and c.current(n, 'web') == n
+                and c.state(n, 'groups', 'web') == 'Online'
+            ),
+            None,
+        ),
+    )
+    for part in (
+        'a monitor reported an error',
+        'monitor reports an error: follower',
+        'restart by monitor: follower',
+        # The events of other nodes arrive with a short delay.
+        'failover by monitor: follower',
+        'group online',
+    ):
+        c.wait(
+            f'the timeline to have {part!r}',
+            lambda p=part: p in c.cli(new_owner, 'explain', 'web', '--detail').stdout,
+        )
     check(len(c.events(owner, 'monitor-restart')) == 1, 'one restart before')
     c.do('n1', 'monitor', 'unfail', 'follower')
     report(f'restarted, then moved to {new_owner}')
@@ -429,10 +552,17 @@ def test_monitor_recovery(use_cluster):
 @pytest.mark.slow
 def test_invalid_commands_are_rejected(use_cluster):
     """Unknown names, wrong states and missing quorum cause a clear error and no partial change."""
+
     def groups(c):
-        return ('( ' + group_config('web', c.program('a'), nodes=config_list('n1', 'n2')) + ', '
-                + group_config('db', c.program('d'), autostart='false') + ' ); '
-                'exclusions = ( { name = "apart"; kind = "absolute"; groups = [ "web", "db" ]; } )')
+        return (
+            '( '
+            + group_config('web', c.program('a'), nodes=config_list('n1', 'n2'))
+            + ', '
+            + group_config('db', c.program('d'), autostart='false')
+            + ' ); '
+            'exclusions = ( { name = "apart"; kind = "absolute"; groups = [ "web", "db" ]; } )'
+        )
+
     c = use_cluster(FlagFileCluster(groups).up())
     owner = c.current('n1', 'web')
     c.refused('n1', 'group', 'start', 'nope', says="there is no group 'nope'")
@@ -442,13 +572,21 @@ def test_invalid_commands_are_rejected(use_cluster):
     c.refused('n1', 'status', '--xcl', 'nope', says="there is no exclusion 'nope'")
     c.refused('n1', 'group', 'move', 'web', 'n3', says='node n3 is not in its list')
     c.refused('n1', 'group', 'move', 'db', says='db is stopped')
-    c.refused('n1', 'group', 'start', 'db', owner, says=f'an exclusion rule forbids it on node {owner}')
+    c.refused(
+        'n1', 'group', 'start', 'db', owner, says=f'an exclusion rule forbids it on node {owner}'
+    )
     check(c.state('n1', 'groups', 'db') == 'Offline', 'nothing half done')
     c.cut('n3')
     c.wait('n3 to be alone', lambda: not (c.status('n3') or {}).get('quorate', True))
     c.refused('n3', 'cluster', 'suspend', code=3, says='no quorum')
     c.wait('n1 to miss n3', lambda: c.object('n1', 'servers', 'n3')['state'] == 'silent')
-    c.refused('n1', 'server', 'start', 'n3', says='node n3 is unreachable. If it is on, start holdfastd there')
+    c.refused(
+        'n1',
+        'server',
+        'start',
+        'n3',
+        says='node n3 is unreachable. If it is on, start holdfastd there',
+    )
     check(c.status('n1')['mode'] == 'running', 'nothing half done')
 
 
@@ -456,7 +594,10 @@ def check_start_does_not_move(c, owner, others):
     """Checks that a start command never moves a running group, and reports when there is nothing to
     do.
     """
-    move = f'group web runs on node {owner}, not on {others[0]}. To move it: holdfast group move web {others[0]}'
+    move = (
+        f'group web runs on node {owner}, not on {others[0]}. To move it: holdfast group move web '
+        f'{others[0]}'
+    )
     for more in ([], ['--wait']):
         c.refused('n1', 'group', 'start', 'web', others[0], *more, says=move)
         c.refused('n1', 'resource', 'start', 'a', '--server', others[0], *more, says=move)
@@ -480,15 +621,22 @@ def test_concurrent_commands():
         def move_to(node):
             with realtime_priority():
                 return c.cli(node, 'group', 'move', 'web', node, check=False)
+
         for _ in range(20):  # two administrators issue conflicting commands simultaneously
             output = list(pool.map(move_to, others))
             accepted = [n for n, r in zip(others, output) if r.returncode == 0]
             # On a busy machine one command can start so late that the two do not overlap.
             if len(accepted) < 2:
                 conflicts += 1
-                check(sorted(r.returncode for r in output) == [0, 1], f'one of two is carried out: {output}')
-                check(f'given on node {accepted[0]}' in max(output, key=lambda r: r.returncode).stderr,
-                      f'by whom: {output}')
+                check(
+                    sorted(r.returncode for r in output) == [0, 1],
+                    f'one of two is carried out: {output}',
+                )
+                check(
+                    f'given on node {accepted[0]}'
+                    in max(output, key=lambda r: r.returncode).stderr,
+                    f'by whom: {output}',
+                )
             c.wait_group('n1', 'web', current=accepted)
             c.wait_agreed()
             c.do('n1', 'group', 'move', 'web', owner)
@@ -503,13 +651,25 @@ def test_concurrent_commands():
         c.wait_state('n1', 'groups', 'web', 'Offline Pending')
         c.cli('n2', 'group', 'move', 'web', others[1])
         output = first.result()
-        check(output.returncode == 1 and 'a later command, given on node n2' in output.stderr, f'{output}')
+        check(
+            output.returncode == 1 and 'a later command, given on node n2' in output.stderr,
+            f'{output}',
+        )
         c.cli('n3', 'cluster', 'suspend')  # A move that is in progress still completes.
         c.flag('slow-stop-b', False)
         c.wait_group('n1', 'web', current=[others[1]])
         c.do('n1', 'cluster', 'resume')
         c.flag('fail-stop-a')
-        c.refused('n1', 'cluster', 'stop', '--yes', '--wait', '--timeout', '30', says=f'group web did not stop on {others[1]}')
+        c.refused(
+            'n1',
+            'cluster',
+            'stop',
+            '--yes',
+            '--wait',
+            '--timeout',
+            '30',
+            says=f'group web did not stop on {others[1]}',
+        )
 
 
 @pytest.mark.root
@@ -524,11 +684,23 @@ def test_commands_outside_cluster(use_cluster):
     asked = f'asked node {{}}, since {n} is not in the cluster\n'
     c.do(owner, 'server', 'stop', n, '--yes')
     r = c.cli(n, 'status', check=False)
-    check(any(r.stdout.startswith(asked.format(m) + 'unprotected: ') for m in (owner, other)) and r.returncode == 3, f'{r}')
-    check('not in the cluster' in c.cli(n, 'status', '--local', check=False).stdout, 'its own view is still to be had')
+    check(
+        any(r.stdout.startswith(asked.format(m) + 'unprotected: ') for m in (owner, other))
+        and r.returncode == 3,
+        f'{r}',
+    )
+    check(
+        'not in the cluster' in c.cli(n, 'status', '--local', check=False).stdout,
+        'its own view is still to be had',
+    )
     r = c.cli(n, 'group', 'list', 'web')
-    check(f' Online  {owner} ' in r.stdout and r.stderr in (asked.format(owner), asked.format(other)), f'{r}')
-    c.refused(n, 'group', 'start', 'web', other, says=f'group web runs on node {owner}, not on {other}')
+    check(
+        f' Online  {owner} ' in r.stdout and r.stderr in (asked.format(owner), asked.format(other)),
+        f'{r}',
+    )
+    c.refused(
+        n, 'group', 'start', 'web', other, says=f'group web runs on node {owner}, not on {other}'
+    )
     c.cli(n, 'group', 'move', 'web', other, '--wait')
     check(c.current(other, 'web') == other, 'the order was not carried out')
     c.cli(n, 'server', 'start', n, '--wait')
@@ -546,7 +718,11 @@ def test_commands_outside_cluster(use_cluster):
         began = time.monotonic()
         r = c.cli(n, 'status', check=False)
         took = time.monotonic() - began
-    check(f'{n} is not in the cluster, and no node that is can be reached' in r.stderr and r.returncode == 3, f'{r}')
+    check(
+        f'{n} is not in the cluster, and no node that is can be reached' in r.stderr
+        and r.returncode == 3,
+        f'{r}',
+    )
     check(took < 4, f'the command waited {took:.1f} s for unreachable nodes')
 
 
@@ -556,9 +732,18 @@ def test_sigterm_with_failing_stop(use_cluster):
     """After SIGTERM and a failed stop, the daemon waits only for the timeouts of its local
     resources.
     """
+
     def groups(c):
-        return ('( ' + group_config('web', c.program('a', stop_timeout='"2s"'), nodes=config_list('n1', 'n2')) + ', '
-                + group_config('far', c.program('f', stop_timeout='"1h"'), nodes=config_list('n3')) + ' )')
+        return (
+            '( '
+            + group_config(
+                'web', c.program('a', stop_timeout='"2s"'), nodes=config_list('n1', 'n2')
+            )
+            + ', '
+            + group_config('far', c.program('f', stop_timeout='"1h"'), nodes=config_list('n3'))
+            + ' )'
+        )
+
     c = use_cluster(FlagFileCluster(groups).up())
     owner = c.current('n3', 'web')
     other = next(n for n in ('n1', 'n2') if n != owner)
@@ -568,7 +753,10 @@ def test_sigterm_with_failing_stop(use_cluster):
     c.wait('the agent to end', lambda: c.agents[owner].poll() is not None, 60)
     took = time.monotonic() - began
     c.wait_members('n3', [n for n in c.names if n != owner])
-    c.wait('the group to wait for its proof', lambda: owner in [c.object(n, 'groups', 'web')['may_run_on'] for n in (other, 'n3')])
+    c.wait(
+        'the group to wait for its proof',
+        lambda: owner in [c.object(n, 'groups', 'web')['may_run_on'] for n in (other, 'n3')],
+    )
     check(len(c.runs()) == 2, 'what did not stop is not taken over')
     report(f'ended after {took:.0f} s')
 
@@ -577,8 +765,16 @@ def test_sigterm_with_failing_stop(use_cluster):
 @pytest.mark.slow
 def test_sigterm_on_all_nodes(use_cluster):
     """If all daemons get SIGTERM, idle nodes keep voting until the last group has stopped."""
+
     def groups(c):
-        return '( ' + group_config('web', c.program('a', stop_timeout='"60s"'), nodes=config_list('n1', 'n2', 'n3')) + ' )'
+        return (
+            '( '
+            + group_config(
+                'web', c.program('a', stop_timeout='"60s"'), nodes=config_list('n1', 'n2', 'n3')
+            )
+            + ' )'
+        )
+
     c = use_cluster(FlagFileCluster(groups).up())
     c.flag('slow-stop-a')
     began = time.monotonic()
@@ -589,7 +785,12 @@ def test_sigterm_on_all_nodes(use_cluster):
 
     def ended():
         return [n for n, a in c.agents.items() if a.poll() is not None]
-    c.wait('12 s, or two agents to end', lambda: time.monotonic() - began > 12 or 'n1' in ended() or len(ended()) > 1, 30)
+
+    c.wait(
+        '12 s, or two agents to end',
+        lambda: time.monotonic() - began > 12 or 'n1' in ended() or len(ended()) > 1,
+        30,
+    )
     check(ended() in ([], ['n2'], ['n3']), 'votes went away while a group was being stopped')
     c.flag('slow-stop-a', False)
     c.wait('all to end', lambda: all(a.poll() is not None for a in c.agents.values()), 30)

@@ -35,8 +35,11 @@ class MultiGroupPair(Pair):
         def fip(i, address):
             place = '/32"; interface = "lo' if address.startswith('192.0.2.') else ''
             return f'{{ type = "fip"; name = "ip{number}-{i}"; address = "{address}{place}"; }}'
-        return (f'{{ name = "g{number}"; nodes = [ "{self.owner}", "{self.standby}" ]; '
-                f'resources = ( {", ".join(fip(*a) for a in enumerate(addresses))} ); }}')
+
+        return (
+            f'{{ name = "g{number}"; nodes = [ "{self.owner}", "{self.standby}" ]; '
+            f'resources = ( {", ".join(fip(*a) for a in enumerate(addresses))} ); }}'
+        )
 
     def number(self, name):
         return 252 if name == 's' else super().number(name)
@@ -46,14 +49,21 @@ class MultiGroupPair(Pair):
         return {a['local'] for link in links for a in link['addr_info']} & self.addresses
 
     def wait_serves(self, node):
-        self.wait(f'{node} to hold all addresses', lambda: self.assigned_addresses(node) == self.addresses)
+        self.wait(
+            f'{node} to hold all addresses', lambda: self.assigned_addresses(node) == self.addresses
+        )
 
     def wait_stable(self):
         for node in self.names:
             self.wait_members(node, self.names)
-        self.wait('all groups to be online', lambda: all(
-            group['status'] == 'Online' for node in self.names
-            for group in self.status(node)['groups']))
+        self.wait(
+            'all groups to be online',
+            lambda: all(
+                group['status'] == 'Online'
+                for node in self.names
+                for group in self.status(node)['groups']
+            ),
+        )
 
     def wait_ready(self):
         self.wait_stable()
@@ -66,7 +76,15 @@ class MultiGroupPair(Pair):
         return [event for event in self.events(node, name) if event['origin'] == node]
 
     def switch(self, rules=''):
-        sh('ip', 'netns', 'exec', self.ns('sw'), 'nft', '-f', '-', input=f'''table bridge faults
+        sh(
+            'ip',
+            'netns',
+            'exec',
+            self.ns('sw'),
+            'nft',
+            '-f',
+            '-',
+            input=f'''table bridge faults
 delete table bridge faults
 table bridge faults {{
 chain ingress {{
@@ -77,13 +95,20 @@ type filter hook forward priority 0
 }}
 }}
 {rules}
-''')
+''',
+        )
 
     def check_nothing_moves(self, seconds):
         end = time.monotonic() + seconds
         while time.monotonic() < end:
-            check(not self.assigned_addresses(self.standby), f'the standby holds {self.assigned_addresses(self.standby)}')
-            check(self.assigned_addresses(self.owner) == self.addresses, 'the owner has given up an address')
+            check(
+                not self.assigned_addresses(self.standby),
+                f'the standby holds {self.assigned_addresses(self.standby)}',
+            )
+            check(
+                self.assigned_addresses(self.owner) == self.addresses,
+                'the owner has given up an address',
+            )
             time.sleep(0.1)
 
     def confirm(self, node):
@@ -97,8 +122,10 @@ def test_standby_with_heavy_loss_does_not_take_over(use_cluster, owner, address)
     c.wait_ready()
     starts = len(c.local_events(c.standby, 'group-starting'))
     for percent, seconds in ((90, 4), (95, 2), (75, 2)):
-        c.switch(f'add rule bridge faults egress oifname "p{c.standby}-0" '
-                 f'numgen random mod 100 < {percent} drop')
+        c.switch(
+            f'add rule bridge faults egress oifname "p{c.standby}-0" '
+            f'numgen random mod 100 < {percent} drop'
+        )
         c.check_nothing_moves(seconds)
     c.switch()
     c.wait_stable()
@@ -116,8 +143,11 @@ def test_reboot_during_maintenance(use_cluster):
     c.power_off('n2')
     c.block('n1')
     c.boot('n2')
-    c.wait('n2 to wait for n1', lambda: c.assigned_addresses('n2') or
-           (c.status('n2') and c.local_events('n2', 'awaiting-peer')))
+    c.wait(
+        'n2 to wait for n1',
+        lambda: c.assigned_addresses('n2')
+        or (c.status('n2') and c.local_events('n2', 'awaiting-peer')),
+    )
     c.check_nothing_moves(2 * SETTLE_TIME)
     status = c.cli('n2', 'status', check=False).stdout
     check('holdfast fence confirm n1' in status, status)
@@ -128,15 +158,23 @@ def test_reboot_during_maintenance(use_cluster):
 
 @pytest.mark.slow
 def test_many_groups_share_one_probe_budget(use_cluster):
-    c = use_cluster(MultiGroupPair('n1', *([f'10.90.0.{100 + i}' if i % 4 else f'fd90::1{i:02}']
-                                   for i in range(40))).up())
+    c = use_cluster(
+        MultiGroupPair(
+            'n1', *([f'10.90.0.{100 + i}' if i % 4 else f'fd90::1{i:02}'] for i in range(40))
+        ).up()
+    )
     c.wait_ready()
     began = time.monotonic()
-    c.switch('''add counter bridge faults probes
+    c.switch(
+        '''add counter bridge faults probes
 add rule bridge faults ingress iifname "pn2-0" meta pkttype != { host, other } counter name probes
-add rule bridge faults ingress meta pkttype != { host, other } limit rate over 100/second drop''')
+add rule bridge faults ingress meta pkttype != { host, other } limit rate over 100/second drop'''
+    )
     c.filter_between_nodes(HEARTBEATS)
-    c.wait('the owner to be seen', lambda: c.assigned_addresses('n2') or c.local_events('n2', 'address-answered'))
+    c.wait(
+        'the owner to be seen',
+        lambda: c.assigned_addresses('n2') or c.local_events('n2', 'address-answered'),
+    )
     c.check_nothing_moves(2)
     counter = c.run_in('sw', 'nft', '-j', 'list', 'counter', 'bridge', 'faults', 'probes').stdout
     probes = json.loads(counter)['nftables'][-1]['counter']['packets']
@@ -160,9 +198,14 @@ def test_takeover_probes_every_address(use_cluster):
     groups[-1].append(VIP6)
     c = use_cluster(MultiGroupPair('n1', *groups).up())
     c.wait_ready()
-    c.switch(f'''add rule bridge faults egress {HEARTBEATS}
-add rule bridge faults egress iifname "pn1-0" oifname "pn2-0" ether type arp drop''')
-    c.wait('the owner to be seen', lambda: c.assigned_addresses('n2') or c.local_events('n2', 'address-answered'))
+    c.switch(
+        f'''add rule bridge faults egress {HEARTBEATS}
+add rule bridge faults egress iifname "pn1-0" oifname "pn2-0" ether type arp drop'''
+    )
+    c.wait(
+        'the owner to be seen',
+        lambda: c.assigned_addresses('n2') or c.local_events('n2', 'address-answered'),
+    )
     c.check_nothing_moves(2)
 
 
@@ -175,13 +218,19 @@ def test_replies_are_distinguished_by_mac(use_cluster, address):
     c.wait_ready()
     c.make_host('s')
     c.cut('s')
-    c.ip('s', f'link set eth0 address {c.macs["n1"]}',
-         f'addr add {address}/64 dev eth0 nodad' if ':' in address else
-         f'addr add {address}/24 dev eth0')
+    c.ip(
+        's',
+        f'link set eth0 address {c.macs["n1"]}',
+        f'addr add {address}/64 dev eth0 nodad'
+        if ':' in address
+        else f'addr add {address}/24 dev eth0',
+    )
     c.mend('s')
     c.power_off('n1')
-    c.wait('the status to name the dead node',
-           lambda: f'the MAC of node n1 ({c.macs["n1"]})' in c.cli('n2', 'status', check=False).stdout)
+    c.wait(
+        'the status to name the dead node',
+        lambda: f'the MAC of node n1 ({c.macs["n1"]})' in c.cli('n2', 'status', check=False).stdout,
+    )
     c.confirm('n2')
     c.wait_serves('n2')
 
@@ -194,21 +243,31 @@ def test_replies_are_distinguished_by_mac(use_cluster, address):
     c.power_off('n1')
     c.wait_serves('n2')
     c.mend('s')
-    c.wait('n2 to notice the third machine',
-           lambda: any('02:00:00:00:00:99' in json.dumps(event)
-                       for event in c.local_events('n2', 'address-answered')))
+    c.wait(
+        'n2 to notice the third machine',
+        lambda: any(
+            '02:00:00:00:00:99' in json.dumps(event)
+            for event in c.local_events('n2', 'address-answered')
+        ),
+    )
     time.sleep(SETTLE_TIME)
     check(c.assigned_addresses('n2') == c.addresses, 'n2 has given way to a third machine')
 
 
 def test_config_check_rejects_unprobeable_group(tmp_path):
     path = tmp_path / 'holdfast.conf'
-    path.write_text('''cluster = { name = "c"; arbiter = "192.0.2.254"; };
+    path.write_text(
+        '''cluster = { name = "c"; arbiter = "192.0.2.254"; };
 nodes = ( { name = "a"; links = "192.0.2.1"; }, { name = "b"; links = "192.0.2.2"; } );
 groups = ( { name = "g"; resources = (
     { name = "x"; type = "fip"; address = "198.51.100.1/32"; interface = "lo"; } ); } );
-''')
-    result = sh('unshare', '-n', os.path.join(BIN, 'holdfast'), 'config', 'check', str(path),
-                check=False)
-    check(result.returncode == 2 and 'group "g": none of its floating IPs can be probed'
-          in result.stderr, str(result))
+'''
+    )
+    result = sh(
+        'unshare', '-n', os.path.join(BIN, 'holdfast'), 'config', 'check', str(path), check=False
+    )
+    check(
+        result.returncode == 2
+        and 'group "g": none of its floating IPs can be probed' in result.stderr,
+        str(result),
+    )

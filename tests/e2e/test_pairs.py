@@ -20,11 +20,16 @@ REPLICATION_TIMEOUT_S = 240
 
 class Site(VolumeCluster):
     """A cluster with its own name and site address."""
+
     NAME = 'tokyo'
     MORE = ''  # additional keys of the `site` section
 
     def __init__(self, **kw):
-        super().__init__(more=f'site = {{ address = "10.{self.NET}.0.1"; start_wait = "10s"; {self.MORE}}};', groups='( )', **kw)
+        super().__init__(
+            more=f'site = {{ address = "10.{self.NET}.0.1"; start_wait = "10s"; {self.MORE}}};',
+            groups='( )',
+            **kw,
+        )
 
     def config_text(self, node):
         return super().config_text(node).replace('name = "e2e"', f'name = "{self.NAME}"')
@@ -37,7 +42,10 @@ class Site(VolumeCluster):
         def so():
             pair = self.pair(node, name) or {}
             return all(pair.get(k) == v for k, v in wanted.items()) and pair
-        return self.wait(f'the pair of {name} at {self.NAME} to be {wanted}', so, REPLICATION_TIMEOUT_S)
+
+        return self.wait(
+            f'the pair of {name} at {self.NAME} to be {wanted}', so, REPLICATION_TIMEOUT_S
+        )
 
     def owner(self, name='db'):
         return self.wait_group(self.names[2], name)['current']
@@ -51,7 +59,11 @@ class Site(VolumeCluster):
 
     def is_in_sync(self, node):
         with self.drbd.lock:
-            return [r.resync for r in self.drbd.nodes[node].resources.values() if r.name.endswith('-site')] == ['Established']
+            return [
+                r.resync
+                for r in self.drbd.nodes[node].resources.values()
+                if r.name.endswith('-site')
+            ] == ['Established']
 
     def write(self, node, name, data):
         """Writes data, and waits until an in-sync remote site has it. The fake DRBD replicates with
@@ -72,6 +84,7 @@ class Osaka(Site):
 
 class SitePair:
     """Two paired sites, each with a volume named db."""
+
     SITES = Site, Osaka
 
     def connect(self):
@@ -80,7 +93,21 @@ class SitePair:
         for c in self.both:
             start_cluster(c)
         here, there = self.both
-        sh('ip', '-n', here.ns('sw'), 'link', 'add', 'wan', 'type', 'veth', 'peer', 'name', 'wan', 'netns', there.ns('sw'))
+        sh(
+            'ip',
+            '-n',
+            here.ns('sw'),
+            'link',
+            'add',
+            'wan',
+            'type',
+            'veth',
+            'peer',
+            'name',
+            'wan',
+            'netns',
+            there.ns('sw'),
+        )
         for c in self.both:
             sh('ip', '-n', c.ns('sw'), 'link', 'set', 'wan', 'master', 'br0', 'up')
             self.route(c)
@@ -109,26 +136,50 @@ class SitePair:
     def deafen(self, deaf=True):
         """Blocks the inter-site traffic of the second site's coordinator (its first node) only."""
         c = self.there
-        rules = ''.join(f'{way} "p{c.names[0]}-0" tcp {end} 7412 drop; ' for way in ('iifname', 'oifname') for end in ('sport', 'dport'))
-        sh('ip', 'netns', 'exec', c.ns('sw'), 'nft', '-f', '-', input=f"""table bridge deaf
+        rules = ''.join(
+            f'{way} "p{c.names[0]}-0" tcp {end} 7412 drop; '
+            for way in ('iifname', 'oifname')
+            for end in ('sport', 'dport')
+        )
+        sh(
+            'ip',
+            'netns',
+            'exec',
+            c.ns('sw'),
+            'nft',
+            '-f',
+            '-',
+            input=f"""table bridge deaf
 delete table bridge deaf
 table bridge deaf {{ chain dropped {{ type filter hook forward priority 0; {rules if deaf else ''}}}; }}
-""")
+""",
+        )
 
     def pair(self):
         key = self.here.cli('n3', 'volume', 'pair', 'db').stdout.strip()
-        check_rejected(self.there, 'm3', 'volume', 'pair', 'db', self.there.key(key), words='add --overwrite')
+        check_rejected(
+            self.there, 'm3', 'volume', 'pair', 'db', self.there.key(key), words='add --overwrite'
+        )
         self.there.cli('m1', 'volume', 'pair', 'db', self.there.key(key), '--overwrite', '--wait')
-        check_rejected(self.there, 'm3', 'volume', 'pair', 'none', self.there.key(key), words='used already')
+        check_rejected(
+            self.there, 'm3', 'volume', 'pair', 'none', self.there.key(key), words='used already'
+        )
         self.wait_active()
 
     def wait_active(self):
-        self.here.wait('both sites to know which of them has it in use', lambda: self.agree() and not time.sleep(1) and self.agree(), REPLICATION_TIMEOUT_S)
+        self.here.wait(
+            'both sites to know which of them has it in use',
+            lambda: self.agree() and not time.sleep(1) and self.agree(),
+            REPLICATION_TIMEOUT_S,
+        )
 
     def agree(self):
         """Returns whether both sites report active replication, with exactly one source."""
         here, there = (c.pair() or {} for c in self.both)
-        return here.get('state') == there.get('state') == 'active' and here['source'] != there['source']
+        return (
+            here.get('state') == there.get('state') == 'active'
+            and here['source'] != there['source']
+        )
 
 
 def test_site_replication(use_cluster):
@@ -141,7 +192,10 @@ def test_site_replication(use_cluster):
     check(not there.nodes_with_device(), 'the copy can be written')
     here.cli('n3', 'volume', 'switch', 'db', '--wait')
     owner = there.wait_device()
-    check(not here.nodes_with_device() and there.read(owner, 'db') == b'one', 'it has other data there')
+    check(
+        not here.nodes_with_device() and there.read(owner, 'db') == b'one',
+        'it has other data there',
+    )
     there.write(owner, 'db', b'two')
     p.wait_active()
 
@@ -151,7 +205,10 @@ def test_site_replication(use_cluster):
         c.kill_agent(owner)
         c.start(owner)
     owner = here.wait_device()
-    check(not there.nodes_with_device() and here.read(owner, 'db') == b'two', 'it has other data at home')
+    check(
+        not there.nodes_with_device() and here.read(owner, 'db') == b'two',
+        'it has other data at home',
+    )
     p.wait_active()
 
     here.cli('n1', 'volume', 'pair', 'db', '--mode', 'SnapshotsOnly')
@@ -159,7 +216,10 @@ def test_site_replication(use_cluster):
         c.wait_pair(state='idle')
     here.write(owner, 'db', b'three')
     here.cli('n1', 'volume', 'snapshot', 'db', 'monday', '--wait')
-    there.wait('the other site to keep it', lambda: 'monday' in [s['name'] for s in there.volume('m1', 'db')['snapshots']])
+    there.wait(
+        'the other site to keep it',
+        lambda: 'monday' in [s['name'] for s in there.volume('m1', 'db')['snapshots']],
+    )
     there.wait_pair(state='idle')
     check_rejected(there, 'm1', 'volume', 'switch', 'db', words='--mode Async')
     there.cli('m1', 'volume', 'pair', 'db', '--mode', 'Sync')
@@ -186,8 +246,19 @@ def check_forced_switch_asks_peer(p):
     p.deafen()
     wait_site_state(there, 'm1', 'disconnected')
     there.cli('m1', 'volume', 'switch', 'db', '--accept-data-loss', '--wait')
-    check(there.read(there.wait_device(), 'db') == b'one' and not here.nodes_with_device(), 'both sites use it')
-    check(not any(c.events(n, kind) for c in p.both for n in c.names for kind in ('pair-forced', 'pair-split')), 'a site that is there was overruled')
+    check(
+        there.read(there.wait_device(), 'db') == b'one' and not here.nodes_with_device(),
+        'both sites use it',
+    )
+    check(
+        not any(
+            c.events(n, kind)
+            for c in p.both
+            for n in c.names
+            for kind in ('pair-forced', 'pair-split')
+        ),
+        'a site that is there was overruled',
+    )
     p.deafen(False)
     p.wait_active()
 
@@ -202,7 +273,9 @@ def test_site_replication_cut(use_cluster):
     check_forced_switch_asks_peer(p)
     here.cli('n3', 'volume', 'switch', 'db')
     p.cut()
-    here.wait('one of them to use it', lambda: here.nodes_with_device() or there.nodes_with_device())
+    here.wait(
+        'one of them to use it', lambda: here.nodes_with_device() or there.nodes_with_device()
+    )
     check(not (here.nodes_with_device() and there.nodes_with_device()), 'both use it')
     p.cut(False)
     p.wait_active()
@@ -223,12 +296,14 @@ def test_site_replication_cut(use_cluster):
         check(c.nodes_with_device(), 'it was stopped')
     source.cli(source.names[0], 'volume', 'heal', 'db', '--keep', replica.NAME, '--wait')
     p.wait_active()
-    check(not source.nodes_with_device() and replica.read(replica.wait_device(), 'db') == b'theirs', 'the wrong data were kept')
+    check(
+        not source.nodes_with_device() and replica.read(replica.wait_device(), 'db') == b'theirs',
+        'the wrong data were kept',
+    )
 
 
 def test_site_replication_site_lost(use_cluster):
-    """After a site is lost, the other takes over by command. The lost site returns as the replica.
-    """
+    """After a site is lost, the other takes over by command. The lost site returns as the replica."""
     p = use_cluster(SitePair())
     p.pair()
     here, there = p.both
@@ -278,8 +353,12 @@ def add_volume_service(c, more=''):
     """Configures a group with a service that depends on the volume."""
     c.make_service()
     hosts = ', '.join(f'"{n}"' for n in c.drbd.nodes)
-    c.groups = (f'( {{ name = "data"; {more} nodes = [ {hosts} ]; accept_split_brain_risk = true; resources = ( '
-                f'{{ type = "volume"; name = "disk"; volume = "db"; }}, {c.service("app", depends="disk")} ); }} )')
+    c.groups = (
+        f'( {{ name = "data"; {more} nodes = [ {hosts} ]; accept_split_brain_risk = true; '
+        'resources = ( '
+        f'{{ type = "volume"; name = "disk"; volume = "db"; }}, '
+        f'{c.service("app", depends="disk")} ); }} )'
+    )
     new = f'{c.dir}/new.conf'
     with open(new, 'w', encoding='utf-8') as f:
         f.write(c.config_text(c.names[0]))
@@ -291,21 +370,33 @@ def add_active_site_service(p):
     here, _ = p.both
     for c in p.both:
         add_volume_service(c, 'site = "active";')
-    here.wait('the other site to be heard again', lambda: here.cli('n3', 'site', 'promote', '--wait', check=False).returncode == 0, REPLICATION_TIMEOUT_S)
+    here.wait(
+        'the other site to be heard again',
+        lambda: here.cli('n3', 'site', 'promote', '--wait', check=False).returncode == 0,
+        REPLICATION_TIMEOUT_S,
+    )
     here.wait('the program to run', lambda: here.running('app'))
     return p.both
 
 
 def test_service_runs_only_on_source_site(use_cluster):
-    """Both sites have the same group. Its service runs only on the site where the volume is active.
-    """
+    """Both sites have the same group. Its service runs only on the site where the volume is active."""
     p = use_cluster(SitePair())
     here, there = p.both
     for c in p.both:
         add_volume_service(c)
         c.wait('the program to run', lambda c=c: c.running('app'))
     key = here.cli('n3', 'volume', 'pair', 'db').stdout.strip()
-    check_rejected(there, 'm3', 'volume', 'pair', 'db', there.key(key), '--overwrite', words='holdfast group stop data')
+    check_rejected(
+        there,
+        'm3',
+        'volume',
+        'pair',
+        'db',
+        there.key(key),
+        '--overwrite',
+        words='holdfast group stop data',
+    )
     there.cli('m3', 'group', 'stop', 'data', '--wait')
     there.cli('m3', 'volume', 'pair', 'db', there.key(key), '--overwrite')
     there.cli('m3', 'group', 'start', 'data')
@@ -313,8 +404,10 @@ def test_service_runs_only_on_source_site(use_cluster):
     check(here.running('app') and not there.running('app'), 'it runs at the wrong site')
     there.wait_group('m3', 'data')
     for c in p.both:
-        c.wait(f'{c.NAME} to be healthy',
-               lambda c=c: c.cli(c.names[2], 'status', check=False).returncode == 0)
+        c.wait(
+            f'{c.NAME} to be healthy',
+            lambda c=c: c.cli(c.names[2], 'status', check=False).returncode == 0,
+        )
     source, replica = p.both
     for _ in range(2):
         source.cli(source.names[0], 'volume', 'switch', 'db', '--wait')
@@ -339,15 +432,21 @@ def test_replica_is_usable_after_unpairing(use_cluster):
     p.pair()
     directory = f'{there.dir}/srv'
     os.makedirs(directory)
-    there.groups = (f'( {{ name = "app"; nodes = [ "m1", "m2" ]; resources = ( {{ type = "volume"; name = "disk"; volume = "db"; }}, '
-                    f'{{ type = "disk"; name = "files"; device = "/dev/holdfast/volume/db"; mount_point = "{directory}"; depends = "disk"; }} ); }} )')
+    there.groups = (
+        f'( {{ name = "app"; nodes = [ "m1", "m2" ]; resources = ( {{ type = "volume"; name = '
+        f'"disk"; volume = "db"; }}, '
+        f'{{ type = "disk"; name = "files"; device = "/dev/holdfast/volume/db"; mount_point = '
+        f'"{directory}"; depends = "disk"; }} ); }} )'
+    )
     with open(f'{there.dir}/new.conf', 'w', encoding='utf-8') as f:
         f.write(there.config_text('m1'))
     there.cli('m1', 'config', 'apply', f.name, '--yes', '--stop-groups')
     owner = there.wait_group('m3', 'app')['current']
     p.wait_active()
     there.cli('m3', 'volume', 'unpair', 'db', '--yes', '--wait')
-    there.wait('the file system', lambda: os.path.ismount(f'/proc/{there.tree(owner)[0]}/root{directory}'))
+    there.wait(
+        'the file system', lambda: os.path.ismount(f'/proc/{there.tree(owner)[0]}/root{directory}')
+    )
     check(not there.events(owner, 'resource-start-failed'), 'it was started too early')
     report(f'mounted on {owner}')
 
@@ -358,12 +457,22 @@ def test_volume_follows_site_role(use_cluster):
     """
     p = use_cluster(SitePair())
     here, there = add_active_site_service(p)
-    there.cli('m1', 'volume', 'pair', 'db', there.key(here.cli('n3', 'volume', 'pair', 'db').stdout), '--overwrite', '--wait')
+    there.cli(
+        'm1',
+        'volume',
+        'pair',
+        'db',
+        there.key(here.cli('n3', 'volume', 'pair', 'db').stdout),
+        '--overwrite',
+        '--wait',
+    )
     p.wait_active()
     for source, replica, data in ((here, there, b'two'), (there, here, b'six')):
         source.write(source.wait_device(), 'db', data)
         replica.cli(replica.names[2], 'site', 'promote', '--wait')
-        replica.wait('its program to run', lambda c=replica: c.running('app'), REPLICATION_TIMEOUT_S)
+        replica.wait(
+            'its program to run', lambda c=replica: c.running('app'), REPLICATION_TIMEOUT_S
+        )
         check(not source.running('app') and not source.nodes_with_device(), 'it runs at both sites')
         check(replica.read(replica.wait_device(), 'db') == data, 'it has other data there')
         p.wait_active()
@@ -373,8 +482,16 @@ def test_volume_follows_site_role(use_cluster):
     wait_site_state(there, 'm2', 'disconnected')
     # The command is rejected while any node still considers the other site reachable.
     promote = ('m3', 'site', 'promote', '--accept-data-loss', '--wait')
-    there.wait('the other site to be given up', lambda: there.cli(*promote, check=False).returncode == 0, REPLICATION_TIMEOUT_S)
-    there.wait('the program to run at the site that is left', lambda: there.running('app'), REPLICATION_TIMEOUT_S)
+    there.wait(
+        'the other site to be given up',
+        lambda: there.cli(*promote, check=False).returncode == 0,
+        REPLICATION_TIMEOUT_S,
+    )
+    there.wait(
+        'the program to run at the site that is left',
+        lambda: there.running('app'),
+        REPLICATION_TIMEOUT_S,
+    )
     check(there.read(there.wait_device(), 'db') == b'six', 'data are lost')
 
 
@@ -385,7 +502,14 @@ def test_incomplete_replica_is_not_used(use_cluster):
     p = use_cluster(SitePair())
     here, there = add_active_site_service(p)
     here.drbd.resync_s = 600
-    there.cli('m1', 'volume', 'pair', 'db', there.key(here.cli('n3', 'volume', 'pair', 'db').stdout), '--overwrite')
+    there.cli(
+        'm1',
+        'volume',
+        'pair',
+        'db',
+        there.key(here.cli('n3', 'volume', 'pair', 'db').stdout),
+        '--overwrite',
+    )
     there.wait_pair(state='copying')
     if there.wait_group('m3', 'data')['current'] != 'm2':
         there.cli('m3', 'group', 'move', 'data', 'm2', '--wait')
@@ -393,8 +517,16 @@ def test_incomplete_replica_is_not_used(use_cluster):
     p.cut()
     wait_site_state(there, 'm2', 'disconnected')
     promote = ('m3', 'site', 'promote', '--accept-data-loss')
-    there.wait('the other site to be given up', lambda: there.cli(*promote, check=False).returncode == 0, REPLICATION_TIMEOUT_S)
-    there.wait('the role', lambda: 'active' in there.cli('m1', 'site', 'status', check=False).stdout, REPLICATION_TIMEOUT_S)
+    there.wait(
+        'the other site to be given up',
+        lambda: there.cli(*promote, check=False).returncode == 0,
+        REPLICATION_TIMEOUT_S,
+    )
+    there.wait(
+        'the role',
+        lambda: 'active' in there.cli('m1', 'site', 'status', check=False).stdout,
+        REPLICATION_TIMEOUT_S,
+    )
     there.wait_pair(state='cut')
     check(not there.nodes_with_device() and not there.pair()['source'], 'a half copy counts')
     here.drbd.resync_s = 0.05
@@ -404,21 +536,27 @@ def test_incomplete_replica_is_not_used(use_cluster):
     time.sleep(2)  # allow time for a wrong takeover from a site that is merely unreachable
     check(not there.pair()['source'], 'a site that is there was overruled')
     p.deafen(False)
-    there.wait('the program to run with all data', lambda: there.running('app'), REPLICATION_TIMEOUT_S)
+    there.wait(
+        'the program to run with all data', lambda: there.running('app'), REPLICATION_TIMEOUT_S
+    )
     check(not here.running('app'), 'it runs at both sites')
     check(there.read(there.wait_device(), 'db') == b'one', 'data are lost')
     here.wait('the device to go, which nobody uses any more', lambda: not here.nodes_with_device())
     # The returning site must be asked to hand over its data, and must not be overridden.
     for c in p.both:
-        false = [e for n in c.names for kind in ('pair-split', 'pair-forced') for e in c.events(n, kind)]
+        false = [
+            e for n in c.names for kind in ('pair-split', 'pair-forced') for e in c.events(n, kind)
+        ]
         check(not false, f'{c.NAME} was alarmed for nothing: {false}')
 
 
 def running_jobs(c):
     """Returns the pids of long-running jobs of the managers. Queries last only milliseconds."""
+
     def questions():
         managers = [str(pid) for n in c.names if (pid := find_manager(c.agents[n].pid))]
         return set(sh('pgrep', '--parent', ','.join(managers), check=False).stdout.split())
+
     first = questions()
     time.sleep(1)
     return first & questions()
@@ -433,7 +571,15 @@ def test_delayed_takeover_asks_returned_site(use_cluster):
     """
     p = use_cluster(SitePair())
     here, there = add_active_site_service(p)
-    there.cli('m1', 'volume', 'pair', 'db', there.key(here.cli('n3', 'volume', 'pair', 'db').stdout), '--overwrite', '--wait')
+    there.cli(
+        'm1',
+        'volume',
+        'pair',
+        'db',
+        there.key(here.cli('n3', 'volume', 'pair', 'db').stdout),
+        '--overwrite',
+        '--wait',
+    )
     p.wait_active()
     with Varlink(there.socket('m1')) as first:
         there.wait('our turn', lambda: 'error' not in first.call('ConfigReserve', id='first'))
@@ -441,14 +587,23 @@ def test_delayed_takeover_asks_returned_site(use_cluster):
         there.wait_pair(state='cut')
         here.write(here.wait_device(), 'db', b'two')
         promote = ('m3', 'site', 'promote', '--accept-data-loss')
-        there.wait('the other site to be given up', lambda: there.cli(*promote, check=False).returncode == 0, REPLICATION_TIMEOUT_S)
-        waiting = there.wait('the order to wait', lambda: running_jobs(there), REPLICATION_TIMEOUT_S)
+        there.wait(
+            'the other site to be given up',
+            lambda: there.cli(*promote, check=False).returncode == 0,
+            REPLICATION_TIMEOUT_S,
+        )
+        waiting = there.wait(
+            'the order to wait', lambda: running_jobs(there), REPLICATION_TIMEOUT_S
+        )
         p.cut(False)
         for n in there.names:
             wait_site_state(there, n, 'connected')
     there.wait('the order to end', lambda: not waiting & running_jobs(there))
     there.wait('the program to run', lambda: there.running('app'), REPLICATION_TIMEOUT_S)
-    check(not any(there.events(n, 'pair-forced') for n in there.names), 'a site that is back was overruled')
+    check(
+        not any(there.events(n, 'pair-forced') for n in there.names),
+        'a site that is back was overruled',
+    )
     p.wait_active()
     check(there.read(there.wait_device(), 'db') == b'two', 'data are lost')
     check(not here.running('app'), 'it runs at both sites')

@@ -15,22 +15,51 @@ pytestmark = pytest.mark.netns
 
 def test_health_check_controls_placement(use_cluster):
     """A failing health check moves the group away, and its recovery lets the group fail back."""
+
     def monitors(c):
-        return [script_monitor('proxy', [f'{c.dir}/svc', 'proxy', 'look'],
-                       'target = "web"; gate = true; rise = 2;', timeout='30s')]
-    c = use_cluster(ServiceCluster(lambda c: [group_config('web', [c.service('sweb')], extra='failback = "auto"; failover_window = "1d";')],
-                             monitors=monitors).up().ready('web'))
+        return [
+            script_monitor(
+                'proxy',
+                [f'{c.dir}/svc', 'proxy', 'look'],
+                'target = "web"; gate = true; rise = 2;',
+                timeout='30s',
+            )
+        ]
+
+    c = use_cluster(
+        ServiceCluster(
+            lambda c: [
+                group_config(
+                    'web', [c.service('sweb')], extra='failback = "auto"; failover_window = "1d";'
+                )
+            ],
+            monitors=monitors,
+        )
+        .up()
+        .ready('web')
+    )
     check(c.group('n1', 'web')['current'] == 'n1', 'the first of its list')
     c.order('proxy', 'look', 'n1')
     c.wait_group('n2', 'web', current=['n2'])
     reasons = c.status('n2')['verdict']['reasons']
-    check('monitor proxy reports an error on n1: group web does not run there' in reasons, f'reasons {reasons}')
-    check({'server': 'n1', 'what': 'gate'} in c.group('n2', 'web')['obstacles'], 'the group must say so, too')
-    check_rejected(c, 'n2', 'group', 'move', 'web', 'n1', says='a monitor reports an error on node n1')
+    check(
+        'monitor proxy reports an error on n1: group web does not run there' in reasons,
+        f'reasons {reasons}',
+    )
+    check(
+        {'server': 'n1', 'what': 'gate'} in c.group('n2', 'web')['obstacles'],
+        'the group must say so, too',
+    )
+    check_rejected(
+        c, 'n2', 'group', 'move', 'web', 'n1', says='a monitor reports an error on node n1'
+    )
     c.repair('proxy', 'look', 'n1')
     c.wait_group('n2', 'web', current=['n1'])
     c.order('proxy', 'look')
-    c.wait('it to be nowhere', lambda: (c.group('n1', 'web').get('blocked') or {}).get('word') == 'unfit')
+    c.wait(
+        'it to be nowhere',
+        lambda: (c.group('n1', 'web').get('blocked') or {}).get('word') == 'unfit',
+    )
     c.wait('its stop', lambda: not c.running('sweb'))
     c.wait('the verdict "down"', lambda: c.status('n1')['verdict']['level'] == 'down')
     c.repair('proxy', 'look')
@@ -41,25 +70,49 @@ def test_health_check_controls_placement(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_preferred_health_check_never_stops_group(use_cluster):
-    """With gate = "prefer", the group runs where the fewest checks fail, and runs even if all fail.
-    """
+    """With gate = "prefer", the group runs where the fewest checks fail, and runs even if all fail."""
+
     def monitors(c):
-        return [script_monitor('proxy', [f'{c.dir}/svc', 'proxy', 'look'],
-                       'target = "web"; gate = "prefer";', timeout='30s'),
-                script_monitor('gone', ['/usr/bin/no-such-check'], 'target = "web"; gate = "prefer"; retries = 100;')]
-    c = use_cluster(ServiceCluster(lambda c: [group_config('web', [c.service('sweb')])], monitors=monitors).up().ready('web'))
+        return [
+            script_monitor(
+                'proxy',
+                [f'{c.dir}/svc', 'proxy', 'look'],
+                'target = "web"; gate = "prefer";',
+                timeout='30s',
+            ),
+            script_monitor(
+                'gone',
+                ['/usr/bin/no-such-check'],
+                'target = "web"; gate = "prefer"; retries = 100;',
+            ),
+        ]
+
+    c = use_cluster(
+        ServiceCluster(lambda c: [group_config('web', [c.service('sweb')])], monitors=monitors)
+        .up()
+        .ready('web')
+    )
     result = c.cli('n1', 'config', 'check', f'{c.dir}/n1/conf', check=False)
-    check('no-such-check" cannot be executed on this machine' in result.stdout + result.stderr, f'{result.stdout}{result.stderr}')
+    check(
+        'no-such-check" cannot be executed on this machine' in result.stdout + result.stderr,
+        f'{result.stdout}{result.stderr}',
+    )
     c.wait_monitor('n1', 'gone', 'Error')
     c.order('proxy', 'look', 'n1')
     c.wait_group('n2', 'web', current=['n2'])
     c.order('proxy', 'look')
     c.wait_monitor('n2', 'proxy', 'Error')
     reasons = c.status('n2')['verdict']['reasons']
-    check('monitor proxy reports an error on n1, n2, n3: group web keeps running on n2' in reasons, f'reasons {reasons}')
+    check(
+        'monitor proxy reports an error on n1, n2, n3: group web keeps running on n2' in reasons,
+        f'reasons {reasons}',
+    )
     c.repair('proxy', 'look')
     time.sleep(1)
-    check(c.group('n2', 'web')['current'] == 'n2' and c.running('sweb') == ['n2'], 'it does not go to and fro')
+    check(
+        c.group('n2', 'web')['current'] == 'n2' and c.running('sweb') == ['n2'],
+        'it does not go to and fro',
+    )
     c.check_no_double_start()
 
 
@@ -67,15 +120,27 @@ def test_preferred_health_check_never_stops_group(use_cluster):
 @pytest.mark.slow
 def test_last_command_wins(use_cluster):
     """While a stop hangs, a later command supersedes the one that caused it."""
-    c = use_cluster(ServiceCluster(lambda c: [group_config('web', [c.service('sip'), c.service('sweb', depends='sip', timeout='10m')]),
-                                        group_config('app', [c.service('sapp')])]).up().ready('web', 'app'))
+    c = use_cluster(
+        ServiceCluster(
+            lambda c: [
+                group_config(
+                    'web', [c.service('sip'), c.service('sweb', depends='sip', timeout='10m')]
+                ),
+                group_config('app', [c.service('sapp')]),
+            ]
+        )
+        .up()
+        .ready('web', 'app')
+    )
     c.order('sweb', 'hang-stop')
     c.cli('n2', 'server', 'stop', 'n1', '--yes')
     c.wait('the stop to hang', lambda: c.told('sweb')[-1] == ('n1', 'stop'))
     c.wait_group('n2', 'app', current=['n2'])
     c.cli('n2', 'server', 'start', 'n1', '--wait')
     server = next(s for s in c.status('n2')['servers'] if s['name'] == 'n1')
-    check(server['mode'] == 'online' and c.events('n1', 'node-stays'), f'it stays: {server["mode"]}')
+    check(
+        server['mode'] == 'online' and c.events('n1', 'node-stays'), f'it stays: {server["mode"]}'
+    )
     check(c.running('sip') == ['n1'], 'what had not been stopped goes on')
 
     def hanging_stop():
@@ -84,10 +149,14 @@ def test_last_command_wins(use_cluster):
                 if f.read().startswith(b'sleep'):
                     return pid
         return None
+
     # The stop program thus fails before its timeout.
     os.kill(c.wait('the stop program', hanging_stop), signal.SIGKILL)
     c.wait_group('n2', 'web', current=['n1'])
-    check(c.told('sweb')[-2:] == [('n1', 'stop'), ('n1', 'start')], f'started as it was: {c.told("sweb")}')
+    check(
+        c.told('sweb')[-2:] == [('n1', 'stop'), ('n1', 'start')],
+        f'started as it was: {c.told("sweb")}',
+    )
     c.repair('sweb', 'hang-stop')
     c.cli('n2', 'server', 'stop', 'n1', '--yes', '--wait')
     c.wait_group('n2', 'web', current=['n2', 'n3'])
@@ -98,12 +167,25 @@ def test_last_command_wins(use_cluster):
 @pytest.mark.slow
 def test_colocation(use_cluster):
     """Colocated groups move together, in dependency order."""
-    c = use_cluster(ServiceCluster(lambda c: [group_config('db', [c.service('sdb')]),
-                                        group_config('app', [c.service('sapp')], extra='start_after = [ "db" ]; start_after_same_node = true;')]).up().ready('db', 'app'))
+    c = use_cluster(
+        ServiceCluster(
+            lambda c: [
+                group_config('db', [c.service('sdb')]),
+                group_config(
+                    'app',
+                    [c.service('sapp')],
+                    extra='start_after = [ "db" ]; start_after_same_node = true;',
+                ),
+            ]
+        )
+        .up()
+        .ready('db', 'app')
+    )
 
     def both(node):
         c.wait_group('n3', 'db', current=[node])
         c.wait_group('n3', 'app', current=[node])
+
     both('n1')
     c.order('sapp', 'slow-stop')
     c.cli('n3', 'group', 'move', 'db', 'n2')
@@ -119,12 +201,21 @@ def test_colocation(use_cluster):
     check(not c.running('sapp'), 'app is not without db')
     # app fails on n3 and moves db away too. The command may or may not see db online on n3 first.
     r = c.cli('n1', 'group', 'start', 'db', 'n3', '--wait', check=False)
-    check(r.returncode == 0 or 'not on n3' in r.stdout + r.stderr, f'exit {r.returncode}: {r.stdout}{r.stderr}')
-    c.wait('both to go where both can be', lambda: c.running('sapp') and c.running('sapp') == c.running('sdb'))
+    check(
+        r.returncode == 0 or 'not on n3' in r.stdout + r.stderr,
+        f'exit {r.returncode}: {r.stdout}{r.stderr}',
+    )
+    c.wait(
+        'both to go where both can be',
+        lambda: c.running('sapp') and c.running('sapp') == c.running('sdb'),
+    )
     both(c.running('sapp')[0])
     at = c.running('sdb')[0]
     c.power_off(at)
-    c.wait('a failover of both', lambda: c.running('sapp') not in ([], [at]) and c.running('sapp') == c.running('sdb'))
+    c.wait(
+        'a failover of both',
+        lambda: c.running('sapp') not in ([], [at]) and c.running('sapp') == c.running('sdb'),
+    )
     c.check_no_double_start()
 
 
@@ -132,20 +223,31 @@ def test_colocation(use_cluster):
 @pytest.mark.slow
 def test_broken_stop_is_fixed_by_config_change(use_cluster):
     """If the stop program fails or hangs, a new configuration can fix it or remove the resource."""
+
     def make(c):
-        return [group_config('web', [c.service('sip'), c.service('sweb', depends='sip', timeout='10m')])]
+        return [
+            group_config('web', [c.service('sip'), c.service('sweb', depends='sip', timeout='10m')])
+        ]
+
     c = use_cluster(ServiceCluster(make).up().ready('web'))
     at = c.group('n1', 'web')['current']
-    c.wait('a channel to all', lambda: all(
-        c.cli('n1', '-h', n, 'group', 'list', check=False).returncode == 0 for n in c.names))
+    c.wait(
+        'a channel to all',
+        lambda: all(
+            c.cli('n1', '-h', n, 'group', 'list', check=False).returncode == 0 for n in c.names
+        ),
+    )
     base = c.config_text('n1')
     path = f'{c.dir}/new.conf'
 
     def write(text):
         with open(path, 'w', encoding='utf-8') as f:
             f.write(text)
+
     # The fixed configuration stops the service with /bin/rm.
-    fixed = base.replace(f'stop = [ "{c.dir}/svc", "sweb", "stop" ]', f'stop = [ "/bin/rm", "{c.dir}/sweb.on.{at}" ]')
+    fixed = base.replace(
+        f'stop = [ "{c.dir}/svc", "sweb", "stop" ]', f'stop = [ "/bin/rm", "{c.dir}/sweb.on.{at}" ]'
+    )
     write(fixed)
     c.order('sweb', 'stop')
     began = time.monotonic()
@@ -170,8 +272,19 @@ def test_broken_stop_is_fixed_by_config_change(use_cluster):
     c.cli('n1', 'group', 'stop', 'web')
     c.wait('the stop to hang', lambda: c.told('sweb')[-1] == (at, 'stop'))
     write(base.replace(', ' + c.service('sweb', depends='sip', timeout='10m'), ''))
-    check_rejected(c, 'n1', 'config', 'apply', '--yes', '--stop-groups', path, says=f'sweb of group web has not stopped on {at}')
+    check_rejected(
+        c,
+        'n1',
+        'config',
+        'apply',
+        '--yes',
+        '--stop-groups',
+        path,
+        says=f'sweb of group web has not stopped on {at}',
+    )
     c.cli('n1', 'config', 'apply', '--yes', '--stop-groups', '--leave-running', path)
     c.wait_group('n1', 'web', 'Offline')
-    check(c.running('sweb') == [at] and not c.running('sip'), 'left as it was, and the rest stopped')
+    check(
+        c.running('sweb') == [at] and not c.running('sip'), 'left as it was, and the rest stopped'
+    )
     c.cli('n1', 'group', 'start', 'web', '--wait')

@@ -43,9 +43,17 @@ class AnsibleMachines(Cluster):
     """Machines that have the programs installed but no configuration."""
 
     def make_machine(self, node):
-        machine = self.spawn(node, ['unshare', '--mount', '--uts', 'sh', '-c', MACHINE_SCRIPT, 'sh', node, self.dir], f'{node}.machine')
+        machine = self.spawn(
+            node,
+            ['unshare', '--mount', '--uts', 'sh', '-c', MACHINE_SCRIPT, 'sh', node, self.dir],
+            f'{node}.machine',
+        )
         sh('ip', '-n', self.ns(node), 'route', 'add', 'default', 'via', '10.90.0.254')
-        self.write(f'{node}.sh', f'#!/bin/sh\nexec nsenter -t {machine.pid} -m -u -n env PATH="{self.dir}/bin:{BIN}:$PATH" /bin/sh "$@"\n')
+        self.write(
+            f'{node}.sh',
+            f'#!/bin/sh\nexec nsenter -t {machine.pid} -m -u -n env '
+            f'PATH="{self.dir}/bin:{BIN}:$PATH" /bin/sh "$@"\n',
+        )
         with open(f'{self.dir}/{node}.machine', encoding='ascii') as f:
             self.wait(f'{node} to be there', lambda: f.read() == 'ready\n' or f.seek(0))
 
@@ -60,12 +68,33 @@ class AnsibleMachines(Cluster):
 
     def play(self, *args):
         """Runs the playbook, and returns the number of changed tasks for each machine."""
-        result = sh('ansible-playbook', '-i', f'{self.dir}/inventory.json', f'{TOP}/packaging/ansible/example/site.yml', *args, check=False, env=os.environ | {
-            'ANSIBLE_ROLES_PATH': f'{TOP}/packaging/ansible', 'ANSIBLE_LOCAL_TEMP': f'{self.dir}/tmp', 'ANSIBLE_REMOTE_TEMP': f'{self.dir}/tmp',
-            'ANSIBLE_PIPELINING': '1', 'LC_ALL': 'C.UTF-8', 'ANSIBLE_NOCOLOR': '1', 'ANSIBLE_HOME': f'{self.dir}/home'})
+        result = sh(
+            'ansible-playbook',
+            '-i',
+            f'{self.dir}/inventory.json',
+            f'{TOP}/packaging/ansible/example/site.yml',
+            *args,
+            check=False,
+            env=os.environ
+            | {
+                'ANSIBLE_ROLES_PATH': f'{TOP}/packaging/ansible',
+                'ANSIBLE_LOCAL_TEMP': f'{self.dir}/tmp',
+                'ANSIBLE_REMOTE_TEMP': f'{self.dir}/tmp',
+                'ANSIBLE_PIPELINING': '1',
+                'LC_ALL': 'C.UTF-8',
+                'ANSIBLE_NOCOLOR': '1',
+                'ANSIBLE_HOME': f'{self.dir}/home',
+            },
+        )
         errors = ''.join(re.findall('fatal: .*', result.stdout))[:2000]
-        check(result.returncode == 0, f'ansible-playbook {" ".join(args)}: {errors} {result.stderr[-500:]}')
-        return {n: int(changed) for n, changed in re.findall(r'(?m)^(\w+) +: ok=.* changed=(\d+)', result.stdout)}
+        check(
+            result.returncode == 0,
+            f'ansible-playbook {" ".join(args)}: {errors} {result.stderr[-500:]}',
+        )
+        return {
+            n: int(changed)
+            for n, changed in re.findall(r'(?m)^(\w+) +: ok=.* changed=(\d+)', result.stdout)
+        }
 
 
 def test_playbook_creates_and_updates_cluster(use_cluster):
@@ -75,13 +104,40 @@ def test_playbook_creates_and_updates_cluster(use_cluster):
     c.write('bin/systemctl', SYSTEMCTL)
     for n in c.names:
         c.make_machine(n)
-    c.write('inventory.json', json.dumps({'front': {
-        'hosts': {n: {'ansible_connection': 'local', 'ansible_shell_executable': f'{c.dir}/{n}.sh', 'ansible_python_interpreter': '/usr/bin/python3'} for n in c.names},
-        'vars': {'holdfast_package': '', 'holdfast_cluster': 'front', 'holdfast_ip': f'{VIP}/24', 'holdfast_arbiter': '10.90.0.254', 'ansible_become': False}}}))
-    check(all(c.play().values()) and len(c.address_owners()) == 1, f'{c.address_owners()} have the address')
+    c.write(
+        'inventory.json',
+        json.dumps(
+            {
+                'front': {
+                    'hosts': {
+                        n: {
+                            'ansible_connection': 'local',
+                            'ansible_shell_executable': f'{c.dir}/{n}.sh',
+                            'ansible_python_interpreter': '/usr/bin/python3',
+                        }
+                        for n in c.names
+                    },
+                    'vars': {
+                        'holdfast_package': '',
+                        'holdfast_cluster': 'front',
+                        'holdfast_ip': f'{VIP}/24',
+                        'holdfast_arbiter': '10.90.0.254',
+                        'ansible_become': False,
+                    },
+                }
+            }
+        ),
+    )
+    check(
+        all(c.play().values()) and len(c.address_owners()) == 1,
+        f'{c.address_owners()} have the address',
+    )
     new = '-eholdfast_more=monitors=({type="ping";name="gateway";addresses="10.90.0.254";});'
     result = c.play(new)
     check(sorted(result.values()) == [0, 1], f'a change is told as {result}')
-    check(all('gateway' in c.on(n, 'holdfast monitor list').stdout for n in c.names), 'not every node has the new monitor')
+    check(
+        all('gateway' in c.on(n, 'holdfast monitor list').stdout for n in c.names),
+        'not every node has the new monitor',
+    )
     result = c.play(new)
     check(set(result.values()) == {0}, f'the same once more is told as {result}')

@@ -21,31 +21,62 @@ from power import PoweredCluster
 
 pytestmark = pytest.mark.root
 
-POSTGRES_DIRECTORIES = {'lib': '/var/lib/postgresql', 'etc': '/etc/postgresql', 'sockets': '/run/postgresql', 'log': '/var/log/postgresql'}
-SMALL_SERVER_SETTINGS = {'shared_buffers': '16MB', 'max_wal_size': '16MB', 'min_wal_size': '2MB', 'wal_keep_size': '16MB', 'dynamic_shared_memory_type': 'mmap'}
+POSTGRES_DIRECTORIES = {
+    'lib': '/var/lib/postgresql',
+    'etc': '/etc/postgresql',
+    'sockets': '/run/postgresql',
+    'log': '/var/log/postgresql',
+}
+SMALL_SERVER_SETTINGS = {
+    'shared_buffers': '16MB',
+    'max_wal_size': '16MB',
+    'min_wal_size': '2MB',
+    'wal_keep_size': '16MB',
+    'dynamic_shared_memory_type': 'mmap',
+}
 
 
 class Databases(Cluster):
     """n1 and n2 have PostgreSQL installed, each on its own small file system. n3 only votes."""
+
     PAIR = ('n1', 'n2')
 
     def __init__(self, **kw):
         require_dependency('databases')
         if not shutil.which('pg_createcluster'):
             raise Skipped('this system does not set PostgreSQL up as Debian does')
-        super().__init__(**{'nodes': 3, 'witnesses': ['n3'], 'groups': '( )', 'extra': 'takeover = "lease";', **kw})
-        self.version = max(int(path.split('/')[4]) for path in glob.glob('/usr/lib/postgresql/*/bin/postgres'))
+        super().__init__(
+            **{
+                'nodes': 3,
+                'witnesses': ['n3'],
+                'groups': '( )',
+                'extra': 'takeover = "lease";',
+                **kw,
+            }
+        )
+        self.version = max(
+            int(path.split('/')[4]) for path in glob.glob('/usr/lib/postgresql/*/bin/postgres')
+        )
         self.ledger = ledger.Ledger()
         self.disks = []
         os.chmod(self.dir, 0o711)
 
     def own_mounts(self, node):
-        binds = ''.join(f'mount --bind {self.dir}/{node}/{name} {place}; ' for name, place in POSTGRES_DIRECTORIES.items())
-        return f'mkdir -p /run/postgresql; {binds} set -- unshare --ipc "$@";' if node in self.PAIR else ''
+        binds = ''.join(
+            f'mount --bind {self.dir}/{node}/{name} {place}; '
+            for name, place in POSTGRES_DIRECTORIES.items()
+        )
+        return (
+            f'mkdir -p /run/postgresql; {binds} set -- unshare --ipc "$@";'
+            if node in self.PAIR
+            else ''
+        )
 
     def on(self, node, *args, check=True):
         """Runs a command as an administrator who is logged in to the node."""
-        return self.run_in(node, 'sh', '-c', f'{self.own_mounts(node)} cd /; exec "$@"', 'sh', *args, check=check)
+        return self.run_in(
+            node, 'sh', '-c', f'{self.own_mounts(node)} cd /; exec "$@"', 'sh', *args, check=check
+        )
 
     def data(self, node):
         return f'{self.dir}/{node}/lib/{self.version}/main'
@@ -62,10 +93,31 @@ class Databases(Cluster):
             shutil.chown(f'{self.dir}/{node}/{name}', 'postgres', 'postgres')
             os.chmod(f'{self.dir}/{node}/{name}', 0o755)
         options = [word for key, value in settings.items() for word in ('-o', f'{key}={value}')]
-        self.on(node, 'pg_createcluster', '--locale', 'C', '-p', '5432', *options, str(self.version), 'main', '--', '--no-sync',
-                *(['--wal-segsize=1'] if settings else []))
-        self.add_line(node, 'postgresql.conf', f"ledger.node = '{node}'" + ('\nssl = off' if node == 'n2' else ''))
-        sh('sed', '-i', '/^host.*127.0.0.1/d', f'{self.dir}/{node}/etc/{self.version}/main/pg_hba.conf')
+        self.on(
+            node,
+            'pg_createcluster',
+            '--locale',
+            'C',
+            '-p',
+            '5432',
+            *options,
+            str(self.version),
+            'main',
+            '--',
+            '--no-sync',
+            *(['--wal-segsize=1'] if settings else []),
+        )
+        self.add_line(
+            node,
+            'postgresql.conf',
+            f"ledger.node = '{node}'" + ('\nssl = off' if node == 'n2' else ''),
+        )
+        sh(
+            'sed',
+            '-i',
+            '/^host.*127.0.0.1/d',
+            f'{self.dir}/{node}/etc/{self.version}/main/pg_hba.conf',
+        )
         self.add_line(node, 'pg_hba.conf', 'host postgres postgres 0.0.0.0/0 trust')
 
     def add_line(self, node, name, line):
@@ -74,7 +126,9 @@ class Databases(Cluster):
 
     def start_unmanaged(self, node):
         """Starts PostgreSQL outside the cluster, as the Debian package does."""
-        self.on(node, 'pg_ctlcluster', '--skip-systemctl-redirect', str(self.version), 'main', 'start')
+        self.on(
+            node, 'pg_ctlcluster', '--skip-systemctl-redirect', str(self.version), 'main', 'start'
+        )
 
     def holdfast(self, node, *args, check=True):
         return self.on(node, f'{BIN}/holdfast', '--socket', self.socket(node), *args, check=check)
@@ -92,7 +146,9 @@ class Databases(Cluster):
         return self
 
     def create(self, *more):
-        output = self.holdfast('n1', 'postgres', 'create', '--address', f'{VIP}/24', '--yes', *more).stdout
+        output = self.holdfast(
+            'n1', 'postgres', 'create', '--address', f'{VIP}/24', '--yes', *more
+        ).stdout
         self.ask(ledger.Ledger.TABLE)
         return output
 
@@ -104,8 +160,7 @@ class Databases(Cluster):
         self.wait_written()
 
     def change(self, old, new, *more):
-        """Applies a text replacement to the current configuration, and returns the previous text.
-        """
+        """Applies a text replacement to the current configuration, and returns the previous text."""
         with open(f'{self.dir}/n1/conf', encoding='utf-8') as f:
             text = f.read()
         with open(f'{self.dir}/next.conf', 'w', encoding='utf-8') as f:
@@ -116,29 +171,54 @@ class Databases(Cluster):
     def ask(self, text, node=None):
         def answered():
             try:
-                return [ledger.run_query(self.ns(node or 'c'), '127.0.0.1' if node else VIP, text, patience=5)]
+                return [
+                    ledger.run_query(
+                        self.ns(node or 'c'), '127.0.0.1' if node else VIP, text, patience=5
+                    )
+                ]
             except OSError as error:
-                if isinstance(error, ledger.ServerError) and not re.search('database system is|connection', str(error)):
+                if isinstance(error, ledger.ServerError) and not re.search(
+                    'database system is|connection', str(error)
+                ):
                     raise
                 return None
+
         return self.wait(f'an answer to {text}', answered)[0]
 
     def database(self, node):
-        return next(iter((self.status(node) or {}).get('databases', [])), None) or {'status': None, 'copies': [], 'message': None}
+        return next(iter((self.status(node) or {}).get('databases', [])), None) or {
+            'status': None,
+            'copies': [],
+            'message': None,
+        }
 
     def wait_pair(self, asked=None):
         """Waits until all nodes report an in-sync standby, and returns the primary."""
+
         def whole():
-            states = {(d['status'], d.get('current')) for d in map(self.database, asked or self.names)}
+            states = {
+                (d['status'], d.get('current')) for d in map(self.database, asked or self.names)
+            }
             return len(states) == 1 and states.copy().pop()[0] == 'Normal' and states.pop()[1]
+
         return self.wait('a primary with its standby', whole)
 
     def wait_written(self, by=PAIR, since=None):
         since = since or time.monotonic()
-        return self.wait(f'{by} to acknowledge a row', lambda: [r[2] for r in self.ledger.since(since, 'client') if r[2] in by])[0]
+        return self.wait(
+            f'{by} to acknowledge a row',
+            lambda: [r[2] for r in self.ledger.since(since, 'client') if r[2] in by],
+        )[0]
 
     def wait_status_reason(self, node, words):
-        return self.wait(f'{node} to say "{words}"', lambda: [r for r in (self.status(node) or {'verdict': {'reasons': []}})['verdict']['reasons'] if words in r])[0]
+        return self.wait(
+            f'{node} to say "{words}"',
+            lambda: [
+                r
+                for r in (self.status(node) or {'verdict': {'reasons': []}})['verdict']['reasons']
+                if words in r
+            ],
+        )[0]
 
     def settle(self):
         """Waits for a stable primary with an in-sync standby, confirmed by a write. Returns the
@@ -218,19 +298,40 @@ def test_postgres_create_and_switchover(use_cluster):
     c.ask("CREATE TABLE before AS SELECT 'from before' AS word", 'n1')
     # A restore leaves this setting behind. WAL replay must not stop at that target.
     c.ask("ALTER SYSTEM SET recovery_target_time = '2020-01-01'", 'n1')
-    refused = c.holdfast('n1', 'postgres', 'create', '--address', f'{VIP}/24', '--standby', 'n2', check=False)
-    check(refused.returncode and 'restarts as the primary' in refused.stderr and not c.status('n1')['databases'], refused.stderr)
+    refused = c.holdfast(
+        'n1', 'postgres', 'create', '--address', f'{VIP}/24', '--standby', 'n2', check=False
+    )
+    check(
+        refused.returncode
+        and 'restarts as the primary' in refused.stderr
+        and not c.status('n1')['databases'],
+        refused.stderr,
+    )
     output = c.create('--standby', 'n2')
     check('database db runs on n1, with a synchronous standby on n2' in output, output)
-    check(c.ask('SELECT word FROM before') == ['from before'] and len(c.kept('n2')) == 1 and not c.kept('n1'), 'the data of both are there')
+    check(
+        c.ask('SELECT word FROM before') == ['from before']
+        and len(c.kept('n2')) == 1
+        and not c.kept('n1'),
+        'the data of both are there',
+    )
     with open(f'{c.dir}/n2/etc/{c.version}/main/start.conf', encoding='ascii') as f:
         check(f.read().split()[-1] == 'manual', 'Debian does not start it any more')
-    check('synchronous standby' in c.holdfast('n2', 'postgres', 'create').stdout, 'once more changes nothing')
+    check(
+        'synchronous standby' in c.holdfast('n2', 'postgres', 'create').stdout,
+        'once more changes nothing',
+    )
     c.write()
     source = c.ask('SELECT conninfo FROM pg_stat_wal_receiver', 'n2')[0]
-    check('channel_binding=require' in source, f'the standby would take anybody for the primary: {source}')
+    check(
+        'channel_binding=require' in source,
+        f'the standby would take anybody for the primary: {source}',
+    )
     listed = c.cli('n1', 'postgres', 'list').stdout.split('\n')[1].split()
-    check(listed[:4] == ['db', 'Normal', 'n1', 'n1=complete,n2=complete'] and listed[4].isdigit(), listed)
+    check(
+        listed[:4] == ['db', 'Normal', 'n1', 'n1=complete,n2=complete'] and listed[4].isdigit(),
+        listed,
+    )
     took = []
     for target in ('n2', 'n1', 'n2'):
         since = time.monotonic()
@@ -239,17 +340,26 @@ def test_postgres_create_and_switchover(use_cluster):
         took.append(c.ledger.longest_wait_ms(since, 'client'))
         check(c.settle() == target, 'it stays')
         c.check_rows('a planned switch')
-    check(c.log('n1').count('a new copy') == 0 and c.log('n2').count('a new copy') == 1, 'a switch needs no new copy')
+    check(
+        c.log('n1').count('a new copy') == 0 and c.log('n2').count('a new copy') == 1,
+        'a switch needs no new copy',
+    )
     # A configuration change does not restart the servers.
     before = [c.postmaster(n) for n in c.PAIR]
     text = c.change('type = "postgres";', 'type = "postgres"; standby_timeout = "1s";')
-    check(len([line for line in text[text.index('groups'):].splitlines() if line.strip()]) <= 12, text)
+    check(
+        len([line for line in text[text.index('groups') :].splitlines() if line.strip()]) <= 12,
+        text,
+    )
     c.settle()
     check([c.postmaster(n) for n in c.PAIR] == before, 'no server was restarted')
     with open(f'{c.dir}/next.conf', 'w', encoding='utf-8') as f:
         f.write(text.replace('[ "n1", "n2" ]', '[ "n1", "n3" ]'))
     refused = c.cli('n1', 'config', 'apply', f'{c.dir}/next.conf', '--yes', check=False)
-    check(refused.returncode and 'Move it first' in refused.stderr, f'the node of the primary stays in the group: {refused.stderr}')
+    check(
+        refused.returncode and 'Move it first' in refused.stderr,
+        f'the node of the primary stays in the group: {refused.stderr}',
+    )
     # The standby hangs while its node stays healthy.
     c.send('n1', 'postgres', signal.SIGSTOP)
     c.wait_status_reason('n3', 'the copy on n1 cannot be used (old')
@@ -272,7 +382,10 @@ def test_postgres_create_and_switchover(use_cluster):
     c.cli('n3', 'group', 'start', 'db', '--wait')
     c.settle()
     c.check_rows('in the end')
-    report(f'switches cost a client {", ".join(f"{ms:.0f}" for ms in took)} ms; {len(c.ledger.acknowledged)} rows, none lost')
+    report(
+        f'switches cost a client {", ".join(f"{ms:.0f}" for ms in took)} ms; '
+        f'{len(c.ledger.acknowledged)} rows, none lost'
+    )
 
 
 def test_postgres_stale_replica_waits(use_cluster):
@@ -286,7 +399,12 @@ def test_postgres_stale_replica_waits(use_cluster):
     c.ask("ALTER SYSTEM SET wal_sender_timeout = 0")
     c.ask('SELECT pg_reload_conf()')
     c.settle()
-    c.run_in('n1', 'nft', 'add table inet t; add chain inet t o { type filter hook output priority 0; }; add rule inet t o ip daddr 10.90.0.2 tcp sport 5432 drop')
+    c.run_in(
+        'n1',
+        'nft',
+        'add table inet t; add chain inet t o { type filter hook output priority 0; }; add rule '
+        'inet t o ip daddr 10.90.0.2 tcp sport 5432 drop',
+    )
     # This row is written but never acknowledged, so pg_rewind must discard it.
     with contextlib.suppress(TimeoutError):
         ledger.run_query(c.ns('n1'), '127.0.0.1', 'INSERT INTO ledger VALUES (-1)', patience=0.3)
@@ -294,8 +412,16 @@ def test_postgres_stale_replica_waits(use_cluster):
     c.wait_written(['n2'])
     c.check_rows('the primary has lost its power')
     c.boot('n1')
-    check(c.settle() == 'n2' and 'pg_rewind from n2' in c.log('n1') and 'a new copy' not in c.log('n1'), 'it is rewound')
-    check(c.ask('SELECT count(*) FROM ledger WHERE n = -1', 'n1') == ['0'], 'what was never acknowledged is gone')
+    check(
+        c.settle() == 'n2'
+        and 'pg_rewind from n2' in c.log('n1')
+        and 'a new copy' not in c.log('n1'),
+        'it is rewound',
+    )
+    check(
+        c.ask('SELECT count(*) FROM ledger WHERE n = -1', 'n1') == ['0'],
+        'what was never acknowledged is gone',
+    )
     # n2 continues without a standby, and then only the stale n1 is available.
     c.power_off('n1')
     c.wait_status_reason('n3', 'n1')
@@ -308,20 +434,25 @@ def test_postgres_stale_replica_waits(use_cluster):
     c.boot('n3')
     output = c.wait_status_reason('n1', 'n2 has newer data')
     check('holdfast postgres promote db n1 --accept-data-loss' in output, output)
-    check(c.ask('SELECT pg_is_in_recovery()', 'n1') == ['t'] and not c.ledger.since(since, 'client'), 'old data are not served')
+    check(
+        c.ask('SELECT pg_is_in_recovery()', 'n1') == ['t'] and not c.ledger.since(since, 'client'),
+        'old data are not served',
+    )
     refused = c.cli('n1', 'postgres', 'promote', 'db', 'n1', check=False)
     check(refused.returncode and 'would be lost' in refused.stderr, refused.stderr)
     c.cli('n1', 'postgres', 'promote', 'db', 'n1', '--accept-data-loss', '--wait')
     c.wait_written(['n1'])
     c.boot('n2')
     check(c.settle() == 'n1' and len(c.kept('n2')) == 2, f'the newer data are kept: {c.kept("n2")}')
-    check(c.ask('SELECT count(*) FROM ledger WHERE n = -2', 'n2') == ['0'], 'and the standby has those that were chosen')
+    check(
+        c.ask('SELECT count(*) FROM ledger WHERE n = -2', 'n2') == ['0'],
+        'and the standby has those that were chosen',
+    )
 
 
 @pytest.mark.slow
 def test_postgres_no_connections(use_cluster):
-    """The primary restarts but accepts no connections, as with a full disk. The standby takes over.
-    """
+    """The primary restarts but accepts no connections, as with a full disk. The standby takes over."""
     c = use_cluster(pair())
     node = c.settle()
     c.add_line(node, 'postgresql.conf', "session_preload_libraries = 'missing'")
@@ -347,35 +478,69 @@ def test_postgres_partial_wal_record(use_cluster):
     c.create()
     c.change('type = "postgres";', 'type = "postgres"; standby_timeout = "1h";')
     c.ask('CHECKPOINT')
-    c.wait('all to be replayed', lambda: c.ask('SELECT replay_lsn = pg_current_wal_insert_lsn() FROM pg_stat_replication') == ['t'])
+    c.wait(
+        'all to be replayed',
+        lambda: c.ask('SELECT replay_lsn = pg_current_wal_insert_lsn() FROM pg_stat_replication')
+        == ['t'],
+    )
     c.wait_pair()
-    c.run_in('n1', 'nft', 'add table inet t; add chain inet t o { type filter hook output priority 0; }; add rule inet t o ip daddr 10.90.0.2 tcp sport 5432 drop')
+    c.run_in(
+        'n1',
+        'nft',
+        'add table inet t; add chain inet t o { type filter hook output priority 0; }; add rule '
+        'inet t o ip daddr 10.90.0.2 tcp sport 5432 drop',
+    )
     last = c.ask('SELECT pg_walfile_name(pg_current_wal_insert_lsn())')[0]
     c.ask("SELECT pg_logical_emit_message(false, 'long', repeat('x', 5000000))")
     c.power_off('n1')
-    later = sorted(path for path in glob.glob(f'{c.data("n1")}/pg_wal/{last[:8]}????????????????') if os.path.basename(path) > last)
+    later = sorted(
+        path
+        for path in glob.glob(f'{c.data("n1")}/pg_wal/{last[:8]}????????????????')
+        if os.path.basename(path) > last
+    )
     for path in later[1:]:  # simulate a disk that filled up at this point
         os.unlink(path)
     c.ask('INSERT INTO ledger VALUES (1)')
     c.boot('n1')
-    check(c.wait_pair() == 'n2' and 'a new copy' not in c.log('n1'), 'it follows with the data that it has')
+    check(
+        c.wait_pair() == 'n2' and 'a new copy' not in c.log('n1'),
+        'it follows with the data that it has',
+    )
     c.wait('it to have the row', lambda: c.ask('SELECT n FROM ledger', 'n1') == ['1'])
 
 
 @pytest.mark.slow
 def test_postgres_recovers_from_interference(use_cluster):
-    """The replicas recover from manual interference, lost WAL, and the loss of the cluster state.
-    """
+    """The replicas recover from manual interference, lost WAL, and the loss of the cluster state."""
     c = use_cluster(Databases())
     c.set_up()
     for node in c.PAIR:  # Simulate clients that use up all connection slots.
         c.add_line(node, 'postgresql.conf', 'superuser_reserved_connections = 99')
     c.start_unmanaged('n2')
     c.ask('CREATE DATABASE theirs', 'n2')
-    creation = c.spawn('n1', ['sh', '-c', f'{c.own_mounts("n1")} exec "$@"', 'sh', f'{BIN}/holdfast', '--socket', c.socket('n1'),
-                              'postgres', 'create', '--address', f'{VIP}/24', '--yes'], 'creation.log')
+    creation = c.spawn(
+        'n1',
+        [
+            'sh',
+            '-c',
+            f'{c.own_mounts("n1")} exec "$@"',
+            'sh',
+            f'{BIN}/holdfast',
+            '--socket',
+            c.socket('n1'),
+            'postgres',
+            'create',
+            '--address',
+            f'{VIP}/24',
+            '--yes',
+        ],
+        'creation.log',
+    )
     c.wait_status_reason('n3', 'has other databases')
-    check(c.ask("SELECT count(*) FROM pg_database WHERE datname = 'theirs'", 'n2') == ['1'], 'its server runs on')
+    check(
+        c.ask("SELECT count(*) FROM pg_database WHERE datname = 'theirs'", 'n2') == ['1'],
+        'its server runs on',
+    )
     c.ask('DROP DATABASE theirs', 'n2')
     check(creation.wait() == 0, c.log('creation'))
     c.ask(ledger.Ledger.TABLE)
@@ -385,11 +550,19 @@ def test_postgres_recovers_from_interference(use_cluster):
     c.wait_written()
     c.wait('it to go on alone', lambda: c.ask('SHOW synchronous_standby_names') == [''])
     c.ask('CHECKPOINT')
-    checkpointer = int(c.ask("SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'")[0])
+    checkpointer = int(
+        c.ask("SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'")[0]
+    )
     os.kill(checkpointer, signal.SIGSTOP)
     c.cli('n3', 'server', 'start', 'n2', '--wait')
-    c.wait('the server to call it synchronous', lambda: c.ask('SELECT sync_state FROM pg_stat_replication') == ['quorum'])
-    c.wait('a checkpoint to be waited for', lambda: c.ask("SELECT 1 FROM pg_stat_activity WHERE wait_event = 'CheckpointStart'"))
+    c.wait(
+        'the server to call it synchronous',
+        lambda: c.ask('SELECT sync_state FROM pg_stat_replication') == ['quorum'],
+    )
+    c.wait(
+        'a checkpoint to be waited for',
+        lambda: c.ask("SELECT 1 FROM pg_stat_activity WHERE wait_event = 'CheckpointStart'"),
+    )
     check(c.database('n1')['status'] == 'Caution', c.database('n1'))
     os.kill(checkpointer, signal.SIGCONT)
     c.settle()
@@ -402,7 +575,17 @@ def test_postgres_recovers_from_interference(use_cluster):
     c.settle()
     check(c.log('n2').count('a new copy') == 2, 'it has got a new copy')
     # An administrator deletes the data of the running standby.
-    sh('find', c.data('n2'), '-mindepth', '1', '-not', '-name', 'postmaster.pid', '-delete', check=False)
+    sh(
+        'find',
+        c.data('n2'),
+        '-mindepth',
+        '1',
+        '-not',
+        '-name',
+        'postmaster.pid',
+        '-delete',
+        check=False,
+    )
     c.wait('that to be seen', lambda: 'removed or replaced while PostgreSQL ran' in c.log('n2'))
     c.wait('a new copy', lambda: c.log('n2').count('a new copy') == 3)
     c.settle()
@@ -411,8 +594,17 @@ def test_postgres_recovers_from_interference(use_cluster):
     with open(f'{c.dir}/n1/etc/{c.version}/main/pg_hba.conf', 'w', encoding='ascii') as f:
         f.write('host postgres postgres 0.0.0.0/0 trust\n')
     c.ask('SELECT pg_reload_conf()')
-    c.wait('our lines to be back', lambda: c.ask("SELECT count(*) FROM pg_hba_file_rules WHERE auth_method IN ('peer', 'scram-sha-256')") == ['3'])
-    c.ask("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name LIKE 'holdfast%'")
+    c.wait(
+        'our lines to be back',
+        lambda: c.ask(
+            "SELECT count(*) FROM pg_hba_file_rules WHERE auth_method IN ('peer', 'scram-sha-256')"
+        )
+        == ['3'],
+    )
+    c.ask(
+        "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name LIKE "
+        "'holdfast%'"
+    )
     c.settle()
     # An administrator promotes the standby manually, and overrides Holdfast's settings.
     with contextlib.suppress(OSError):
@@ -421,12 +613,18 @@ def test_postgres_recovers_from_interference(use_cluster):
     c.settle()
     c.ask("ALTER SYSTEM SET synchronous_standby_names = 'another'")
     c.ask('SELECT pg_reload_conf()')
-    c.wait('that to be undone', lambda: c.ask("SELECT count(*) FROM pg_file_settings WHERE setting = 'another'") == ['0'])
+    c.wait(
+        'that to be undone',
+        lambda: c.ask("SELECT count(*) FROM pg_file_settings WHERE setting = 'another'") == ['0'],
+    )
     c.settle()
     # A backup is restored as the manual describes.
     c.cli('n3', 'group', 'stop', 'db', '--wait')
-    c.wait('both to stop', lambda: all(replica['state'] != 'complete' for replica in c.database('n3')['copies']) and
-           not any(c.find_processes(n, 'holdfast-keeper') for n in c.PAIR))
+    c.wait(
+        'both to stop',
+        lambda: all(replica['state'] != 'complete' for replica in c.database('n3')['copies'])
+        and not any(c.find_processes(n, 'holdfast-keeper') for n in c.PAIR),
+    )
     sh('cp', '-a', c.data('n1'), f'{c.data("n1")}.backup')
     for node in c.PAIR:
         shutil.rmtree(c.data(node))
@@ -439,7 +637,10 @@ def test_postgres_recovers_from_interference(use_cluster):
     # confirmation.
     with open(f'{c.dir}/n1/conf', encoding='utf-8') as f:
         c.change(re.search(r' id = \d+;', f.read())[0], '', '--stop-groups')
-    c.wait('both copies to be looked at', lambda: [replica['state'] for replica in c.database('n2')['copies']] == ['old', 'old'])
+    c.wait(
+        'both copies to be looked at',
+        lambda: [replica['state'] for replica in c.database('n2')['copies']] == ['old', 'old'],
+    )
     refused = c.holdfast('n2', 'postgres', 'create', check=False)
     check(refused.returncode and 'will have the data of n2' in refused.stderr, refused.stderr)
     c.holdfast('n1', 'postgres', 'create', '--yes')
@@ -475,7 +676,14 @@ def test_postgres_fenced(use_cluster):
     c.create()
     c.write()
     for role in ('primary', 'standby'):
-        c.wait('all devices to be checked', lambda: all(f['check'] != 'Unknown' for n in c.names for f in (c.status(n) or {'fencing': [{'check': 'Unknown'}]})['fencing']))
+        c.wait(
+            'all devices to be checked',
+            lambda: all(
+                f['check'] != 'Unknown'
+                for n in c.names
+                for f in (c.status(n) or {'fencing': [{'check': 'Unknown'}]})['fencing']
+            ),
+        )
         primary = c.settle()
         node = primary if role == 'primary' else c.other(primary)
         c.die(node)
@@ -490,6 +698,7 @@ def test_postgres_fenced(use_cluster):
 
 
 # ---- Random faults ----
+
 
 def fault_power(c, node):
     c.power_off(node)
@@ -520,13 +729,23 @@ def fault_cut(c, node):
 
 
 def fault_one_way(c, node):
-    c.run_in(node, 'nft', 'add table inet t; add chain inet t i { type filter hook input priority 0; }; add rule inet t i iifname != lo drop')
+    c.run_in(
+        node,
+        'nft',
+        'add table inet t; add chain inet t i { type filter hook input priority 0; }; add rule '
+        'inet t i iifname != lo drop',
+    )
     yield
     c.run_in(node, 'nft', 'delete table inet t')
 
 
 def fault_replication_cut(c, node):
-    c.run_in(node, 'nft', f'add table inet t; add chain inet t i {{ type filter hook input priority 0; }}; add rule inet t i ip saddr {c.address(c.other(node), 0)} meta l4proto tcp drop')
+    c.run_in(
+        node,
+        'nft',
+        f'add table inet t; add chain inet t i {{ type filter hook input priority 0; }}; add rule '
+        f'inet t i ip saddr {c.address(c.other(node), 0)} meta l4proto tcp drop',
+    )
     yield
     c.run_in(node, 'nft', 'delete table inet t')
 
@@ -538,8 +757,14 @@ def fault_full_disk(c, node):
 
     def ended():
         with contextlib.suppress(OSError):
-            ledger.run_query(c.ns('c'), VIP, "SELECT pg_logical_emit_message(true, 'fill', repeat('x', 3000000))", patience=1)
+            ledger.run_query(
+                c.ns('c'),
+                VIP,
+                "SELECT pg_logical_emit_message(true, 'fill', repeat('x', 3000000))",
+                patience=1,
+            )
         return pid not in c.find_processes(node, 'postgres')
+
     c.wait('the server to end', ended)
     yield
     os.unlink(f'{c.dir}/{node}/lib/full')
@@ -570,7 +795,9 @@ def fault_keeper_killed(c, node):
     yield
 
 
-FAULTS = [f for name, f in globals().items() if name.startswith('fault_' + os.environ.get('ONLY', ''))]
+FAULTS = [
+    f for name, f in globals().items() if name.startswith('fault_' + os.environ.get('ONLY', ''))
+]
 
 
 @pytest.mark.slow
@@ -580,11 +807,15 @@ def test_postgres_faults(use_cluster):
 
     FAULTS=200 runs that many random faults. ONLY=cut selects one kind.
     """
-    seed = int(os.environ.get('SEED') or (random.randrange(1 << 30) if os.environ.get('FAULTS') else 1))
+    seed = int(
+        os.environ.get('SEED') or (random.randrange(1 << 30) if os.environ.get('FAULTS') else 1)
+    )
     rng, count = random.Random(seed), int(os.environ.get('FAULTS') or 0)
     faults = [rng.choice(FAULTS) for _ in range(count)] or FAULTS
     waits = {}
-    c = use_cluster(pair(extra='takeover = "lease"; stall_timeout = "1s"; flap_limit = 8; flap_window = "5s";'))
+    c = use_cluster(
+        pair(extra='takeover = "lease"; stall_timeout = "1s"; flap_limit = 8; flap_window = "5s";')
+    )
     for i, fault in enumerate(faults):
         primary = c.settle()
         node = primary if rng.random() < 0.7 else c.other(primary)
@@ -606,11 +837,25 @@ def test_postgres_faults(use_cluster):
             c.settle()
             c.check_rows('afterwards')
         except (Failure, OSError) as error:
-            raise Failure(f'SEED={seed}, fault {i + 1}, {what}: {error}; {json.dumps(c.database("n3"))}') from error
+            raise Failure(
+                f'SEED={seed}, fault {i + 1}, {what}: {error}; {json.dumps(c.database("n3"))}'
+            ) from error
         if count:
             print(f'{i + 1} of {count}: {what}', file=sys.stderr)
     for node in c.PAIR:
-        c.wait(f'{node} to have all rows', lambda n=node: not c.ledger.lost(lambda text: c.ask(text, n)))
-    check(len(c.kept('n1')) == 0 and len(c.kept('n2')) == 1, 'no copy was ever ahead of the primary')
-    figures = ''.join(f'\n    {what:34} {len(ms):3} times, median {sorted(ms)[len(ms) // 2]:5.0f} ms, longest {max(ms):5.0f} ms' for what, ms in sorted(waits.items()))
-    report(f'{len(faults)} faults, {len(c.ledger.acknowledged)} acknowledged rows, none lost' + (figures if count else ''))
+        c.wait(
+            f'{node} to have all rows',
+            lambda n=node: not c.ledger.lost(lambda text: c.ask(text, n)),
+        )
+    check(
+        len(c.kept('n1')) == 0 and len(c.kept('n2')) == 1, 'no copy was ever ahead of the primary'
+    )
+    figures = ''.join(
+        f'\n    {what:34} {len(ms):3} times, median {sorted(ms)[len(ms) // 2]:5.0f} ms, longest '
+        f'{max(ms):5.0f} ms'
+        for what, ms in sorted(waits.items())
+    )
+    report(
+        f'{len(faults)} faults, {len(c.ledger.acknowledged)} acknowledged rows, none lost'
+        + (figures if count else '')
+    )

@@ -33,7 +33,10 @@ def daemon_resource(c, name, extra=''):
         f.write(DAEMON)
     os.chmod(path, 0o755)
     verbs = ' '.join(f'{v} = [ "{path}", "{name}", "{c.dir}", "{v}" ];' for v in ('start', 'stop'))
-    return f'{{ type = "exec"; name = "{name}"; {verbs} start_timeout = "20s"; stop_timeout = "20s"; {extra} }}'
+    return (
+        f'{{ type = "exec"; name = "{name}"; {verbs} start_timeout = "20s"; stop_timeout = "20s"; '
+        f'{extra} }}'
+    )
 
 
 def running_daemons(c, name):
@@ -70,10 +73,18 @@ def test_daemonized_processes_are_tracked(use_cluster):
     """A daemonized process is tracked by default, even across a restart of holdfastd. It is killed
     on stop and after a start timeout.
     """
-    c = use_cluster(ServiceCluster(lambda c: [group_config('app', [daemon_resource(c, 'db')], extra='failback = "manual";')]))
+    c = use_cluster(
+        ServiceCluster(
+            lambda c: [
+                group_config('app', [daemon_resource(c, 'db')], extra='failback = "manual";')
+            ]
+        )
+    )
     c.up()
     c.ready('app')
-    check(list(running_daemons(c, 'db')) == ['n1'], f'it runs on n1 alone: {running_daemons(c, "db")}')
+    check(
+        list(running_daemons(c, 'db')) == ['n1'], f'it runs on n1 alone: {running_daemons(c, "db")}'
+    )
     first = running_daemons(c, 'db')['n1']
     c.kill_agent('n1')
     c.start('n1')
@@ -83,13 +94,21 @@ def test_daemonized_processes_are_tracked(use_cluster):
     os.kill(first, signal.SIGKILL)
     c.wait('the end of its only process to be noticed', lambda: c.events('n2', 'resource-lost'))
     c.wait('a new daemon', lambda: set(running_daemons(c, 'db').values()) - {first})
-    c.wait('n2 to know its node', lambda: c.wait_group('n2', 'app')['current'] in running_daemons(c, 'db'))
+    c.wait(
+        'n2 to know its node',
+        lambda: c.wait_group('n2', 'app')['current'] in running_daemons(c, 'db'),
+    )
     owner = c.group('n2', 'app')['current']
     check(list(running_daemons(c, 'db')) == [owner], f'it runs again: {running_daemons(c, "db")}')
     # The stop program does nothing, so Holdfast must kill the process.
     c.cli('n2', 'group', 'stop', 'app', '--wait')
     check(not running_daemons(c, 'db'), 'nothing is left of it')
-    c.wait('it to be said', lambda: any('left running were ended' in e['text'] for e in c.events('n2', 'resource-offline')))
+    c.wait(
+        'it to be said',
+        lambda: any(
+            'left running were ended' in e['text'] for e in c.events('n2', 'resource-offline')
+        ),
+    )
     # The daemon would appear in its own session after the start has timed out.
     text = c.config_text('n1')  # only the starts that must fail get a short timeout
     c.apply(text.replace('start_timeout = "20s"', 'start_timeout = "1s"'))
@@ -115,28 +134,44 @@ exit 0
 @pytest.mark.slow
 def test_notify_program_sees_each_change(use_cluster):
     """The notify program runs for each change, in order. Its failure or hang blocks nothing."""
+
     def make(c):
         with open(f'{c.dir}/notify', 'w', encoding='ascii') as f:
             f.write(NOTIFY.replace('DIR', c.dir))
         os.chmod(f'{c.dir}/notify', 0o755)
-        return [group_config('app', [c.service('sapp')], extra=f'notify = [ "{c.dir}/notify" ]; notify_timeout = "5s";')]
+        return [
+            group_config(
+                'app',
+                [c.service('sapp')],
+                extra=f'notify = [ "{c.dir}/notify" ]; notify_timeout = "5s";',
+            )
+        ]
 
     def told(c, node):
         with open(f'{c.dir}/told', encoding='ascii') as f:
             return [line.split()[2:] for line in f if line.split()[1] == node]
+
     c = use_cluster(ServiceCluster(make))
     c.up()
     c.ready('app')
     c.cli('n1', 'group', 'move', 'app', 'n2', '--wait')
     c.cli('n1', 'group', 'move', 'app', 'n1', '--wait')
-    c.wait('n1 to be told', lambda: [t[0] for t in told(c, 'n1')][-2:] == ['online>standby', 'standby>online'])
+    c.wait(
+        'n1 to be told',
+        lambda: [t[0] for t in told(c, 'n1')][-2:] == ['online>standby', 'standby>online'],
+    )
     check(told(c, 'n1')[-3][0].endswith('>online'), told(c, 'n1'))
     check(told(c, 'n1')[-1][1:] == ['admin', 'n1'], told(c, 'n1'))
-    c.wait('the failures to be said', lambda: {e['node'] for e in c.events('n1', 'notify-failed')} == {'n2', 'n3'})
+    c.wait(
+        'the failures to be said',
+        lambda: {e['node'] for e in c.events('n1', 'notify-failed')} == {'n2', 'n3'},
+    )
     texts = ' '.join(e['text'] for e in c.events('n1', 'notify-failed'))
     check('exit status 3' in texts and 'aborted after 5s' in texts, texts)
     c.block('n1')
-    c.wait('n1 to know that it cannot have it', lambda: told(c, 'n1')[-1][0].endswith('>unavailable'))
+    c.wait(
+        'n1 to know that it cannot have it', lambda: told(c, 'n1')[-1][0].endswith('>unavailable')
+    )
     check(told(c, 'n1')[-1][1] == 'no-quorum', told(c, 'n1'))
 
 
@@ -149,7 +184,10 @@ class PrivateDirCluster(ServiceCluster):
 
 
 def dummy_resource(c, name):
-    return f'{{ type = "ocf"; name = "{name}"; agent = "heartbeat:Dummy"; parameters = {{ state = "{c.dir}/here/{name}"; }}; }}'
+    return (
+        f'{{ type = "ocf"; name = "{name}"; agent = "heartbeat:Dummy"; parameters = {{ state = '
+        f'"{c.dir}/here/{name}"; }}; }}'
+    )
 
 
 @pytest.mark.root
@@ -163,11 +201,18 @@ def test_unmanaged_service_on_new_node(use_cluster):
     for n in names:
         open(f'{c.dir}/n3/{n}', 'w', encoding='ascii').close()
     started_at = [os.stat(f'{c.dir}/n3/{n}').st_mtime_ns for n in names]
-    text = c.config_text('n1').replace('groups = (', 'groups = ( ' + ''.join(group_config(n, [dummy_resource(c, n)]) + ', ' for n in names), 1)
+    text = c.config_text('n1').replace(
+        'groups = (',
+        'groups = ( ' + ''.join(group_config(n, [dummy_resource(c, n)]) + ', ' for n in names),
+        1,
+    )
     c.apply(text)
     for n in names:
         c.wait_group('n1', n, current=['n3'])
-    check([os.stat(f'{c.dir}/n3/{n}').st_mtime_ns for n in names] == started_at, 'they were started anew')
+    check(
+        [os.stat(f'{c.dir}/n3/{n}').st_mtime_ns for n in names] == started_at,
+        'they were started anew',
+    )
     check(not c.events('n1', 'resource-stopping'), 'something was stopped')
     # The resource is changed to a service that already runs on another node.
     open(f'{c.dir}/n2/four', 'w', encoding='ascii').close()
@@ -179,8 +224,10 @@ def test_unmanaged_service(use_cluster):
     """A service runs on two nodes before the daemons start. The preferred instance is adopted, and
     the other is stopped.
     """
+
     def make(c):
         return [group_config('app', [dummy_resource(c, 'dummy')])]
+
     c = use_cluster(PrivateDirCluster(make))
     c.up(start=False)
     states = {n: f'{c.dir}/{n}/dummy' for n in c.names}
@@ -191,6 +238,15 @@ def test_unmanaged_service(use_cluster):
         c.start(n)
     c.wait_group('n1', 'app', current=['n2'])
     c.wait('the other to be stopped', lambda: not os.path.exists(states['n3']))
-    check(os.stat(states['n2']).st_mtime_ns == started_at and not os.path.exists(states['n1']), 'it has gone on')
-    c.wait('both to be said', lambda: {e['node'] for e in c.events('n1', 'resource-found')} == {'n2', 'n3'})
-    c.wait('only the other one to be stopped', lambda: [e['node'] for e in c.events('n1', 'resource-stopping')] == ['n3'])
+    check(
+        os.stat(states['n2']).st_mtime_ns == started_at and not os.path.exists(states['n1']),
+        'it has gone on',
+    )
+    c.wait(
+        'both to be said',
+        lambda: {e['node'] for e in c.events('n1', 'resource-found')} == {'n2', 'n3'},
+    )
+    c.wait(
+        'only the other one to be stopped',
+        lambda: [e['node'] for e in c.events('n1', 'resource-stopping')] == ['n3'],
+    )

@@ -17,7 +17,17 @@ import time
 import pytest
 
 import loop_device
-from lib import BIN, SETTLE_TIME, Cluster, check, check_lost_requests, check_single_owner, other_node, report, sh
+from lib import (
+    BIN,
+    SETTLE_TIME,
+    Cluster,
+    check,
+    check_lost_requests,
+    check_single_owner,
+    other_node,
+    report,
+    sh,
+)
 from power import PoweredCluster
 from test_fencing import check_rejoin, wait_fencing_ready, check_fenced_takeover, start_served_watch
 from test_watchdog import WatchdogCluster
@@ -28,8 +38,7 @@ QDISK_TIMEOUT_S = 1  # the timeout of the quorum disk, in seconds
 
 
 class QuorumDiskMixin:
-    """A cluster mixin that adds a quorum disk, which gives one side of an even split an extra vote.
-    """
+    """A cluster mixin that adds a quorum disk, which gives one side of an even split an extra vote."""
 
     def prepare_disk(self):
         """Creates the disk in memory, because a real disk on a busy machine could exceed the
@@ -41,12 +50,16 @@ class QuorumDiskMixin:
         for n in self.names:  # Each node opens its device exclusively.
             self.loops[n] = loop_device.attach(file)
         os.unlink(file)  # the file is freed with the last loop device
-        result = sh(os.path.join(BIN, 'holdfast'), 'disk', 'init', '--cluster', 'e2e', self.loops['n1']).stdout
+        result = sh(
+            os.path.join(BIN, 'holdfast'), 'disk', 'init', '--cluster', 'e2e', self.loops['n1']
+        ).stdout
         self.id = re.search(r'id = "([0-9a-f]{16})"', result).group(1)
 
     def config_text(self, node):
-        return (super().config_text(node) +
-                f'quorum_disk = {{ device = "{self.loops[node]}"; id = "{self.id}"; timeout = "{self.DISK_TIMEOUT}s"; }};\n')
+        return super().config_text(node) + (
+            f'quorum_disk = {{ device = "{self.loops[node]}"; id = "{self.id}"; timeout = '
+            f'"{self.DISK_TIMEOUT}s"; }};\n'
+        )
 
     def close(self):
         self.kill_all_processes()
@@ -61,11 +74,15 @@ class QuorumDiskMixin:
         """Waits until all nodes use the disk. Before that, the owner could lose the vote to its
         peer.
         """
-        self.wait('all to use the disk', lambda: all(self.disk(n).get('status') == 'Normal' for n in self.names))
+        self.wait(
+            'all to use the disk',
+            lambda: all(self.disk(n).get('status') == 'Normal' for n in self.names),
+        )
 
 
 class QdiskFipCluster(QuorumDiskMixin, Cluster):
     """A cluster with a floating IP, whose lease is enforced by the eBPF lease filter."""
+
     DISK_TIMEOUT = 5
 
     def __init__(self, nodes=2):
@@ -75,20 +92,32 @@ class QdiskFipCluster(QuorumDiskMixin, Cluster):
 
     def split(self, here):
         """Partitions the nodes in `here` from the others. An empty list heals the partition."""
-        pairs = [(a, b) for a in self.names for b in self.names if here and (a in here) != (b in here)]
+        pairs = [
+            (a, b) for a in self.names for b in self.names if here and (a in here) != (b in here)
+        ]
         rules = ''.join(f'iifname "p{a}-0" oifname "p{b}-0" drop\n' for a, b in pairs)
-        sh('ip', 'netns', 'exec', self.ns('sw'), 'nft', '-f', '-', input=f'''table bridge apart
+        sh(
+            'ip',
+            'netns',
+            'exec',
+            self.ns('sw'),
+            'nft',
+            '-f',
+            '-',
+            input=f'''table bridge apart
 delete table bridge apart
 table bridge apart {{
 chain dropped {{
 type filter hook forward priority 0
 {rules}}}
 }}
-''')
+''',
+        )
 
 
 class QdiskFencedCluster(QuorumDiskMixin, PoweredCluster):
     """A cluster with a floating IP that is taken over only from a node that is confirmed off."""
+
     DISK_TIMEOUT = 1
 
     def __init__(self):
@@ -125,11 +154,20 @@ class QdiskWatchdogPair(QuorumDiskMixin, WatchdogCluster):
 
     def whole(self):
         """Waits for a healthy cluster, and returns the node that runs the service."""
+
         def so():
             result = [self.status(n) for n in self.names]
-            good = all(s and s.get('view') and len(s['view']['members']) == 2 and s['quorum_disk']['status'] == 'Normal' and
-                       not s['quorum_disk']['voted_for'] and s['groups'][0]['status'] == 'Online' for s in result)
+            good = all(
+                s
+                and s.get('view')
+                and len(s['view']['members']) == 2
+                and s['quorum_disk']['status'] == 'Normal'
+                and not s['quorum_disk']['voted_for']
+                and s['groups'][0]['status'] == 'Online'
+                for s in result
+            )
             return good and len(self.running('svc')) == 1 and self.running('svc')[0]
+
         return self.wait('all to be well', so)
 
     def wait_taken_over(self, node):
@@ -142,7 +180,10 @@ class QdiskWatchdogPair(QuorumDiskMixin, WatchdogCluster):
         """Checks that the service runs on `owner` for `seconds` without a restart."""
         before, end = self.told('svc'), time.monotonic() + seconds
         while time.monotonic() < end:
-            check(self.running('svc') == [owner] and self.told('svc') == before, f'{self.running("svc")}: {self.told("svc")}')
+            check(
+                self.running('svc') == [owner] and self.told('svc') == before,
+                f'{self.running("svc")}: {self.told("svc")}',
+            )
             time.sleep(0.05)
 
     def finish(self):
@@ -166,7 +207,9 @@ def test_qdisk_power_loss(use_cluster):
     check(row and row[1:3] == [owner, standby], f'simulated: {result}')
     c.lose(owner)
     took = c.wait_taken_over(standby)
-    c.wait('explain to name the disk', lambda: 'quorum disk' in c.cli(standby, 'explain', 'g').stdout)
+    c.wait(
+        'explain to name the disk', lambda: 'quorum disk' in c.cli(standby, 'explain', 'g').stdout
+    )
     c.boot(owner)
     check(c.whole() == standby, 'it moved')
     c.finish()
@@ -205,11 +248,20 @@ def test_qdisk_partition(use_cluster):
     c.block(owner)
     c.wait('the vote of the disk', lambda: c.disk(owner).get('vote'))
     for n in c.names:
-        c.wait(f'{n} to say that the other one is cut off', lambda n=n: c.state_of(other_node(c, n), at=n) == 'cut-off')
+        c.wait(
+            f'{n} to say that the other one is cut off',
+            lambda n=n: c.state_of(other_node(c, n), at=n) == 'cut-off',
+        )
     c.check_service_stays(owner, 3 * QDISK_TIMEOUT_S)
     result = c.cli(standby, 'status', check=False)
-    check(result.returncode == 3 and f'{owner} has the vote of the quorum disk' in result.stdout, result.stdout)
-    check(f'node {standby} runs, but is cut off' in c.cli(owner, 'status', check=False).stdout, 'not told by the owner')
+    check(
+        result.returncode == 3 and f'{owner} has the vote of the quorum disk' in result.stdout,
+        result.stdout,
+    )
+    check(
+        f'node {standby} runs, but is cut off' in c.cli(owner, 'status', check=False).stdout,
+        'not told by the owner',
+    )
     c.block(owner, False)
     check(c.whole() == owner and c.told('svc') == before, 'it moved')
     c.finish()
@@ -218,15 +270,17 @@ def test_qdisk_partition(use_cluster):
 @pytest.mark.slow
 @pytest.mark.serial
 def test_qdisk_loss_moves_nothing(use_cluster):
-    """The disk hangs for both nodes. This is reported, no group moves, and no heartbeat is missed.
-    """
+    """The disk hangs for both nodes. This is reported, no group moves, and no heartbeat is missed."""
     c = use_cluster(QdiskWatchdogPair().up())
     owner = c.whole()
     late = {n: c.status(n)['counters']['loop_late_us_max'] for n in c.names}
     for n in c.names:
         c.hang_disk(n)
     for n in c.names:
-        c.wait(f'{n} to say it', lambda n=n: c.disk(n).get('status') == 'Error' and c.events(n, 'disk-lost'))
+        c.wait(
+            f'{n} to say it',
+            lambda n=n: c.disk(n).get('status') == 'Error' and c.events(n, 'disk-lost'),
+        )
     c.check_service_stays(owner, 3 * QDISK_TIMEOUT_S)
     result = c.cli(owner, 'status', check=False)
     check(result.returncode == 3 and 'cannot use the quorum disk' in result.stdout, result.stdout)
@@ -247,8 +301,11 @@ def test_qdisk_lost_then_partition(use_cluster):
     standby = other_node(c, owner)
     c.hang_disk(owner)
     c.wait('it to be said', lambda: c.disk(owner).get('status') == 'Error')
-    c.wait('the other one to say it too', lambda: f'node {owner} does not write to the quorum disk' in
-           c.cli(standby, 'status', check=False).stdout)
+    c.wait(
+        'the other one to say it too',
+        lambda: f'node {owner} does not write to the quorum disk'
+        in c.cli(standby, 'status', check=False).stdout,
+    )
     c.block(owner)
     took = c.wait_taken_over(standby)
     c.hang_disk(owner, False)
@@ -277,7 +334,10 @@ def test_qdisk_boot(use_cluster):
     c.cli(owner, 'group', 'stop', 'g', '--wait')
     c.lose(owner)
     c.boot(standby)
-    c.wait('it to go on alone', lambda: (c.status(standby) or {}).get('lease_valid') and c.status(standby)['warm'])
+    c.wait(
+        'it to go on alone',
+        lambda: (c.status(standby) or {}).get('lease_valid') and c.status(standby)['warm'],
+    )
     c.wait('the group to be known as stopped', lambda: c.group(standby, 'g')['wanted'] == 'offline')
     check(not c.running('svc'), 'a command was forgotten')
     c.cli(standby, 'group', 'start', 'g', '--wait')
@@ -309,10 +369,16 @@ def test_qdisk_daemon_killed(use_cluster):
     since = w.now()
     c.kill_agent(owner)
     c.start(owner)
-    c.wait('the next agent to go on', lambda: c.status(owner) and (c.events(owner, 'agent-resumed') or
-                                                                   c.events(owner, 'agent-not-resumed')))
+    c.wait(
+        'the next agent to go on',
+        lambda: c.status(owner)
+        and (c.events(owner, 'agent-resumed') or c.events(owner, 'agent-not-resumed')),
+    )
     check(c.events(owner, 'agent-resumed'), f'{c.events(owner, "agent-not-resumed")}')
-    c.wait('the next agent to have the vote', lambda: c.disk(owner).get('vote') and c.status(owner)['lease_valid'])
+    c.wait(
+        'the next agent to have the vote',
+        lambda: c.disk(owner).get('vote') and c.status(owner)['lease_valid'],
+    )
     time.sleep(c.DISK_TIMEOUT)  # outlast the disk lock of the killed daemon
     check(c.address_owners() == [owner], 'it moved')
     outage = w.outage_ms(since, w.now())
@@ -328,7 +394,10 @@ def test_qdisk_four_nodes(use_cluster):
     """In an even split of four nodes, the side that runs the group continues."""
     c = use_cluster(QdiskFipCluster(nodes=4).up())
     owner = c.wait_stable()
-    c.wait('all to see each other on the disk', lambda: all(s['disk_status'] == 'Normal' for n in c.names for s in c.status(n)['servers']))
+    c.wait(
+        'all to see each other on the disk',
+        lambda: all(s['disk_status'] == 'Normal' for n in c.names for s in c.status(n)['servers']),
+    )
     w = c.start_watch()
     c.wait('replies', lambda: w.replies(w.now() - 200000))
     since = w.now()
@@ -360,7 +429,10 @@ def test_qdisk_graceful_shutdown(use_cluster):
     for node in (other_node(c, owner), owner):
         at, since = other_node(c, node), w.now()
         c.cli(at, 'server', 'stop', node, '--wait', '--yes')
-        c.wait(f'{at} alone to have it', lambda at=at: c.address_owners() == [at] and c.disk(at).get('vote'))
+        c.wait(
+            f'{at} alone to have it',
+            lambda at=at: c.address_owners() == [at] and c.disk(at).get('vote'),
+        )
         time.sleep(2 * SETTLE_TIME)
         outages.append(w.outage_ms(since, w.now()))
         if node != owner:
@@ -386,7 +458,10 @@ def test_qdisk_with_fencing(use_cluster):
     c.wait('the vote of the disk', lambda: c.disk(owner).get('vote'))
     c.wait('the other one to have no quorum', lambda: not c.status(other_node(c, owner))['quorate'])
     time.sleep(SETTLE_TIME)
-    check(c.address_owners() == [owner] and not any(c.offs(n) for n in c.names), 'somebody was fenced, or it moved')
+    check(
+        c.address_owners() == [owner] and not any(c.offs(n) for n in c.names),
+        'somebody was fenced, or it moved',
+    )
     c.cut_interconnect(up=True)
     check(wait_fencing_ready(c) == owner, 'it moved')
     check_single_owner(w, since, w.now())
@@ -414,10 +489,14 @@ def test_qdisk_reconfigured(use_cluster):
     with open(new, 'w', encoding='utf-8') as f:
         f.write(text.replace(c.id, '0123456789abcdef'))
     result = c.cli('n1', 'config', 'check', new).stderr
-    check(f'is another quorum disk: its id is {c.id}' in result, f'not told by config check: {result}')
+    check(
+        f'is another quorum disk: its id is {c.id}' in result, f'not told by config check: {result}'
+    )
     result = c.cli('n1', 'config', 'apply', new, '--yes', check=False)
-    check(result.returncode == 1 and f'is another quorum disk: its id is {c.id}' in result.stderr,
-          f'{result.returncode}: {result.stderr}')
+    check(
+        result.returncode == 1 and f'is another quorum disk: its id is {c.id}' in result.stderr,
+        f'{result.returncode}: {result.stderr}',
+    )
     check(c.whole() == owner and c.told('svc') == before, 'it moved')
     c.finish()
 
@@ -436,13 +515,18 @@ def test_qdisk_replacement_is_rejected(use_cluster):
         with open(new, 'w', encoding='utf-8') as f:
             f.write(text.replace(line, disk))
         return c.cli(owner, 'config', 'apply', new, '--yes', '--stop-groups', check=False)
+
     away = line.replace(c.loops[owner], '/dev/nowhere').replace(c.id, '0123456789abcdef')
     r = apply(away)
     check(r.returncode == 1 and '/dev/nowhere' in r.stderr, f'a disk that is not there: {r}')
     c.lose(other_node(c, owner))
     c.wait_taken_over(owner)
     before = c.told('svc')
-    for what, disk in (('not there', away), ('another one', line.replace(c.id, '0123456789abcdef')), ('none', '')):
+    for what, disk in (
+        ('not there', away),
+        ('another one', line.replace(c.id, '0123456789abcdef')),
+        ('none', ''),
+    ):
         r = apply(disk)
         check(r.returncode == 1, f'{what}: {r}')
         c.check_service_stays(owner, 2 * QDISK_TIMEOUT_S)
@@ -466,7 +550,12 @@ def test_qdisk_node_reinstalled(use_cluster):
         shutil.rmtree(f'{c.dir}/{n}/state')
         os.makedirs(f'{c.dir}/{n}/state')
     c.boot('n1')
-    c.wait('it to be said', lambda: re.search('n1 lost its state directory.*', c.cli('n1', 'status', check=False).stdout))
+    c.wait(
+        'it to be said',
+        lambda: re.search(
+            'n1 lost its state directory.*', c.cli('n1', 'status', check=False).stdout
+        ),
+    )
     c.boot('n2')
     owner = c.whole()
     c.lose(owner)

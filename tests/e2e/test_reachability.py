@@ -32,26 +32,42 @@ def with_heartbeat_network(cluster):
 
 def set_client_forwarding(c, node, forwards):
     """Enables or disables forwarding on the node's client port, which keeps its carrier."""
-    sh('bridge', '-n', c.ns('sw'), 'link', 'set', 'dev', f'p{node}-0', 'state',
-       '3' if forwards else '0')
+    sh(
+        'bridge',
+        '-n',
+        c.ns('sw'),
+        'link',
+        'set',
+        'dev',
+        f'p{node}-0',
+        'state',
+        '3' if forwards else '0',
+    )
 
 
 def wait_reason(c, node, text):
     def reported():
         verdict = (c.status(node) or {}).get('verdict', {})
         return any(text in reason for reason in verdict.get('reasons', [])) and verdict['level']
+
     level = c.wait(f'{node} to report "{text}"', reported)
     check(level != 'healthy', f'{node} is healthy although {text}')
 
 
 def wait_healthy(c):
-    c.wait('all nodes to be healthy', lambda: all(
-        (c.status(n) or {}).get('verdict', {}).get('level') == 'healthy' for n in c.names))
+    c.wait(
+        'all nodes to be healthy',
+        lambda: all(
+            (c.status(n) or {}).get('verdict', {}).get('level') == 'healthy' for n in c.names
+        ),
+    )
 
 
 def wait_answered(c, watch, nodes):
-    c.wait(f'one of {nodes} to answer the client', lambda: any(
-        watch.answering_nodes(watch.now() - 200000, watch.now()) == [n] for n in nodes))
+    c.wait(
+        f'one of {nodes} to answer the client',
+        lambda: any(watch.answering_nodes(watch.now() - 200000, watch.now()) == [n] for n in nodes),
+    )
 
 
 def count_stops(c, node):
@@ -93,8 +109,11 @@ def test_pair_port_forwards_nothing(use_cluster):
     set_client_forwarding(c, 'n1', False)
     wait_answered(c, watch, ['n2'])
     check_single_owner(watch, since, watch.now())
-    c.wait('explain to give the reason', lambda: 'the arbiter answers another node' in
-           c.cli('n2', 'explain', 'web', check=False).stdout)
+    c.wait(
+        'explain to give the reason',
+        lambda: 'the arbiter answers another node'
+        in c.cli('n2', 'explain', 'web', check=False).stdout,
+    )
 
 
 @pytest.mark.slow
@@ -103,9 +122,13 @@ def test_pair_gateway_fails_and_limits_pings(use_cluster):
     c = use_cluster(with_heartbeat_network(Pair('240ms')).up())
     stops = spread_groups(c)
     start = time.monotonic()
-    c.run_in('g', 'nft', 'table ip mute { chain input { type filter hook input priority 0; '
-             f'ip saddr {c.address("n1", 0)} icmp type echo-request counter; '
-             'icmp type echo-request drop; }; }')
+    c.run_in(
+        'g',
+        'nft',
+        'table ip mute { chain input { type filter hook input priority 0; '
+        f'ip saddr {c.address("n1", 0)} icmp type echo-request counter; '
+        'icmp type echo-request drop; }; }',
+    )
     for node in c.names:
         wait_reason(c, node, f'arbiter {GATEWAY} does not answer')
     rules = c.run_in('g', 'nft', 'list', 'table', 'ip', 'mute').stdout.split()
@@ -120,8 +143,13 @@ def test_pair_gateway_fails_and_limits_pings(use_cluster):
 def test_last_node_finds_new_gateway_address(use_cluster):
     """The gateway changes its MAC address silently, and the kernel never verifies its entry."""
     c = use_cluster(Pair('240ms').up(start=False))
-    c.run_in('n1', 'sysctl', '-qw', 'net.ipv4.neigh.eth0.delay_first_probe_time=3600',
-             'net.ipv4.neigh.eth0.base_reachable_time_ms=3600000')
+    c.run_in(
+        'n1',
+        'sysctl',
+        '-qw',
+        'net.ipv4.neigh.eth0.delay_first_probe_time=3600',
+        'net.ipv4.neigh.eth0.base_reachable_time_ms=3600000',
+    )
     c.start('n1')
     c.wait('n1 to run both groups', lambda: c.group_locations() == {'web': ['n1'], 'db': ['n1']})
     c.ip('g', 'link set eth0 address 02:00:00:00:99:99')
@@ -144,8 +172,9 @@ def test_three_nodes_port_forwards_nothing(use_cluster):
     wait_healthy(c)
 
 
-@pytest.mark.parametrize('make', [Cluster, pytest.param(Pair, marks=pytest.mark.slow)],
-                         ids=['three-nodes', 'pair'])
+@pytest.mark.parametrize(
+    'make', [Cluster, pytest.param(Pair, marks=pytest.mark.slow)], ids=['three-nodes', 'pair']
+)
 def test_full_queue(use_cluster, make):
     """The owner's heartbeats arrive, but every lease grant has expired by the time it is received.
 
@@ -156,13 +185,30 @@ def test_full_queue(use_cluster, make):
     owner = c.wait_stable()
     watch = c.start_watch()
     wait_answered(c, watch, [owner])
-    c.run_in(owner, 'tc', 'qdisc', 'add', 'dev', 'eth0', 'root', 'tbf', 'rate', '1mbit', 'burst',
-             '5k', 'latency', '400ms')
+    c.run_in(
+        owner,
+        'tc',
+        'qdisc',
+        'add',
+        'dev',
+        'eth0',
+        'root',
+        'tbf',
+        'rate',
+        '1mbit',
+        'burst',
+        '5k',
+        'latency',
+        '400ms',
+    )
     flood = c.spawn(owner, ['/usr/bin/python3', '-c', FLOOD], 'flood.log')
     wait_answered(c, watch, [n for n in c.names if n != owner])
     for node in c.names:
-        wait_reason(c, node, f'node {owner} cannot get a lease and is given no groups: its '
-                    'heartbeats take')
+        wait_reason(
+            c,
+            node,
+            f'node {owner} cannot get a lease and is given no groups: its ' 'heartbeats take',
+        )
     new_owner = c.wait_owner([n for n in c.names if n != owner])
     refused = c.cli(new_owner, 'may', 'reboot', check=False)
     check(refused.returncode == 1, f'may reboot: {refused}')

@@ -15,8 +15,12 @@ pytestmark = pytest.mark.netns
 
 
 def start_may_reboot(c, node, *args):
-    return subprocess.Popen([os.path.join(BIN, 'holdfast'), '--socket', c.socket(node), 'may', 'reboot', *args],
-                            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    return subprocess.Popen(
+        [os.path.join(BIN, 'holdfast'), '--socket', c.socket(node), 'may', 'reboot', *args],
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+    )
 
 
 def lock_holders(c, node):
@@ -25,20 +29,31 @@ def lock_holders(c, node):
 
 def test_reboot_lock(use_cluster):
     """All nodes request the lock at once and get it in turn. Then one node does not return."""
-    c = use_cluster(ServiceCluster(lambda c: [group_config('app', [c.service('sapp')])]).up().ready('app'))
+    c = use_cluster(
+        ServiceCluster(lambda c: [group_config('app', [c.service('sapp')])]).up().ready('app')
+    )
     c.wait_agreed()
     c.cli('n2', 'may', 'reboot')
     check(json.loads(c.cli('n2', 'may', 'reboot', 'n1', '--json').stdout)['may'], 'n1 may go')
     requests = {n: start_may_reboot(c, n, '--take', '--wait') for n in c.names}
     remaining = list(c.names)
     while remaining:
-        gone = c.wait('one to go', lambda: next((n for n in remaining if requests[n].poll() is not None), None))
+        gone = c.wait(
+            'one to go',
+            lambda: next((n for n in remaining if requests[n].poll() is not None), None),
+        )
         check(requests[gone].returncode == 0, f'{gone}: {requests[gone].communicate()[0]}')
-        check([n for n in remaining if requests[n].poll() is not None] == [gone], 'two went at the same time')
+        check(
+            [n for n in remaining if requests[n].poll() is not None] == [gone],
+            'two went at the same time',
+        )
         check(gone not in c.running('sapp') and c.running('sapp'), f'{gone} went with its group')
         c.power_off(gone)
         remaining.remove(gone)
-        check(all(requests[n].poll() is None for n in remaining), f'another one went while {gone} was away')
+        check(
+            all(requests[n].poll() is None for n in remaining),
+            f'another one went while {gone} was away',
+        )
         c.boot(gone)
     c.wait('all to be back', lambda: all(not lock_holders(c, n) for n in c.names if c.status(n)))
     c.ready('app')
@@ -54,7 +69,10 @@ def check_failed_stop_denies_reboot(c):
     c.order('sapp', 'stop', at)
     request = start_may_reboot(c, at, '--take')
     output = request.communicate(timeout=120)[0]
-    check(request.returncode == 1 and f'a group of node {at} did not stop' in output, f'{request.returncode}: {output}')
+    check(
+        request.returncode == 1 and f'a group of node {at} did not stop' in output,
+        f'{request.returncode}: {output}',
+    )
     c.repair('sapp', 'stop', at)
     c.wait('nobody to have it', lambda: not lock_holders(c, 'n1'))
     c.ready('app')
@@ -65,7 +83,12 @@ def reboot_by_timer(c, node):
     with open(f'{c.dir}/systemctl', 'w', encoding='ascii') as f:
         f.write(f'#!/bin/sh\necho "$*" >> {c.dir}/rebooted\n')
     os.chmod(f.name, 0o755)
-    env = dict(os.environ, PATH=f'{c.dir}:{BIN}:{os.environ["PATH"]}', HOLDFAST_SOCKET=c.socket(node), REQUIRED=f'{c.dir}/required')
+    env = dict(
+        os.environ,
+        PATH=f'{c.dir}:{BIN}:{os.environ["PATH"]}',
+        HOLDFAST_SOCKET=c.socket(node),
+        REQUIRED=f'{c.dir}/required',
+    )
     program = os.path.join(TOP, 'packaging/holdfast-reboot')
     subprocess.run([program], env=env, check=True, timeout=60)
     check(not lock_holders(c, node) and not os.path.exists(f'{c.dir}/rebooted'), 'nothing was due')

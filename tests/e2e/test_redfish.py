@@ -9,7 +9,13 @@ import pytest
 from lib import check, report
 from power import peers, redfish_emulator
 from test_fence_verification import ClusterWithDmi, wait_verdict, wait_verification
-from test_fencing import wait_fencing_failed, other_node, wait_fencing_ready, check_fenced_takeover, start_served_watch
+from test_fencing import (
+    wait_fencing_failed,
+    other_node,
+    wait_fencing_ready,
+    check_fenced_takeover,
+    start_served_watch,
+)
 from test_joining import SetupMachines
 
 
@@ -66,30 +72,55 @@ class MachinesWithBmcs(SetupMachines):
             self.run_in('c', 'ip', 'addr', 'add', f'10.0.0.20{number}/24', 'dev', 'eth0')
             # Without systemd, setup ends when the files are written.
             shutil.rmtree(f'{self.dir}/n{number}.root/run/systemd')
-        peers.write(f'{ipmi}/lan.conf', peers.LAN.format(
-            address='10.0.0.202', port=623, more='', guid=peers.GUID, here=peers.HERE, dir=ipmi))
+        peers.write(
+            f'{ipmi}/lan.conf',
+            peers.LAN.format(
+                address='10.0.0.202', port=623, more='', guid=peers.GUID, here=peers.HERE, dir=ipmi
+            ),
+        )
         peers.write(f'{ipmi}/bmc.emu', peers.EMU)
-        self.spawn('c', ['ipmi_sim', '-n', '-c', f'{ipmi}/lan.conf', '-f', f'{ipmi}/bmc.emu',
-                         '-s', ipmi], 'ipmi.log')
+        self.spawn(
+            'c',
+            ['ipmi_sim', '-n', '-c', f'{ipmi}/lan.conf', '-f', f'{ipmi}/bmc.emu', '-s', ipmi],
+            'ipmi.log',
+        )
         self.certificate = redfish_emulator.Certificate(redfish)
-        self.spawn('c', [sys.executable, redfish_emulator.__file__, '10.0.0.201', redfish,
-                         peers.GUID, 'n1'], 'redfish.log')
-        self.wait('the BMCs', lambda: os.path.exists(f'{redfish}/listening') and
-                  self.run_in('c', 'ss', '-Hlun', 'sport = 623').stdout)
+        self.spawn(
+            'c',
+            [sys.executable, redfish_emulator.__file__, '10.0.0.201', redfish, peers.GUID, 'n1'],
+            'redfish.log',
+        )
+        self.wait(
+            'the BMCs',
+            lambda: os.path.exists(f'{redfish}/listening')
+            and self.run_in('c', 'ss', '-Hlun', 'sport = 623').stdout,
+        )
 
     def set_up(self, *options, answer=None):
         """Runs setup and join. Returns the exit status and output of setup."""
+
         def bmc(address):
             return '--bmc', address, '--bmc-user', 'admin', '--bmc-password', self.secret
 
         keyboard, terminal = os.openpty()
         os.write(keyboard, f'{answer}\n'.encode())
-        setup = self.begin('n1', 'setup', '--cluster', 'c', '--ip', 'none', *bmc('10.0.0.201'),
-                           *options, *([] if answer else ['--yes']), stdin=os.ttyname(terminal))
+        setup = self.begin(
+            'n1',
+            'setup',
+            '--cluster',
+            'c',
+            '--ip',
+            'none',
+            *bmc('10.0.0.201'),
+            *options,
+            *([] if answer else ['--yes']),
+            stdin=os.ttyname(terminal),
+        )
         address, code = self.command()
         peers.write(f'{self.dir}/code', code)
-        join = self.begin('n2', 'join', address, '--yes', *bmc('10.0.0.202'),
-                          stdin=f'{self.dir}/code')
+        join = self.begin(
+            'n2', 'join', address, '--yes', *bmc('10.0.0.202'), stdin=f'{self.dir}/code'
+        )
         self.wait('setup to end', lambda: None not in (setup.poll(), join.poll()), 150)
         os.close(keyboard)
         os.close(terminal)
@@ -114,10 +145,12 @@ def test_setup_detects_redfish_and_ipmi(use_cluster):
 
     peers.write(f'{c.bmcs[1]}/power', '1\n')
     code, output = c.set_up(answer='y')
-    check(code == 0 and 'n1: answers (Redfish)' in output and 'n2: answers (IPMI)' in output,
-          output)
+    check(
+        code == 0 and 'n1: answers (Redfish)' in output and 'n2: answers (IPMI)' in output, output
+    )
     with open(f'{c.dir}/n2.root/etc/holdfast/holdfast.conf', encoding='utf-8') as f:
         first, _, second = f.read().partition('name = "bmc2"')
-    check('"fence_holdfast_redfish"' in first and f'ssl_pin = "{c.certificate.pin}"' in first,
-          first)
+    check(
+        '"fence_holdfast_redfish"' in first and f'ssl_pin = "{c.certificate.pin}"' in first, first
+    )
     check('"fence_holdfast_ipmi"' in second and 'ssl_pin' not in second, second)

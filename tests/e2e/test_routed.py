@@ -18,14 +18,24 @@ HOLDFAST_PROTO = 'proto 72'
 
 def installed_routes(c, node):
     """Returns the routes and rules that Holdfast has installed on the node."""
-    seen = [sh('ip', '-n', c.ns(node), *what).stdout for what in (
-        ('-4', 'route', 'show', 'table', 'all'), ('-6', 'route', 'show', 'table', 'all'), ('rule',), ('-6', 'rule'))]
+    seen = [
+        sh('ip', '-n', c.ns(node), *what).stdout
+        for what in (
+            ('-4', 'route', 'show', 'table', 'all'),
+            ('-6', 'route', 'show', 'table', 'all'),
+            ('rule',),
+            ('-6', 'rule'),
+        )
+    ]
     return [line.strip() for line in ''.join(seen).splitlines() if HOLDFAST_PROTO in line]
 
 
 def has_all_routes(c, node, gateway=GATEWAY):
     lines = installed_routes(c, node)
-    return len(lines) == 5 and f'10.91.0.0/16 via {gateway} dev eth0 {HOLDFAST_PROTO} src {VIP}' in lines
+    return (
+        len(lines) == 5
+        and f'10.91.0.0/16 via {gateway} dev eth0 {HOLDFAST_PROTO} src {VIP}' in lines
+    )
 
 
 def test_routes_follow_floating_ip(use_cluster):
@@ -40,7 +50,10 @@ def test_routes_follow_floating_ip(use_cluster):
     use_cluster(c.up())
     owner, w = wait_datapath_ready(c)
     standby = other_node(c, owner)
-    check(has_all_routes(c, owner) and not installed_routes(c, standby), f'{owner} has {installed_routes(c, owner)}, {standby} {installed_routes(c, standby)}')
+    check(
+        has_all_routes(c, owner) and not installed_routes(c, standby),
+        f'{owner} has {installed_routes(c, owner)}, {standby} {installed_routes(c, standby)}',
+    )
 
     sh('ip', '-n', c.ns(owner), 'addr', 'del', f'{VIP}/24', 'dev', 'eth0')
     sh('ip', '-n', c.ns(owner), 'addr', 'del', f'{VIP6}/64', 'dev', 'eth0')
@@ -51,11 +64,19 @@ def test_routes_follow_floating_ip(use_cluster):
 
     sh('ip', '-n', c.ns(owner), 'route', 'add', 'unreachable', GATEWAY, 'scope', 'link')
     sh('ip', '-n', c.ns(owner), 'route', 'del', '10.91.0.0/16')
-    c.wait('all nodes to say that it is missing', lambda: all(
-        f'group web lacks a route to some clients on {owner}: route ' in c.cli(n, 'status', check=False).stdout
-        for n in c.names))
+    c.wait(
+        'all nodes to say that it is missing',
+        lambda: all(
+            f'group web lacks a route to some clients on {owner}: route '
+            in c.cli(n, 'status', check=False).stdout
+            for n in c.names
+        ),
+    )
     sh('ip', '-n', c.ns(owner), 'route', 'del', 'unreachable', GATEWAY)
-    c.wait('it to be back', lambda: has_all_routes(c, owner) and not c.group(standby, 'web')['obstacles'])
+    c.wait(
+        'it to be back',
+        lambda: has_all_routes(c, owner) and not c.group(standby, 'web')['obstacles'],
+    )
 
     since = w.now()
     new = GATEWAY.replace('254', '253')
@@ -63,16 +84,23 @@ def test_routes_follow_floating_ip(use_cluster):
     c.wait('the other gateway', lambda: has_all_routes(c, owner, new))
     c.wait_config_applied(1)
 
-    with subprocess.Popen(['ip', '-n', c.ns(owner), 'monitor', 'route', 'rule'], stdout=subprocess.PIPE, text=True) as monitor:
+    with subprocess.Popen(
+        ['ip', '-n', c.ns(owner), 'monitor', 'route', 'rule'], stdout=subprocess.PIPE, text=True
+    ) as monitor:
         kill_and_start(c, owner)
         c.wait_stable()
         monitor.send_signal(signal.SIGTERM)
-        gone = [line for line in monitor.stdout if HOLDFAST_PROTO in line and line.startswith('Deleted')]
+        gone = [
+            line for line in monitor.stdout if HOLDFAST_PROTO in line and line.startswith('Deleted')
+        ]
     check(not gone and has_all_routes(c, owner, new), f'removed by the next agent: {gone}')
     longest_gap = check_no_request_lost(c, w, since)
 
     c.cli(owner, 'group', 'move', 'web', standby, '--wait')
     c.wait('the routes on the new owner', lambda: has_all_routes(c, standby, new))
-    check(has_all_routes(c, standby, new) and not installed_routes(c, owner), f'{owner} has {installed_routes(c, owner)}, {standby} {installed_routes(c, standby)}')
+    check(
+        has_all_routes(c, standby, new) and not installed_routes(c, owner),
+        f'{owner} has {installed_routes(c, owner)}, {standby} {installed_routes(c, standby)}',
+    )
     check_single_owner(w, since, w.now())
     report(f'moved with their address; longest silence before that {longest_gap:.0f} ms')

@@ -6,8 +6,22 @@ import time
 
 import pytest
 
-from lib import (BIN, SETTLE_TIME, VIP, VIP6, Cluster, check, check_lost_requests, trigger_failover, check_single_owner,
-                 other_node, realtime_priority, report, sh, node_state)
+from lib import (
+    BIN,
+    SETTLE_TIME,
+    VIP,
+    VIP6,
+    Cluster,
+    check,
+    check_lost_requests,
+    trigger_failover,
+    check_single_owner,
+    other_node,
+    realtime_priority,
+    report,
+    sh,
+    node_state,
+)
 
 pytestmark = pytest.mark.netns
 
@@ -62,7 +76,10 @@ def test_kill_agent(use_cluster):
     c.wait_stable()
     end = c.watch.now()
     c.wait('one owner', lambda: len(c.address_owners()) == 1)
-    report(f'outage {outage:.0f} ms; both answered {both + c.watch.overlap_ms(restarted, end):.0f} ms (accepted risk)')
+    report(
+        f'outage {outage:.0f} ms; both answered {both + c.watch.overlap_ms(restarted, end):.0f} '
+        'ms (accepted risk)'
+    )
 
 
 @pytest.mark.serial
@@ -89,7 +106,9 @@ def test_planned_move(cluster):
 def test_partition(use_cluster):
     """The owner is in the minority partition."""
     c = use_cluster(Cluster(nodes=5).up())
-    owner, new_owner, outage, since = trigger_failover(c, lambda o: (c.block(o), c.block(other_node(c, o))))
+    owner, new_owner, outage, since = trigger_failover(
+        c, lambda o: (c.block(o), c.block(other_node(c, o)))
+    )
     c.wait('the minority to let go', lambda: c.address_owners() == [new_owner])
     for n in c.names:
         c.block(n, False)
@@ -108,7 +127,10 @@ def test_minority_stops_its_groups(cluster):
     c.wait('the lone node to let go', lambda: not c.address_owners())
     c.wait('it to lose quorum', lambda: not c.status(owner)['quorate'])
     s = c.status(owner)
-    check(not s['quorate'] and s['verdict']['level'] in ('unprotected', 'down'), f"verdict {s['verdict']}")
+    check(
+        not s['quorate'] and s['verdict']['level'] in ('unprotected', 'down'),
+        f"verdict {s['verdict']}",
+    )
     check(c.cli(owner, 'status', check=False).returncode in (2, 3), 'exit code of status')
     back = other_node(c, owner)
     start = w.now()
@@ -167,8 +189,15 @@ def test_flapping_link(cluster):
         c.block(bad)
         c.wait('it to be out', lambda: bad not in c.status(owner)['view']['members'])
         c.block(bad, False)
-        return c.wait('it to be back or in quarantine', lambda: bad in c.status(owner)['view']['members'] or
-                      node_state(c, owner, bad) == 'quarantined') and node_state(c, owner, bad) == 'quarantined'
+        return (
+            c.wait(
+                'it to be back or in quarantine',
+                lambda: bad in c.status(owner)['view']['members']
+                or node_state(c, owner, bad) == 'quarantined',
+            )
+            and node_state(c, owner, bad) == 'quarantined'
+        )
+
     flaps = 0
     while not quarantined():
         flaps += 1
@@ -177,7 +206,10 @@ def test_flapping_link(cluster):
     c.cli(owner, 'server', 'start', bad, '--wait')
     c.wait_stable()
     check_single_owner(w, since, w.now())
-    report(f'quarantined after {flaps + 1} departures, released by command, silence {w.outage_ms(since, w.now()):.0f} ms')
+    report(
+        f'quarantined after {flaps + 1} departures, released by command, silence '
+        f'{w.outage_ms(since, w.now()):.0f} ms'
+    )
 
 
 @pytest.mark.root
@@ -192,14 +224,28 @@ def test_one_of_two_links(use_cluster):
     epoch = c.status(owner)['view']['epoch']
     c.cut(owner, 1)
     watcher = other_node(c, owner)
-    c.wait('the link to be shown down', lambda: any(
-        k['status'] == 'Error' for s in c.status(watcher)['servers'] if s['name'] == owner for k in s['links']))
+    c.wait(
+        'the link to be shown down',
+        lambda: any(
+            k['status'] == 'Error'
+            for s in c.status(watcher)['servers']
+            if s['name'] == owner
+            for k in s['links']
+        ),
+    )
     time.sleep(SETTLE_TIME)
     check(c.status(owner)['view']['epoch'] == epoch, 'the view changed')
     check(c.address_owners() == [owner], 'the group moved')
     c.mend(owner, 1)
-    c.wait('the link to be shown up', lambda: all(
-        k['status'] == 'Normal' for s in c.status(watcher)['servers'] if s['name'] == owner for k in s['links']))
+    c.wait(
+        'the link to be shown up',
+        lambda: all(
+            k['status'] == 'Normal'
+            for s in c.status(watcher)['servers']
+            if s['name'] == owner
+            for k in s['links']
+        ),
+    )
     check_single_owner(w, since, w.now())
     report(f'no failover, longest silence {w.outage_ms(since, w.now()):.0f} ms')
 
@@ -252,7 +298,9 @@ def test_stop_survives_full_power_loss(cluster):
 def test_graceful_shutdown(use_cluster):
     """SIGTERM moves the group before the daemon exits, without waiting for the lease to expire."""
     c = use_cluster(Cluster(detection='2s').up())
-    owner, new_owner, outage, since = trigger_failover(c, lambda o: c.signal(o, signal.SIGTERM, tree=False))
+    owner, new_owner, outage, since = trigger_failover(
+        c, lambda o: c.signal(o, signal.SIGTERM, tree=False)
+    )
     c.wait('the agent to exit', lambda: c.agents[owner].poll() is not None)
     check(c.agents[owner].returncode == 0, f'exit {c.agents[owner].returncode}')
     check(not c.events(new_owner, 'node-silent'), 'a leaver was taken for dead')
@@ -275,8 +323,12 @@ def test_basic_commands(cluster):
     c.wait('it to be offline', lambda: node_state(c, owner, target) == 'left')
     c.cli(owner, 'server', 'start', target, '--wait')
     c.wait_stable()
-    for args, code in ((('group', 'move', 'nothing'), 1), (('group', 'start', 'web', 'n9'), 1),
-                       (('server', 'stop', 'n9', '--yes'), 1), (('group', 'frob', 'web'), 64)):
+    for args, code in (
+        (('group', 'move', 'nothing'), 1),
+        (('group', 'start', 'web', 'n9'), 1),
+        (('server', 'stop', 'n9', '--yes'), 1),
+        (('group', 'frob', 'web'), 64),
+    ):
         r = c.cli(owner, *args, check=False)
         check(r.returncode == code and r.stderr.strip(), f'{args}: exit {r.returncode}: {r.stderr}')
     check_single_owner(w, since, w.now())
@@ -293,17 +345,24 @@ def test_exec_group(use_cluster):
     c.groups = groups.format(vip=VIP, vip6=VIP6, d=c.dir)
     app = f'{c.dir}/app'
     with open(app, 'w', encoding='ascii') as f:
-        f.write(f'#!/bin/sh\necho "$1 $CLP_EVENT $CLP_SERVER $CLP_GROUPNAME $CLP_RESNAME" >>{c.dir}/app.log\n'
-                f'ip -4 -o addr show | grep -q "{VIP}/" || exit 3\n')
+        f.write(
+            '#!/bin/sh\necho "$1 $CLP_EVENT $CLP_SERVER $CLP_GROUPNAME $CLP_RESNAME" '
+            f'>>{c.dir}/app.log\n'
+            f'ip -4 -o addr show | grep -q "{VIP}/" || exit 3\n'
+        )
     os.chmod(app, 0o755)
     use_cluster(c.up())
     c.wait_group('n1', 'web')  # the program starts after the address
     owner, new_owner, outage, since = trigger_failover(c, c.power_off)
-    c.wait('both addresses on the heir', lambda: VIP6 in sh('ip', '-n', c.ns(new_owner), '-6', '-o', 'addr').stdout)
+    c.wait(
+        'both addresses on the heir',
+        lambda: VIP6 in sh('ip', '-n', c.ns(new_owner), '-6', '-o', 'addr').stdout,
+    )
 
     def log():
         with open(f'{c.dir}/app.log', encoding='ascii') as f:
             return f.read().splitlines()
+
     c.wait('the program on the heir', lambda: len(log()) > 1)
     check(log() == ['start START HOME web app', 'start FAILOVER OTHER web app'], f'{log()}')
     check(c.run_in('c', 'ping', '-6', '-c', '1', '-W', '5', VIP6).returncode == 0, 'IPv6')
@@ -323,8 +382,11 @@ def test_failing_exec(use_cluster):
     c.groups = groups.format(vip=VIP, d=c.dir)
     # The start fails on n1, hangs on n2, and succeeds on n3.
     with open(f'{c.dir}/app', 'w', encoding='ascii') as f:
-        f.write('#!/bin/sh\n[ "$1" = stop ] && exit 0\nip -4 -o addr show | grep -q "10.90.0.1/" && exit 7\n'
-                'ip -4 -o addr show | grep -q "10.90.0.2/" && sleep 1000\nexit 0\n')
+        f.write(
+            '#!/bin/sh\n[ "$1" = stop ] && exit 0\nip -4 -o addr show | grep -q "10.90.0.1/" && '
+            'exit 7\n'
+            'ip -4 -o addr show | grep -q "10.90.0.2/" && sleep 1000\nexit 0\n'
+        )
     os.chmod(f'{c.dir}/app', 0o755)
     use_cluster(c.up())
     check(c.wait_owner(['n3']), 'the third node takes it')
@@ -352,10 +414,16 @@ def test_duplicate_address(use_cluster):
     sh('ip', '-n', c.ns('c'), 'addr', 'add', f'{VIP}/24', 'dev', 'eth0')
     for n in c.names:
         c.start(n)
-    c.wait('the group to fail', lambda: any(g['status'] == 'Error' for g in (c.status('n1') or {}).get('groups', [])))
+    c.wait(
+        'the group to fail',
+        lambda: any(g['status'] == 'Error' for g in (c.status('n1') or {}).get('groups', [])),
+    )
     check(not c.address_owners(), 'the address must not be taken')
     failures = c.events('n1', 'resource-start-failed')
-    check(any(VIP in e['message'] for e in failures), f'no clear reason: {[e["message"] for e in failures]}')
+    check(
+        any(VIP in e['message'] for e in failures),
+        f'no clear reason: {[e["message"] for e in failures]}',
+    )
     time.sleep(2)  # give the nodes time to probe the address again
     sh('ip', '-n', c.ns('c'), 'addr', 'del', f'{VIP}/24', 'dev', 'eth0')
     with realtime_priority():
@@ -373,13 +441,21 @@ def test_config_mismatch(use_cluster):
     for n in c.names:
         c.start(n)
     c.wait_stable()
-    c.wait('the difference to be shown', lambda: any(s['config_differs'] for s in c.status('n1')['servers']))
+    c.wait(
+        'the difference to be shown',
+        lambda: any(s['config_differs'] for s in c.status('n1')['servers']),
+    )
     check('n3' in c.cli('n1', 'status', check=False).stdout, 'status')
     c.signal('n2', signal.SIGTERM, tree=False)
     c.agents['n2'].wait()
-    c.write_config('n2', c.config_text('n2').replace('name = "n1"', 'name = "nx"').replace('"n1"', '"nx"'))
+    c.write_config(
+        'n2', c.config_text('n2').replace('name = "n1"', 'name = "nx"').replace('"n1"', '"nx"')
+    )
     c.start('n2')
-    c.wait('a node with another node list to be kept out', lambda: node_state(c, 'n1', 'n2') == 'mismatch')
+    c.wait(
+        'a node with another node list to be kept out',
+        lambda: node_state(c, 'n1', 'n2') == 'mismatch',
+    )
     c.wait_members('n1', ['n1', 'n3'])
 
 
@@ -394,7 +470,10 @@ def test_wrong_key(use_cluster):
         c.start(n)
     c.wait_owner(['n1', 'n2'])
     c.wait_members('n1', ['n1', 'n2'])
-    c.wait('the refusals to be counted', lambda: sum(c.status('n1')['counters']['refused'].values()) > 10)
+    c.wait(
+        'the refusals to be counted',
+        lambda: sum(c.status('n1')['counters']['refused'].values()) > 10,
+    )
     os.chmod(f'{c.dir}/key', 0o644)
     c.signal('n2', signal.SIGTERM, tree=False)
     c.agents['n2'].wait()
@@ -438,18 +517,31 @@ def test_wall_clock_step_has_no_effect(use_cluster):
     for seconds in (86400, -86400):
         with open(step, 'w', encoding='ascii') as f:
             f.write(str(seconds))
-        c.wait('the agent to see the step',
-               lambda s=seconds: abs(c.status(owner)['now_wall_us'] - before - s * 1000000) < 3600 * 1000000)
+        c.wait(
+            'the agent to see the step',
+            lambda s=seconds: abs(c.status(owner)['now_wall_us'] - before - s * 1000000)
+            < 3600 * 1000000,
+        )
         time.sleep(SETTLE_TIME)
-    check(c.status(owner)['view']['epoch'] == epoch and c.address_owners() == [owner], 'something happened')
+    check(
+        c.status(owner)['view']['epoch'] == epoch and c.address_owners() == [owner],
+        'something happened',
+    )
     check_single_owner(w, since, w.now())
-    report(f'a day forth and two back: nothing happened, longest silence {w.outage_ms(since, w.now()):.0f} ms')
+    report(
+        'a day forth and two back: nothing happened, longest silence '
+        f'{w.outage_ms(since, w.now()):.0f} ms'
+    )
 
 
 def test_second_daemon_is_rejected(cluster):
     c = cluster
     owner = c.wait_stable()
-    second = c.spawn(owner, [f'{BIN}/holdfastd', '--config', f'{c.dir}/{owner}/conf', '--node', owner], 'second.log')
+    second = c.spawn(
+        owner,
+        [f'{BIN}/holdfastd', '--config', f'{c.dir}/{owner}/conf', '--node', owner],
+        'second.log',
+    )
     code = second.wait(timeout=60)
     text = open(f'{c.dir}/second.log', encoding='utf-8').read()
     check(code == 75 and str(c.agents[owner].pid) in text, f'exit {code}: {text}')
@@ -464,11 +556,13 @@ def test_damaged_files(cluster):
     path = f'{c.dir}/n3/state/state'
     good = open(path, 'rb').read()
     with open(path, 'wb') as f:
-        f.write(bytes(b ^ 0x5a for b in good))
+        f.write(bytes(b ^ 0x5A for b in good))
     c.start('n3')
     code = c.agents['n3'].wait(timeout=60)
     text = open(f'{c.dir}/n3.log', encoding='utf-8').read()
-    check(code == 65 and os.path.dirname(path) in text and 'damaged' in text, f'exit {code}: {text}')
+    check(
+        code == 65 and os.path.dirname(path) in text and 'damaged' in text, f'exit {code}: {text}'
+    )
     check(open(path, 'rb').read() != good, 'it must not be reset silently')
     with open(path, 'wb') as f:
         f.write(good)
@@ -489,13 +583,18 @@ def test_survivors_keep_events(cluster):
     """The surviving nodes keep the events of the dead node."""
     c = cluster
     owner = c.wait_stable()
-    c.wait('its events to be copied', lambda: any(
-        e['origin'] == owner for e in c.events(other_node(c, owner), 'group-online')))
+    c.wait(
+        'its events to be copied',
+        lambda: any(e['origin'] == owner for e in c.events(other_node(c, owner), 'group-online')),
+    )
     c.power_off(owner)
     new_owner = c.wait_owner([n for n in c.names if n != owner])
     c.wait('the story', lambda: c.cli(new_owner, 'explain', 'web').stdout)
     events = [e for e in c.events(new_owner) if e['origin'] == owner]
-    report(f'{len(events)} events of the dead node; explain has {len(c.cli(new_owner, "explain", "web").stdout.splitlines())} lines')
+    report(
+        f'{len(events)} events of the dead node; explain has '
+        f'{len(c.cli(new_owner, "explain", "web").stdout.splitlines())} lines'
+    )
 
 
 @pytest.mark.root
@@ -504,7 +603,11 @@ def test_survivors_keep_events(cluster):
 def test_thirty_two_nodes(use_cluster):
     c = Cluster(nodes=32, detection='3s', extra='startup_wait = "60s";')
     use_cluster(c.up())
-    c.wait('32 members', lambda: (c.status('n1') or {}).get('view') and len(c.status('n1')['view']['members']) == 32, 180)
+    c.wait(
+        '32 members',
+        lambda: (c.status('n1') or {}).get('view') and len(c.status('n1')['view']['members']) == 32,
+        180,
+    )
     c.wait_owner()
     owner, _, outage, since = trigger_failover(c, c.power_off)
     memory = max(c.memory_kb(n) for n in c.names if n != owner)

@@ -22,8 +22,10 @@ def make_three_node_cluster():
     entries = []
     for i, nodes in enumerate(('"n1", "n2", "n3"', '"n2", "n3", "n1"', '"n3", "n1"', '"n1", "n2"')):
         address = VIP.rpartition('.')[0] + f'.{200 + i}'
-        entries.append(f'{{ name = "g{i}"; nodes = [ {nodes} ]; failover_limit = 0; '
-                    f'resources = ( {{ type = "fip"; name = "ip{i}"; address = "{address}/24"; }} ); }}')
+        entries.append(
+            f'{{ name = "g{i}"; nodes = [ {nodes} ]; failover_limit = 0; '
+            f'resources = ( {{ type = "fip"; name = "ip{i}"; address = "{address}/24"; }} ); }}'
+        )
     c.groups = f'( {", ".join(entries)} )'
     return c
 
@@ -46,8 +48,10 @@ def choose_command(chance, c, status):
     away = [s['name'] for s in status['servers'] if s['status'] == 'Offline']
     group, node = chance.choice(status['groups'])['name'], chance.choice(up)
     commands = [('move', f'{group}@{node}', ['group', 'move', group, node])] * 4 + [
-        ('stop', group, ['group', 'stop', group]), ('start', group, ['group', 'start', group]),
-        ('start', f'{group}@{node}', ['group', 'start', group, node])]
+        ('stop', group, ['group', 'stop', group]),
+        ('start', group, ['group', 'start', group]),
+        ('start', f'{group}@{node}', ['group', 'start', group, node]),
+    ]
     if len(up) == len(c.names):
         commands += [('leave', node, ['server', 'stop', node, '--yes'])] * 2
     if away:  # Starting a node is not simulated. It only leads to another state.
@@ -69,8 +73,12 @@ def check_random_commands(c, orders, seed):
             prediction_count += 1
         done = c.cli(member, *command, '--wait', check=False)
         actual = c.wait('all to be at rest', lambda: stable_placement(c, 'n1'))
-        check(predicted is None or predicted == actual, f'order {i} of SEED={seed}, {" ".join(command)}: foretold {predicted}, but {actual} came '
-              f'(exit {done.returncode}: {done.stderr.strip()})')
+        check(
+            predicted is None or predicted == actual,
+            f'order {i} of SEED={seed}, {" ".join(command)}: foretold {predicted}, but {actual} '
+            'came '
+            f'(exit {done.returncode}: {done.stderr.strip()})',
+        )
     return prediction_count
 
 
@@ -91,4 +99,6 @@ def test_predictions_match_commands():
     arbiter.
     """
     seed = int(os.environ.get('SEED') or 1)
-    report(f'{check_both_clusters(int(os.environ.get("ORDERS") or 2 * DEFAULT_COMMAND_COUNT) // 2, seed)} orders did what was foretold')
+    report(
+        f'{check_both_clusters(int(os.environ.get("ORDERS") or 2 * DEFAULT_COMMAND_COUNT) // 2, seed)} orders did what was foretold'
+    )

@@ -45,10 +45,12 @@ class Site(Cluster):
         urls = ', '.join(f'"{scheme}://10.{net}.0.241:2379"' for net in NETS.values())
         hosts = f'"{stem}1", "{stem}2"'
         super().__init__(
-            nodes=2, extra=f'arbiter = "10.{self.NET}.0.254"; stall_timeout = "1s";',
+            nodes=2,
+            extra=f'arbiter = "10.{self.NET}.0.254"; stall_timeout = "1s";',
             more=f'''site = {{ address = "10.{self.NET}.0.1"; etcd = [ {urls} ]; {'' if 'lease = ' in more else 'lease = "3s"; '}{more} }};''',
             groups=f'''( {{ name = "web"; site = "active"; nodes = [ {hosts} ];
-  resources = ( {{ type = "fip"; name = "ip"; address = "{self.vip}/24"; check = "100ms"; }} ); }} )''')
+  resources = ( {{ type = "fip"; name = "ip"; address = "{self.vip}/24"; check = "100ms"; }} ); }} )''',
+        )
 
     def has_vip(self):
         for n in self.names:
@@ -70,7 +72,9 @@ class SitesWithEtcd:
         self.certificates = tempfile.mkdtemp(prefix='hf-', dir='/tmp')
         if scheme == 'https':
             more += f' etcd_ca_file = "{self.certificates}/known-ca.pem";'
-        self.here, self.there = (self.SITE(*name, more, scheme) for name in (('here', 'n'), ('there', 'm')))
+        self.here, self.there = (
+            self.SITE(*name, more, scheme) for name in (('here', 'n'), ('there', 'm'))
+        )
         self.etcd = {}
         self.dir = self.here.dir
         self.both = 0
@@ -92,9 +96,14 @@ class SitesWithEtcd:
                 c.wait_members(n, c.names)
         key = self.here.cli('n1', 'site', 'pair').stdout.strip()
         self.there.cli('m1', 'site', 'pair', self.there.key(key))
-        self.here.wait('the sites to be connected', lambda: all(
-            json.loads(c.cli(c.names[0], 'site', 'list', '--json').stdout)['sites'][0]['state'] == 'connected'
-            for c in (self.here, self.there)))
+        self.here.wait(
+            'the sites to be connected',
+            lambda: all(
+                json.loads(c.cli(c.names[0], 'site', 'list', '--json').stdout)['sites'][0]['state']
+                == 'connected'
+                for c in (self.here, self.there)
+            ),
+        )
         self.watcher = threading.Thread(target=self.watch, daemon=True)
         self.watcher.start()
         return self
@@ -128,15 +137,44 @@ class SitesWithEtcd:
         location.
         """
         sh('ip', 'netns', 'add', self.ns('hub'))
-        sh('ip', '-n', self.ns('hub'), 'link', 'add', 'br0', 'type', 'bridge', 'stp_state', '0', 'mcast_snooping', '0')
+        sh(
+            'ip',
+            '-n',
+            self.ns('hub'),
+            'link',
+            'add',
+            'br0',
+            'type',
+            'bridge',
+            'stp_state',
+            '0',
+            'mcast_snooping',
+            '0',
+        )
         sh('ip', '-n', self.ns('hub'), 'link', 'set', 'br0', 'up')
         for name, c in (('here', self.here), ('there', self.there)):
             self.plug(name, c.ns('sw'), 'wan')
         for name in NETS:
             sh('ip', 'netns', 'add', self.ns(name))
             sh('ip', '-n', self.ns(name), 'link', 'set', 'lo', 'up')
-            switch = {'here': self.here.ns('sw'), 'there': self.there.ns('sw')}.get(name, self.ns('hub'))
-            sh('ip', '-n', switch, 'link', 'add', 'etcd', 'type', 'veth', 'peer', 'name', 'eth0', 'netns', self.ns(name))
+            switch = {'here': self.here.ns('sw'), 'there': self.there.ns('sw')}.get(
+                name, self.ns('hub')
+            )
+            sh(
+                'ip',
+                '-n',
+                switch,
+                'link',
+                'add',
+                'etcd',
+                'type',
+                'veth',
+                'peer',
+                'name',
+                'eth0',
+                'netns',
+                self.ns(name),
+            )
             sh('ip', '-n', switch, 'link', 'set', 'etcd', 'master', 'br0', 'up')
             sh('ip', '-n', self.ns(name), 'link', 'set', 'eth0', 'up')
             sh('ip', '-n', self.ns(name), 'addr', 'add', f'10.{NETS[name]}.0.241/24', 'dev', 'eth0')
@@ -146,7 +184,21 @@ class SitesWithEtcd:
                 self.routes(c.ns(n), c.NET)
 
     def plug(self, name, switch, port):
-        sh('ip', '-n', self.ns('hub'), 'link', 'add', name, 'type', 'veth', 'peer', 'name', port, 'netns', switch)
+        sh(
+            'ip',
+            '-n',
+            self.ns('hub'),
+            'link',
+            'add',
+            name,
+            'type',
+            'veth',
+            'peer',
+            'name',
+            port,
+            'netns',
+            switch,
+        )
         sh('ip', '-n', self.ns('hub'), 'link', 'set', name, 'master', 'br0', 'up')
         sh('ip', '-n', switch, 'link', 'set', port, 'master', 'br0', 'up')
 
@@ -170,11 +222,37 @@ class SitesWithEtcd:
         names = ','.join(f'IP:10.{net}.0.241' for net in NETS.values())
         with open(f'{at}.ext', 'w', encoding='ascii') as f:
             f.write(f'subjectAltName={names}\n')
-        new = ['openssl', 'req', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes', '-subj', f'/CN={authority}']
+        new = [
+            'openssl',
+            'req',
+            '-newkey',
+            'ec',
+            '-pkeyopt',
+            'ec_paramgen_curve:prime256v1',
+            '-nodes',
+            '-subj',
+            f'/CN={authority}',
+        ]
         sh(*new, '-x509', '-days', '2', '-keyout', f'{at}-ca.key', '-out', f'{at}-ca.pem')
         sh(*new, '-keyout', f'{at}.key', '-out', f'{at}.csr')
-        sh('openssl', 'x509', '-req', '-in', f'{at}.csr', '-CA', f'{at}-ca.pem', '-CAkey', f'{at}-ca.key', '-CAcreateserial',
-           '-days', '2', '-extfile', f'{at}.ext', '-out', f'{at}.pem')
+        sh(
+            'openssl',
+            'x509',
+            '-req',
+            '-in',
+            f'{at}.csr',
+            '-CA',
+            f'{at}-ca.pem',
+            '-CAkey',
+            f'{at}-ca.key',
+            '-CAcreateserial',
+            '-days',
+            '2',
+            '-extfile',
+            f'{at}.ext',
+            '-out',
+            f'{at}.pem',
+        )
 
     def restart_etcd(self):
         for p in self.etcd.values():
@@ -184,21 +262,64 @@ class SitesWithEtcd:
             self.start_etcd(name)
 
     def call_etcd(self, path, **what):
-        done = sh('ip', 'netns', 'exec', self.ns('third'), 'curl', '-s', '-f', '-m', '5', f'{self.scheme}://10.{NETS["third"]}.0.241:2379/v3/{path}',
-                  '--cacert', f'{self.certificates}/known-ca.pem', '-d', json.dumps(what))
+        done = sh(
+            'ip',
+            'netns',
+            'exec',
+            self.ns('third'),
+            'curl',
+            '-s',
+            '-f',
+            '-m',
+            '5',
+            f'{self.scheme}://10.{NETS["third"]}.0.241:2379/v3/{path}',
+            '--cacert',
+            f'{self.certificates}/known-ca.pem',
+            '-d',
+            json.dumps(what),
+        )
         return json.loads(done.stdout)
 
     def start_etcd(self, name):
         ip = f'10.{NETS[name]}.0.241'
         at = f'{self.certificates}/{self.authority}'
-        tls = ['--cert-file', f'{at}.pem', '--key-file', f'{at}.key'] if self.scheme == 'https' else []
+        tls = (
+            ['--cert-file', f'{at}.pem', '--key-file', f'{at}.key']
+            if self.scheme == 'https'
+            else []
+        )
         members = ','.join(f'{n}=http://10.{net}.0.241:2380' for n, net in NETS.items())
-        args = ['ip', 'netns', 'exec', self.ns(name), find_test_tool('etcd'), '--name', name, '--data-dir', f'{self.dir}/etcd-{name}',
-                *tls, '--listen-client-urls', f'{self.scheme}://{ip}:2379', '--advertise-client-urls', f'{self.scheme}://{ip}:2379',
-                '--listen-peer-urls', f'http://{ip}:2380', '--initial-advertise-peer-urls', f'http://{ip}:2380',
-                '--initial-cluster', members, '--heartbeat-interval', '100', '--election-timeout', '1000', '--pre-vote']
+        args = [
+            'ip',
+            'netns',
+            'exec',
+            self.ns(name),
+            find_test_tool('etcd'),
+            '--name',
+            name,
+            '--data-dir',
+            f'{self.dir}/etcd-{name}',
+            *tls,
+            '--listen-client-urls',
+            f'{self.scheme}://{ip}:2379',
+            '--advertise-client-urls',
+            f'{self.scheme}://{ip}:2379',
+            '--listen-peer-urls',
+            f'http://{ip}:2380',
+            '--initial-advertise-peer-urls',
+            f'http://{ip}:2380',
+            '--initial-cluster',
+            members,
+            '--heartbeat-interval',
+            '100',
+            '--election-timeout',
+            '1000',
+            '--pre-vote',
+        ]
         with open(f'{self.dir}/etcd-{name}.log', 'ab') as out:
-            self.etcd[name] = subprocess.Popen(args, stdout=out, stderr=out, stdin=subprocess.DEVNULL, start_new_session=True)
+            self.etcd[name] = subprocess.Popen(
+                args, stdout=out, stderr=out, stdin=subprocess.DEVNULL, start_new_session=True
+            )
         self.here.processes.append(self.etcd[name])
 
     def freeze_etcd(self, names, frozen=True):
@@ -210,8 +331,10 @@ class SitesWithEtcd:
         return [c for c in (self.here, self.there) if c.has_vip()]
 
     def wait_active(self, c, what):
-        self.here.wait(f'{what}: site {c.STEM} to serve' if c else f'{what}: no site to serve',
-                       lambda: self.active() == ([c] if c else []))
+        self.here.wait(
+            f'{what}: site {c.STEM} to serve' if c else f'{what}: no site to serve',
+            lambda: self.active() == ([c] if c else []),
+        )
 
     def check_single_active(self):
         check(not self.both, f'both sites served, seen {self.both} times')
@@ -229,7 +352,10 @@ def test_site_switch(use_cluster):
     succeeds.
     """
     w = use_cluster(SitesWithEtcd())
-    check('no site is active yet' in w.here.cli('n1', 'site', 'status', check=False).stdout, 'somebody is active')
+    check(
+        'no site is active yet' in w.here.cli('n1', 'site', 'status', check=False).stdout,
+        'somebody is active',
+    )
     w.here.cli('n2', 'site', 'promote', '--wait')
     w.wait_active(w.here, 'first')
     times = []
@@ -242,22 +368,39 @@ def test_site_switch(use_cluster):
     for _ in range(TOGGLES):
         before = w.active()
         with realtime_priority():  # the second command must start before the first has finished
-            run = [subprocess.Popen(
-                [os.path.join(BIN, 'holdfast'), '--socket', c.socket(n), 'site', 'switch',
-                 '--wait'], stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True)
-                for c, n in ((w.here, 'n1'), (w.there, 'm1'))]
+            run = [
+                subprocess.Popen(
+                    [
+                        os.path.join(BIN, 'holdfast'),
+                        '--socket',
+                        c.socket(n),
+                        'site',
+                        'switch',
+                        '--wait',
+                    ],
+                    stdout=subprocess.DEVNULL,
+                    stderr=subprocess.PIPE,
+                    text=True,
+                )
+                for c, n in ((w.here, 'n1'), (w.there, 'm1'))
+            ]
         codes = [p.wait() for p in run]
         errors = [p.stderr.read() for p in run]
         check(sorted(codes) == [0, 1], f'both toggled: {codes} {errors}')
         won += codes.index(0)
         w.wait_active(w.there if before == [w.here] else w.here, 'toggled')
     w.check_single_active()
-    report(f'in {times[0]:.1f} and {times[1]:.1f} s; {TOGGLES} toggles at both, {won} won by the second site')
+    report(
+        f'in {times[0]:.1f} and {times[1]:.1f} s; {TOGGLES} toggles at both, {won} won by the '
+        'second site'
+    )
 
 
 def test_isolated_site_fails_over(use_cluster):
     """The active site is isolated, and the other site takes over automatically."""
-    w = use_cluster(SitesWithEtcd('failover = "auto"; failover_after = "12s"; failover_hold = "0s";'))
+    w = use_cluster(
+        SitesWithEtcd('failover = "auto"; failover_after = "12s"; failover_hold = "0s";')
+    )
     w.here.cli('n1', 'site', 'promote', '--wait')
     w.wait_active(w.here, 'first')
     w.freeze_etcd(['third'])  # simulate one slow etcd member
@@ -268,8 +411,14 @@ def test_isolated_site_fails_over(use_cluster):
     begin = time.monotonic()
     w.wait_active(w.there, 'the active site is cut off')
     took = time.monotonic() - begin
-    promised = re.search(r'at the other one within ([0-9.]+) s', w.there.cli('m1', 'config', 'check', f'{w.there.dir}/m1/conf').stdout)
-    check(promised and took < float(promised[1]) + 3, f'{took:.1f} s, promised: {promised and promised[1]}')
+    promised = re.search(
+        r'at the other one within ([0-9.]+) s',
+        w.there.cli('m1', 'config', 'check', f'{w.there.dir}/m1/conf').stdout,
+    )
+    check(
+        promised and took < float(promised[1]) + 3,
+        f'{took:.1f} s, promised: {promised and promised[1]}',
+    )
     w.cut('here', False)
     time.sleep(3)
     check(w.active() == [w.there], 'the other one is back, and took the role')
@@ -290,7 +439,11 @@ def test_site_without_etcd(use_cluster):
     lease is lost too.
     """
     # The lease is long because other tests load the CPUs.
-    w = use_cluster(SitesWithEtcd('lease = "8s"; failover = "auto"; failover_after = "12s"; failover_hold = "0s";'))
+    w = use_cluster(
+        SitesWithEtcd(
+            'lease = "8s"; failover = "auto"; failover_after = "12s"; failover_hold = "0s";'
+        )
+    )
     w.here.cli('n1', 'site', 'promote', '--wait')
     w.wait_active(w.here, 'first')
     w.there.wait('the other site to have read it', lambda: w.there.events('m1', 'site-passive'))
@@ -298,13 +451,20 @@ def test_site_without_etcd(use_cluster):
     check_stays_active(w, w.here, 12, 'without etcd')
 
     def says(c, node, *command, words):
-        c.wait(f'{" ".join(command)} to say "{words}"', lambda: words in c.cli(node, *command, check=False).stdout)
+        c.wait(
+            f'{" ".join(command)} to say "{words}"',
+            lambda: words in c.cli(node, *command, check=False).stdout,
+        )
+
     says(w.here, 'n2', 'status', words='online without etcd')
     says(w.here, 'n2', 'site', 'status', words='the other one promises to stay passive')
     says(w.there, 'm2', 'site', 'status', words='has promised the other one to stay passive')
     for c, node, subcommand in ((w.here, 'n1', 'switch'), (w.there, 'm1', 'promote')):
         r = c.cli(node, 'site', subcommand, check=False)
-        check(r.returncode == 1 and 'nothing was switched' in r.stderr, f'{subcommand}: {r.returncode} {r.stderr}')
+        check(
+            r.returncode == 1 and 'nothing was switched' in r.stderr,
+            f'{subcommand}: {r.returncode} {r.stderr}',
+        )
     # The nodes of the passive site, which grants the lease, fail one after the other.
     for node in w.there.names:
         w.there.power_off(node)
@@ -331,7 +491,10 @@ def test_site_without_etcd(use_cluster):
 
     w.freeze_etcd(NETS, False)
     check_stays_active(w, w.here, 5, 'etcd is back')
-    w.here.wait('the sites to switch', lambda: w.there.cli('m1', 'site', 'promote', '--wait', check=False).returncode == 0)
+    w.here.wait(
+        'the sites to switch',
+        lambda: w.there.cli('m1', 'site', 'promote', '--wait', check=False).returncode == 0,
+    )
     w.wait_active(w.there, 'switched')
     w.check_single_active()
 
@@ -343,7 +506,9 @@ def test_site_etcd_cluster_is_replaced(use_cluster):
     An unreachable etcd is rejected. A reachable one is accepted, and the other site must not become
     active although the record in the old etcd is no longer renewed.
     """
-    w = use_cluster(SitesWithEtcd('failover = "auto"; failover_after = "12s"; failover_hold = "0s";'))
+    w = use_cluster(
+        SitesWithEtcd('failover = "auto"; failover_after = "12s"; failover_hold = "0s";')
+    )
     w.here.cli('n1', 'site', 'promote', '--wait')
     w.wait_active(w.here, 'first')
     w.here.power_off('n2')
@@ -355,15 +520,33 @@ def test_site_etcd_cluster_is_replaced(use_cluster):
         with open(path, 'w', encoding='utf-8') as f:
             f.write(text.replace(urls, f'etcd = [ "{etcd}" ];' if etcd else urls))
         return w.here.cli('n1', 'config', 'apply', path, '--yes', check=False)
+
     r = apply('http://10.98.0.99:2379')
     check(r.returncode == 1 and 'etcd does not answer this node' in r.stderr, f'a wrong etcd: {r}')
     check_stays_active(w, w.here, 4, 'a wrong etcd was refused')
     other = f'http://10.{NETS["third"]}.0.241:2479'
     with open(f'{w.dir}/etcd-other.log', 'ab') as out:
         w.etcd['other'] = subprocess.Popen(
-            ['ip', 'netns', 'exec', w.ns('third'), find_test_tool('etcd'), '--data-dir', f'{w.dir}/etcd-other', '--listen-client-urls', other,
-             '--advertise-client-urls', other, '--listen-peer-urls', 'http://127.0.0.1:2480'],
-            stdout=out, stderr=out, stdin=subprocess.DEVNULL, start_new_session=True)
+            [
+                'ip',
+                'netns',
+                'exec',
+                w.ns('third'),
+                find_test_tool('etcd'),
+                '--data-dir',
+                f'{w.dir}/etcd-other',
+                '--listen-client-urls',
+                other,
+                '--advertise-client-urls',
+                other,
+                '--listen-peer-urls',
+                'http://127.0.0.1:2480',
+            ],
+            stdout=out,
+            stderr=out,
+            stdin=subprocess.DEVNULL,
+            start_new_session=True,
+        )
     end = time.monotonic() + 30
     # retry, because this etcd has only just been started
     while time.monotonic() < end and (r := apply(other)).returncode:
@@ -376,7 +559,10 @@ def test_site_etcd_cluster_is_replaced(use_cluster):
     check_stays_active(w, w.here, 5, 'it asks the same one again')
     w.boot(w.here, 'n2')
     w.here.wait_members('n2', w.here.names)
-    w.here.wait('the sites to switch', lambda: w.there.cli('m1', 'site', 'promote', '--wait', check=False).returncode == 0)
+    w.here.wait(
+        'the sites to switch',
+        lambda: w.there.cli('m1', 'site', 'promote', '--wait', check=False).returncode == 0,
+    )
     w.wait_active(w.there, 'switched')
     w.check_single_active()
 
@@ -396,8 +582,14 @@ def tamper_with_record(w, seen):
             w.call_etcd('kv/put', key=kv['key'], value=seen[0])
             return
         sites = json.loads(w.there.cli('m1', 'site', 'status', '--json').stdout)['sites']
-        value.update(active=next(s['id'] for s in sites if s['id'] != value['active']), held=False, term=value['term'] + 1)
-        w.call_etcd('kv/put', key=kv['key'], value=base64.b64encode(json.dumps(value).encode()).decode())
+        value.update(
+            active=next(s['id'] for s in sites if s['id'] != value['active']),
+            held=False,
+            term=value['term'] + 1,
+        )
+        w.call_etcd(
+            'kv/put', key=kv['key'], value=base64.b64encode(json.dumps(value).encode()).decode()
+        )
         return
     raise Failure('there is no record')
 
@@ -408,12 +600,17 @@ def test_site_distrusts_bad_certificate_and_record(use_cluster):
     switchover.
     """
     w = use_cluster(SitesWithEtcd(scheme='https'))
-    w.here.wait('the status to say why', lambda: 'certificate' in w.here.cli('n1', 'site', 'status', check=False).stdout)
+    w.here.wait(
+        'the status to say why',
+        lambda: 'certificate' in w.here.cli('n1', 'site', 'status', check=False).stdout,
+    )
     r = w.here.cli('n1', 'site', 'promote', '--accept-data-loss', check=False)
     check(r.returncode == 1 and 'certificate' in r.stderr, f'promote: {r.stderr}')
     w.authority = 'known'
     w.restart_etcd()
-    w.here.wait('etcd to answer', lambda: w.here.cli('n1', 'site', 'promote', check=False).returncode == 0)
+    w.here.wait(
+        'etcd to answer', lambda: w.here.cli('n1', 'site', 'promote', check=False).returncode == 0
+    )
     w.wait_active(w.here, 'first')
     seen = []
     for _ in range(5):

@@ -28,8 +28,7 @@ class Sites:
 
     def __enter__(self):
         self.here = Cluster(more='site = { address = "10.90.0.1"; };')
-        self.there = Osaka(nodes=1, more='site = { address = "10.94.0.1"; };',
-                           groups='( )')
+        self.there = Osaka(nodes=1, more='site = { address = "10.94.0.1"; };', groups='( )')
         for c in (self.here, self.there):
             c.up()
         self.connect()
@@ -43,8 +42,21 @@ class Sites:
         self.there.close()
 
     def connect(self):
-        sh('ip', '-n', self.here.ns('sw'), 'link', 'add', 'wan', 'type', 'veth', 'peer', 'name', 'wan',
-           'netns', self.there.ns('sw'))
+        sh(
+            'ip',
+            '-n',
+            self.here.ns('sw'),
+            'link',
+            'add',
+            'wan',
+            'type',
+            'veth',
+            'peer',
+            'name',
+            'wan',
+            'netns',
+            self.there.ns('sw'),
+        )
         for c, other in ((self.here, self.there), (self.there, self.here)):
             sh('ip', '-n', c.ns('sw'), 'link', 'set', 'wan', 'master', 'br0', 'up')
             for n in c.names:
@@ -59,8 +71,10 @@ def list_sites(c, node):
 
 
 def wait_site_state(c, node, state):
-    return c.wait(f'{node} to see its site {state}',
-                  lambda: next((s for s in list_sites(c, node) if s['state'] == state), None))
+    return c.wait(
+        f'{node} to see its site {state}',
+        lambda: next((s for s in list_sites(c, node) if s['state'] == state), None),
+    )
 
 
 def check_rejected(c, node, *args, words):
@@ -69,8 +83,8 @@ def check_rejected(c, node, *args, words):
 
 
 def rotate_key(c):
-    """Rotates the cluster key, waits until the secrets are re-encrypted, and removes the old key.
-    """
+    """Rotates the cluster key, waits until the secrets are re-encrypted, and removes the old key."""
+
     def reload():
         for n in c.names:
             os.kill(c.agents[n].pid, signal.SIGHUP)
@@ -93,9 +107,11 @@ def rotate_key(c):
 
 def expire_pairing_keys(c, node):
     """Backdates the pairing keys so that they have expired."""
+
     def text():
         with open(f'{c.dir}/{node}/conf', encoding='utf-8') as f:
             return f.read()
+
     c.wait('the key to be written down', lambda: 'key_until' in text())
 
     def apply():
@@ -103,7 +119,10 @@ def expire_pairing_keys(c, node):
         text.
         """
         managed = text().partition('managed = {')
-        aged, base = managed[1] + re.sub('key_until = "20..', 'key_until = "2020', managed[2]), c.status(node)['config_hash']
+        aged, base = (
+            managed[1] + re.sub('key_until = "20..', 'key_until = "2020', managed[2]),
+            c.status(node)['config_hash'],
+        )
         for n in c.names:
             with Varlink(c.socket(n)) as agent:
                 agent.call('ConfigPut', id='aged', offset=0, text=aged)
@@ -112,6 +131,7 @@ def expire_pairing_keys(c, node):
                 return False
         with Varlink(c.socket(node)) as agent:
             return 'error' not in agent.call('ConfigCommit', hash=prepared['parameters']['hash'])
+
     c.wait('the key to be aged', apply)
     c.wait('all to have it', lambda: all(c.status(n)['config_pending'] is None for n in c.names))
 
@@ -120,18 +140,34 @@ def test_pair_sites():
     with Sites() as s:
         key = s.here.cli('n2', 'site', 'pair').stdout.strip()
         expire_pairing_keys(s.here, 'n2')
-        check_rejected(s.there, 'm1', 'site', 'pair', s.there.key(key), words='it is older than 24 hours')
+        check_rejected(
+            s.there, 'm1', 'site', 'pair', s.there.key(key), words='it is older than 24 hours'
+        )
         key = s.here.cli('n2', 'site', 'pair').stdout.strip()
         wait_site_state(s.here, 'n3', 'waiting')
-        check_rejected(s.here, 'n1', 'site', 'pair', s.here.key(key), words='it was made in this cluster')
-        check_rejected(s.there, 'm1', 'site', 'pair', s.there.key(key[:-7] + ('1' if key[-7] == '0' else '0') + key[-6:]), words='it is damaged')
-        check('paired with e2e' in s.there.cli('m1', 'site', 'pair', s.there.key(key)).stdout, 'not paired')
+        check_rejected(
+            s.here, 'n1', 'site', 'pair', s.here.key(key), words='it was made in this cluster'
+        )
+        check_rejected(
+            s.there,
+            'm1',
+            'site',
+            'pair',
+            s.there.key(key[:-7] + ('1' if key[-7] == '0' else '0') + key[-6:]),
+            words='it is damaged',
+        )
+        check(
+            'paired with e2e' in s.there.cli('m1', 'site', 'pair', s.there.key(key)).stdout,
+            'not paired',
+        )
         for n in s.here.names:
             site = wait_site_state(s.here, n, 'connected')
             check(site['name'] == 'e2e' and site['address'] == '10.94.0.1', site)
         check_rejected(s.there, 'm1', 'site', 'pair', s.there.key(key), words='it was used already')
         unused = s.here.cli('n1', 'site', 'pair').stdout.strip()
-        check_rejected(s.there, 'm1', 'site', 'pair', s.there.key(unused), words='is paired with e2e already')
+        check_rejected(
+            s.there, 'm1', 'site', 'pair', s.there.key(unused), words='is paired with e2e already'
+        )
 
         rotate_key(s.here)
         s.cut()

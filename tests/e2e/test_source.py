@@ -31,7 +31,18 @@ class AltNameCluster(Cluster):
     def make_host(self, name):
         super().make_host(name)
         if name != 'c':
-            sh('ip', '-n', self.ns(name), 'link', 'property', 'add', 'dev', 'eth0', 'altname', ALT_NAME)
+            sh(
+                'ip',
+                '-n',
+                self.ns(name),
+                'link',
+                'property',
+                'add',
+                'dev',
+                'eth0',
+                'altname',
+                ALT_NAME,
+            )
 
     def source(self, node, to):
         found = sh('ip', '-j', '-n', self.ns(node), 'route', 'get', to, check=False).stdout
@@ -64,14 +75,20 @@ def test_own_address_stays_source(use_cluster):
             if pause:
                 c.run_in(owner, 'sh', '-c', restore)
             for to in '10.90.0.254', '198.51.100.1':
-                c.wait(f'{own} to be the source to {to} after {remove}',
-                       lambda: c.source(owner, to) == own, 10)
+                c.wait(
+                    f'{own} to be the source to {to} after {remove}',
+                    lambda: c.source(owner, to) == own,
+                    10,
+                )
             check_lost_requests(c, w, served, 50)  # reordering does not remove the address (G27)
             longest = max(longest, w.outage_ms(start, w.now()))
             # Holdfast delays the repair after a second removal within 100 ms (G26), so pause to
             # make the next removal a separate one.
             ended = w.now()
             c.wait('a pause', lambda: w.now() > ended + 150000)
-    check(c.address_owners() == [owner] and not c.events(owner, 'group-stopping'), 'the group must not notice')
+    check(
+        c.address_owners() == [owner] and not c.events(owner, 'group-stopping'),
+        'the group must not notice',
+    )
     check(w.answering_nodes(since, w.now()) == [owner], 'nobody else may answer')
     report(f'{2 * len(RESTARTS)} restarts of the network, no reply for {longest:.0f} ms at most')

@@ -15,15 +15,18 @@ pytestmark = [pytest.mark.root, pytest.mark.slow]
 
 
 def wait_status_reason(c, node, *parts, code=None):
-    """Waits until one status reason contains all `parts`, and for the exit status `code` if given.
-    """
+    """Waits until one status reason contains all `parts`, and for the exit status `code` if given."""
+
     def so():
         s = c.status(node)
         return s and any(all(p in reason for p in parts) for reason in s['verdict']['reasons'])
+
     c.wait(f'{node} to say "{" ... ".join(parts)}"', so)
     if code is not None:
-        c.wait(f'exit status {code} on {node}',
-               lambda: c.cli(node, 'status', check=False).returncode == code and so())
+        c.wait(
+            f'exit status {code} on {node}',
+            lambda: c.cli(node, 'status', check=False).returncode == code and so(),
+        )
 
 
 def test_wrong_key_name_or_firewall_is_reported(use_cluster):
@@ -39,14 +42,23 @@ def test_wrong_key_name_or_firewall_is_reported(use_cluster):
     for n in c.names:
         c.start(n)
     c.wait_owner(c.names[:4])
-    wait_status_reason(c, 'n1', 'node n5 signs its heartbeats with another key', f'Copy {c.dir}/key from n1 to n5')
+    wait_status_reason(
+        c, 'n1', 'node n5 signs its heartbeats with another key', f'Copy {c.dir}/key from n1 to n5'
+    )
     wait_status_reason(c, 'n1', 'node n6 belongs to a cluster of another name')
-    wait_status_reason(c, 'n1', 'node n7 runs, but receives no heartbeats of this node', 'UDP port 7410', code=3)
-    wait_status_reason(c, 'n5', 'node n1 signs its heartbeats with another key', 'from n1 to n5', code=3)
+    wait_status_reason(
+        c, 'n1', 'node n7 runs, but receives no heartbeats of this node', 'UDP port 7410', code=3
+    )
+    wait_status_reason(
+        c, 'n5', 'node n1 signs its heartbeats with another key', 'from n1 to n5', code=3
+    )
     wait_status_reason(c, 'n6', 'node n1 belongs to a cluster of another name')
     wait_status_reason(c, 'n7', 'no heartbeats of other nodes arrive', 'firewall')
     output = c.cli('n1', 'fence', 'confirm', 'n5', check=False).stderr
-    check('Node n5 answers on the network' in output, f'who says that it is off should know that it is not: {output}')
+    check(
+        'Node n5 answers on the network' in output,
+        f'who says that it is off should know that it is not: {output}',
+    )
     # Following the advice fixes the problems.
     sh('cp', f'{c.dir}/key', f'{c.dir}/other')
     os.kill(c.agents['n5'].pid, 1)
@@ -60,20 +72,52 @@ def test_wrong_port_or_address_is_reported(use_cluster):
     use_cluster(c.up(start=False))
     c.write_config('n6', c.config_text('n6').replace('port = 7410', 'port = 7510'))
     for n in c.names[:6]:
-        c.write_config(n, open(f'{c.dir}/{n}/conf', encoding='utf-8').read().replace('"10.90.0.7"', '"10.90.0.77"'))
+        c.write_config(
+            n,
+            open(f'{c.dir}/{n}/conf', encoding='utf-8')
+            .read()
+            .replace('"10.90.0.7"', '"10.90.0.77"'),
+        )
     for n in c.names:
         c.start(n)
     c.wait_owner(c.names[:5])
-    wait_status_reason(c, 'n1', 'node n6 runs, but holdfastd does not, or it uses another port than 7410')
-    wait_status_reason(c, 'n6', 'node n1 runs, but holdfastd does not, or it uses another port than 7510')
-    wait_status_reason(c, 'n1', 'node n7 sends its heartbeats from 10.90.0.7, which is not its address')
+    wait_status_reason(
+        c, 'n1', 'node n6 runs, but holdfastd does not, or it uses another port than 7410'
+    )
+    wait_status_reason(
+        c, 'n6', 'node n1 runs, but holdfastd does not, or it uses another port than 7510'
+    )
+    wait_status_reason(
+        c, 'n1', 'node n7 sends its heartbeats from 10.90.0.7, which is not its address'
+    )
     c.agents['n5'].terminate()
     c.agents['n5'].wait()
-    wait_status_reason(c, 'n1', 'node n5 has stopped cleanly. To start it there: systemctl start holdfast', code=3)
+    wait_status_reason(
+        c, 'n1', 'node n5 has stopped cleanly. To start it there: systemctl start holdfast', code=3
+    )
     c.run_in('n6', 'nft', 'add', 'table', 'inet', 'wall')
-    c.run_in('n6', 'nft', 'add', 'chain', 'inet', 'wall', 'in', '{ type filter hook input priority 0; }')
-    c.run_in('n6', 'nft', 'add', 'rule', 'inet', 'wall', 'in', 'udp', 'dport', '7410', 'reject', 'with', 'icmpx', 'admin-prohibited')
-    wait_status_reason(c, 'n1', 'the firewall of node n6 rejects heartbeats. Open UDP port 7410 there')
+    c.run_in(
+        'n6', 'nft', 'add', 'chain', 'inet', 'wall', 'in', '{ type filter hook input priority 0; }'
+    )
+    c.run_in(
+        'n6',
+        'nft',
+        'add',
+        'rule',
+        'inet',
+        'wall',
+        'in',
+        'udp',
+        'dport',
+        '7410',
+        'reject',
+        'with',
+        'icmpx',
+        'admin-prohibited',
+    )
+    wait_status_reason(
+        c, 'n1', 'the firewall of node n6 rejects heartbeats. Open UDP port 7410 there'
+    )
 
 
 def test_stale_state_behind_firewall_is_reported(cluster):
@@ -108,7 +152,9 @@ def test_one_way_link(use_cluster):
     for n in c.names:
         c.wait(f'{n} to be healthy', lambda n=n: c.status(n)['verdict']['level'] == 'healthy')
     c.run_in('n3', 'nft', 'add', 'table', 'inet', 'deaf')
-    c.run_in('n3', 'nft', 'add', 'chain', 'inet', 'deaf', 'in', '{ type filter hook input priority 0; }')
+    c.run_in(
+        'n3', 'nft', 'add', 'chain', 'inet', 'deaf', 'in', '{ type filter hook input priority 0; }'
+    )
     c.run_in('n3', 'nft', 'add', 'rule', 'inet', 'deaf', 'in', 'iifname', 'eth1', 'drop')
     for n in c.names:
         wait_status_reason(c, n, 'link 2 between n3 and n1, n2 is down', code=1)

@@ -20,16 +20,19 @@ ALLOW_OPERATOR_PAIRING = 'accept_pairing_by_operators = true; '
 
 class LocalSite(rig.ApiServerMixin, test_pairs.Site):
     """The local site, from the clients' point of view."""
+
     MORE = ALLOW_OPERATOR_PAIRING
 
 
 class RemoteSite(rig.ApiServerMixin, test_pairs.Osaka):
     """The remote site."""
+
     MORE = ALLOW_OPERATOR_PAIRING
 
 
 class Sites(Clients, test_pairs.SitePair):
     """Two sites, each with an API server."""
+
     SITES = LocalSite, RemoteSite
 
     def __enter__(self):
@@ -38,25 +41,31 @@ class Sites(Clients, test_pairs.SitePair):
             self.route(c, ['c'])
         self.here.enter()
         for c, (name, (_, storage)) in zip(self.both, SITES.items()):
-            self.gateways[name] = rig.ApiServer(c, c.names[0], rig.PORT, scheme='https', second_port=23451, storage_id=storage).start()
+            self.gateways[name] = rig.ApiServer(
+                c, c.names[0], rig.PORT, scheme='https', second_port=23451, storage_id=storage
+            ).start()
         return self
 
     def must(self, name, method, /, **params):
-        """Calls an Element method that must succeed, retrying on xDBVersionMismatch as clients do.
-        """
+        """Calls an Element method that must succeed, retrying on xDBVersionMismatch as clients do."""
+
         def done():
             result = self.call(name, method, params)
             return [result] if result != 'xDBVersionMismatch' else None
+
         result = self.here.wait(f'{name} {method}', done)[0]
         check(isinstance(result, dict), f'{name} {method} {params}: {result}')
         return result
 
     def wait_all(self, what, look, *wanted):
         """Waits until `look(site)` returns the wanted values for the local and the remote site."""
-        return self.here.wait(f'{what} to be {wanted}', lambda: tuple(look(name) for name in SITES) == wanted)
+        return self.here.wait(
+            f'{what} to be {wanted}', lambda: tuple(look(name) for name in SITES) == wanted
+        )
 
 
 # ---- Element ----
+
 
 def run_element_workflow(s):
     ids = {}
@@ -66,22 +75,41 @@ def run_element_workflow(s):
         return volume and volume['volumePairs'][0]['remoteReplication']['state']
 
     def access(name, value):
-        check(s.must(name, 'ModifyVolume', volumeID=ids[name], access=value)['volume']['access'] == value, f'{name}: not {value}')
+        check(
+            s.must(name, 'ModifyVolume', volumeID=ids[name], access=value)['volume']['access']
+            == value,
+            f'{name}: not {value}',
+        )
 
     def wait_active():
         s.wait_all('the pair', state, 'Active', 'Active')
 
     def wait_sites():
-        s.wait_all('sites', lambda name: s.must(name, 'ListClusterPairs')['clusterPairs'][0]['status'], 'Connected', 'Connected')
+        s.wait_all(
+            'sites',
+            lambda name: s.must(name, 'ListClusterPairs')['clusterPairs'][0]['status'],
+            'Connected',
+            'Connected',
+        )
 
-    s.must('remote', 'CompleteClusterPairing', clusterPairingKey=s.must('local', 'StartClusterPairing')[KEY])
+    s.must(
+        'remote',
+        'CompleteClusterPairing',
+        clusterPairingKey=s.must('local', 'StartClusterPairing')[KEY],
+    )
     wait_sites()
     account = s.must('local', 'AddAccount', username='tenant')['accountID']
-    check(s.call('local', 'RemoveAccount', {'accountID': account}) == {} and s.must('local', 'ListAccounts') == {'accounts': []}, 'it has gone')
+    check(
+        s.call('local', 'RemoveAccount', {'accountID': account}) == {}
+        and s.must('local', 'ListAccounts') == {'accounts': []},
+        'it has gone',
+    )
     for name in SITES:
         ids[name] = s.must(name, 'CreateVolume', name='db', accountID=0, totalSize=SIZE)['volumeID']
     s.here.write(s.here.wait_device(), 'db', b'one')
-    key = s.must('local', 'StartVolumePairing', volumeID=ids['local'], mode='Sync')['volumePairingKey']
+    key = s.must('local', 'StartVolumePairing', volumeID=ids['local'], mode='Sync')[
+        'volumePairingKey'
+    ]
     # Like Ansible, complete the pairing before making the volume a replication target.
     s.must('remote', 'CompleteVolumePairing', volumeID=ids['remote'], volumePairingKey=key)
     access('remote', 'replicationTarget')
@@ -91,18 +119,27 @@ def run_element_workflow(s):
     s.must('local', 'ModifyVolumePair', volumeID=ids['local'], pausedManual=False)
     wait_active()
 
-    check(s.call('remote', 'ModifyVolume', {'volumeID': ids['remote'], 'access': 'readWrite'}) == 'xAPINotPermitted', 'it is in use at the source')
+    check(
+        s.call('remote', 'ModifyVolume', {'volumeID': ids['remote'], 'access': 'readWrite'})
+        == 'xAPINotPermitted',
+        'it is in use at the source',
+    )
     access('local', 'replicationTarget')
     access('remote', 'readWrite')
     owner = s.there.wait_device()
-    check(not s.here.nodes_with_device() and s.there.read(owner, 'db') == b'one', 'other data there')
+    check(
+        not s.here.nodes_with_device() and s.there.read(owner, 'db') == b'one', 'other data there'
+    )
     wait_active()
     # The state reported to clients can be a second old.
     s.there.wait('the copies to be in step', lambda: s.there.is_in_sync(owner))
     s.there.write(owner, 'db', b'two')
 
     s.cut()
-    s.here.wait('the other site to be lost', lambda: s.must('local', 'ListClusterPairs')['clusterPairs'][0]['status'] == 'Disconnected')
+    s.here.wait(
+        'the other site to be lost',
+        lambda: s.must('local', 'ListClusterPairs')['clusterPairs'][0]['status'] == 'Disconnected',
+    )
     access('local', 'readWrite')
     check(s.here.read(s.here.wait_device(), 'db') == b'two', 'other data back home')
     s.cut(False)
@@ -112,10 +149,15 @@ def run_element_workflow(s):
         s.must(name, 'DeleteVolume', volumeID=ids[name])
         s.must(name, 'PurgeDeletedVolume', volumeID=ids[name])
     for name in SITES:
-        s.must(name, 'RemoveClusterPair', clusterPairID=s.must(name, 'ListClusterPairs')['clusterPairs'][0]['clusterPairID'])
+        s.must(
+            name,
+            'RemoveClusterPair',
+            clusterPairID=s.must(name, 'ListClusterPairs')['clusterPairs'][0]['clusterPairID'],
+        )
 
 
 # ---- Configuration Manager ----
+
 
 def run_config_manager_workflow(s):
     token = {name: s.ask(name, 'POST', '/v1/objects/sessions').data['token'] for name in SITES}
@@ -125,37 +167,84 @@ def run_config_manager_workflow(s):
 
     def order(name, method, path, body=None):
         """Sends a request, waits for its job, and returns the ID of the affected resource."""
-        reply = s.ask(name, method, f'/v1/objects/{path}', body, both, 'Response-Job-Status: Completed')
-        check(reply.status == 202 and reply.data['state'] == 'Succeeded', f'{method} {path}: {reply}')
+        reply = s.ask(
+            name, method, f'/v1/objects/{path}', body, both, 'Response-Job-Status: Completed'
+        )
+        check(
+            reply.status == 202 and reply.data['state'] == 'Succeeded', f'{method} {path}: {reply}'
+        )
         return reply.data['affectedResources'][0].rpartition('/')[2]
 
     def state(name):
-        pair = next(iter(s.ask(name, 'GET', '/v1/objects/remote-mirror-copypairs').data['data']), None)
+        pair = next(
+            iter(s.ask(name, 'GET', '/v1/objects/remote-mirror-copypairs').data['data']), None
+        )
         return pair and (pair['pvolStatus'], pair['svolStatus'])
 
     def wait_state(*wanted):
         s.wait_all('the pair', state, wanted, wanted)
 
     def free(name):
-        return s.ask(name, 'GET', '/v1/objects/ldevs?ldevOption=undefined&count=1').data['data'][0]['ldevId']
+        return s.ask(name, 'GET', '/v1/objects/ldevs?ldevOption=undefined&count=1').data['data'][0][
+            'ldevId'
+        ]
 
     # The deletion must also remove the remote registration, or the second pass would fail.
     for _ in range(2):
-        check(order('local', 'POST', 'remote-storages', {'storageDeviceId': storage, 'restServerIp': remote, 'restServerPort': 23451}) == storage, 'another storage')
+        check(
+            order(
+                'local',
+                'POST',
+                'remote-storages',
+                {'storageDeviceId': storage, 'restServerIp': remote, 'restServerPort': 23451},
+            )
+            == storage,
+            'another storage',
+        )
         order('local', 'DELETE', f'remote-storages/{storage}', {'isMutualDeletion': True})
-    order('local', 'POST', 'remote-storages', {'storageDeviceId': storage, 'restServerIp': remote, 'restServerPort': 23451})
+    order(
+        'local',
+        'POST',
+        'remote-storages',
+        {'storageDeviceId': storage, 'restServerIp': remote, 'restServerPort': 23451},
+    )
     wanted = {name: free(name) + 3 for name in SITES}
-    ids = {name: int(order(name, 'POST', 'ldevs', {'poolId': 0, 'blockCapacity': SIZE // 512, 'ldevId': wanted[name]})) for name in SITES}
+    ids = {
+        name: int(
+            order(
+                name,
+                'POST',
+                'ldevs',
+                {'poolId': 0, 'blockCapacity': SIZE // 512, 'ldevId': wanted[name]},
+            )
+        )
+        for name in SITES
+    }
     check(ids == wanted, f'{ids}, not {wanted}')
-    pair = order('local', 'POST', 'remote-mirror-copypairs', {
-        'copyGroupName': 'g', 'copyPairName': 'p', 'replicationType': 'TC', 'remoteStorageDeviceId': storage, 'pvolLdevId': ids['local'], 'svolLdevId': ids['remote']})
+    pair = order(
+        'local',
+        'POST',
+        'remote-mirror-copypairs',
+        {
+            'copyGroupName': 'g',
+            'copyPairName': 'p',
+            'replicationType': 'TC',
+            'remoteStorageDeviceId': storage,
+            'pvolLdevId': ids['local'],
+            'svolLdevId': ids['remote'],
+        },
+    )
     wait_state('PAIR', 'PAIR')
-    order('local', 'POST', f'remote-mirror-copygroups/{pair.rpartition(",")[0]}/actions/split/invoke')
+    order(
+        'local', 'POST', f'remote-mirror-copygroups/{pair.rpartition(",")[0]}/actions/split/invoke'
+    )
     wait_state('PSUS', 'SSUS')
     order('local', 'POST', f'remote-mirror-copypairs/{pair}/actions/resync/invoke')
     wait_state('PAIR', 'PAIR')
     order('remote', 'POST', f'remote-mirror-copypairs/{pair}/actions/takeover/invoke')
-    source = s.ask('local', 'GET', f'/v1/objects/remote-mirror-copypairs/{pair}').data['pvolStorageDeviceId']
+    source = s.ask('local', 'GET', f'/v1/objects/remote-mirror-copypairs/{pair}').data[
+        'pvolStorageDeviceId'
+    ]
     check(source == storage, f'{source} is the source')
     for name in SITES:
         order(name, 'DELETE', f'remote-mirror-copypairs/{pair}')

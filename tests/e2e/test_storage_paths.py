@@ -63,8 +63,10 @@ class FakeMultipath:
 
     def mounts(self):
         binds = [(name, f'/sys/devices/virtual/block/{name}') for name in (self.map, *self.paths)]
-        return ''.join(f'mount -n --bind {self.dir}/{name} {place}; '
-                       for name, place in (*binds, ('run', '/run')))
+        return ''.join(
+            f'mount -n --bind {self.dir}/{name} {place}; '
+            for name, place in (*binds, ('run', '/run'))
+        )
 
 
 def attach_paths(image):
@@ -76,8 +78,10 @@ class MultipathDisk(DiskCluster):
         self.path_devices, self.stacks = [], {}
         super().__init__()
         self.path_devices = attach_paths(f'{self.dir}/disk')
-        self.stacks = {node: FakeMultipath(f'{self.dir}/stack-{node}', self.loop, self.path_devices)
-                       for node in self.names}
+        self.stacks = {
+            node: FakeMultipath(f'{self.dir}/stack-{node}', self.loop, self.path_devices)
+            for node in self.names
+        }
 
     def own_mounts(self, node):
         return self.stacks[node].mounts()
@@ -93,11 +97,13 @@ class MultipathDisk(DiskCluster):
         def shown(node):
             verdict = self.status(node)['verdict']
             return verdict['level'] != 'healthy' and any(text in r for r in verdict['reasons'])
+
         self.wait(f'all nodes to report "{text}"', lambda: all(map(shown, self.names)), 60)
 
     def wait_no_reason(self, *texts):
         def gone(node):
             return not any(t in r for t in texts for r in self.status(node)['verdict']['reasons'])
+
         self.wait(f'the end of {texts}', lambda: all(map(gone, self.names)), 60)
 
 
@@ -138,8 +144,10 @@ def test_lost_paths(use_cluster):
     check(owner not in c.mounted(), f'the disk is still mounted on {owner}')
     c.stacks[owner].set_working(2)
     c.wait_no_reason('path')
-    c.wait('the former owner to be a candidate again',
-           lambda: not any(c.group(node, 'db')['failed_on'] for node in c.names))
+    c.wait(
+        'the former owner to be a candidate again',
+        lambda: not any(c.group(node, 'db')['failed_on'] for node in c.names),
+    )
 
 
 def test_takeover_prerequisites_are_checked(tmp_path):
@@ -152,11 +160,14 @@ def test_takeover_prerequisites_are_checked(tmp_path):
     os.mkfifo(tmp_path / 'never')
     hang = os.open(tmp_path / 'never', os.O_RDWR)  # readers wait until this is closed
     stack.write('config', 'defaults {\n\tpolling_interval 5\n}')
-    for name, script in {'mpathpersist': '', 'lvmconfig': 'exit 5',
-                         'multipath': f'cat {tmp_path}/config',
-                         'multipathd': f'cat {tmp_path}/config',
-                         'vgs': f'case "$*" in *hung*) cat {tmp_path}/never;; esac\n'
-                                f'echo "  {devices[0]}"; echo "  [unknown]"'}.items():
+    for name, script in {
+        'mpathpersist': '',
+        'lvmconfig': 'exit 5',
+        'multipath': f'cat {tmp_path}/config',
+        'multipathd': f'cat {tmp_path}/config',
+        'vgs': f'case "$*" in *hung*) cat {tmp_path}/never;; esac\n'
+        f'echo "  {devices[0]}"; echo "  [unknown]"',
+    }.items():
         stack.write(f'bin/{name}', f'#!/bin/sh\n{script}', 0o755)
     ours, theirs = socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET)
     ours.settimeout(WAIT_TIMEOUT)
@@ -169,19 +180,40 @@ def test_takeover_prerequisites_are_checked(tmp_path):
 
     with theirs:
         process = subprocess.Popen(
-            ['unshare', '--mount', 'sh', '-c', f'{stack.mounts()} exec "$@"', 'sh',
-             f'{BIN}/holdfast-disk', 'paths', '0:l:/dev/hung/data', f'1:r:{devices[0]}',
-             '2:l:/dev/partial/data', f'3::{devices[1]}'],
-            stdin=theirs, env={**os.environ, 'PATH': f'{tmp_path}/bin:{os.environ["PATH"]}'})
+            [
+                'unshare',
+                '--mount',
+                'sh',
+                '-c',
+                f'{stack.mounts()} exec "$@"',
+                'sh',
+                f'{BIN}/holdfast-disk',
+                'paths',
+                '0:l:/dev/hung/data',
+                f'1:r:{devices[0]}',
+                '2:l:/dev/partial/data',
+                f'3::{devices[1]}',
+            ],
+            stdin=theirs,
+            env={**os.environ, 'PATH': f'{tmp_path}/bin:{os.environ["PATH"]}'},
+        )
     try:
-        wait_for(' 2 2 lun1\n', 'blocked 1 multipath.conf needs "reservation_key file"',
-                 'warning 2 a disk of volume group partial is missing')
+        wait_for(
+            ' 2 2 lun1\n',
+            'blocked 1 multipath.conf needs "reservation_key file"',
+            'warning 2 a disk of volume group partial is missing',
+        )
         stack.write('config', 'defaults {\n\treservation_key file\n}')
         wait_for(' 2 2 lun1\n', absent=['blocked'])
         stack.stop_multipathd()
         stack.set_working(0)
-        wait_for('blocked 1 multipathd is not running', ' 0 2 lun1\n', 'lost 1 ', 'lost 2 ',
-                 absent=['lost 0 ', 'lost 3 '])
+        wait_for(
+            'blocked 1 multipathd is not running',
+            ' 0 2 lun1\n',
+            'lost 1 ',
+            'lost 2 ',
+            absent=['lost 0 ', 'lost 3 '],
+        )
         ours.close()
         check(process.wait(WAIT_TIMEOUT) == 0, 'the process must end with its socket')
     finally:

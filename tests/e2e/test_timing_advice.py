@@ -16,8 +16,7 @@ LONG_HISTORY_US = 90 * 86400 * 1000000  # 90 days, in microseconds
 
 
 class LongHistoryProxy:
-    """A proxy for the daemon's socket that pretends that heartbeats have been measured for 90 days.
-    """
+    """A proxy for the daemon's socket that pretends that heartbeats have been measured for 90 days."""
 
     def __init__(self, path, agent):
         self.agent, self.server = agent, socket.socket(socket.AF_UNIX)
@@ -40,7 +39,9 @@ class LongHistoryProxy:
         while data := source.recv(65536):
             complete, end, rest = (rest + data).rpartition(b'\0')
             if change:
-                complete = re.sub(rb'"heard_us": ?\d+', b'"heard_us":%d' % LONG_HISTORY_US, complete)
+                complete = re.sub(
+                    rb'"heard_us": ?\d+', b'"heard_us":%d' % LONG_HISTORY_US, complete
+                )
             target.sendall(complete + end)
         target.shutdown(socket.SHUT_WR)
 
@@ -53,9 +54,15 @@ def test_timing_advice(use_cluster):
     LongHistoryProxy(older, c.socket('n1'))
 
     def advice(path):
-        output = sh(f'{BIN}/holdfast', '--socket', path, 'config', 'check', f'{c.dir}/n1/conf', check=False).stdout
-        found = re.search(r'In the last 90 days no heartbeat came more than .*\n.* detection_time = "(\d+)ms"', output)
+        output = sh(
+            f'{BIN}/holdfast', '--socket', path, 'config', 'check', f'{c.dir}/n1/conf', check=False
+        ).stdout
+        found = re.search(
+            r'In the last 90 days no heartbeat came more than .*\n.* detection_time = "(\d+)ms"',
+            output,
+        )
         return int(found[1]) if found else 0
+
     # The first heartbeats are sent in quick succession, so wait for a regular interval.
     c.wait('the pause between two heartbeats', lambda: advice(older) > 3900)
     suggested_ms = advice(older)

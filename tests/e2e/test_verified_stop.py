@@ -21,14 +21,18 @@ def write(path, text, mode=0o644):
 
 
 def group(name, resources, nodes='"n1", "n2"', more=''):
-    return (f'{{ name = "{name}"; nodes = [ {nodes} ]; accept_split_brain_risk = true; {more}'
-            f' resources = ( {resources} ); }}')
+    return (
+        f'{{ name = "{name}"; nodes = [ {nodes} ]; accept_split_brain_risk = true; {more}'
+        f' resources = ( {resources} ); }}'
+    )
 
 
 def wait_event(c, node, name, *words):
     def seen():
-        return c.status(node) and [e for e in c.events(node, name)
-                                   if all(word in e['message'] for word in words)]
+        return c.status(node) and [
+            e for e in c.events(node, name) if all(word in e['message'] for word in words)
+        ]
+
     return c.wait(f'the event {name} with {words}', seen)
 
 
@@ -76,10 +80,14 @@ def test_leftover_mount_or_address_fails_stop(use_cluster):
     os.mkdir(f'{c.dir}/data')
     blind = Path(f'{c.dir}/blind')
     blind.touch()
-    files = (f'{{ type = "ocf"; name = "fs"; agent = "site:Filesystem"; parameters = '
-             f'{{ device = "shared"; directory = "{c.dir}/data"; }}; }}')
-    script = (f'{{ type = "exec"; name = "ip"; start = [ "{c.dir}/script", "start" ]; '
-              f'stop = [ "{c.dir}/script", "stop" ]; }}')
+    files = (
+        f'{{ type = "ocf"; name = "fs"; agent = "site:Filesystem"; parameters = '
+        f'{{ device = "shared"; directory = "{c.dir}/data"; }}; }}'
+    )
+    script = (
+        f'{{ type = "exec"; name = "ip"; start = [ "{c.dir}/script", "start" ]; '
+        f'stop = [ "{c.dir}/script", "stop" ]; }}'
+    )
     c.groups = f'( {group("files", files, more="autostart = false;")}, {group("app", script)} )'
     use_cluster(c.up())
 
@@ -133,12 +141,17 @@ def test_filter_outlasts_the_address(use_cluster):
     use_cluster(c.up())
     c.wait_stable()
     owner = c.wait_group('n3', 'web')['current']
-    c.run_in(owner, 'nft', 'add table ip n; add chain ip n p { type nat hook prerouting priority 0;'
-             f' }}; add rule ip n p ip daddr {VIP} dnat to {c.address(owner, 0)}')
+    c.run_in(
+        owner,
+        'nft',
+        'add table ip n; add chain ip n p { type nat hook prerouting priority 0;'
+        f' }}; add rule ip n p ip daddr {VIP} dnat to {c.address(owner, 0)}',
+    )
     c.run_in('c', 'ip', 'neigh', 'replace', VIP, 'lladdr', c.macs[owner], 'dev', 'eth0')
 
     def answers():
         return c.run_in('c', '/usr/bin/python3', '-IS', '-c', QUERY_SCRIPT).stdout.strip() == owner
+
     c.wait('the owner to answer', answers)
     c.order('app', 'slow-stop')
     c.deafen(owner)
@@ -162,14 +175,17 @@ def test_filter_outlasts_the_address(use_cluster):
 
 # ---- Routes ----
 
+
 @pytest.mark.slow
 def test_source_address(use_cluster):
     """The source address is restored after quorum loss, with the real IPsrcaddr and with `source =
     true` (field case ocf-3).
     """
     fip = f'{{ type = "fip"; name = "fip1"; address = "{VIP}/24"; check = "100ms"; %s }}'
-    agent = (f'{{ type = "ocf"; name = "src"; agent = "heartbeat:IPsrcaddr"; depends = [ "fip1" ];'
-             f' parameters = {{ ipaddress = "{VIP}"; cidr_netmask = "24"; }}; }}')
+    agent = (
+        f'{{ type = "ocf"; name = "src"; agent = "heartbeat:IPsrcaddr"; depends = [ "fip1" ];'
+        f' parameters = {{ ipaddress = "{VIP}"; cidr_netmask = "24"; }}; }}'
+    )
     c = use_cluster(Cluster(groups=f'( {group("web", fip % "" + ", " + agent)} )').up(start=False))
     for node in c.names:
         c.ip(node, 'route add default via 10.90.0.254')
@@ -225,22 +241,22 @@ exec env -i container=holdfast-test SYSTEMD_GENERATOR_PATH=DIR/none \
 UNITS = {
     'dbus.socket': '[Socket]\nListenStream=/run/dbus/system_bus_socket',
     'dbus.service': 'Requires=dbus.socket\nAfter=dbus.socket\n[Service]\nType=notify\n'
-                    'ExecStart=/usr/bin/dbus-daemon --system --address=systemd: --nofork'
-                    ' --nopidfile --systemd-activation',
+    'ExecStart=/usr/bin/dbus-daemon --system --address=systemd: --nofork'
+    ' --nopidfile --systemd-activation',
     'systemd-logind.service': 'Requires=dbus.service\nAfter=dbus.service\n[Service]\nType=notify\n'
-                              'ExecStart=/lib/systemd/systemd-logind',
+    'ExecStart=/lib/systemd/systemd-logind',
     'user-runtime-dir@.service': '[Service]\nType=oneshot\nRemainAfterExit=yes\n'
-                                 'ExecStart=/bin/mkdir -p /run/user/%i',
+    'ExecStart=/bin/mkdir -p /run/user/%i',
     'user@.service': '[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/true',
     'systemd-user-sessions.service': '[Service]\nType=oneshot\nExecStart=/bin/true',
     'holdfast.service': 'Requires=systemd-logind.service\nAfter=systemd-logind.service\n[Service]\n'
-                        f'ExecStart={BIN}/holdfastd --config DIR/n1/conf --node n1\n'
-                        'StandardOutput=append:DIR/n1.log\nKillMode=process\nDelegate=\n'
-                        'Restart=on-failure\nRestartSec=200ms',
+    f'ExecStart={BIN}/holdfastd --config DIR/n1/conf --node n1\n'
+    'StandardOutput=append:DIR/n1.log\nKillMode=process\nDelegate=\n'
+    'Restart=on-failure\nRestartSec=200ms',
     'sloppy.service': '[Service]\nKillMode=process\n'
-                      'ExecStart=/bin/sh -c "sleep 7003 & exec sleep 7000"',
+    'ExecStart=/bin/sh -c "sleep 7003 & exec sleep 7000"',
     'sysv.service': '[Service]\nType=oneshot\nRemainAfterExit=yes\n'
-                    'ExecStart=DIR/login start su 8001',
+    'ExecStart=DIR/login start su 8001',
     'dhcp.service': '[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=DIR/packet',
     'privileged.service': '[Service]\nType=notify\nNotifyAccess=all\nExecStart=+DIR/packet stay',
 }
@@ -270,17 +286,37 @@ class SystemdNode(Cluster):
 
     def start(self, node, programs=None):
         for name, text in UNITS.items():
-            write(f'{self.dir}/units/{name}',
-                  f'[Unit]\nDefaultDependencies=no\n{text}\n'.replace('DIR', self.dir))
+            write(
+                f'{self.dir}/units/{name}',
+                f'[Unit]\nDefaultDependencies=no\n{text}\n'.replace('DIR', self.dir),
+            )
         for name in ('dev', 'etc', 'etc.work'):
             os.mkdir(f'{self.dir}/{name}')
         write(f'{self.dir}/console', '')
-        write(f'{self.dir}/boot', BOOT.replace('DIR', self.dir).replace('SYSTEMD -', SYSTEMD + ' -'))
+        write(
+            f'{self.dir}/boot', BOOT.replace('DIR', self.dir).replace('SYSTEMD -', SYSTEMD + ' -')
+        )
         os.mkdir(self.cgroup)
         self.agents[node] = self.spawn_on_host(
-            ['sh', '-c', f'echo 0 >{self.cgroup}/cgroup.procs && exec "$@"', 'sh',
-             'nsenter', f'--net=/run/netns/{self.ns(node)}', 'unshare', '--pid', '--fork',
-             '--mount', '--cgroup', '--ipc', '--uts', 'sh', f'{self.dir}/boot'], f'{node}.log')
+            [
+                'sh',
+                '-c',
+                f'echo 0 >{self.cgroup}/cgroup.procs && exec "$@"',
+                'sh',
+                'nsenter',
+                f'--net=/run/netns/{self.ns(node)}',
+                'unshare',
+                '--pid',
+                '--fork',
+                '--mount',
+                '--cgroup',
+                '--ipc',
+                '--uts',
+                'sh',
+                f'{self.dir}/boot',
+            ],
+            f'{node}.log',
+        )
 
     def processes_named(self, *words):
         """Returns pid -> cgroup for the node's processes whose command line contains these
@@ -301,8 +337,10 @@ class SystemdNode(Cluster):
 
     def kill_agent(self, node):
         """Kills holdfastd, and waits until systemd has started the next one."""
+
         def main_process():
             return self.systemctl('show', '--property=MainPID', '--value', 'holdfast.service')
+
         killed = main_process()
         self.systemctl('kill', '--kill-who=main', '--signal=KILL', 'holdfast.service')
         self.wait('the next daemon', lambda: main_process() not in ('0', killed))
@@ -310,8 +348,10 @@ class SystemdNode(Cluster):
 
     def remove_cgroups(self):
         events = Path(f'{self.cgroup}/cgroup.events')
-        self.wait('its cgroup to be empty',
-                  lambda: not events.exists() or 'populated 0' in events.read_text())
+        self.wait(
+            'its cgroup to be empty',
+            lambda: not events.exists() or 'populated 0' in events.read_text(),
+        )
         for directory, _, _ in os.walk(self.cgroup, topdown=False):
             os.rmdir(directory)
 
@@ -320,23 +360,44 @@ def test_under_systemd(use_cluster):
     """Tests processes that escape to login sessions, units with packet sockets (field cases ocf-1
     and net-1), and a unit that leaves a process behind.
     """
-    if not (os.path.exists(SYSTEMD) and shutil.which('dbus-daemon')
-            and any(glob.glob(f'{lib}/security/pam_systemd.so') for lib in ('/lib/*', '/lib64'))):
+    if not (
+        os.path.exists(SYSTEMD)
+        and shutil.which('dbus-daemon')
+        and any(glob.glob(f'{lib}/security/pam_systemd.so') for lib in ('/lib/*', '/lib64'))
+    ):
         raise Skipped('systemd, D-Bus or pam_systemd is not installed')
     c = SystemdNode()
     write(f'{c.dir}/login', LOGIN, 0o755)
     write(f'{c.dir}/packet', PACKET, 0o755)
     tools = {'su': '7001', 'runuser': '7002'}
-    resources = [f'{{ type = "exec"; name = "{tool}"; ' + ''.join(
-        f'{verb} = [ "{c.dir}/login", "{verb}", "{tool}", "{mark}" ]; '
-        for verb in ('start', 'stop')) + '}' for tool, mark in tools.items()]
+    resources = [
+        f'{{ type = "exec"; name = "{tool}"; '
+        + ''.join(
+            f'{verb} = [ "{c.dir}/login", "{verb}", "{tool}", "{mark}" ]; '
+            for verb in ('start', 'stop')
+        )
+        + '}'
+        for tool, mark in tools.items()
+    ]
     resources.append('{ type = "systemd"; name = "sloppy"; unit = "sloppy.service"; }')
     groups = [group('db', ', '.join(resources), '"n1"')]
-    groups += [group(f'{name}-group', f'{{ type = "systemd"; name = "{name}"; unit = '
-                     f'"{name}.service"; isolate_on_quorum_loss = true; }}', '"n1"')
-               for name in ('dhcp', 'privileged')]
-    groups.append(group('old', '{ type = "systemd"; name = "sysv"; unit = "sysv.service"; }',
-                        '"n1"', 'autostart = false;'))
+    groups += [
+        group(
+            f'{name}-group',
+            f'{{ type = "systemd"; name = "{name}"; unit = '
+            f'"{name}.service"; isolate_on_quorum_loss = true; }}',
+            '"n1"',
+        )
+        for name in ('dhcp', 'privileged')
+    ]
+    groups.append(
+        group(
+            'old',
+            '{ type = "systemd"; name = "sysv"; unit = "sysv.service"; }',
+            '"n1"',
+            'autostart = false;',
+        )
+    )
     script = resources[0].replace('"su";', '"orphan"; watch_processes = false;')
     groups.append(group('unreaped', script.replace('7001', '8002'), '"n1"', 'autostart = false;'))
     c.groups = f'( {", ".join(groups)} )'

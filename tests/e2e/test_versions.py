@@ -29,7 +29,9 @@ def build_previous_version():
     programs = f'{top}/build/bin'
     if os.environ.get('FORMER'):
         return os.environ['FORMER']
-    if subprocess.run(['git', '-C', lib.TOP, 'cat-file', '-e', COMMIT], stderr=subprocess.DEVNULL, check=False).returncode:
+    if subprocess.run(
+        ['git', '-C', lib.TOP, 'cat-file', '-e', COMMIT], stderr=subprocess.DEVNULL, check=False
+    ).returncode:
         pytest.skip('there is no git history to build the previous version from')
     clang = int(re.search('version ([0-9]+)', lib.sh('clang', '--version').stdout)[1])
     if clang > NEWEST_CLANG:
@@ -37,8 +39,21 @@ def build_previous_version():
     if not os.path.exists(f'{top}/done'):
         os.makedirs(top, exist_ok=True)
         lib.sh('sh', '-c', f'git -C {lib.TOP} archive {COMMIT} | tar -x -C {top}')
-        environment = {k: v for k, v in os.environ.items() if k not in ('BUILD', 'MAKEFLAGS', 'MFLAGS', 'MAKELEVEL')}
-        lib.sh('nice', 'make', '-s', 'OPT=-O0', 'build/bin/holdfastd', 'build/bin/holdfast-channel', cwd=top, env=environment)
+        environment = {
+            k: v
+            for k, v in os.environ.items()
+            if k not in ('BUILD', 'MAKEFLAGS', 'MFLAGS', 'MAKELEVEL')
+        }
+        lib.sh(
+            'nice',
+            'make',
+            '-s',
+            'OPT=-O0',
+            'build/bin/holdfastd',
+            'build/bin/holdfast-channel',
+            cwd=top,
+            env=environment,
+        )
         with open(f'{top}/done', 'w', encoding='ascii'):
             pass
     return programs
@@ -73,20 +88,28 @@ def test_two_versions(use_cluster):
         dead = [n for n in c.names if n < expected]
         c.power_off(dead[-1])
         since = w.now()
-        c.wait(f'{expected} to answer', lambda e=expected: w.answering_nodes(w.now() - 200000, w.now()) == [e])
+        c.wait(
+            f'{expected} to answer',
+            lambda e=expected: w.answering_nodes(w.now() - 200000, w.now()) == [e],
+        )
         outages.append(w.outage_ms(since, w.now()))
     for n in dead:
         c.boot(n)
     c.wait_stable()
     # A hot restart from an incompatible state format is rejected with an explanation.
     since = w.now()
-    upgrade = c.run_in('n3', f'{lib.BIN}/holdfastd', '--hand-over', '--config', f'{c.dir}/n3/conf', check=False)
+    upgrade = c.run_in(
+        'n3', f'{lib.BIN}/holdfastd', '--hand-over', '--config', f'{c.dir}/n3/conf', check=False
+    )
     check(upgrade.returncode == 75 and 'systemctl restart holdfast' in upgrade.stderr, f'{upgrade}')
     check_no_request_lost(c, w, since)
     restart_with_programs(c, 'n3', lib.BIN)
     restart_with_programs(c, 'n2', previous)
     check_single_owner(w, start, w.now())
-    report(f'outages {outages[0]:.0f} ms by the new one, {outages[1]:.0f} ms by the old one; one upgraded, and one back')
+    report(
+        f'outages {outages[0]:.0f} ms by the new one, {outages[1]:.0f} ms by the old one; one '
+        'upgraded, and one back'
+    )
 
 
 def test_unknown_version(use_cluster):
@@ -97,10 +120,39 @@ def test_unknown_version(use_cluster):
     c.wait_stable()
     c.run_in('n3', 'nft', 'add', 'table', 'inet', 'other')
     for hook, major in (('output', 99), ('input', 1)):
-        c.run_in('n3', 'nft', 'add', 'chain', 'inet', 'other', hook, f'{{ type filter hook {hook} priority 0; }}')
-        c.run_in('n3', 'nft', 'add', 'rule', 'inet', 'other', hook, 'udp', 'dport', '7410', '@th,64,32', '0x48466862', '@th,96,8', 'set', str(major))
-    wait_status_reason(c, 'n1', 'node n3 runs a newer version of Holdfast', 'Upgrade Holdfast on n1')
-    wait_status_reason(c, 'n3', 'node n1 runs an older version of Holdfast', 'Upgrade Holdfast on n1')
+        c.run_in(
+            'n3',
+            'nft',
+            'add',
+            'chain',
+            'inet',
+            'other',
+            hook,
+            f'{{ type filter hook {hook} priority 0; }}',
+        )
+        c.run_in(
+            'n3',
+            'nft',
+            'add',
+            'rule',
+            'inet',
+            'other',
+            hook,
+            'udp',
+            'dport',
+            '7410',
+            '@th,64,32',
+            '0x48466862',
+            '@th,96,8',
+            'set',
+            str(major),
+        )
+    wait_status_reason(
+        c, 'n1', 'node n3 runs a newer version of Holdfast', 'Upgrade Holdfast on n1'
+    )
+    wait_status_reason(
+        c, 'n3', 'node n1 runs an older version of Holdfast', 'Upgrade Holdfast on n1'
+    )
     check(c.wait_owner(['n1', 'n2']) != 'n3', 'it runs the group alone')
     c.run_in('n3', 'nft', 'delete', 'table', 'inet', 'other')
     c.wait_stable()

@@ -14,6 +14,7 @@ pytestmark = [pytest.mark.root, pytest.mark.slow]
 
 class VolumeMoveCluster(VolumeCluster):
     """Three nodes with disks, and a witness."""
+
     DISKS = 3
 
     def make(self, *words):
@@ -27,7 +28,16 @@ class VolumeMoveCluster(VolumeCluster):
         self.write('n1', 'db', b'precious')
 
     def move(self, *nodes, wait=True, **kw):
-        return self.cli('n4', 'volume', 'move', 'db', *nodes, '--yes', *(['--wait', '--timeout', '60'] if wait else []), **kw)
+        return self.cli(
+            'n4',
+            'volume',
+            'move',
+            'db',
+            *nodes,
+            '--yes',
+            *(['--wait', '--timeout', '60'] if wait else []),
+            **kw,
+        )
 
     def has_replica(self, node):
         return any(name.startswith('vg0/hf-') for name in list(self.drbd.nodes[node].volumes))
@@ -41,9 +51,15 @@ def test_replica_moves_while_in_use(use_cluster):
     c.env['INVOCATION_ID'] = 'test'  # systemd sets this variable
     c.make()
     refused = c.cli('n4', 'node', 'remove', 'n2', '--yes', check=False)
-    check(refused.returncode == 1 and 'holdfast volume move db n2 n3 --wait' in refused.stderr, f'{refused}')
+    check(
+        refused.returncode == 1 and 'holdfast volume move db n2 n3 --wait' in refused.stderr,
+        f'{refused}',
+    )
     elsewhere = c.move('n1', 'n3', check=False)
-    check(elsewhere.returncode == 1 and 'holdfast group move db n2' in elsewhere.stderr, f'it takes the copy that is in use: {elsewhere}')
+    check(
+        elsewhere.returncode == 1 and 'holdfast group move db n2' in elsewhere.stderr,
+        f'it takes the copy that is in use: {elsewhere}',
+    )
     began = len(c.events('n1', 'group-online'))
     c.drbd.resync_s = 7  # the progress is polled every 2 s
     output = c.move('n2', 'n3').stdout
@@ -53,7 +69,10 @@ def test_replica_moves_while_in_use(use_cluster):
     check(len(c.events('n1', 'group-online')) == began, 'the group was restarted')
     with FakeServiceManager(c):
         c.cli('n4', 'node', 'remove', 'n2', '--yes')
-        c.wait('all to know that', lambda: all(known_node_names(c, n) == ['n1', 'n3', 'n4'] for n in ('n1', 'n3', 'n4')))
+        c.wait(
+            'all to know that',
+            lambda: all(known_node_names(c, n) == ['n1', 'n3', 'n4'] for n in ('n1', 'n3', 'n4')),
+        )
     c.wait('the cluster', lambda: c.copies('n4', 'db') == {'n1': 'complete', 'n3': 'complete'})
     c.wait_group('n4', 'db', current=['n1'])
     c.power_off('n1')
@@ -98,7 +117,10 @@ def test_volume_move_back(use_cluster):
     before = len(c.drbd.nodes['n2'].log)
     c.drbd.resync_s = 0.05  # for later resyncs only
     c.move('n3', 'n2')
-    check(any('create-md' in words for words in c.drbd.nodes['n2'].log[before:]), 'it goes on with old metadata')
+    check(
+        any('create-md' in words for words in c.drbd.nodes['n2'].log[before:]),
+        'it goes on with old metadata',
+    )
     check(c.copies('n4', 'db') == {'n1': 'complete', 'n2': 'complete'}, f'{c.volume("n4", "db")}')
     check(not c.has_replica('n3'), 'half a copy stays')
     # Move again to n3, where all earlier replica state must have been discarded.
@@ -116,7 +138,11 @@ def test_volume_move_without_space(use_cluster):
     refused = c.move('n2', 'n3', check=False)
     check(refused.returncode == 1 and 'n3' in refused.stderr, f'{refused}')
     check(c.copies('n4', 'db') == {'n1': 'complete', 'n2': 'complete'}, f'{c.volume("n4", "db")}')
-    c.wait('it to be taken back', lambda: 'moving' not in c.cli('n4', 'volume', 'move', 'db', 'n2', 'n4', '--yes', check=False).stderr)
+    c.wait(
+        'it to be taken back',
+        lambda: 'moving'
+        not in c.cli('n4', 'volume', 'move', 'db', 'n2', 'n4', '--yes', check=False).stderr,
+    )
     c.wait('the event that the volume works again', lambda: c.events('n4', 'volume-works'))
     c.drbd.nodes['n3'].free = 1 << 30
     c.move('n2', 'n3')
@@ -152,7 +178,10 @@ def test_purged_node_removed(use_cluster):
     purge_volume(c)
     with FakeServiceManager(c):
         c.cli('n4', 'node', 'remove', 'n2', '--yes')
-        c.wait('all to know that', lambda: all(known_node_names(c, n) == ['n1', 'n3', 'n4'] for n in ('n1', 'n3', 'n4')))
+        c.wait(
+            'all to know that',
+            lambda: all(known_node_names(c, n) == ['n1', 'n3', 'n4'] for n in ('n1', 'n3', 'n4')),
+        )
     check(not c.volume('n4', 'db'), 'the volume is still listed')
 
 

@@ -20,12 +20,22 @@ BLOCK_SIZE = 4096
 
 class VolumeCluster(Cluster):
     """Two nodes with disks, and a witness."""
+
     DISKS = 2
 
-    def __init__(self, more='', storage='storage = { volume_group = "vg0"; thin_pool = "pool"; };', **kw):
-        super().__init__(nodes=self.DISKS + 1, witnesses=(f'{self.STEM}{self.DISKS + 1}',), more=storage + more, **kw)
+    def __init__(
+        self, more='', storage='storage = { volume_group = "vg0"; thin_pool = "pool"; };', **kw
+    ):
+        super().__init__(
+            nodes=self.DISKS + 1,
+            witnesses=(f'{self.STEM}{self.DISKS + 1}',),
+            more=storage + more,
+            **kw,
+        )
         disks = self.names[:-1]
-        self.drbd = FakeStorage(f'{self.dir}/drbd', disks, build=BUILD, netns={n: self.ns(n) for n in disks})
+        self.drbd = FakeStorage(
+            f'{self.dir}/drbd', disks, build=BUILD, netns={n: self.ns(n) for n in disks}
+        )
 
     def own_mounts(self, node):
         """Overlays /usr/sbin with the fake tools, because the daemon does not pass its environment
@@ -37,9 +47,15 @@ class VolumeCluster(Cluster):
         os.makedirs(tools, exist_ok=True)
         for name in TOOLS:
             with open(f'{tools}/{name}', 'w', encoding='ascii') as f:
-                f.write(f'#!/bin/sh\nexport STANDIN={self.drbd.path} STANDIN_NODE={node}\nexec {self.drbd.folder}/bin/{name} "$@"\n')
+                f.write(
+                    f'#!/bin/sh\nexport STANDIN={self.drbd.path} STANDIN_NODE={node}\n'
+                    f'exec {self.drbd.folder}/bin/{name} "$@"\n'
+                )
             os.chmod(f'{tools}/{name}', 0o755)
-        return f'{self.drbd.nodes[node].mounts()} mount -t overlay tools -o lowerdir={tools}:/usr/sbin /usr/sbin; '
+        return (
+            f'{self.drbd.nodes[node].mounts()} mount -t overlay tools -o '
+            f'lowerdir={tools}:/usr/sbin /usr/sbin; '
+        )
 
     def close(self):
         if self.drbd:
@@ -77,16 +93,26 @@ class VolumeCluster(Cluster):
 
     def within(self, node, script, data=b''):
         """Runs a shell script in the node's mount namespace, and returns its output."""
-        r = subprocess.run(['nsenter', '-t', str(self.daemon_pid(node)), '-m', 'sh', '-c', script], input=data,
-                           capture_output=True, check=False)
+        r = subprocess.run(
+            ['nsenter', '-t', str(self.daemon_pid(node)), '-m', 'sh', '-c', script],
+            input=data,
+            capture_output=True,
+            check=False,
+        )
         check(r.returncode == 0, f'{script}: {r.stderr}')
         return r.stdout
 
     def write(self, node, name, data):
-        self.within(node, f'dd of=/dev/holdfast/volume/{name} bs={BLOCK_SIZE} conv=notrunc,fsync status=none', data.ljust(BLOCK_SIZE, b'\0'))
+        self.within(
+            node,
+            f'dd of=/dev/holdfast/volume/{name} bs={BLOCK_SIZE} conv=notrunc,fsync status=none',
+            data.ljust(BLOCK_SIZE, b'\0'),
+        )
 
     def read(self, node, name):
-        return self.within(node, f'dd if=/dev/holdfast/volume/{name} bs={BLOCK_SIZE} count=1 status=none').rstrip(b'\0')
+        return self.within(
+            node, f'dd if=/dev/holdfast/volume/{name} bs={BLOCK_SIZE} count=1 status=none'
+        ).rstrip(b'\0')
 
 
 def start_cluster(c):
@@ -190,11 +216,25 @@ def test_volume_creation_waits_for_node(use_cluster):
     c.power_off('n2')
     c.wait_members('n1', ['n1', 'n3'])
     log = f'{c.dir}/create'
-    creation = c.spawn('n3', [f'{BUILD}/bin/holdfast', '--socket', c.socket('n3'), 'volume', 'create', 'db', '8M', '--wait'], 'create')
+    creation = c.spawn(
+        'n3',
+        [
+            f'{BUILD}/bin/holdfast',
+            '--socket',
+            c.socket('n3'),
+            'volume',
+            'create',
+            'db',
+            '8M',
+            '--wait',
+        ],
+        'create',
+    )
 
     def told():
         with open(log, encoding='utf-8') as f:
             return f.read()
+
     c.wait('the reason', lambda: 'n2' in told())
     output = told()
     c.boot('n2')
@@ -209,7 +249,10 @@ def test_volume_creation_waits_for_node(use_cluster):
     check(c.volume('n1', 'db')['bytes'] == 16 << 20, 'that is the old one')
     c.boot('n2')
     c.wait_replicas('n3', 'db', n1='complete', n2='complete')
-    c.wait('the old one to be gone', lambda: len(json.loads(c.cli('n3', 'volume', 'list', '--json').stdout)['volumes']) == 1)
+    c.wait(
+        'the old one to be gone',
+        lambda: len(json.loads(c.cli('n3', 'volume', 'list', '--json').stdout)['volumes']) == 1,
+    )
     report(output.strip())
 
 
@@ -224,8 +267,11 @@ def test_volume_resize(use_cluster):
     def refused(word):
         r = c.cli('n3', 'volume', 'resize', 'db', '64M', '--wait', '--timeout', '30', check=False)
         check(r.returncode == 1 and word in r.stderr and 'n2' in r.stderr, f'{r}')
-        check(c.volume('n3', 'db')['bytes'] == 8 << 20, f'the new size stays: {c.volume("n3", "db")}')
+        check(
+            c.volume('n3', 'db')['bytes'] == 8 << 20, f'the new size stays: {c.volume("n3", "db")}'
+        )
         return r.stderr.strip()
+
     c.drbd.nodes['n2'].free = 12 << 20
     output = refused('12MiB left')
     c.drbd.nodes['n2'].free = 1 << 30
@@ -244,7 +290,10 @@ def test_full_thin_pool_is_reported(use_cluster):
     c = use_cluster(VolumeCluster())
     start_cluster(c)
     c.cli('n3', 'volume', 'create', 'db', '8M', '--thin', '--wait')
-    for percent, status in ((94.6, 'the thin pool of volumes on this node is 95 % full'), (20, 'healthy')):
+    for percent, status in (
+        (94.6, 'the thin pool of volumes on this node is 95 % full'),
+        (20, 'healthy'),
+    ):
         c.drbd.nodes['n2'].pool_percent = percent
         # A snapshot triggers an immediate check of the pool.
         c.cli('n1', 'volume', 'snapshot', 'db', f's{percent:.0f}', '--wait')
@@ -253,8 +302,7 @@ def test_full_thin_pool_is_reported(use_cluster):
 
 @pytest.mark.slow
 def test_snapshot_fails_when_daemon_is_killed(use_cluster):
-    """The daemon is killed during a snapshot. Its successor resumes and reports the job as failed.
-    """
+    """The daemon is killed during a snapshot. Its successor resumes and reports the job as failed."""
     c = use_cluster(VolumeCluster())
     start_cluster(c)
     c.cli('n3', 'volume', 'create', 'db', '8M', '--thin', '--wait')
@@ -273,7 +321,11 @@ def test_snapshot_fails_when_daemon_is_killed(use_cluster):
             reply = agent.call('JobGet', job=job, wait_us=15000000)['parameters']['job']
             check(reply['state'] == 'failed', f'{n} says of the job: {reply}')
     # The helpers of the killed daemon may take a moment to exit.
-    c.wait('it to be made', lambda: c.cli(owner, 'volume', 'snapshot', 'db', 'monday', '--wait', check=False).returncode == 0)
+    c.wait(
+        'it to be made',
+        lambda: c.cli(owner, 'volume', 'snapshot', 'db', 'monday', '--wait', check=False).returncode
+        == 0,
+    )
     report(reply['message'])
 
 
@@ -291,7 +343,13 @@ def test_partial_snapshot_can_be_retried(use_cluster):
     refused = c.cli('n1', 'volume', 'snapshot', 'db', 'wednesday', '--wait', check=False)
     check(refused.returncode == 1 and 'n2' in refused.stderr, refused)
     del kernel.volumes['vg0/hf-1.wednesday']
-    c.wait('it to be made', lambda: c.cli('n1', 'volume', 'snapshot', 'db', 'wednesday', '--wait', check=False).returncode == 0)
+    c.wait(
+        'it to be made',
+        lambda: c.cli(
+            'n1', 'volume', 'snapshot', 'db', 'wednesday', '--wait', check=False
+        ).returncode
+        == 0,
+    )
     report(refused.stderr.strip())
 
 
@@ -312,19 +370,33 @@ def test_volume_duplicate_snapshot_name(use_cluster):
     for how in (['--delete'], []):
         c.cli('n3', 'volume', 'snapshot', 'db', 'nightly', *how, '--wait')
     c.start('n2')
-    c.wait('n2 to join', lambda: c.cli('n2', 'server', 'start', 'n2', '--wait', check=False).returncode == 0)
+    c.wait(
+        'n2 to join',
+        lambda: c.cli('n2', 'server', 'start', 'n2', '--wait', check=False).returncode == 0,
+    )
     c.wait_replicas('n3', 'db', n1='complete', n2='complete')
     c.cli('n3', 'group', 'stop', 'db', '--wait')
 
     def places():
-        return sorted(s['servers'] for s in json.loads(c.cli('n3', 'volume', 'snapshots', 'db', '--json').stdout)['snapshots'])
+        return sorted(
+            s['servers']
+            for s in json.loads(c.cli('n3', 'volume', 'snapshots', 'db', '--json').stdout)[
+                'snapshots'
+            ]
+        )
+
     c.wait('both to be listed', lambda: places() == [['n1'], ['n2']])
-    for command in (('restore', 'db', 'nightly', '--yes'), ('snapshot', 'db', 'nightly', '--mount', c.dir)):
+    for command in (
+        ('restore', 'db', 'nightly', '--yes'),
+        ('snapshot', 'db', 'nightly', '--mount', c.dir),
+    ):
         refused = c.cli('n3', 'volume', *command, check=False)
         check(refused.returncode == 1 and 'two snapshots' in refused.stderr, f'{refused}')
     agent = Varlink(c.socket('n3'))  # Bypass the checks of the CLI, as other API clients do.
     job = agent.call('VolumeRestore', volume='db', snapshot='nightly')['parameters']['job']
-    c.wait('the order to fail', lambda: 'of another time' in json.dumps(agent.call('JobGet', job=job)))
+    c.wait(
+        'the order to fail', lambda: 'of another time' in json.dumps(agent.call('JobGet', job=job))
+    )
     c.cli('n3', 'server', 'stop', 'n2', '--wait', '--yes')
     c.cli('n3', 'volume', 'restore', 'db', 'nightly', '--yes')
     c.cli('n3', 'group', 'start', 'db')
@@ -343,13 +415,21 @@ def invalidated_job(c, node, method, words, **parameters):
     with Varlink(c.socket('n3')) as agent:
         kernel.waits = 'lvcreate'
         agent.call('VolumeSnapshot', volume='other', name='slow')
-        c.wait('the slow snapshot to begin', lambda: any('--snapshot' in w for w in kernel.log if 'hf-2.slow' in w))
+        c.wait(
+            'the slow snapshot to begin',
+            lambda: any('--snapshot' in w for w in kernel.log if 'hf-2.slow' in w),
+        )
         job = agent.call(method, volume='db', **parameters)['parameters']['job']
         yield
-        check(agent.call('JobGet', job=job)['parameters']['job']['state'] == 'running', 'the order has not waited')
+        check(
+            agent.call('JobGet', job=job)['parameters']['job']['state'] == 'running',
+            'the order has not waited',
+        )
         kernel.waits = None
         end = agent.call('JobGet', job=job, wait_us=15000000)['parameters']['job']
-    touched = [w for n in c.drbd.nodes.values() for w in n.log if any('.lost-' in word for word in w)]
+    touched = [
+        w for n in c.drbd.nodes.values() for w in n.log if any('.lost-' in word for word in w)
+    ]
     check(not touched, f'its steps have begun: {touched}')
     check(end['state'] == 'failed' and words in end['message'], f'the job is {end}')
 
@@ -378,7 +458,10 @@ def test_queued_restore_fails_if_volume_in_use(use_cluster):
         c.cli('n3', 'group', 'start', 'db', owner, '--wait')
     for command in ('stop', 'start'):
         c.cli('n3', 'group', command, 'db', '--wait')
-    check(c.read(c.wait_group('n3', 'db')['current'], 'db') == b'new', 'it has got the data of the snapshot')
+    check(
+        c.read(c.wait_group('n3', 'db')['current'], 'db') == b'new',
+        'it has got the data of the snapshot',
+    )
 
 
 @pytest.mark.slow
@@ -394,27 +477,50 @@ def test_volume_restore(use_cluster):
     os.makedirs(directory)
 
     def put(word):
-        c.within(owner, f'mount {device} {directory} && echo {word} > {directory}/word && umount {directory}')
+        c.within(
+            owner,
+            f'mount {device} {directory} && echo {word} > {directory}/word && umount {directory}',
+        )
+
     c.within(owner, f'mkfs.ext4 -q {device}')
     put('old')
     c.cli('n3', 'volume', 'snapshot', 'db', 'monday', '--wait')
     listed = json.loads(c.cli('n3', 'volume', 'snapshots', 'db', '--json').stdout)
-    check(json.loads(c.cli('n3', 'volume', 'snapshots', '1', '--json').stdout) == listed, 'by its id it has other snapshots')
-    check([(s['name'], sorted(s['servers']), s['bytes']) for s in listed['snapshots']] == [('monday', ['n1', 'n2'], 8 << 20)], f'{listed}')
+    check(
+        json.loads(c.cli('n3', 'volume', 'snapshots', '1', '--json').stdout) == listed,
+        'by its id it has other snapshots',
+    )
+    check(
+        [(s['name'], sorted(s['servers']), s['bytes']) for s in listed['snapshots']]
+        == [('monday', ['n1', 'n2'], 8 << 20)],
+        f'{listed}',
+    )
     put('new')
 
     def snapshots():
-        return sorted(s['name'] for s in json.loads(c.cli('n3', 'volume', 'snapshots', 'db', '--json').stdout)['snapshots'])
+        return sorted(
+            s['name']
+            for s in json.loads(c.cli('n3', 'volume', 'snapshots', 'db', '--json').stdout)[
+                'snapshots'
+            ]
+        )
+
     c.cli('n3', 'volume', 'snapshot', 'db', '--keep-for', '1d')
     first = snapshots()[0]
     check(len(snapshots()) == 2 and first != 'monday', f'{snapshots()}')
-    c.wait('a second to pass', lambda: time.strftime('%Y%m%d-%H%M%S', time.gmtime(time.time() - 1)) > first)
+    c.wait(
+        'a second to pass',
+        lambda: time.strftime('%Y%m%d-%H%M%S', time.gmtime(time.time() - 1)) > first,
+    )
     c.cli('n3', 'volume', 'snapshot', 'db', '--keep-for', '500ms')
     c.wait('the older one to go', lambda: first not in snapshots())
     check('monday' in snapshots() and len(snapshots()) == 2, f'{snapshots()}')
     output = c.cli('n3', 'volume', 'snapshot', 'db', 'monday', '--mount', directory).stdout
     on = 'n1' if ' on n1 ' in output else 'n2'
-    check(c.within(on, f'cat {directory}/word; umount {directory}') == b'old\n', 'the snapshot has other data')
+    check(
+        c.within(on, f'cat {directory}/word; umount {directory}') == b'old\n',
+        'the snapshot has other data',
+    )
     back = ('volume', 'restore', 'db', 'monday', '--yes')
     refused = c.cli('n3', *back, check=False)
     check(refused.returncode == 1 and 'is in use' in refused.stderr, f'{refused}')
@@ -425,19 +531,31 @@ def test_volume_restore(use_cluster):
     commands = c.drbd.nodes[owner].log
     before = len(commands)
     c.cli('n3', 'group', 'start', 'db', owner)
-    c.wait('the rollback to begin',
-           lambda: any(w[0] == 'lvchange' and 'vg0/hf-1.monday' in w for w in commands[before:]))
+    c.wait(
+        'the rollback to begin',
+        lambda: any(w[0] == 'lvchange' and 'vg0/hf-1.monday' in w for w in commands[before:]),
+    )
     c.kill_agent(owner)
     c.start(owner)
     # The other nodes may still show the state from before the kill, so the new daemon is asked.
     c.wait_members(owner, c.names)
     owner = c.wait_group(owner, 'db')['current']
     c.wait('the volume', lambda: os.path.islink(f'{c.drbd.nodes[owner].folder}/holdfast/volume/db'))
-    check(c.within(owner, f'mount {device} {directory}; cat {directory}/word; umount {directory}') == b'old\n', 'it has not got its data back')
+    check(
+        c.within(owner, f'mount {device} {directory}; cat {directory}/word; umount {directory}')
+        == b'old\n',
+        'it has not got its data back',
+    )
     c.wait_replicas('n3', 'db', n1='complete', n2='complete')
     c.wait('the event about the rollback', lambda: c.events(owner, 'volume-back'))
-    names = sorted(s['name'] for s in json.loads(c.cli('n3', 'volume', 'snapshots', '--json').stdout)['snapshots'])
-    check(len(names) == 3 and names[1].startswith('lost-'), f'what was there before is not kept: {names}')
+    names = sorted(
+        s['name']
+        for s in json.loads(c.cli('n3', 'volume', 'snapshots', '--json').stdout)['snapshots']
+    )
+    check(
+        len(names) == 3 and names[1].startswith('lost-'),
+        f'what was there before is not kept: {names}',
+    )
     report(f'read on {on}')
 
 
@@ -453,8 +571,12 @@ def test_volume_restore_backing_device(use_cluster):
     directory, device = f'{c.dir}/srv', '/dev/holdfast/volume/db'
     os.makedirs(directory)
     c.within(owner, f'mkfs.ext4 -q {device}')
-    c.groups = (f'( {{ name = "app"; nodes = [ "n1", "n2" ]; resources = ( {{ type = "volume"; name = "disk"; volume = "db"; }}, '
-                f'{{ type = "disk"; name = "files"; device = "{device}"; mount_point = "{directory}"; depends = "disk"; }} ); }} )')
+    c.groups = (
+        f'( {{ name = "app"; nodes = [ "n1", "n2" ]; resources = ( {{ type = "volume"; name = '
+        f'"disk"; volume = "db"; }}, '
+        f'{{ type = "disk"; name = "files"; device = "{device}"; mount_point = "{directory}"; '
+        f'depends = "disk"; }} ); }} )'
+    )
     with open(f'{c.dir}/new.conf', 'w', encoding='utf-8') as f:
         f.write(c.config_text('n1'))
     c.cli('n1', 'config', 'apply', f'{c.dir}/new.conf', '--yes', '--stop-groups')
@@ -487,13 +609,16 @@ def test_volume_group_change_is_rejected(use_cluster):
         f.write(c.config_text('n1').replace('"vg0"', '"vg1"'))
     for words in (('check', new), ('apply', new, '--yes')):
         refused = c.cli('n1', 'config', *words, check=False)
-        check(refused.returncode != 0 and 'would hide the data of volume "db"' in refused.stdout + refused.stderr, f'{words}: {refused}')
+        check(
+            refused.returncode != 0
+            and 'would hide the data of volume "db"' in refused.stdout + refused.stderr,
+            f'{words}: {refused}',
+        )
     report(refused.stderr.strip())
 
 
 def test_first_volume_is_added_online(use_cluster):
-    """One command adds the first volume to a running cluster, without interrupting its floating IP.
-    """
+    """One command adds the first volume to a running cluster, without interrupting its floating IP."""
     c = use_cluster(VolumeCluster(storage=''))
     start_cluster(c)
     c.wait_stable()
@@ -528,11 +653,21 @@ def test_volume_split_brain_is_healed(use_cluster):
     peer = 'n2' if owner == 'n1' else 'n1'
     c.power_off(peer)
     alone = c.drbd.nodes[owner]
-    c.wait('writes to go on alone', lambda: c.copies('n3', 'db')[peer] != 'complete' and not any(r.frozen for r in alone.resources.values()))
+    c.wait(
+        'writes to go on alone',
+        lambda: c.copies('n3', 'db')[peer] != 'complete'
+        and not any(r.frozen for r in alone.resources.values()),
+    )
     c.write(owner, 'db', b'lost')
     c.power_off(owner)
     c.boot(peer)
-    c.wait('it to be taken', lambda: c.cli('n3', 'volume', 'promote', 'db', peer, '--accept-data-loss', check=False).returncode == 0)
+    c.wait(
+        'it to be taken',
+        lambda: c.cli(
+            'n3', 'volume', 'promote', 'db', peer, '--accept-data-loss', check=False
+        ).returncode
+        == 0,
+    )
     c.wait_group('n3', 'db', current=[peer])
     c.write(peer, 'db', b'kept')
     c.boot(owner)
@@ -562,16 +697,23 @@ def test_replication_link_selection(use_cluster):
     kernels = [c.drbd.nodes[n] for n in ('n1', 'n2')]
 
     def goes_by(network):
-        return (all(r.link == 'Connected' and network in r.here for k in kernels for r in k.resources.values()) and
-                c.copies('n3', 'db') == {'n1': 'complete', 'n2': 'complete'})
+        return all(
+            r.link == 'Connected' and network in r.here
+            for k in kernels
+            for r in k.resources.values()
+        ) and c.copies('n3', 'db') == {'n1': 'complete', 'n2': 'complete'}
 
     def apply(storage=''):
         c.more = c.more.replace('thin_pool = "pool";', f'thin_pool = "pool"; {storage}')
         with open(f'{c.dir}/new.conf', 'w', encoding='utf-8') as f:
             f.write(c.config_text('n1'))
         c.cli('n1', 'config', 'apply', f'{c.dir}/new.conf', '--yes', '--stop-groups')
-    c.groups = (f'( {{ name = "web"; nodes = [ "n1", "n2" ]; accept_split_brain_risk = true; resources = ( {{ type = "volume"; name = "disk"; volume = "db"; }}, '
-                f'{{ type = "fip"; name = "fip1"; address = "{VIP}/24"; check = "100ms"; }} ); }} )')
+
+    c.groups = (
+        f'( {{ name = "web"; nodes = [ "n1", "n2" ]; accept_split_brain_risk = true; resources = '
+        f'( {{ type = "volume"; name = "disk"; volume = "db"; }}, '
+        f'{{ type = "fip"; name = "fip1"; address = "{VIP}/24"; check = "100ms"; }} ); }} )'
+    )
     apply()
     c.wait('the other link to be used', lambda: goes_by('10.91.'))
     apply('copy_link = 1;')

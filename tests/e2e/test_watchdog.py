@@ -32,15 +32,21 @@ class FakeWatchdog:
         self.log = f'{cluster.dir}/{node}.device'
         os.mkdir(self.dir)
         with open(self.log, 'wb') as out:
-            self.process = subprocess.Popen([build_helper('watchdog_device'), self.dir, *options], stdout=out,
-                                            stdin=subprocess.PIPE, start_new_session=True)
+            self.process = subprocess.Popen(
+                [build_helper('watchdog_device'), self.dir, *options],
+                stdout=out,
+                stdin=subprocess.PIPE,
+                start_new_session=True,
+            )
         # The process replaces a kernel driver. If it were delayed, it would miss timely feeds.
         os.sched_setscheduler(self.process.pid, os.SCHED_FIFO, os.sched_param(99))
         cluster.wait('the device', lambda: self.all('mounted'))
 
     def lines(self):
         with open(self.log, encoding='ascii') as f:
-            return [(int(t), what, int(n)) for t, what, n in (x.split() for x in f if x.endswith('\n'))]
+            return [
+                (int(t), what, int(n)) for t, what, n in (x.split() for x in f if x.endswith('\n'))
+            ]
 
     def all(self, *kinds):
         return [x for x in self.lines() if x[1] in kinds]
@@ -49,7 +55,11 @@ class FakeWatchdog:
         """Returns the operations that restart the countdown, including a close without the magic
         character.
         """
-        return [x for x in self.lines() if x[1] in ('open', 'timeout', 'feed', 'write') or x[1:] == ('close', 0)]
+        return [
+            x
+            for x in self.lines()
+            if x[1] in ('open', 'timeout', 'feed', 'write') or x[1:] == ('close', 0)
+        ]
 
     def end(self):
         self.process.stdin.close()
@@ -64,16 +74,29 @@ class WatchdogCluster(Cluster):
     def __init__(self, options=(), hosts=('n1', 'n2'), loss='stop-groups', seconds=1, **kw):
         super().__init__(detection='200ms', **kw)
         self.seconds = seconds  # the watchdog timeout; 1 s is the minimum
-        self.extra = (f'timeout = "150ms"; lease = "1100ms"; lease_margin = "{2002 * seconds}ms"; '
-                      f'startup_wait = "{self.STARTUP_WAIT}"; kernel_support = "off"; on_quorum_loss = "{loss}";')
+        self.extra = (
+            f'timeout = "150ms"; lease = "1100ms"; lease_margin = "{2002 * seconds}ms"; '
+            f'startup_wait = "{self.STARTUP_WAIT}"; kernel_support = "off"; on_quorum_loss = '
+            f'"{loss}";'
+        )
         self.make_service()
         names = ', '.join(f'"{n}"' for n in hosts)
-        self.groups = f'( {{ name = "g"; nodes = [ {names} ]; resources = ( {self.service("svc")} ); }} )'
+        self.groups = (
+            f'( {{ name = "g"; nodes = [ {names} ]; resources = ( {self.service("svc")} ); }} )'
+        )
         self.devices = {n: FakeWatchdog(self, n, *options) for n in self.names}
         self.device = self.devices['n1']
 
     def config_text(self, node):
-        return super().config_text(node).replace('agent = {', 'agent = { ' + WATCHDOG_CONFIG.format(self.devices[node].path, self.seconds), 1)
+        return (
+            super()
+            .config_text(node)
+            .replace(
+                'agent = {',
+                'agent = { ' + WATCHDOG_CONFIG.format(self.devices[node].path, self.seconds),
+                1,
+            )
+        )
 
     def close(self):
         self.kill_all_processes()  # Kill the processes that have the device open first.
@@ -94,8 +117,10 @@ class WatchdogCluster(Cluster):
         reset = self.wait('the reset', lambda: self.device.all('reset'))[0]
         late = (reset[0] - [t for t, _, _ in self.device.fed() if t < reset[0]][-1]) / 1000
         timeouts = {seconds for _, _, seconds in self.device.all('timeout')}
-        check(late >= 1000 * self.seconds and timeouts == {self.seconds},
-              f'reset {late} ms after it was last fed: {self.device.lines()}')
+        check(
+            late >= 1000 * self.seconds and timeouts == {self.seconds},
+            f'reset {late} ms after it was last fed: {self.device.lines()}',
+        )
         return late
 
     def stop_daemons(self):
@@ -115,7 +140,9 @@ def test_watchdog_resets_node_with_hung_daemon(use_cluster):
     """
     c = use_cluster(WatchdogCluster())
     c.start_and_wait_fed()
-    check(c.device.all('timeout')[0][2] == 1 and len(c.device.all('open')) == 1, f'{c.device.lines()}')
+    check(
+        c.device.all('timeout')[0][2] == 1 and len(c.device.all('open')) == 1, f'{c.device.lines()}'
+    )
     feeds = [t for t, _, _ in c.device.all('feed')]
     gaps = sorted((b - a) / 1000 for a, b in zip(feeds, feeds[1:]))
     check(gaps[0] > 240, f'fed after {gaps[0]} ms')
@@ -138,10 +165,16 @@ def test_watchdog_is_adopted_after_kill(use_cluster):
     c.start_and_wait_fed(feeds=0)
     c.kill_agent('n1')
     c.wait('the close', lambda: c.device.all('close'))
-    check(c.device.all('close')[0][2] == 0 and not c.device.all('write', 'disable'), f'{c.device.lines()}')
+    check(
+        c.device.all('close')[0][2] == 0 and not c.device.all('write', 'disable'),
+        f'{c.device.lines()}',
+    )
     c.start('n1')
     c.wait('the next open', lambda: len(c.device.all('open')) == 2)
-    c.wait('feeding', lambda: c.device.all('feed') and c.device.all('feed')[-1] > c.device.all('open')[-1])
+    c.wait(
+        'feeding',
+        lambda: c.device.all('feed') and c.device.all('feed')[-1] > c.device.all('open')[-1],
+    )
     check(len(c.device.all('timeout')) == 1, 'its time was set again, which feeds it')
     c.agents['n1'].send_signal(signal.SIGTERM)
     check(c.agents['n1'].wait(60) == 0, 'exit status')
@@ -200,7 +233,10 @@ def test_watchdog_lost_lease(use_cluster):
     os.unlink(f'{c.dir}/svc.on.n1')  # the service ends with its node
     c.wait('the group on n2', lambda: c.running('svc') == ['n2'])
     check(not c.double_starts(), 'it ran twice')
-    report(f'reset {late:.0f} ms after it was last fed, n2 has it {(time.monotonic() - reset) * 1000:.0f} ms later')
+    report(
+        f'reset {late:.0f} ms after it was last fed, n2 has it '
+        f'{(time.monotonic() - reset) * 1000:.0f} ms later'
+    )
 
 
 @pytest.mark.slow
@@ -216,7 +252,9 @@ def test_watchdog_in_use(use_cluster):
         with open(f'{c.dir}/n1.log', encoding='utf-8') as f:
             log_text = f.read()
         with open('/proc/self/comm', encoding='utf-8') as f:
-            in_use_message = f'{c.device.path[:30]} is in use by {f.read().strip()} (pid {os.getpid()})'
+            in_use_message = (
+                f'{c.device.path[:30]} is in use by {f.read().strip()} (pid {os.getpid()})'
+            )
         check(in_use_message in log_text and 'group g requires a watchdog' in log_text, log_text)
         c.groups = c.groups.replace('nodes =', 'accept_split_brain_risk = true; nodes =')
         c.stop_daemons()
@@ -224,7 +262,10 @@ def test_watchdog_in_use(use_cluster):
             c.write_config(n)
             c.start(n)
         c.wait_members('n1', c.names)
-        check(in_use_message in str(c.wait_event('watchdog-refused')), f'{c.events("n1", "watchdog-refused")}')
+        check(
+            in_use_message in str(c.wait_event('watchdog-refused')),
+            f'{c.events("n1", "watchdog-refused")}',
+        )
         c.wait('the warning', lambda: any(in_use_message in w for w in c.status('n1')['warnings']))
         check(not c.device.all('timeout', 'feed', 'write'), f'{c.device.lines()}')
     finally:
@@ -249,8 +290,10 @@ def test_watchdog_ignores_timeout(use_cluster):
     """The device reports the timeout that was set, but its countdown shows another one (W6)."""
     c = use_cluster(WatchdogCluster(options=['countdown=60'], seconds=2))
     c.up()
-    reason = ('group g is not protected if holdfastd hangs on n1: its watchdog fails: '
-              'the device does not count down')
+    reason = (
+        'group g is not protected if holdfastd hangs on n1: its watchdog fails: '
+        'the device does not count down'
+    )
     for node in ('n1', 'n3'):
         c.wait(f'{node} to report it', lambda node=node: reason in str(c.status(node)))
         check(c.status(node)['verdict']['level'] != 'healthy', f'{node} says healthy')
@@ -263,9 +306,24 @@ def start_with_open_device(c, node):
     os.set_inheritable(fd, True)
     with open(f'{c.dir}/{node}.log', 'ab') as out:
         c.agents[node] = subprocess.Popen(
-            ['ip', 'netns', 'exec', c.ns(node), os.path.join(BIN, 'holdfastd'), '--config', f'{c.dir}/{node}/conf', '--node', node],
-            stdout=out, stderr=out, stdin=subprocess.DEVNULL, pass_fds=[fd], start_new_session=True,
-            env={**c.env, 'HOLDFAST_WATCHDOG_FD': str(fd)})
+            [
+                'ip',
+                'netns',
+                'exec',
+                c.ns(node),
+                os.path.join(BIN, 'holdfastd'),
+                '--config',
+                f'{c.dir}/{node}/conf',
+                '--node',
+                node,
+            ],
+            stdout=out,
+            stderr=out,
+            stdin=subprocess.DEVNULL,
+            pass_fds=[fd],
+            start_new_session=True,
+            env={**c.env, 'HOLDFAST_WATCHDOG_FD': str(fd)},
+        )
     c.processes.append(c.agents[node])
     os.close(fd)
 
@@ -278,12 +336,20 @@ def test_watchdog_inherited(use_cluster):
     c = use_cluster(WatchdogCluster(hosts=('n1',), seconds=4))
     c.up(start=False)
     start_with_open_device(c, 'n1')
-    c.write_config('n2', c.config_text('n2').replace(WATCHDOG_CONFIG.format(c.devices['n2'].path, c.seconds), '').replace('8008ms', '1s'))
+    c.write_config(
+        'n2',
+        c.config_text('n2')
+        .replace(WATCHDOG_CONFIG.format(c.devices['n2'].path, c.seconds), '')
+        .replace('8008ms', '1s'),
+    )
     start_with_open_device(c, 'n2')
     c.start('n3')
     c.wait('feeding', lambda: c.device.all('feed'))
     what = [x[1:] for x in c.device.all('open', 'close', 'timeout', 'write')]
     check([x[0] for x in what] == ['open', 'timeout'] and what[1][1] == 4, f'{c.device.lines()}')
     c.wait('the end', lambda: c.devices['n2'].all('close'))
-    check([x[1] for x in c.devices['n2'].lines()] == ['mounted', 'open', 'write', 'disable', 'close'], f'{c.devices["n2"].lines()}')
+    check(
+        [x[1] for x in c.devices['n2'].lines()] == ['mounted', 'open', 'write', 'disable', 'close'],
+        f'{c.devices["n2"].lines()}',
+    )
     c.wait('the event', lambda: c.status('n2') and c.events('n2', 'watchdog-closed'))

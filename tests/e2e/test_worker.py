@@ -20,14 +20,23 @@ from test_groups import ServiceCluster, group_config, script_monitor
 pytestmark = [pytest.mark.root, pytest.mark.slow]
 
 # The ext4 shutdown ioctl and its flag. Every later read fails.
-EXT4_IOC_SHUTDOWN, EXT4_NOLOGFLUSH = 0x8004587d, 2
+EXT4_IOC_SHUTDOWN, EXT4_NOLOGFLUSH = 0x8004587D, 2
 
 
 def make_monitored_cluster():
     def monitors(c):
-        return [script_monitor('own', [f'{c.dir}/svc', 'sapp', 'look'], 'target = "sapp"; restarts = 0; failovers = "nodes";'),
-                script_monitor('probe', [f'{c.dir}/svc', 'node', 'look'], 'nodes = [ "n1" ]; recovery = "none";'),
-                script_monitor('idle', ['/bin/true'], 'nodes = [ "n2" ]; recovery = "none";')]
+        return [
+            script_monitor(
+                'own',
+                [f'{c.dir}/svc', 'sapp', 'look'],
+                'target = "sapp"; restarts = 0; failovers = "nodes";',
+            ),
+            script_monitor(
+                'probe', [f'{c.dir}/svc', 'node', 'look'], 'nodes = [ "n1" ]; recovery = "none";'
+            ),
+            script_monitor('idle', ['/bin/true'], 'nodes = [ "n2" ]; recovery = "none";'),
+        ]
+
     return ServiceCluster(lambda c: [group_config('app', [c.service('sapp')])], monitors=monitors)
 
 
@@ -63,6 +72,7 @@ def kill_helper(c, name):
                 return f.read().strip() == name[:15]
         except OSError:  # the process has exited
             return False
+
     deaths = len(c.events('n1', 'monitors-died'))
     # tree() lists parents before their children.
     os.kill(next(filter(named, c.tree('n1'))), signal.SIGKILL)
@@ -80,16 +90,31 @@ def test_worker_missing(use_cluster):
     """A missing worker is reported, causes no move, and is used once it is installed."""
     c = use_cluster(make_monitored_cluster())
     actions = start_with_group_on_n1(c)
-    c.wait('it to be said', lambda: any('cannot run holdfast-work: No such file' in str(e) for e in c.events('n1', 'monitors-died')))
-    refused = c.run_in('n1', f'{c.dir}/bin/holdfastd', '--hand-over', '--config', f'{c.dir}/n1/conf', check=False)
+    c.wait(
+        'it to be said',
+        lambda: any(
+            'cannot run holdfast-work: No such file' in str(e)
+            for e in c.events('n1', 'monitors-died')
+        ),
+    )
+    refused = c.run_in(
+        'n1', f'{c.dir}/bin/holdfastd', '--hand-over', '--config', f'{c.dir}/n1/conf', check=False
+    )
     check(refused.returncode == 75 and 'holdfast-work is missing' in refused.stderr, f'{refused}')
     with open(f'{c.dir}/new.conf', 'w', encoding='utf-8') as f:
         f.write(c.config_text('n2').replace('"own"', '"renamed"'))
     refused = c.cli('n2', 'config', 'apply', f'{c.dir}/new.conf', '--yes', check=False)
-    check(refused.returncode and 'cannot run holdfast-work' in refused.stdout + refused.stderr, f'{refused}')
+    check(
+        refused.returncode and 'cannot run holdfast-work' in refused.stdout + refused.stderr,
+        f'{refused}',
+    )
     shutil.copy(f'{BIN}/holdfast-work', f'{c.dir}/new')
     os.rename(f'{c.dir}/new', f'{c.dir}/bin/holdfast-work')
-    c.wait('the next try', lambda: (c.monitor('n1', 'probe')['statistics'] or {}).get('checks'), limit=60)
+    c.wait(
+        'the next try',
+        lambda: (c.monitor('n1', 'probe')['statistics'] or {}).get('checks'),
+        limit=60,
+    )
     check_monitors_work(c)
     check(start_stop_actions(c) == actions, f'the service was touched: {start_stop_actions(c)}')
 
@@ -116,8 +141,7 @@ def test_worker_replaced(use_cluster):
 
 
 def test_worker_without_disk(use_cluster):
-    """The file system with the programs fails. Monitors keep running, even in a restarted process.
-    """
+    """The file system with the programs fails. Monitors keep running, even in a restarted process."""
     c = use_cluster(make_monitored_cluster())
     # A manager could not be restarted without the file system, and this test needs one for the
     # monitor results.
@@ -125,8 +149,10 @@ def test_worker_without_disk(use_cluster):
     directory, image = f'{c.dir}/bin', f'{c.dir}/image'
     # Mount only in the namespace of n1. Otherwise the nodes of other tests would inherit the mount
     # and keep it busy.
-    mounts = (f'mkfs.ext4 -q -d {directory} {image} 64M && loop=$({loop_device.__file__} {image}) && '
-              f'mount $loop {directory} && losetup -d $loop &&')
+    mounts = (
+        f'mkfs.ext4 -q -d {directory} {image} 64M && loop=$({loop_device.__file__} {image}) && '
+        f'mount $loop {directory} && losetup -d $loop &&'
+    )
     c.own_mounts = lambda node: mounts if node == 'n1' else ''
     actions = start_with_group_on_n1(c, 'holdfast-work')
     c.wait_monitor('n1', 'probe', 'Normal', 'n1')
@@ -135,7 +161,10 @@ def test_worker_without_disk(use_cluster):
     with open(program, 'rb') as f:
         os.posix_fadvise(f.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
         fcntl.ioctl(f, EXT4_IOC_SHUTDOWN, struct.pack('I', EXT4_NOLOGFLUSH))
-    check(sh('sh', '-c', program, check=False).returncode in (126, 127), 'the program can still be started')
+    check(
+        sh('sh', '-c', program, check=False).returncode in (126, 127),
+        'the program can still be started',
+    )
     check_monitors_work(c)
     kill_helper(c, 'holdfast-monitor')
     check_monitors_work(c)
@@ -157,7 +186,10 @@ def test_admin_tool_missing(use_cluster):
     c.up().wait_stable()
 
     def agent(config, *args):
-        return c.run_in('n1', f'{c.dir}/bin/holdfastd', '--config', config, '--node', 'n1', *args, check=False)
+        return c.run_in(
+            'n1', f'{c.dir}/bin/holdfastd', '--config', config, '--node', 'n1', *args, check=False
+        )
+
     with open(f'{c.dir}/bad.conf', 'w', encoding='utf-8') as f:
         f.write(c.config_text('n1').replace(c.address('n2', 0), c.address('n3', 0)))
     r = agent(f'{c.dir}/bad.conf')
@@ -181,7 +213,10 @@ def test_admin_tool_missing(use_cluster):
         f.write(c.config_text('n1').replace(f'{VIP}/24"', f'{own}/24"; interface = "eth0"'))
     for how in ('without a check', 'after a check'):
         r = agent(f'{c.dir}/bad.conf', '--cleanup')
-        check(f' {own}/' in c.run_in('n1', 'ip', '-o', 'address').stdout, f'{how} the address of the machine was removed: {r}')
+        check(
+            f' {own}/' in c.run_in('n1', 'ip', '-o', 'address').stdout,
+            f'{how} the address of the machine was removed: {r}',
+        )
         shutil.copy(f'{BIN}/holdfast-once', f'{c.dir}/bin')
 
 
@@ -201,7 +236,18 @@ def test_admin_tool_hangs(use_cluster):
 
     def cleanup(result):
         """Runs --cleanup as systemd does before it restarts the daemon."""
-        return c.spawn('n1', ['env', f'SERVICE_RESULT={result}', f'{c.dir}/bin/holdfastd', '--cleanup', '--config', f'{c.dir}/n1/conf'], 'cleanup.log')
+        return c.spawn(
+            'n1',
+            [
+                'env',
+                f'SERVICE_RESULT={result}',
+                f'{c.dir}/bin/holdfastd',
+                '--cleanup',
+                '--config',
+                f'{c.dir}/n1/conf',
+            ],
+            'cleanup.log',
+        )
 
     def ended(what, process, limit):
         c.wait(f'{what} to end', lambda: process.poll() is not None, limit=limit)
@@ -210,18 +256,33 @@ def test_admin_tool_hangs(use_cluster):
     def restart():
         before = len(c.events('n1', 'agent-resumed'))
         c.kill_agent('n1')
-        check(ended('--cleanup', cleanup('signal'), 25) == 0 and c.has_address('n1'), 'the address was not left to the next agent')
+        check(
+            ended('--cleanup', cleanup('signal'), 25) == 0 and c.has_address('n1'),
+            'the address was not left to the next agent',
+        )
         c.start('n1')
-        c.wait('the next agent to go on', lambda: c.status('n1') and len(c.events('n1', 'agent-resumed')) > before, limit=25)
+        c.wait(
+            'the next agent to go on',
+            lambda: c.status('n1') and len(c.events('n1', 'agent-resumed')) > before,
+            limit=25,
+        )
         test_kernel.wait_datapath_active(c)
+
     since = w.now()
     restart()
     with open(f'{c.dir}/new.conf', 'w', encoding='utf-8') as f:
         f.write(c.config_text('n2').replace('"web"', '"web"; comment = "new"', 1))
     c.cli('n2', 'config', 'apply', f'{c.dir}/new.conf', '--yes')
-    c.wait('the new file on n1', lambda: '"new"' in read_text(f'{c.dir}/n1/conf') and not os.path.exists(f'{c.dir}/n1/state/config.pending'))
+    c.wait(
+        'the new file on n1',
+        lambda: '"new"' in read_text(f'{c.dir}/n1/conf')
+        and not os.path.exists(f'{c.dir}/n1/state/config.pending'),
+    )
     restart()
-    check(c.address_owners() == ['n1'] and not os.path.exists(f'{c.dir}/hung'), 'the group has moved, or holdfast-once was asked')
+    check(
+        c.address_owners() == ['n1'] and not os.path.exists(f'{c.dir}/hung'),
+        'the group has moved, or holdfast-once was asked',
+    )
     test_kernel.check_no_request_lost(c, w, since)
 
     c.kill_agent('n1')
@@ -230,8 +291,15 @@ def test_admin_tool_hangs(use_cluster):
     c.wait('the address to go', lambda: not c.has_address('n1'))
     check(cleaner.poll() is None, 'the address went only after the check')
     c.start('n1')  # Start concurrently with --cleanup, so that the two timeouts overlap.
-    check(ended('the agent', c.agents['n1'], 60) == 1 and 'cannot run holdfast-once' in read_text(f'{c.dir}/n1.log'), 'the agent did not give up')
+    check(
+        ended('the agent', c.agents['n1'], 60) == 1
+        and 'cannot run holdfast-once' in read_text(f'{c.dir}/n1.log'),
+        'the agent did not give up',
+    )
     check(ended('--cleanup', cleaner, 60) == 0, '--cleanup has failed')
-    check(not any(os.path.exists(f'/proc/{pid}') for pid in read_text(f'{c.dir}/hung').split()), 'holdfast-once was left')
+    check(
+        not any(os.path.exists(f'/proc/{pid}') for pid in read_text(f'{c.dir}/hung').split()),
+        'holdfast-once was left',
+    )
     c.wait_owner(['n2', 'n3'])
     check_single_owner(w, since, w.now())

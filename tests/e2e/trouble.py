@@ -20,7 +20,9 @@ def find_manager(agent):
     """
     parents, managers = {}, []
     for pid in map(int, filter(str.isdigit, os.listdir('/proc'))):
-        with contextlib.suppress(OSError), open(f'/proc/{pid}/stat', encoding='utf-8', errors='replace') as f:
+        with contextlib.suppress(OSError), open(
+            f'/proc/{pid}/stat', encoding='utf-8', errors='replace'
+        ) as f:
             name, _, rest = f.read().partition('(')[2].rpartition(') ')
             parents[pid] = int(rest.split()[1])
             if name == 'holdfast-manage' and rest[0] != 'Z':
@@ -33,7 +35,11 @@ def starve(pid):
     resource.prlimit(pid, resource.RLIMIT_AS, (1 << 23, 1 << 23))
 
 
-MANAGER_FAULTS = {'kill': lambda pid: os.kill(pid, signal.SIGKILL), 'freeze': lambda pid: os.kill(pid, signal.SIGSTOP), 'starve': starve}
+MANAGER_FAULTS = {
+    'kill': lambda pid: os.kill(pid, signal.SIGKILL),
+    'freeze': lambda pid: os.kill(pid, signal.SIGSTOP),
+    'starve': starve,
+}
 
 
 class ManagerFaultInjector(threading.Thread):

@@ -44,11 +44,34 @@ exit $status
 @pytest.mark.skipif('CLEAN_ROOT' in os.environ, reason='clean roots cannot be nested')
 def test_clean_root(tmp_path_factory):
     directory = tmp_path_factory.mktemp('clean-root')
-    result = subprocess.run(['unshare', '--mount', 'bash', '-c', COMPARE_MOUNTS, 'bash',
-                             'tests/run-in-clean-root', 'bash', '-c', SCRIPT], cwd=TOP, text=True,
-                            env={**os.environ, 'TMPDIR': str(directory)}, stdout=subprocess.PIPE,
-                            check=False)
-    assert result.stdout.splitlines() == ['awk: b', 'unknown: 100', 'installed', 'closed to others',
-                                          'no deadlock', 'cannot be had', 'could not be had', '0027']
+    result = subprocess.run(
+        [
+            'unshare',
+            '--mount',
+            'bash',
+            '-c',
+            COMPARE_MOUNTS,
+            'bash',
+            'tests/run-in-clean-root',
+            'bash',
+            '-c',
+            SCRIPT,
+        ],
+        cwd=TOP,
+        text=True,
+        env={**os.environ, 'TMPDIR': str(directory)},
+        stdout=subprocess.PIPE,
+        check=False,
+    )
+    assert result.stdout.splitlines() == [
+        'awk: b',
+        'unknown: 100',
+        'installed',
+        'closed to others',
+        'no deadlock',
+        'cannot be had',
+        'could not be had',
+        '0027',
+    ]
     assert result.returncode == 7
     assert not os.listdir(directory)

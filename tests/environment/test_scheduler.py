@@ -62,8 +62,14 @@ def run_pytest(directory, source, workers):
     variables = {name: value for name, value in os.environ.items() if not name.startswith('PYTEST')}
     variables['PYTHONPATH'] = f'{TOP}/tests:{TOP}/tests/e2e'
     one_processor = ['taskset', '-c', str(min(os.sched_getaffinity(0)))]
-    return subprocess.run([*one_processor, sys.executable, '-m', 'pytest', '-q', f'-n{workers}'],
-                          cwd=directory, env=variables, capture_output=True, text=True, check=False)
+    return subprocess.run(
+        [*one_processor, sys.executable, '-m', 'pytest', '-q', f'-n{workers}'],
+        cwd=directory,
+        env=variables,
+        capture_output=True,
+        text=True,
+        check=False,
+    )
 
 
 @pytest.mark.slow
@@ -87,13 +93,16 @@ def test_failures_crashes_and_skips_are_reported(tmp_path):
     assert result.stdout.endswith('\n2 passed, 2 failed, 2 skipped\n'), result.stdout
 
 
-@pytest.mark.parametrize('log, output, expected', [
-    ('', 'Failure: wrong owner', 0),
-    ('500 !400000\n', 'Failure: wrong owner', 0),  # before the test began
-    ('2000 !30000\n3000 !30000\n', 'Failure: outage too long', 60),
-    ('2000 !60000\n', 'Failure: waited 60 s for: an owner', 0),
-    ('', 'Failure: waited 60 s for: an owner\nagents had no processor for 400 ms\n', 400),
-])
+@pytest.mark.parametrize(
+    'log, output, expected',
+    [
+        ('', 'Failure: wrong owner', 0),
+        ('500 !400000\n', 'Failure: wrong owner', 0),  # before the test began
+        ('2000 !30000\n3000 !30000\n', 'Failure: outage too long', 60),
+        ('2000 !60000\n', 'Failure: waited 60 s for: an owner', 0),
+        ('', 'Failure: waited 60 s for: an owner\nagents had no processor for 400 ms\n', 400),
+    ],
+)
 def test_only_a_measured_pause_excuses_a_failure(tmp_path, monkeypatch, log, output, expected):
     monkeypatch.setenv(SESSION_VARIABLE, str(tmp_path))
     (tmp_path / 'stalls').write_text(log)

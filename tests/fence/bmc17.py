@@ -24,7 +24,7 @@ def mac(key, *parts):
 
 
 def checksum(data):
-    return bytes((-sum(data) & 0xff,))
+    return bytes((-sum(data) & 0xFF,))
 
 
 class Bmc17(threading.Thread):
@@ -60,15 +60,15 @@ class Bmc17(threading.Thread):
             out = self.command(data[14:])
             return [bytes(9) + bytes((len(out),)) + out]
         kind, size = data[5], struct.unpack('<H', data[14:16])[0]
-        payload = data[16:16 + size]
+        payload = data[16 : 16 + size]
         if kind in (OPEN, RAKP1, RAKP3):
             out = {OPEN: self.open, RAKP1: self.rakp1, RAKP3: self.rakp3}[kind](payload)
             return [bytes((6, kind + 1)) + bytes(8) + struct.pack('<H', len(out)) + out]
-        if kind == 0xc0 and hmac.compare_digest(mac(self.k1, data[4:-16])[:16], data[-16:]):
+        if kind == 0xC0 and hmac.compare_digest(mac(self.k1, data[4:-16])[:16], data[-16:]):
             self.sealed += 1
             aes = Cipher(algorithms.AES(self.k2[:16]), modes.CBC(payload[:16])).decryptor()
             clear = aes.update(payload[16:]) + aes.finalize()
-            return [self.encrypt_reply(self.command(clear[:-1 - clear[-1]]))]
+            return [self.encrypt_reply(self.command(clear[: -1 - clear[-1]]))]
         return []
 
     def open(self, p):
@@ -78,26 +78,49 @@ class Bmc17(threading.Thread):
         return bytes((p[0], 0, p[1] or 4, 0)) + self.console + struct.pack('<I', SID) + SUITE
 
     def rakp1(self, p):
-        self.client_random, self.random, self.role = p[8:24], os.urandom(16), p[24:25] + p[27:28] + p[28:]
+        self.client_random, self.random, self.role = (
+            p[8:24],
+            os.urandom(16),
+            p[24:25] + p[27:28] + p[28:],
+        )
         if p[28:] != self.user:
-            return bytes((p[0], 0x0d, 0, 0)) + self.console  # unauthorized name
-        code = mac(self.key, self.console, struct.pack('<I', SID), self.client_random, self.random, GUID, self.role)
+            return bytes((p[0], 0x0D, 0, 0)) + self.console  # unauthorized name
+        code = mac(
+            self.key,
+            self.console,
+            struct.pack('<I', SID),
+            self.client_random,
+            self.random,
+            GUID,
+            self.role,
+        )
         return bytes((p[0], 0, 0, 0)) + self.console + self.random + GUID + code
 
     def rakp3(self, p):
         if not hmac.compare_digest(p[8:], mac(self.key, self.random, self.console, self.role)):
-            return bytes((p[0], 0x0f, 0, 0)) + self.console  # invalid integrity check value
+            return bytes((p[0], 0x0F, 0, 0)) + self.console  # invalid integrity check value
         sik = mac(self.key, self.client_random, self.random, self.role)
         self.k1, self.k2, self.sequence = mac(sik, b'\x01' * 20), mac(sik, b'\x02' * 20), 0
-        return bytes((p[0], 0, 0, 0)) + self.console + mac(sik, self.client_random, struct.pack('<I', SID), GUID)[:16]
+        return (
+            bytes((p[0], 0, 0, 0))
+            + self.console
+            + mac(sik, self.client_random, struct.pack('<I', SID), GUID)[:16]
+        )
 
     def encrypt_reply(self, clear):
         pad = -(len(clear) + 1) % 16
         vector = os.urandom(16)
         aes = Cipher(algorithms.AES(self.k2[:16]), modes.CBC(vector)).encryptor()
-        payload = vector + aes.update(clear + bytes(range(1, pad + 1)) + bytes((pad,))) + aes.finalize()
+        payload = (
+            vector + aes.update(clear + bytes(range(1, pad + 1)) + bytes((pad,))) + aes.finalize()
+        )
         self.sequence += 1
-        out = bytes((6, 0xc0)) + self.console + struct.pack('<IH', self.sequence, len(payload)) + payload
+        out = (
+            bytes((6, 0xC0))
+            + self.console
+            + struct.pack('<IH', self.sequence, len(payload))
+            + payload
+        )
         pad = -(len(out) + 2) % 4
         out += b'\xff' * pad + bytes((pad, 7))
         return out + mac(self.k1, out)[:16]
@@ -106,7 +129,7 @@ class Bmc17(threading.Thread):
         function, number = m[1] >> 2, m[5]
         if (function, number) == (6, 0x38):
             response = bytes((0, 1, 0x80, 4, 2, 0, 0, 0, 0))
-        elif (function, number) == (6, 0x3b):
+        elif (function, number) == (6, 0x3B):
             response = bytes((0, m[6]))
         elif (function, number) == (0, 1):
             response = bytes((0, self.power, 0, 0))
@@ -115,6 +138,6 @@ class Bmc17(threading.Thread):
             self.power = {0: 0, 1: 1}.get(m[6], self.power)
             response = b'\0'
         else:
-            response = b'\0' if (function, number) == (6, 0x3c) else self.refusal
+            response = b'\0' if (function, number) == (6, 0x3C) else self.refusal
         head, rest = bytes((m[3], (function | 1) << 2)), bytes((m[0], m[4], number)) + response
         return head + checksum(head) + rest + checksum(rest)

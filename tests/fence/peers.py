@@ -68,15 +68,31 @@ class Bmc:
         self.dir = tempfile.mkdtemp(prefix='holdfast-bmc-')
         family = socket.AF_INET6 if ':' in address else socket.AF_INET
         self.address, self.port = address, free_port(family=family)
-        write(self.dir + '/lan.conf', LAN.format(address=address, port=self.port, more=more,
-                                                 guid=guid, here=HERE, dir=self.dir))
+        write(
+            self.dir + '/lan.conf',
+            LAN.format(
+                address=address, port=self.port, more=more, guid=guid, here=HERE, dir=self.dir
+            ),
+        )
         write(self.dir + '/bmc.emu', EMU)
         self.reset()
         self.log = open(self.dir + '/log', 'w', encoding='utf-8')
         self.process = subprocess.Popen(
-            ['ipmi_sim', '-n', '-c', self.dir + '/lan.conf', '-f', self.dir + '/bmc.emu', '-s', self.dir],
-            stdin=subprocess.DEVNULL, stdout=self.log, stderr=self.log,
-            start_new_session=True)
+            [
+                'ipmi_sim',
+                '-n',
+                '-c',
+                self.dir + '/lan.conf',
+                '-f',
+                self.dir + '/bmc.emu',
+                '-s',
+                self.dir,
+            ],
+            stdin=subprocess.DEVNULL,
+            stdout=self.log,
+            stderr=self.log,
+            start_new_session=True,
+        )
         if not wait_for(self.answers):
             with open(self.dir + '/log', encoding='utf-8') as f:
                 output = f.read()
@@ -188,6 +204,7 @@ def reply_corrupter(seed):
         for _ in range(rng.randrange(1, 4)):
             out[rng.randrange(len(out))] = rng.randrange(256)
         return [(0, bytes(out))]
+
     return spoil
 
 
@@ -231,9 +248,16 @@ def modbus_noise(seed):
 
     def answer(request):
         off = request[:4] + bytes((0, 4, request[6], request[7], 1, 0))
-        return rng.choice((rng.randbytes(rng.randrange(1, 60)), off[:rng.randrange(1, 9)],
-                           bytes((request[0] ^ 0x40,)) + off[1:], off[:7] + bytes((request[7] ^ 2,)) + off[8:],
-                           off[:8] + b'\x05' + off[9:]))
+        return rng.choice(
+            (
+                rng.randbytes(rng.randrange(1, 60)),
+                off[: rng.randrange(1, 9)],
+                bytes((request[0] ^ 0x40,)) + off[1:],
+                off[:7] + bytes((request[7] ^ 2,)) + off[8:],
+                off[:8] + b'\x05' + off[9:],
+            )
+        )
+
     return answer
 
 
@@ -241,8 +265,13 @@ class Pdu:
     """A fence_pdu process: a Modbus server with eight outlets, based on libmodbus."""
 
     def __init__(self, program, *arguments):
-        self.process = subprocess.Popen([program] + [str(a) for a in arguments],
-                                        stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, bufsize=1)
+        self.process = subprocess.Popen(
+            [program] + [str(a) for a in arguments],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            text=True,
+            bufsize=1,
+        )
         first = self.process.stdout.readline().split()
         if first[:1] != ['ready']:
             raise RuntimeError('fence_pdu did not start')

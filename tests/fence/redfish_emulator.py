@@ -42,11 +42,27 @@ class Certificate:
         self.path, self.key = f'{directory}/certificate.pem', f'{directory}/key.pem'
         if not os.path.exists(self.path):
             os.makedirs(directory, exist_ok=True)
-            openssl('req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256',
-                    '-nodes', '-days', '30', '-subj', '/CN=emulated BMC',
-                    '-addext', f'subjectAltName={names}',
-                    '-addext', 'keyUsage=digitalSignature,keyCertSign',
-                    '-keyout', self.key, '-out', self.path)
+            openssl(
+                'req',
+                '-x509',
+                '-newkey',
+                'ec',
+                '-pkeyopt',
+                'ec_paramgen_curve:P-256',
+                '-nodes',
+                '-days',
+                '30',
+                '-subj',
+                '/CN=emulated BMC',
+                '-addext',
+                f'subjectAltName={names}',
+                '-addext',
+                'keyUsage=digitalSignature,keyCertSign',
+                '-keyout',
+                self.key,
+                '-out',
+                self.path,
+            )
             os.chmod(self.path, 0o644)
 
     def server_context(self):
@@ -97,8 +113,13 @@ class System:
         """Executes a command. Returns False if the system is in that state already."""
         self.commands.append(kind)
         state = self.state()
-        wanted = {'On': 'On', 'ForceOn': 'On', 'ForceOff': 'Off', 'GracefulShutdown': 'Off',
-                  'PushPowerButton': 'On' if state == 'Off' else 'Off'}.get(kind)
+        wanted = {
+            'On': 'On',
+            'ForceOn': 'On',
+            'ForceOff': 'Off',
+            'GracefulShutdown': 'Off',
+            'PushPowerButton': 'On' if state == 'Off' else 'Off',
+        }.get(kind)
         if wanted and wanted != state:
             self.switch(wanted)
         return wanted != state
@@ -106,12 +127,28 @@ class System:
     def resource(self):
         state = self.script.pop(0) if self.script else self.state()
         action = {'target': self.target, 'ResetType@Redfish.AllowableValues': self.reset_types}
-        return resource(self.path, 'ComputerSystem.v1_13_0', **{
-            'SystemType': 'Physical', 'Manufacturer': 'Holdfast tests', 'UUID': self.uuid,
-            'SerialNumber': f'SN-{self.name}', 'HostName': self.hostname, 'PowerState': state,
-            'Status': {'State': 'StandbyOffline' if state == 'Off' else 'Enabled', 'Health': 'OK'},
-            'Boot': {'BootSourceOverrideEnabled': 'Disabled', 'BootSourceOverrideTarget': 'None'},
-            'Actions': {'#ComputerSystem.Reset': action}} | self.overrides)
+        return resource(
+            self.path,
+            'ComputerSystem.v1_13_0',
+            **{
+                'SystemType': 'Physical',
+                'Manufacturer': 'Holdfast tests',
+                'UUID': self.uuid,
+                'SerialNumber': f'SN-{self.name}',
+                'HostName': self.hostname,
+                'PowerState': state,
+                'Status': {
+                    'State': 'StandbyOffline' if state == 'Off' else 'Enabled',
+                    'Health': 'OK',
+                },
+                'Boot': {
+                    'BootSourceOverrideEnabled': 'Disabled',
+                    'BootSourceOverrideTarget': 'None',
+                },
+                'Actions': {'#ComputerSystem.Reset': action},
+            }
+            | self.overrides,
+        )
 
 
 class ScriptedSystem(System):
@@ -135,20 +172,35 @@ def link(path):
 
 def resource(path, kind, **properties):
     name = kind.partition('.')[0]
-    return {**link(path), '@odata.type': f'#{kind}.{name}', 'Id': path.rpartition('/')[2],
-            'Name': name, **properties}
+    return {
+        **link(path),
+        '@odata.type': f'#{kind}.{name}',
+        'Id': path.rpartition('/')[2],
+        'Name': name,
+        **properties,
+    }
 
 
 def collection(path, kind, members):
-    return {**link(path), '@odata.type': f'#{kind}Collection.{kind}Collection', 'Name': kind,
-            'Members': [link(member) for member in members], 'Members@odata.count': len(members)}
+    return {
+        **link(path),
+        '@odata.type': f'#{kind}Collection.{kind}Collection',
+        'Name': kind,
+        'Members': [link(member) for member in members],
+        'Members@odata.count': len(members),
+    }
 
 
 def error(status, identifier, message):
     """A reply in the error format of the specification: (status, body, headers)."""
     info = {'MessageId': f'Base.1.8.{identifier}', 'Message': message, 'Severity': 'Critical'}
-    body = {'error': {'code': 'Base.1.8.GeneralError', 'message': 'See ExtendedInfo.',
-                      '@Message.ExtendedInfo': [info]}}
+    body = {
+        'error': {
+            'code': 'Base.1.8.GeneralError',
+            'message': 'See ExtendedInfo.',
+            '@Message.ExtendedInfo': [info],
+        }
+    }
     return status, body, {'WWW-Authenticate': 'Basic realm="Redfish"'} if status == 401 else {}
 
 
@@ -190,6 +242,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
 class Bmc(socketserver.ThreadingTCPServer):
     """The service. It listens on `port` from its creation until stop()."""
+
     daemon_threads = True
     allow_reuse_address = True
 
@@ -256,13 +309,23 @@ class Bmc(socketserver.ThreadingTCPServer):
                 return system.resource()
         return {
             '/redfish': {'v1': f'{ROOT}/'},
-            ROOT: resource(ROOT, 'ServiceRoot.v1_5_0', RedfishVersion='1.6.0',
-                           Systems=link(f'{ROOT}/Systems'), Links={'Sessions': link(SESSIONS)},
-                           SessionService=link(f'{ROOT}/SessionService')),
-            f'{ROOT}/Systems': collection(f'{ROOT}/Systems', 'ComputerSystem',
-                                          [system.path for system in self.systems]),
-            f'{ROOT}/SessionService': resource(f'{ROOT}/SessionService', 'SessionService.v1_1_6',
-                                               ServiceEnabled=True, Sessions=link(SESSIONS)),
+            ROOT: resource(
+                ROOT,
+                'ServiceRoot.v1_5_0',
+                RedfishVersion='1.6.0',
+                Systems=link(f'{ROOT}/Systems'),
+                Links={'Sessions': link(SESSIONS)},
+                SessionService=link(f'{ROOT}/SessionService'),
+            ),
+            f'{ROOT}/Systems': collection(
+                f'{ROOT}/Systems', 'ComputerSystem', [system.path for system in self.systems]
+            ),
+            f'{ROOT}/SessionService': resource(
+                f'{ROOT}/SessionService',
+                'SessionService.v1_1_6',
+                ServiceEnabled=True,
+                Sessions=link(SESSIONS),
+            ),
             SESSIONS: collection(SESSIONS, 'Session', [f'{SESSIONS}/{t}' for t in self.sessions]),
             f'{ROOT}/Chassis/1': resource(f'{ROOT}/Chassis/1', 'Chassis.v1_14_0', PowerState='Off'),
         }.get(path)
@@ -276,8 +339,11 @@ class Bmc(socketserver.ThreadingTCPServer):
         token = uuid.uuid4().hex
         self.sessions[token] = user
         path = f'{SESSIONS}/{token}'
-        return (201, resource(path, 'Session.v1_1_0', UserName=user),
-                {'X-Auth-Token': token, 'Location': path})
+        return (
+            201,
+            resource(path, 'Session.v1_1_0', UserName=user),
+            {'X-Auth-Token': token, 'Location': path},
+        )
 
     def reset(self, path, user, kind):
         system = next((system for system in self.systems if system.target == path), None)

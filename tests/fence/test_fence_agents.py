@@ -31,10 +31,12 @@ needs_uid_0 = pytest.mark.skipif(os.geteuid() != 0, reason='needs files that use
 def start_peer():
     """Returns a function that creates a peer from a class and its arguments, for this test only."""
     with contextlib.ExitStack() as stack:
+
         def start(kind, *arguments, **options):
             peer = kind(*arguments, **options)
             stack.callback(peer.stop)
             return peer
+
         yield start
 
 
@@ -62,8 +64,15 @@ class Result:
 
 def run(argv, text='', env=None, limit=90):
     begin = time.monotonic()
-    p = subprocess.run(argv, input=text, capture_output=True, text=True, timeout=limit, errors='replace',
-                       env=dict(os.environ, **(env or {})))
+    p = subprocess.run(
+        argv,
+        input=text,
+        capture_output=True,
+        text=True,
+        timeout=limit,
+        errors='replace',
+        env=dict(os.environ, **(env or {})),
+    )
     return Result(p.returncode, p.stdout, p.stderr, time.monotonic() - begin)
 
 
@@ -88,18 +97,31 @@ def expect(result, code, *words, within=None):
     assert result.code == code, f'exit {code} expected: {result}'
     for w in words:
         assert w in output, f'{w!r} expected: {result}'
-    assert code != 1 or result.err.count('\n') == 0 and result.err, f'one sentence expected: {result}'
+    assert (
+        code != 1 or result.err.count('\n') == 0 and result.err
+    ), f'one sentence expected: {result}'
     assert within is None or result.seconds < within, f'{within} s expected: {result}'
     return result
 
 
 def lan(bmc, **more):
     """Returns the agent's parameters for `bmc`. A test that expects a timeout shortens it."""
-    return dict(ip=getattr(bmc, 'address', '127.0.0.1'), ipport=bmc.port, username='admin',
-                password='secret', cipher=3, workaround_flags='opensesspriv', power_timeout=20) | more
+    return (
+        dict(
+            ip=getattr(bmc, 'address', '127.0.0.1'),
+            ipport=bmc.port,
+            username='admin',
+            password='secret',
+            cipher=3,
+            workaround_flags='opensesspriv',
+            power_timeout=20,
+        )
+        | more
+    )
 
 
 # ---- IPMI ----
+
 
 def test_ipmi_actions(bmc):
     expect(agent('ipmi', action='status', **lan(bmc)), 0, 'Status: ON')
@@ -109,7 +131,7 @@ def test_ipmi_actions(bmc):
     expect(agent('ipmi', action='status', **lan(bmc)), 2, 'Status: OFF')
     # as with fence_ipmilan, a reachable BMC is enough
     expect(agent('ipmi', action='monitor', **lan(bmc)), 0)
-    expect(agent('ipmi', action='off', **lan(bmc)), 0)      # idempotent
+    expect(agent('ipmi', action='off', **lan(bmc)), 0)  # idempotent
     expect(agent('ipmi', action='on', **lan(bmc)), 0, 'Success: Powered ON')
     assert bmc.power() == '1'
     bmc.reset()
@@ -123,7 +145,12 @@ def test_ipmi_actions(bmc):
     expect(agent('ipmi', action='soft', **lan(bmc)), 0, 'Powered OFF')
     assert bmc.lines('orders') == ['shutdown 1']
     bmc.reset()  # ipmi_sim has no diagnostic interrupt, which the agent must report
-    expect(agent('ipmi', action='diag', **lan(bmc)), 1, 'diagnostic interrupt', 'invalid or unsupported')
+    expect(
+        agent('ipmi', action='diag', **lan(bmc)),
+        1,
+        'diagnostic interrupt',
+        'invalid or unsupported',
+    )
     expect(agent('ipmi', action='list', **lan(bmc)), 0, 'N/A')
     expect(agent('ipmi', action='validate-all', **lan(bmc)), 0)
 
@@ -151,7 +178,9 @@ def test_ipmi_cycle(bmc):
     expect(run_power_cycle(bmc, action='reboot', method='cycle', **lan(bmc)), 0, 'seen off')
     assert bmc.lines('orders') == ['power 0', 'power 1']
     bmc.reset('lie')
-    expect(agent('ipmi', action='cycle', **lan(bmc, power_timeout=EXPIRING)), 1, 'never read as off')
+    expect(
+        agent('ipmi', action='cycle', **lan(bmc, power_timeout=EXPIRING)), 1, 'never read as off'
+    )
     bmc.reset(power='0')  # ipmi_sim continues the cycle only once the power is off
     assert peers.wait_for(lambda: bmc.lines('orders')[-1:] == ['power 1']), 'the cycle did not end'
 
@@ -159,18 +188,48 @@ def test_ipmi_cycle(bmc):
 @pytest.mark.slow
 def test_ipmi_1_5(bmc):
     for auth in ('md5', 'md2', 'password', 'none'):
-        expect(agent('ipmi', action='status', **lan(bmc, lanplus=0, auth=auth, workaround_flags='none')), 0, 'ON')
-    expect(agent('ipmi', action='off', **lan(bmc, lanplus=0, workaround_flags='none', power_timeout=15)), 0)
+        expect(
+            agent(
+                'ipmi', action='status', **lan(bmc, lanplus=0, auth=auth, workaround_flags='none')
+            ),
+            0,
+            'ON',
+        )
+    expect(
+        agent(
+            'ipmi', action='off', **lan(bmc, lanplus=0, workaround_flags='none', power_timeout=15)
+        ),
+        0,
+    )
     assert bmc.power() == '0'
-    expect(agent('ipmi', action='status', **lan(bmc, lanplus=0, workaround_flags='none', password='wrong')), 1)
+    expect(
+        agent(
+            'ipmi',
+            action='status',
+            **lan(bmc, lanplus=0, workaround_flags='none', password='wrong'),
+        ),
+        1,
+    )
 
 
 def test_ipmi_ciphers(bmc):
     for suite in (1, 2, 3):
         expect(agent('ipmi', action='status', **lan(bmc, cipher=suite)), 0, 'ON')
-    expect(agent('ipmi', action='status', **lan(bmc, cipher='auto', **LONG_TIMEOUTS)), 0, 'ON', within=PROMPT)
-    expect(agent('ipmi', action='status', **lan(bmc, cipher=17, **LONG_TIMEOUTS)), 1, 'cipher suite 17', within=PROMPT)
-    expect(agent('ipmi', action='off', **lan(bmc, cipher=17, power_timeout=2)), 1, 'not confirmed off')
+    expect(
+        agent('ipmi', action='status', **lan(bmc, cipher='auto', **LONG_TIMEOUTS)),
+        0,
+        'ON',
+        within=PROMPT,
+    )
+    expect(
+        agent('ipmi', action='status', **lan(bmc, cipher=17, **LONG_TIMEOUTS)),
+        1,
+        'cipher suite 17',
+        within=PROMPT,
+    )
+    expect(
+        agent('ipmi', action='off', **lan(bmc, cipher=17, power_timeout=2)), 1, 'not confirmed off'
+    )
     assert bmc.power() == '1' and not bmc.lines('orders')
     expect(agent('ipmi', action='off', **lan(bmc, cipher='auto')), 0)
     assert bmc.power() == '0'
@@ -181,6 +240,7 @@ def test_ipmi_cipher_17(start_peer):
     ipmitool.
     """
     import bmc17  # python3-cryptography is too slow to import during collection
+
     bmc = start_peer(bmc17.Bmc17)
     for suite in ('17', 'auto'):
         bmc.power, bmc.orders, bmc.sealed = 1, [], 0
@@ -188,7 +248,12 @@ def test_ipmi_cipher_17(start_peer):
         expect(agent('ipmi', action='status', **params), 0, 'Status: ON', within=PROMPT)
         expect(agent('ipmi', action='off', **params), 0, 'Powered OFF', within=PROMPT)
         assert bmc.orders == [0] and bmc.sealed >= 8, f'{bmc.orders}, {bmc.sealed}'
-    expect(agent('ipmi', action='status', **lan(bmc, cipher=3, **LONG_TIMEOUTS)), 1, 'cipher suite 3', within=PROMPT)
+    expect(
+        agent('ipmi', action='status', **lan(bmc, cipher=3, **LONG_TIMEOUTS)),
+        1,
+        'cipher suite 3',
+        within=PROMPT,
+    )
     # the emulator lacks this command
     assert not expect(agent('ipmi', action='identify', **params), 0).out
     for bmc.refusal, status in ((b'\xc0', 1), (b'\xd4', 0), (b'\xff', 0), (b'\xc1', 0)):
@@ -196,18 +261,63 @@ def test_ipmi_cipher_17(start_peer):
     bmc.power = 1
     # Suite 17 rejects the login and suite 3 is unsupported. The agent must fail instead of
     # retrying.
-    expect(agent('ipmi', action='off', **lan(bmc, cipher='auto', password='wrong', workaround_flags='none', **LONG_TIMEOUTS)), 1, within=PROMPT)
-    expect(agent('ipmi', action='off', **lan(bmc, cipher=17, username='nobody', workaround_flags='none', **LONG_TIMEOUTS)), 1, within=PROMPT)
+    expect(
+        agent(
+            'ipmi',
+            action='off',
+            **lan(bmc, cipher='auto', password='wrong', workaround_flags='none', **LONG_TIMEOUTS),
+        ),
+        1,
+        within=PROMPT,
+    )
+    expect(
+        agent(
+            'ipmi',
+            action='off',
+            **lan(bmc, cipher=17, username='nobody', workaround_flags='none', **LONG_TIMEOUTS),
+        ),
+        1,
+        within=PROMPT,
+    )
     assert bmc.orders == [0] and bmc.power == 1
-    r = run(['ipmitool', '-I', 'lanplus', '-C', '17', '-H', '127.0.0.1', '-p', str(bmc.port), '-U', 'admin', '-P', 'secret',
-             '-N', '1', '-R', '10', 'chassis', 'power', 'status'])
+    r = run(
+        [
+            'ipmitool',
+            '-I',
+            'lanplus',
+            '-C',
+            '17',
+            '-H',
+            '127.0.0.1',
+            '-p',
+            str(bmc.port),
+            '-U',
+            'admin',
+            '-P',
+            'secret',
+            '-N',
+            '1',
+            '-R',
+            '10',
+            'chassis',
+            'power',
+            'status',
+        ]
+    )
     expect(r, 0, 'Chassis Power is on')
 
 
 def test_ipmi_auto_cipher_falls_back_on_no_reply(bmc, start_peer):
     # Emulates a BMC that ignores an Open Session request for an unknown cipher suite.
-    silent = start_peer(peers.UdpProxy, bmc.port, lambda data, n: [] if data[4:6] == b'\x06\x11' and b'\x03\x08\x00\x00\x00' not in data and
-                        data[17:18] != b'\x00' else [(0, data)])
+    silent = start_peer(
+        peers.UdpProxy,
+        bmc.port,
+        lambda data, n: []
+        if data[4:6] == b'\x06\x11'
+        and b'\x03\x08\x00\x00\x00' not in data
+        and data[17:18] != b'\x00'
+        else [(0, data)],
+    )
     bmc.reset()
     r = agent('ipmi', action='off', **lan(silent, cipher='auto', power_timeout=60, login_timeout=4))
     expect(r, 0, within=PROMPT)
@@ -215,14 +325,42 @@ def test_ipmi_auto_cipher_falls_back_on_no_reply(bmc, start_peer):
 
 def test_ipmi_credentials(bmc):
     # A wrong password must not be retried, because that would delay the next fencing level.
-    expect(agent('ipmi', action='off', **lan(bmc, password='wrong', **LONG_TIMEOUTS)), 1, 'password', within=PROMPT)
-    expect(agent('ipmi', action='off', **lan(bmc, username='nobody', **LONG_TIMEOUTS)), 1, within=PROMPT)
-    params = lan(bmc, username='watcher', password='looking', lanplus=0, workaround_flags='none', **LONG_TIMEOUTS)
+    expect(
+        agent('ipmi', action='off', **lan(bmc, password='wrong', **LONG_TIMEOUTS)),
+        1,
+        'password',
+        within=PROMPT,
+    )
+    expect(
+        agent('ipmi', action='off', **lan(bmc, username='nobody', **LONG_TIMEOUTS)),
+        1,
+        within=PROMPT,
+    )
+    params = lan(
+        bmc,
+        username='watcher',
+        password='looking',
+        lanplus=0,
+        workaround_flags='none',
+        **LONG_TIMEOUTS,
+    )
     # ipmi_sim checks privileges only for IPMI 1.5
     expect(agent('ipmi', action='off', **params), 1, 'privilege', within=PROMPT)
-    expect(agent('ipmi', action='off', **lan(bmc, hexadecimal_kg='00112233', **LONG_TIMEOUTS)), 1, within=PROMPT)
+    expect(
+        agent('ipmi', action='off', **lan(bmc, hexadecimal_kg='00112233', **LONG_TIMEOUTS)),
+        1,
+        within=PROMPT,
+    )
     assert bmc.power() == '1' and not bmc.lines('orders')
-    expect(agent('ipmi', action='status', **lan(bmc, username='watcher', password='looking', privlvl='user')), 0, 'ON')
+    expect(
+        agent(
+            'ipmi',
+            action='status',
+            **lan(bmc, username='watcher', password='looking', privlvl='user'),
+        ),
+        0,
+        'ON',
+    )
 
 
 def test_ipmi_kg(start_peer):
@@ -247,16 +385,33 @@ def test_ipmi_unresponsive_bmc_times_out(start_peer):
     sink = start_peer(peers.UdpProxy)
     for params in ({}, {'cipher': 'auto'}, {'lanplus': 0, 'workaround_flags': 'none'}):
         # 5 s is the default login_timeout
-        expect(agent('ipmi', action='status', **lan(sink, login_timeout=1, **params)), 1, 'timeout', within=5)
-    expect(agent('ipmi', action='off', **lan(sink, power_timeout=3, login_timeout=1)), 1, 'not confirmed off', within=PROMPT)
-    expect(agent('ipmi', action='off', **lan(sink, deadline=1, **LONG_TIMEOUTS)), 1, 'deadline of 1 s', within=PROMPT)
+        expect(
+            agent('ipmi', action='status', **lan(sink, login_timeout=1, **params)),
+            1,
+            'timeout',
+            within=5,
+        )
+    expect(
+        agent('ipmi', action='off', **lan(sink, power_timeout=3, login_timeout=1)),
+        1,
+        'not confirmed off',
+        within=PROMPT,
+    )
+    expect(
+        agent('ipmi', action='off', **lan(sink, deadline=1, **LONG_TIMEOUTS)),
+        1,
+        'deadline of 1 s',
+        within=PROMPT,
+    )
     assert sink.heard > 0
 
 
 @pytest.mark.slow
 def test_ipmi_slow_network(bmc, start_peer):
     slow = start_peer(peers.UdpProxy, bmc.port, lambda data, n: [(0.3, data)])
-    expect(agent('ipmi', action='off', **lan(slow, power_timeout=60, login_timeout=10)), 0, within=35)
+    expect(
+        agent('ipmi', action='off', **lan(slow, power_timeout=60, login_timeout=10)), 0, within=35
+    )
     assert bmc.power() == '0'
 
 
@@ -304,8 +459,13 @@ def test_ipmi_dead_bmc_is_not_confirmed_off(bmc):
     confirm it.
     """
     bmc.reset('late 60')
-    p = subprocess.Popen([f'{BUILD}/bin/fence_holdfast_ipmi'], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                         stderr=subprocess.PIPE, text=True)
+    p = subprocess.Popen(
+        [f'{BUILD}/bin/fence_holdfast_ipmi'],
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+        text=True,
+    )
     p.stdin.write(lines(dict(action='off', **lan(bmc, login_timeout=1, power_timeout=6))))
     p.stdin.close()
     assert peers.wait_for(lambda: bmc.lines('readings')), 'no reading'
@@ -327,11 +487,17 @@ def test_ipmi_corrupt_replies_never_confirm_off(bmc):
 
     def ask(seed):
         bad = peers.UdpProxy(bmc.port, peers.reply_corrupter(seed))
-        params = lan(bad, power_timeout=1, login_timeout=1, lanplus=seed % 3 != 0,
-                     workaround_flags='none' if seed % 3 == 0 else 'opensesspriv')
+        params = lan(
+            bad,
+            power_timeout=1,
+            login_timeout=1,
+            lanplus=seed % 3 != 0,
+            workaround_flags='none' if seed % 3 == 0 else 'opensesspriv',
+        )
         r = agent('ipmi', action='off' if seed % 2 else 'status', **params)
         bad.stop()
         return seed, r, bad.answered
+
     with ThreadPoolExecutor(6) as pool:
         answers = list(pool.map(ask, range(12)))
     for seed, r, _ in answers:
@@ -342,15 +508,20 @@ def test_ipmi_corrupt_replies_never_confirm_off(bmc):
 
 @pytest.mark.slow
 def test_ipmi_in_band(tmp_path):
-    """Controls the local machine. A preloaded library fakes the ioctls of the kernel's IPMI driver.
-    """
+    """Controls the local machine. A preloaded library fakes the ioctls of the kernel's IPMI driver."""
     d = str(tmp_path)
     env = {'LD_PRELOAD': f'{BUILD}/test/fence_ipmi_kernel.so', 'HOLDFAST_TEST_BMC': d}
     params = dict(inband=1, device=d + '/ipmi0', power_timeout=EXPIRING)
     peers.write(d + '/power', '1\n')
     expect(agent('ipmi', env, action='status', **params), 0, 'ON')
     expect(agent('ipmi', env, action='monitor', **params), 0)
-    for action, number, code in (('reset', 3, 0), ('diag', 4, 0), ('cycle', 2, 1), ('soft', 5, 1), ('off', 0, 0)):
+    for action, number, code in (
+        ('reset', 3, 0),
+        ('diag', 4, 0),
+        ('cycle', 2, 1),
+        ('soft', 5, 1),
+        ('off', 0, 0),
+    ):
         r = agent('ipmi', env, action=action, **params)
         with open(d + '/orders', encoding='utf-8') as f:
             assert f.read().split('\n')[-2] == f'control {number}', action
@@ -367,9 +538,16 @@ def test_ipmi_password_is_not_exposed(start_peer, tmp_path):
     sink = start_peer(peers.UdpProxy)
     d = str(tmp_path)
     highest = resource.getrlimit(resource.RLIMIT_CORE)[1]
-    with subprocess.Popen(['prlimit', f'--core={highest}', f'{BUILD}/bin/fence_holdfast_ipmi'], cwd=d,
-                          stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as p:
-        p.stdin.write(lines(dict(action='off', verbose=1, **lan(sink, password='s3cr3tw0rd'))).encode())
+    with subprocess.Popen(
+        ['prlimit', f'--core={highest}', f'{BUILD}/bin/fence_holdfast_ipmi'],
+        cwd=d,
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+    ) as p:
+        p.stdin.write(
+            lines(dict(action='off', verbose=1, **lan(sink, password='s3cr3tw0rd'))).encode()
+        )
         p.stdin.close()
         assert peers.wait_for(lambda: sink.heard > 0)
         for what in ('cmdline', 'environ'):
@@ -395,12 +573,37 @@ def test_ipmi_password_sources(bmc, tmp_path):
     del params['password']
     expect(agent('ipmi', action='status', password_file=d + '/pw', **params), 0, 'ON')
     expect(agent('ipmi', action='status', password_script=d + '/script', **params), 0, 'ON')
-    r = run([f'{BUILD}/bin/fence_holdfast_ipmi', '-o', 'status', '-a', '127.0.0.1', '-u', str(bmc.port), '-l', 'admin',
-             '-C', '3', '-W', 'opensesspriv', '--password-file', d + '/pw'])
+    r = run(
+        [
+            f'{BUILD}/bin/fence_holdfast_ipmi',
+            '-o',
+            'status',
+            '-a',
+            '127.0.0.1',
+            '-u',
+            str(bmc.port),
+            '-l',
+            'admin',
+            '-C',
+            '3',
+            '-W',
+            'opensesspriv',
+            '--password-file',
+            d + '/pw',
+        ]
+    )
     expect(r, 0, 'ON')
     os.chmod(d + '/pw', 0o644)
-    expect(agent('ipmi', action='status', password_file=d + '/pw', **params), 1, 'can be read by users other than root')
-    r = expect(run([f'{BUILD}/bin/fence_holdfast_ipmi', '-o', 'off', '-p', 'hunter2']), 1, 'visible to everybody')
+    expect(
+        agent('ipmi', action='status', password_file=d + '/pw', **params),
+        1,
+        'can be read by users other than root',
+    )
+    r = expect(
+        run([f'{BUILD}/bin/fence_holdfast_ipmi', '-o', 'off', '-p', 'hunter2']),
+        1,
+        'visible to everybody',
+    )
     assert 'hunter2' not in r.err
 
 
@@ -424,9 +627,13 @@ def process_state(pid):
 def find_in_memory(pid, word):
     """Returns the name of the mapping for each occurrence of `word` in the memory of a process."""
     found = []
-    with open(f'/proc/{pid}/maps', encoding='utf-8') as maps, open(f'/proc/{pid}/mem', 'rb', 0) as mem:
+    with open(f'/proc/{pid}/maps', encoding='utf-8') as maps, open(
+        f'/proc/{pid}/mem', 'rb', 0
+    ) as mem:
         for line in maps:
-            begin, end, permissions, name = re.match(r'(\w+)-(\w+) (\S+) \S+ \S+ \d+ *(.*)', line).groups()
+            begin, end, permissions, name = re.match(
+                r'(\w+)-(\w+) (\S+) \S+ \S+ \d+ *(.*)', line
+            ).groups()
             if permissions[0] != 'r' or name.startswith('[v'):
                 continue
             mem.seek(int(begin, 16))
@@ -435,13 +642,31 @@ def find_in_memory(pid, word):
 
 
 @pytest.mark.root  # reads the memory of a process that is not dumpable
-@pytest.mark.parametrize('params', [{}, dict(lanplus=0, workaround_flags='none')], ids=['2.0', '1.5'])
+@pytest.mark.parametrize(
+    'params', [{}, dict(lanplus=0, workaround_flags='none')], ids=['2.0', '1.5']
+)
 @pytest.mark.slow
 def test_ipmi_password_only_in_locked_memory(bmc, params):
     """Between two sessions, the only copy of the password is in locked memory."""
-    p = subprocess.Popen([f'{BUILD}/bin/fence_holdfast_ipmi'], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
-    p.stdin.write(lines(lan(bmc, action='off', username='keeper', password='hF9-zQ-pass', confirm_wait=3, power_timeout=30) |
-                        params))
+    p = subprocess.Popen(
+        [f'{BUILD}/bin/fence_holdfast_ipmi'],
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+        text=True,
+    )
+    p.stdin.write(
+        lines(
+            lan(
+                bmc,
+                action='off',
+                username='keeper',
+                password='hF9-zQ-pass',
+                confirm_wait=3,
+                power_timeout=30,
+            )
+            | params
+        )
+    )
     p.stdin.close()
     # Wait until the agent has read the state once and closed its session. It then sleeps for
     # confirm_wait.
@@ -451,7 +676,9 @@ def test_ipmi_password_only_in_locked_memory(bmc, params):
     try:
         # spilled registers would leave fragments
         for part in (b'hF9-zQ-pass', b'hF9-z', b'9-zQ-', b'Q-pass'):
-            assert find_in_memory(p.pid, part) == ['anonymous'], f'{part}: {find_in_memory(p.pid, part)}'
+            assert find_in_memory(p.pid, part) == [
+                'anonymous'
+            ], f'{part}: {find_in_memory(p.pid, part)}'
     finally:
         p.send_signal(signal.SIGCONT)
     assert p.wait(30) == 0
@@ -460,28 +687,49 @@ def test_ipmi_password_only_in_locked_memory(bmc, params):
 # ---- fence agent conventions ----
 
 CONVENTIONS = [
-    ('1', dict(action='status')), ('0', dict(action='status')), ('1', dict(action='monitor')),
-    ('0', dict(action='monitor')), ('1', dict(action='validate-all')), ('1', dict(action='list')),
-    ('1', dict(action='off')), ('0', dict(action='off')), ('0', dict(action='on')),
-    ('1', dict(action='reboot')), ('1', dict(action='STATUS')), ('1', dict(action='frob')),
-    ('1', dict(action='status', password='wrong')), ('1', dict(action='validate-all', ip=None)),
-    ('1', dict(action='status', ip=None)), ('1', dict(action='status', frob=1)),
+    ('1', dict(action='status')),
+    ('0', dict(action='status')),
+    ('1', dict(action='monitor')),
+    ('0', dict(action='monitor')),
+    ('1', dict(action='validate-all')),
+    ('1', dict(action='list')),
+    ('1', dict(action='off')),
+    ('0', dict(action='off')),
+    ('0', dict(action='on')),
+    ('1', dict(action='reboot')),
+    ('1', dict(action='STATUS')),
+    ('1', dict(action='frob')),
+    ('1', dict(action='status', password='wrong')),
+    ('1', dict(action='validate-all', ip=None)),
+    ('1', dict(action='status', ip=None)),
+    ('1', dict(action='status', frob=1)),
     ('1', dict(action='status', nodename='n1', pcmk_host_list='n1')),
 ]
 
 
-@pytest.mark.parametrize('power, more', [
-    pytest.param(power, more, id='-'.join([f'power{power}', more['action'], *list(more)[1:]]),
-                 marks=() if more in ({'action': 'status'}, {'action': 'off'}) else pytest.mark.slow)
-    for power, more in CONVENTIONS])
+@pytest.mark.parametrize(
+    'power, more',
+    [
+        pytest.param(
+            power,
+            more,
+            id='-'.join([f'power{power}', more['action'], *list(more)[1:]]),
+            marks=() if more in ({'action': 'status'}, {'action': 'off'}) else pytest.mark.slow,
+        )
+        for power, more in CONVENTIONS
+    ],
+)
 def test_same_results_as_fence_ipmilan(bmc, power, more):
-    """The same input gives the same exit status and output with fence_ipmilan and with our agent.
-    """
-    base = dict(ip='127.0.0.1', ipport=bmc.port, username='admin', password='secret', lanplus=1, cipher=3)
+    """The same input gives the same exit status and output with fence_ipmilan and with our agent."""
+    base = dict(
+        ip='127.0.0.1', ipport=bmc.port, username='admin', password='secret', lanplus=1, cipher=3
+    )
     results = []
     for tool in (ipmilan, lambda **p: agent('ipmi', workaround_flags='opensesspriv', **p)):
         bmc.reset(power=power)
-        r = tool(**{k: v for k, v in (base | {'power_timeout': 20} | more).items() if v is not None})
+        r = tool(
+            **{k: v for k, v in (base | {'power_timeout': 20} | more).items() if v is not None}
+        )
         results.append((r, bmc.power()))
     (theirs, their_power), (ours, our_power) = results
     assert theirs.code == ours.code and their_power == our_power, f'{more}: {theirs}; {ours}'
@@ -497,26 +745,59 @@ def test_metadata(name):
     with open(f'{peers.HERE}/../../docs/man/fence_holdfast_{name}.8', encoding='utf-8') as f:
         page = f.read()
     for word in re.findall(r'<parameter name="(\w+)"', r.out):
-        assert re.search(rf'^\.(TP|B|BR) ?.*\b{word}\b', page, re.M), f'{word} is not in the manual page of {name}'
+        assert re.search(
+            rf'^\.(TP|B|BR) ?.*\b{word}\b', page, re.M
+        ), f'{word} is not in the manual page of {name}'
 
 
 def test_metadata_matches_fence_ipmilan():
     """Parameters that both agents have use the same option letter and type."""
     ours = run([f'{BUILD}/bin/fence_holdfast_ipmi', '-o', 'metadata']).out
-    theirs = run(['/usr/bin/python3', '-W', 'ignore', '/usr/sbin/fence_ipmilan', '-o', 'metadata']).out
-    pattern = re.compile(r'<parameter name="(\w+)".*?<getopt mixed="(?:-(\w), )?--([\w-]+).*?<content type="(\w+)"', re.S)
+    theirs = run(
+        ['/usr/bin/python3', '-W', 'ignore', '/usr/sbin/fence_ipmilan', '-o', 'metadata']
+    ).out
+    pattern = re.compile(
+        r'<parameter name="(\w+)".*?<getopt mixed="(?:-(\w), )?--([\w-]+).*?<content type="(\w+)"',
+        re.S,
+    )
     a, b = ({m[0]: m[1:] for m in pattern.findall(x)} for x in (ours, theirs))
     common = set(a) & set(b)
-    assert {'action', 'ip', 'ipport', 'username', 'password', 'cipher', 'privlvl', 'lanplus', 'power_timeout',
-            'login_timeout', 'shell_timeout', 'power_wait', 'delay', 'method', 'hexadecimal_kg'} <= common
+    assert {
+        'action',
+        'ip',
+        'ipport',
+        'username',
+        'password',
+        'cipher',
+        'privlvl',
+        'lanplus',
+        'power_timeout',
+        'login_timeout',
+        'shell_timeout',
+        'power_wait',
+        'delay',
+        'method',
+        'hexadecimal_kg',
+    } <= common
     for name in common - {'verbose'}:
-        assert a[name][0] == b[name][0] and a[name][2] == b[name][2], f'{name}: {a[name]}, theirs {b[name]}'
-    missing = {'on', 'off', 'reboot', 'status', 'monitor', 'metadata', 'validate-all', 'diag'} - \
-        set(re.findall(r'<action name="([\w-]+)"', ours))
+        assert (
+            a[name][0] == b[name][0] and a[name][2] == b[name][2]
+        ), f'{name}: {a[name]}, theirs {b[name]}'
+    missing = {
+        'on',
+        'off',
+        'reboot',
+        'status',
+        'monitor',
+        'metadata',
+        'validate-all',
+        'diag',
+    } - set(re.findall(r'<action name="([\w-]+)"', ours))
     assert not missing, missing
 
 
 # ---- Modbus ----
+
 
 def reset_pdu(pdu, *commands):
     pdu.say('honest')
@@ -527,7 +808,10 @@ def reset_pdu(pdu, *commands):
 
 
 def outlets(pdu, **more):
-    return dict(dict(ip='127.0.0.1', ipport=pdu.port, plug='0,1', power_timeout=20, confirm_wait=0.1), **more)
+    return dict(
+        dict(ip='127.0.0.1', ipport=pdu.port, plug='0,1', power_timeout=20, confirm_wait=0.1),
+        **more,
+    )
 
 
 def test_modbus_actions(pdu):
@@ -543,15 +827,26 @@ def test_modbus_actions(pdu):
     assert pdu.say('orders').split() == ['0=0', '1=0', '0=1', '1=1']
     expect(agent('modbus', action='monitor', **outlets(pdu)), 0)
     expect(agent('modbus', action='monitor', **outlets(pdu, plug='')), 0)
-    r = expect(agent('modbus', action='list', **outlets(pdu, plug='', outlets='n1:0+1,n2:2/102')), 0)
+    r = expect(
+        agent('modbus', action='list', **outlets(pdu, plug='', outlets='n1:0+1,n2:2/102')), 0
+    )
     assert r.out == 'n1,0+1\nn2,2/102'
-    expect(agent('modbus', action='off', **outlets(pdu, plug='n2', outlets='n1:0+1,n2:2/102', read_table='discrete')), 0)
+    expect(
+        agent(
+            'modbus',
+            action='off',
+            **outlets(pdu, plug='n2', outlets='n1:0+1,n2:2/102', read_table='discrete'),
+        ),
+        0,
+    )
     assert pdu.say('get') == '11011111'
     expect(agent('modbus', action='cycle', **outlets(pdu)), 1, 'action=cycle is not known')
 
 
 def test_modbus_registers(pdu):
-    both = outlets(pdu, table='holding', read_table='input', read_offset=100, on_value=2, off_value=5)
+    both = outlets(
+        pdu, table='holding', read_table='input', read_offset=100, on_value=2, off_value=5
+    )
     expect(agent('modbus', action='on', **both), 0)
     assert pdu.say('get') == '22111111'
     expect(agent('modbus', action='off', **both), 0)
@@ -560,22 +855,38 @@ def test_modbus_registers(pdu):
     expect(agent('modbus', action='off', **outlets(pdu, read_table='discrete', read_offset=100)), 0)
     # this TCP server ignores the unit number
     expect(agent('modbus', action='status', **outlets(pdu, unit=7)), 2)
-    expect(agent('modbus', action='off', **outlets(pdu, plug='20', **LONG_TIMEOUTS)), 1, 'address 20', 'Illegal data address', within=PROMPT)
+    expect(
+        agent('modbus', action='off', **outlets(pdu, plug='20', **LONG_TIMEOUTS)),
+        1,
+        'address 20',
+        'Illegal data address',
+        within=PROMPT,
+    )
 
 
 @pytest.mark.slow
 def test_modbus_faulty_outlet_is_not_confirmed_off(pdu):
     reset_pdu(pdu, 'lie 1')
-    expect(agent('modbus', action='off', **outlets(pdu, power_timeout=EXPIRING)), 1, 'accepted, but power is on')
+    expect(
+        agent('modbus', action='off', **outlets(pdu, power_timeout=EXPIRING)),
+        1,
+        'accepted, but power is on',
+    )
     assert pdu.say('get') == '01111111'
     reset_pdu(pdu, 'lie 1')
-    expect(agent('modbus', action='reboot', **outlets(pdu, power_timeout=EXPIRING)), 1, 'power is on')
+    expect(
+        agent('modbus', action='reboot', **outlets(pdu, power_timeout=EXPIRING)), 1, 'power is on'
+    )
     assert '=1' not in pdu.say('orders'), 'switched on before all were off'
     reset_pdu(pdu, 'flip 0 1')
-    expect(agent('modbus', action='off', **outlets(pdu, power_timeout=EXPIRING)), 1, 'then on again')
+    expect(
+        agent('modbus', action='off', **outlets(pdu, power_timeout=EXPIRING)), 1, 'then on again'
+    )
     reset_pdu(pdu, 'odd 1 7')
     params = outlets(pdu, table='holding', power_timeout=EXPIRING)
-    expect(agent('modbus', action='off', **params), 1, 'address 1 reads 7, neither on (1) nor off (0)')
+    expect(
+        agent('modbus', action='off', **params), 1, 'address 1 reads 7, neither on (1) nor off (0)'
+    )
     expect(agent('modbus', action='status', **params), 1, 'neither')
     expect(agent('modbus', action='monitor', **params), 1, 'neither')
 
@@ -583,9 +894,23 @@ def test_modbus_faulty_outlet_is_not_confirmed_off(pdu):
 @pytest.mark.slow
 def test_modbus_unresponsive_pdu_times_out(pdu):
     reset_pdu(pdu, 'silent 1')
-    expect(agent('modbus', action='status', **outlets(pdu, shell_timeout=1)), 1, 'timed out', within=5)
-    expect(agent('modbus', action='off', **outlets(pdu, shell_timeout=1, power_timeout=2)), 1, 'not confirmed off', within=PROMPT)
-    expect(agent('modbus', action='off', **outlets(pdu, deadline=1, shell_timeout=60, **LONG_TIMEOUTS)), 1, 'deadline of 1 s', within=PROMPT)
+    expect(
+        agent('modbus', action='status', **outlets(pdu, shell_timeout=1)), 1, 'timed out', within=5
+    )
+    expect(
+        agent('modbus', action='off', **outlets(pdu, shell_timeout=1, power_timeout=2)),
+        1,
+        'not confirmed off',
+        within=PROMPT,
+    )
+    expect(
+        agent(
+            'modbus', action='off', **outlets(pdu, deadline=1, shell_timeout=60, **LONG_TIMEOUTS)
+        ),
+        1,
+        'deadline of 1 s',
+        within=PROMPT,
+    )
 
 
 def test_modbus_tolerates_slow_replies(pdu):
@@ -602,18 +927,21 @@ def test_modbus_connection_refused(pdu):
 
 
 def test_modbus_rejects_corrupt_replies(pdu, start_peer):
-    """Invalid replies never count as off, whereas the valid reply from which they are derived does.
-    """
+    """Invalid replies never count as off, whereas the valid reply from which they are derived does."""
     good = start_peer(peers.TcpResponder, lambda q: q[:4] + bytes((0, 4, q[6], q[7], 1, 0)))
     expect(agent('modbus', action='status', **outlets(pdu, ipport=good.port)), 2)
 
     def ask(seed):
         bad = peers.TcpResponder(peers.modbus_noise(seed))
-        r = agent('modbus', action='off' if seed % 2 else 'status',
-                  **outlets(pdu, ipport=bad.port, power_timeout=1, shell_timeout=0.5, login_timeout=1))
+        r = agent(
+            'modbus',
+            action='off' if seed % 2 else 'status',
+            **outlets(pdu, ipport=bad.port, power_timeout=1, shell_timeout=0.5, login_timeout=1),
+        )
         heard = peers.wait_for(lambda: bad.heard)  # the server's thread may be late
         bad.stop()
         return seed, r, heard
+
     with ThreadPoolExecutor(6) as pool:
         for seed, r, heard in pool.map(ask, range(20)):
             assert heard and r.code == 1, f'seed {seed}: {r}'
@@ -644,10 +972,13 @@ def test_modbus_serial(start_peer):
     pdu.say('slow 700')
     r = agent('modbus', action='off', **dict(params, shell_timeout=0.4, power_timeout=6))
     assert r.code == 1, r
-    expect(agent('modbus', action='status', **dict(params, device='/dev/no-line')), 1, '/dev/no-line')
+    expect(
+        agent('modbus', action='status', **dict(params, device='/dev/no-line')), 1, '/dev/no-line'
+    )
 
 
 # ---- scripts ----
+
 
 @needs_uid_0
 def test_script_agent_runs_force_stop_script(tmp_path):
@@ -657,9 +988,14 @@ def test_script_agent_runs_force_stop_script(tmp_path):
     def put(text, mode=0o700):
         peers.write(path, '#!/bin/sh\n' + text)
         os.chmod(path, mode)
+
     put(f'env >{d}/env\necho noise\n[ "$CLP_SERVER_DOWN" = n2 ]\n')
     env = {'SECRET': 'x', 'CLP_SERVER_DOWN': 'evil'}
-    expect(agent('script', env, action='off', script=path, plug='n2', server_local='n1'), 0, 'Powered OFF')
+    expect(
+        agent('script', env, action='off', script=path, plug='n2', server_local='n1'),
+        0,
+        'Powered OFF',
+    )
     with open(d + '/env', encoding='utf-8') as f:
         seen = f.read().split('\n')
     assert {'CLP_FORCESTOP_MODE=1', 'CLP_SERVER_DOWN=n2', 'CLP_SERVER_LOCAL=n1'} <= set(seen), seen
@@ -672,20 +1008,36 @@ def test_script_agent_runs_force_stop_script(tmp_path):
     expect(r, 1, 'exit status 7')
     expect(agent('script', action='monitor', script=path, plug='n2'), 1, 'exit status 7')
     put(f"trap '' TERM\nsleep 61 &\necho $! >{d}/pid\nwait\n")
-    expect(agent('script', action='off', script=path, plug='n2', power_timeout=EXPIRING), 1, 'was killed', within=PROMPT)
+    expect(
+        agent('script', action='off', script=path, plug='n2', power_timeout=EXPIRING),
+        1,
+        'was killed',
+        within=PROMPT,
+    )
     with open(d + '/pid', encoding='utf-8') as f:
         pid = int(f.read())
     assert peers.wait_for(lambda: process_state(pid) in (None, 'Z'))
-    expect(agent('script', action='off', script=path, plug='n2', deadline=1), 1, 'deadline of 1 s', within=PROMPT)
+    expect(
+        agent('script', action='off', script=path, plug='n2', deadline=1),
+        1,
+        'deadline of 1 s',
+        within=PROMPT,
+    )
     with open(d + '/pid', encoding='utf-8') as f:
         pid = int(f.read())
     assert peers.wait_for(lambda: process_state(pid) in (None, 'Z'))
     put('exit 0\n', 0o777)
-    expect(agent('script', action='off', script=path, plug='n2'), 1, 'can be written by users other than root')
+    expect(
+        agent('script', action='off', script=path, plug='n2'),
+        1,
+        'can be written by users other than root',
+    )
     put('exit 0\n')
     expect(agent('script', action='off', script=path), 1, 'plug is missing')
     expect(agent('script', action='off', script='forcestop.sh', plug='n2'), 1, 'no absolute path')
-    expect(agent('script', action='status', script=path, plug='n2'), 1, 'action=status is not known')
+    expect(
+        agent('script', action='status', script=path, plug='n2'), 1, 'action=status is not known'
+    )
     expect(agent('script', action='validate-all', script=path), 0)
     os.remove(path)
     expect(agent('script', action='validate-all', script=path), 1, 'No such file')

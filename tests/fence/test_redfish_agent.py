@@ -23,11 +23,13 @@ def certificate(tmp_path_factory):
 def start_bmc(certificate):
     """Returns a function that starts an emulator for this test."""
     with contextlib.ExitStack() as stack:
+
         def start(systems=None, certificate=certificate, **options):
             bmc = Bmc(certificate, systems, **options)
             stack.callback(bmc.stop)
             bmc.pin, bmc.system = certificate.pin, bmc.systems[0]
             return bmc
+
         yield start
 
 
@@ -38,19 +40,35 @@ def bmc(start_bmc):
 
 def redfish(bmc, action, env=None, **more):
     """Runs the agent. Its timeouts are so long that waiting for one of them exceeds PROMPT."""
-    parameters = dict(ip=bmc.address, ipport=bmc.port, username='admin', password='secret',
-                      ssl_pin=bmc.pin, power_timeout=60, login_timeout=60, shell_timeout=60,
-                      confirm_wait=0) | more
-    return agent('redfish', env, action=action,
-                 **{name: value for name, value in parameters.items() if value is not None})
+    parameters = (
+        dict(
+            ip=bmc.address,
+            ipport=bmc.port,
+            username='admin',
+            password='secret',
+            ssl_pin=bmc.pin,
+            power_timeout=60,
+            login_timeout=60,
+            shell_timeout=60,
+            confirm_wait=0,
+        )
+        | more
+    )
+    return agent(
+        'redfish',
+        env,
+        action=action,
+        **{name: value for name, value in parameters.items() if value is not None},
+    )
 
 
 def refused(bmc, *words, actions=('status', 'off'), **more):
     """The actions fail at once, name the device and the cause, and switch nothing."""
     __tracebackhide__ = True
     for action in actions:
-        result = expect(redfish(bmc, action, **more), 1, f'{bmc.address}:{bmc.port}', *words,
-                        within=PROMPT)
+        result = expect(
+            redfish(bmc, action, **more), 1, f'{bmc.address}:{bmc.port}', *words, within=PROMPT
+        )
         assert not result.out, result
     assert not any(system.commands for system in bmc.systems)
 
@@ -64,6 +82,7 @@ def intercept(bmc, method, reply, path=None, times=None):
             return None
         seen.append(request.path)
         return reply(request) if callable(reply) else reply
+
     bmc.intercept = handle
     return seen
 
@@ -72,11 +91,19 @@ def test_actions(bmc):
     expect(redfish(bmc, 'status'), 0, 'Status: ON')
     expect(redfish(bmc, 'monitor'), 0)
     assert expect(redfish(bmc, 'identify'), 0).out.split('\n') == [
-        f'uuid={bmc.system.uuid}', 'serial=SN-1', 'name=host-1']
+        f'uuid={bmc.system.uuid}',
+        'serial=SN-1',
+        'name=host-1',
+    ]
     bmc.requests, bmc.connections = [], 0
     expect(redfish(bmc, 'off', env={'https_proxy': 'http://127.0.0.1:9'}), 0, 'Powered OFF')
-    assert bmc.requests == [('GET', f'{ROOT}/Systems'), ('GET', SYSTEM),
-                            ('POST', bmc.system.target), ('GET', SYSTEM), ('GET', SYSTEM)]
+    assert bmc.requests == [
+        ('GET', f'{ROOT}/Systems'),
+        ('GET', SYSTEM),
+        ('POST', bmc.system.target),
+        ('GET', SYSTEM),
+        ('GET', SYSTEM),
+    ]
     assert bmc.connections == 1
     expect(redfish(bmc, 'status'), 2, 'Status: OFF')
     expect(redfish(bmc, 'off'), 0)  # the BMC answers 409
@@ -85,8 +112,16 @@ def test_actions(bmc):
     expect(redfish(bmc, 'reset'), 0, 'proves nothing')
     expect(redfish(bmc, 'diag'), 0, 'proves nothing')
     expect(redfish(bmc, 'soft'), 0, 'Powered OFF')
-    assert bmc.system.commands == ['ForceOff', 'ForceOff', 'On', 'ForceOff', 'On', 'ForceRestart',
-                                   'Nmi', 'GracefulShutdown']
+    assert bmc.system.commands == [
+        'ForceOff',
+        'ForceOff',
+        'On',
+        'ForceOff',
+        'On',
+        'ForceRestart',
+        'Nmi',
+        'GracefulShutdown',
+    ]
 
 
 def test_ipv6(start_bmc):
@@ -95,14 +130,18 @@ def test_ipv6(start_bmc):
 
 # ---- certificates ----
 
+
 def test_pin(bmc, certificate, tmp_path):
     other = Certificate(tmp_path).pin
     bmc.system.power = 'Off'
     refused(bmc, 'does not match ssl_pin', ssl_pin=other)
     refused(bmc, 'is not trusted', 'set ssl_pin or ssl_ca_file', ssl_pin=None, actions=['off'])
     shown = expect(redfish(bmc, 'certificate', ssl_pin=other), 0).out.split('\n')
-    assert shown == [f'ssl_pin={bmc.pin}', f'fingerprint={certificate.fingerprint}',
-                     'subject=CN=emulated BMC']
+    assert shown == [
+        f'ssl_pin={bmc.pin}',
+        f'fingerprint={certificate.fingerprint}',
+        'subject=CN=emulated BMC',
+    ]
     assert not bmc.credentials_seen
     expect(redfish(bmc, 'status', ssl_pin=f'{other};{bmc.pin}'), 2)
     expect(redfish(bmc, 'status', ssl_pin=None, ssl_insecure=1), 2)
@@ -115,6 +154,7 @@ def test_pin_is_checked_on_every_connection(bmc, tmp_path):
     def replace(request):
         bmc.tls = other.server_context()
         return *bmc.answer(request)[:2], {'Connection': 'close'}
+
     intercept(bmc, 'POST', replace)
     expect(redfish(bmc, 'off'), 1, 'does not match ssl_pin', within=PROMPT)
 
@@ -134,6 +174,7 @@ def test_ca_file(bmc, start_bmc, certificate, tmp_path):
 
 
 # ---- credentials and sessions ----
+
 
 def test_wrong_credentials(bmc):
     bmc.system.power = 'Off'
@@ -167,6 +208,7 @@ def test_off_waits_for_a_free_session(bmc):
 
 # ---- selection of the system ----
 
+
 def test_several_systems(start_bmc):
     systems = [System('1'), System('10', 'Off'), System('2')]
     bmc = start_bmc(systems)
@@ -176,8 +218,10 @@ def test_several_systems(start_bmc):
     refused(bmc, 'not a computer system', systems_uri=f'{ROOT}/Systems', actions=['off'])
     assert expect(redfish(bmc, 'list'), 0).out.split() == [f'{s.path},' for s in systems]
 
-    for reply, cause in (((200, systems[1].resource(), {}), 'with the system'),
-                         ((307, None, {'Location': systems[1].path}), 'redirects')):
+    for reply, cause in (
+        ((200, systems[1].resource(), {}), 'with the system'),
+        ((307, None, {'Location': systems[1].path}), 'redirects'),
+    ):
         intercept(bmc, 'GET', reply, SYSTEM)
         refused(bmc, cause, systems_uri=SYSTEM)
     intercept(bmc, 'POST', (307, None, {'Location': systems[2].target}), systems[0].target)
@@ -191,8 +235,11 @@ def test_discovery(bmc):
     """The collection and the action are where the links say, and On is called ForceOn."""
     collection = bmc.get(f'{ROOT}/Systems')
     root = bmc.get(ROOT) | {'Systems': {'@odata.id': f'{ROOT}/Hosts'}}
-    replies = {ROOT: (200, root, {}), f'{ROOT}/Hosts': (200, collection, {}),
-               f'{ROOT}/Systems': (404, None, {})}
+    replies = {
+        ROOT: (200, root, {}),
+        f'{ROOT}/Hosts': (200, collection, {}),
+        f'{ROOT}/Systems': (404, None, {}),
+    }
     intercept(bmc, 'GET', lambda request: replies.get(request.path))
     bmc.system.target = f'{SYSTEM}/Actions/Oem/Power'
     bmc.system.reset_types = ['ForceOn', 'ForceOff']
@@ -207,8 +254,11 @@ def test_bmc_without_force_off(bmc):
 
 def test_redirects(bmc, start_bmc):
     origin = f'https://127.0.0.1:{bmc.port}'
-    bmc.intercept = lambda request: (None if request.path.endswith('/') else
-                                     (308, None, {'Location': f'{origin}{request.path}/'}))
+    bmc.intercept = lambda request: (
+        None
+        if request.path.endswith('/')
+        else (308, None, {'Location': f'{origin}{request.path}/'})
+    )
     expect(redfish(bmc, 'reboot'), 0, 'Rebooted')
     bmc.system.commands = []
     other = start_bmc([System(power='Off')])  # with the same certificate
@@ -222,14 +272,29 @@ def test_redirects(bmc, start_bmc):
 
 # ---- power states ----
 
+
 def test_only_off_counts_as_off(bmc):
     for state, code in (('PoweringOff', 0), ('PoweringOn', 0), ('Paused', 0), (None, 1)):
         bmc.system.script = [state]
         expect(redfish(bmc, 'status'), code)
     # The first reading precedes the command. Only the last two are Off twice in a row.
     bmc.system.obeys = False
-    bmc.system.script = ['On', 'PoweringOff', 'PoweringOff', 'Off', 'PoweringOn', 'PoweringOn',
-                         'Off', 'Paused', 'Paused', 'Off', None, 'Off', 'Off', 'unread']
+    bmc.system.script = [
+        'On',
+        'PoweringOff',
+        'PoweringOff',
+        'Off',
+        'PoweringOn',
+        'PoweringOn',
+        'Off',
+        'Paused',
+        'Paused',
+        'Off',
+        None,
+        'Off',
+        'Off',
+        'unread',
+    ]
     expect(redfish(bmc, 'off'), 0)
     assert bmc.system.script == ['unread']
 
@@ -255,10 +320,13 @@ def test_pause_between_the_confirming_readings(bmc, states, wait):
 def test_unusable_replies(bmc):
     """Each invalid reply contains the power state Off, which the agent must not accept."""
     off = json.dumps(System(power='Off').resource()).encode()
-    for reply, cause in (((200, off[:-1], {}), 'not valid JSON'),
-                         ((200, off + b' ' * 2**20, {}), 'more than 1048576 bytes'),
-                         ((200, off, {'Content-Length': 9999, 'Connection': 'close'}), 'not reply'),
-                         ((202, off, {}), 'HTTP 202'), ((500, off, {}), 'HTTP 500')):
+    for reply, cause in (
+        ((200, off[:-1], {}), 'not valid JSON'),
+        ((200, off + b' ' * 2**20, {}), 'more than 1048576 bytes'),
+        ((200, off, {'Content-Length': 9999, 'Connection': 'close'}), 'not reply'),
+        ((202, off, {}), 'HTTP 202'),
+        ((500, off, {}), 'HTTP 500'),
+    ):
         intercept(bmc, 'GET', reply, SYSTEM)
         refused(bmc, cause, actions=['status'])
 
@@ -267,14 +335,23 @@ def test_unreachable(bmc):
     with socket.socket() as reserved:
         reserved.bind(('127.0.0.1', 0))
         port = reserved.getsockname()[1]
-        expect(redfish(bmc, 'off', ipport=port, power_timeout=0.2), 1, 'not confirmed off',
-               f'cannot connect to BMC 127.0.0.1:{port}')
+        expect(
+            redfish(bmc, 'off', ipport=port, power_timeout=0.2),
+            1,
+            'not confirmed off',
+            f'cannot connect to BMC 127.0.0.1:{port}',
+        )
         reserved.listen()  # connections now succeed, but nothing answers
-        expect(redfish(bmc, 'status', ipport=port, login_timeout=0.3), 1, 'cannot connect',
-               within=PROMPT)
+        expect(
+            redfish(bmc, 'status', ipport=port, login_timeout=0.3),
+            1,
+            'cannot connect',
+            within=PROMPT,
+        )
 
 
 # ---- repetition of commands ----
+
 
 def test_task(bmc):
     bmc.tasks, bmc.system.delay = [], 1.2
@@ -305,8 +382,9 @@ def test_starting_bmc_is_not_believed(bmc):
     assert bmc.system.state() == 'Off'
 
 
-@pytest.mark.parametrize('reply', [DROP, error(500, 'InternalError', 'Failed.')],
-                         ids=['drop', '500'])
+@pytest.mark.parametrize(
+    'reply', [DROP, error(500, 'InternalError', 'Failed.')], ids=['drop', '500']
+)
 def test_doubtful_command_is_repeated_once(bmc, reply):
     """The BMC may have queued the command. It reads off only after three more rounds."""
     seen = intercept(bmc, 'POST', reply)

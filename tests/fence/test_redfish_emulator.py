@@ -27,14 +27,25 @@ def bmc(certificate):
 def test_fence_redfish(bmc, certificate):
     """The same input gives the same exit status, output and power state with both agents."""
     system = bmc.systems[0]
-    common = dict(ip=bmc.address, ipport=bmc.port, username='admin', password='secret',
-                  systems_uri=system.path)
-    for power, more in (('On', {'action': 'off'}), ('Off', {'action': 'status'}),
-                        ('On', {'action': 'reboot'}), ('Off', {'action': 'off', 'password': 'x'})):
+    common = dict(
+        ip=bmc.address,
+        ipport=bmc.port,
+        username='admin',
+        password='secret',
+        systems_uri=system.path,
+    )
+    for power, more in (
+        ('On', {'action': 'off'}),
+        ('Off', {'action': 'status'}),
+        ('On', {'action': 'reboot'}),
+        ('Off', {'action': 'off', 'password': 'x'}),
+    ):
         system.power = power
-        theirs = run(['/usr/bin/python3', '-W', 'ignore', '/usr/sbin/fence_redfish'],
-                     lines(common | more),
-                     {'REQUESTS_CA_BUNDLE': certificate.path, 'no_proxy': '*'})
+        theirs = run(
+            ['/usr/bin/python3', '-W', 'ignore', '/usr/sbin/fence_redfish'],
+            lines(common | more),
+            {'REQUESTS_CA_BUNDLE': certificate.path, 'no_proxy': '*'},
+        )
         expected = theirs.code, theirs.out, system.state(), system.commands
         system.power, system.commands = power, []
         ours = agent('redfish', ssl_pin=certificate.pin, **common | more)
@@ -45,8 +56,23 @@ def test_fence_redfish(bmc, certificate):
 @pytest.mark.skipif(not shutil.which('redfishtool'), reason='redfishtool is not installed')
 def test_redfishtool(bmc):
     def redfishtool(*arguments, password='secret'):
-        return run(['redfishtool', '-r', f'{bmc.address}:{bmc.port}', '-S', 'Always', '-T', '60',
-                    '-u', 'admin', '-p', password, *arguments], env={'no_proxy': '*'})
+        return run(
+            [
+                'redfishtool',
+                '-r',
+                f'{bmc.address}:{bmc.port}',
+                '-S',
+                'Always',
+                '-T',
+                '60',
+                '-u',
+                'admin',
+                '-p',
+                password,
+                *arguments,
+            ],
+            env={'no_proxy': '*'},
+        )
 
     result = redfishtool('-A', 'Session', 'Systems', '-I', '2', 'reset', 'ForceOff')
     assert result.code == 0, result
@@ -90,9 +116,21 @@ def test_sushy(bmc, certificate):
     """Covers certificates, sessions and their limit, tasks, transitions and error replies."""
     first = bmc.systems[0]
     bmc.tasks, bmc.session_limit, first.delay = [], 1, 3600
-    result = run(['/usr/bin/python3', '-c', SUSHY, f'https://{bmc.address}:{bmc.port}/redfish/v1',
-                  certificate.path], env={'REQUESTS_CA_BUNDLE': certificate.path, 'no_proxy': '*'})
+    result = run(
+        [
+            '/usr/bin/python3',
+            '-c',
+            SUSHY,
+            f'https://{bmc.address}:{bmc.port}/redfish/v1',
+            certificate.path,
+        ],
+        env={'REQUESTS_CA_BUNDLE': certificate.path, 'no_proxy': '*'},
+    )
     assert result.out.split('\n') == [
-        f'{first.uuid} SN-1 host-1 On', 'True', 'PoweringOff True',
-        '409 The system is in that state already.', '503 All sessions are in use.'], result
+        f'{first.uuid} SN-1 host-1 On',
+        'True',
+        'PoweringOff True',
+        '409 The system is in that state already.',
+        '503 All sessions are in use.',
+    ], result
     assert not bmc.sessions

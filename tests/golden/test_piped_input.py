@@ -36,8 +36,14 @@ def run_with_slow_writer(arguments, source, tmp_path, text):
         reader, writer = os.pipe()
         path = '/dev/stdin' if source == 'stdin' else f'/dev/fd/{reader}'
     os.write(writer, text[:20])
-    with subprocess.Popen([f'{BIN}/holdfast', *arguments, path], stdin=reader, pass_fds=[reader],
-                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as process:
+    with subprocess.Popen(
+        [f'{BIN}/holdfast', *arguments, path],
+        stdin=reader,
+        pass_fds=[reader],
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+    ) as process:
         while process.poll() is None and (unread_bytes(writer) or not is_sleeping_or_gone(process)):
             time.sleep(0.005)
         os.write(writer, text[20:])

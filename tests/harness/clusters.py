@@ -65,11 +65,15 @@ def start_monitors(test_ids):
         if not environment.has_namespaces() or not any(t.startswith(DIRECTORIES) for t in test_ids):
             return
         detector = monitors.enter_context(
-            subprocess.Popen([lib.build_helper('probe'), 'still'], stdout=log))
+            subprocess.Popen([lib.build_helper('probe'), 'still'], stdout=log)
+        )
     monitors.callback(detector.terminate)
     if environment.has_full_root():
-        monitors.enter_context(execs.record_execs(lib.build_helper('execs', '-lbpf'),
-                                              f'{lib.TOP}/tests/e2e/execs.bpf.c'))
+        monitors.enter_context(
+            execs.record_execs(
+                lib.build_helper('execs', '-lbpf'), f'{lib.TOP}/tests/e2e/execs.bpf.c'
+            )
+        )
 
 
 @pytest.hookimpl(optionalhook=True)

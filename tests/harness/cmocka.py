@@ -39,7 +39,7 @@ def parse_cmocka_output(output):
     for event in EVENT.finditer(output):
         kind, name = event.groups()
         if kind == 'RUN':
-            outputs[current] += output[start:event.start()]
+            outputs[current] += output[start : event.start()]
             current, start = name, event.end()
             results[name].append('UNFINISHED')
         elif name == current and results[name][-1] in ('UNFINISHED', 'OK'):
@@ -55,9 +55,16 @@ def run_program(program, excluded, idle):
     begin = time.monotonic()
     # Output goes to a file, because a leftover child process would keep a pipe open.
     with tempfile.TemporaryFile('a+', errors='replace') as log:
-        with subprocess.Popen([program], cwd=TOP, env=environment, stdin=subprocess.DEVNULL,
-                              stdout=log, stderr=log, start_new_session=idle,
-                              preexec_fn=enter_idle_priority if idle else os.setpgrp) as process:
+        with subprocess.Popen(
+            [program],
+            cwd=TOP,
+            env=environment,
+            stdin=subprocess.DEVNULL,
+            stdout=log,
+            stderr=log,
+            start_new_session=idle,
+            preexec_fn=enter_idle_priority if idle else os.setpgrp,
+        ) as process:
             try:
                 # At idle priority the duration depends on the load, so pytest's timeout applies.
                 status = process.wait(None if idle else TIMEOUT)
@@ -92,8 +99,9 @@ class Program(pytest.File):
                     raise self.CollectError(f'{self.path} has two cases named "{name}"')
                 self.names.append(name)
                 markers, case_markers = sorted({*common, *case_markers}), []
-                yield Case.from_parent(self, name=name, line=number, markers=markers,
-                                       batch='-'.join([stem, *markers]))
+                yield Case.from_parent(
+                    self, name=name, line=number, markers=markers, batch='-'.join([stem, *markers])
+                )
         if not self.names:
             raise self.CollectError(f'{self.path} has no test cases')
 
@@ -119,8 +127,11 @@ class Case(pytest.Item):
     @functools.cached_property
     def selected(self):
         """The names of the cases of this batch that the session runs."""
-        return [item.case for item in self.session.items
-                if isinstance(item, Case) and item.batch == self.batch]
+        return [
+            item.case
+            for item in self.session.items
+            if isinstance(item, Case) and item.batch == self.batch
+        ]
 
     def run_batch(self):
         program = self.parent
@@ -139,8 +150,9 @@ class Case(pytest.Item):
             pytest.fail(f'{program} does not exist; run `make build-tests`')
         run, selected = self.run_batch()
         results, output = set(run.results.get(self.case, [])), run.outputs.get(self.case, '')
-        ending = f'{program} ' + ('did not finish' if run.status is None
-                                  else f'ended with status {run.status}')
+        ending = f'{program} ' + (
+            'did not finish' if run.status is None else f'ended with status {run.status}'
+        )
         if run.status == EXIT_SKIPPED and not run.results:
             self.skip(run.output)
         if not results:
@@ -158,8 +170,9 @@ class Case(pytest.Item):
         """Reports failures that belong to no case, such as a memory leak detected at exit."""
         if unknown := set(run.results) - set(selected):
             pytest.fail(f'These cases ran but were not found in the source: {sorted(unknown)}')
-        all_good = all(set(run.results.get(name, ['missing'])) <= {'OK', 'SKIPPED'}
-                       for name in selected)
+        all_good = all(
+            set(run.results.get(name, ['missing'])) <= {'OK', 'SKIPPED'} for name in selected
+        )
         if all_good and run.status != 0:
             pytest.fail(f'No case failed, but {ending}.\n{run.output[-8000:]}')
 

@@ -39,15 +39,23 @@ def path_with_sbin():
 
 def _command_succeeds(*command):
     try:
-        return subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, check=False,
-                              env={**os.environ, 'PATH': path_with_sbin()}).returncode == 0
+        return (
+            subprocess.run(
+                command,
+                stdin=subprocess.DEVNULL,
+                capture_output=True,
+                check=False,
+                env={**os.environ, 'PATH': path_with_sbin()},
+            ).returncode
+            == 0
+        )
     except OSError:
         return False
 
 
 def _try_ebpf():
     # BPF_PROG_LOAD of a traffic classifier that consists of "r0 = 0; exit".
-    code = ctypes.create_string_buffer(struct.pack('BBhiBBhi', 0xb7, 0, 0, 0, 0x95, 0, 0, 0))
+    code = ctypes.create_string_buffer(struct.pack('BBhiBBhi', 0xB7, 0, 0, 0, 0x95, 0, 0, 0))
     licence = ctypes.create_string_buffer(b'GPL')
     attributes = struct.pack('IIQQ', 3, 2, ctypes.addressof(code), ctypes.addressof(licence))
     number = {'x86_64': 321, 'ppc64le': 361, 's390x': 351}.get(os.uname().machine, 280)
@@ -76,8 +84,13 @@ def _try_other_users():
     os.setuid(65534)
 
 
-ROOT_FEATURES = {'eBPF': _try_ebpf, 'loop devices': _try_loop_devices, 'cgroups': _try_cgroups,
-                 'real-time priority': _try_realtime, 'other user IDs': _try_other_users}
+ROOT_FEATURES = {
+    'eBPF': _try_ebpf,
+    'loop devices': _try_loop_devices,
+    'cgroups': _try_cgroups,
+    'real-time priority': _try_realtime,
+    'other user IDs': _try_other_users,
+}
 
 
 def _works_in_child(attempt):
@@ -106,8 +119,9 @@ def _probe_privileges():
     cached = os.environ.get(CACHE_VARIABLE, '').split(':')
     if len(cached) == 3 and cached[0] == credentials:
         return cached[1], cached[2]
-    missing = ', '.join(name for name, attempt in ROOT_FEATURES.items()
-                        if not _works_in_child(attempt))
+    missing = ', '.join(
+        name for name, attempt in ROOT_FEATURES.items() if not _works_in_child(attempt)
+    )
     if not _command_succeeds('unshare', '--net', '--mount', 'sh', '-ec', NETWORK_PROBE):
         found = NONE
     else:
@@ -138,7 +152,9 @@ def has_other_users():
 @functools.lru_cache(None)
 def can_enter_user_namespace():
     """Returns whether tests/run-in-namespace can provide the namespaces that this process lacks."""
-    return _command_succeeds(sys.executable, RUN_IN_NAMESPACE, '--force', 'sh', '-ec', NETWORK_PROBE)
+    return _command_succeeds(
+        sys.executable, RUN_IN_NAMESPACE, '--force', 'sh', '-ec', NETWORK_PROBE
+    )
 
 
 def _read_sysctl(name):
@@ -150,9 +166,11 @@ def _read_sysctl(name):
 
 
 def _how_to_allow_user_namespaces():
-    for name, denying, allowing in (('kernel.unprivileged_userns_clone', '0', '1'),
-                                    ('user.max_user_namespaces', '0', '10000'),
-                                    ('kernel.apparmor_restrict_unprivileged_userns', '1', '0')):
+    for name, denying, allowing in (
+        ('kernel.unprivileged_userns_clone', '0', '1'),
+        ('user.max_user_namespaces', '0', '10000'),
+        ('kernel.apparmor_restrict_unprivileged_userns', '1', '0'),
+    ):
         if _read_sysctl(name) == denying:
             return f' (most of them also run after `sysctl {name}={allowing}`)'
     return ''
@@ -170,7 +188,11 @@ def skip_reason(marker):
     if found == NAMESPACES:
         return f'These tests need full root, and this environment has no {missing}; {remedy}.'
     if can_enter_user_namespace():
-        return ('These tests need network namespaces or full root; `make check` or '
-                '`tests/run-in-namespace pytest-3` runs most of them, and root runs all.')
-    return ('These tests need network namespaces or full root, and this environment allows '
-            f'neither; {remedy}{_how_to_allow_user_namespaces()}.')
+        return (
+            'These tests need network namespaces or full root; `make check` or '
+            '`tests/run-in-namespace pytest-3` runs most of them, and root runs all.'
+        )
+    return (
+        'These tests need network namespaces or full root, and this environment allows '
+        f'neither; {remedy}{_how_to_allow_user_namespaces()}.'
+    )

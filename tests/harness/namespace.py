@@ -33,8 +33,9 @@ LIBC = ctypes.CDLL(None, use_errno=True)
 
 def call_libc(function, *arguments):
     """Calls a function of the C library and raises OSError if it returns a negative number."""
-    result = getattr(LIBC, function)(*(os.fsencode(a) if isinstance(a, str) else a
-                                       for a in arguments))
+    result = getattr(LIBC, function)(
+        *(os.fsencode(a) if isinstance(a, str) else a for a in arguments)
+    )
     if result < 0:
         error = ctypes.get_errno()
         paths = ' '.join(a for a in arguments[:2] if isinstance(a, str))

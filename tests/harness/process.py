@@ -24,10 +24,17 @@ def run_idle(command, **options):
     Its `stdout` holds standard output and standard error as text. `options` are passed to
     subprocess.Popen. If the test is interrupted, the command and its children are killed.
     """
-    with subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                          stderr=subprocess.STDOUT, text=True, errors='replace',
-                          start_new_session=True, preexec_fn=enter_idle_priority,
-                          **options) as process:
+    with subprocess.Popen(
+        command,
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+        errors='replace',
+        start_new_session=True,
+        preexec_fn=enter_idle_priority,
+        **options
+    ) as process:
         try:
             output, _ = process.communicate()
         except BaseException:

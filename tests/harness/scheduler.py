@@ -33,18 +33,25 @@ def read_durations():
 def write_durations(durations):
     """Replaces durations.txt. `durations` maps test IDs to seconds."""
     with open(DURATIONS, 'w', encoding='utf-8') as file:
-        file.write('# Seconds per test, used only to start long tests first. To update this file:\n'
-                   '#   make check-all PYTEST_ARGS=--update-durations\n')
-        file.writelines(f'{seconds:.0f} {test}\n' for test, seconds in sorted(durations.items())
-                        if seconds >= SHORT_SECONDS)
+        file.write(
+            '# Seconds per test, used only to start long tests first. To update this file:\n'
+            '#   make check-all PYTEST_ARGS=--update-durations\n'
+        )
+        file.writelines(
+            f'{seconds:.0f} {test}\n'
+            for test, seconds in sorted(durations.items())
+            if seconds >= SHORT_SECONDS
+        )
 
 
 def write_plan(items):
     """Records the queue and the group of each collected test, in collection order."""
+
     def classify(item):
         group = item.get_closest_marker('group')
         queue = next(filter(item.get_closest_marker, (SERIAL, COMPUTE)), ORDINARY)
         return queue, group.args[0] if group else item.nodeid
+
     with open(session_path('plan.json'), 'w', encoding='utf-8') as file:
         json.dump([classify(item) for item in items], file)
 
@@ -58,8 +65,8 @@ class QueueScheduling(LoadScheduling):
     def __init__(self, config, log, processors=None):
         super().__init__(config, log)
         self.processors = processors or len(os.sched_getaffinity(0))
-        self.plan = []      # test index -> (queue, group)
-        self.queues = {}    # queue name -> batches of test indices
+        self.plan = []  # test index -> (queue, group)
+        self.queues = {}  # queue name -> batches of test indices
         self.queue_of = {}  # worker -> queue name
 
     def schedule(self):
@@ -97,22 +104,41 @@ class QueueScheduling(LoadScheduling):
         for (queue, _), batch in batches.items():
             self.queues[queue].append(batch)
         for name in (COMPUTE, ORDINARY):  # the order of serial tests does not affect the total
-            self.queues[name] = collections.deque(sorted(self.queues[name], key=lambda batch: -sum(
-                durations.get(self.collection[index], 0) for index in batch)))
+            self.queues[name] = collections.deque(
+                sorted(
+                    self.queues[name],
+                    key=lambda batch: -sum(
+                        durations.get(self.collection[index], 0) for index in batch
+                    ),
+                )
+            )
 
     def _choose_queue(self, node):
         """Returns the name of the queue that `node` serves next, or None if the worker is not
         needed.
         """
-        others = collections.Counter(queue for worker, queue in self.queue_of.items()
-                                     if worker is not node and not worker.shutting_down)
+        others = collections.Counter(
+            queue
+            for worker, queue in self.queue_of.items()
+            if worker is not node and not worker.shutting_down
+        )
         workers = {COMPUTE: self.processors, ORDINARY: self.numnodes, SERIAL: 1}
-        return next((queue for queue in (self.queue_of.get(node), *workers)
-                     if queue and self.queues[queue] and others[queue] < workers[queue]), None)
+        return next(
+            (
+                queue
+                for queue in (self.queue_of.get(node), *workers)
+                if queue and self.queues[queue] and others[queue] < workers[queue]
+            ),
+            None,
+        )
 
     def _others_run_ordinary_tests(self, node):
-        return any(self.plan[index][0] == ORDINARY for worker, tests in self.node2pending.items()
-                   if worker is not node for index in tests)
+        return any(
+            self.plan[index][0] == ORDINARY
+            for worker, tests in self.node2pending.items()
+            if worker is not node
+            for index in tests
+        )
 
     def _feed_workers(self):
         for wanted in (1, 2):  # in two rounds, so that the longest tests go to different workers

@@ -25,8 +25,34 @@ from target import ImportReport, ImportRejected, ConfigWriter  # noqa: E402
 
 LIMIT_S = 10  # CPU time of one round
 TOOL = os.path.join(TOP, os.environ.get('BUILD', 'build'), 'bin/holdfast-tool')
-WORDS = ['', '0', '-1', '99999999999999999999', 'INFINITY', '-INFINITY', 'true', 'a', 'b', '\u00e9' * 40, '%s', '../x', '10.0.0.1',
-         '\u0663', 'x' * 300, '[', '*', '"', '{', '}', '# ', '!', ':', '::', '/0', '2030-01-01']
+WORDS = [
+    '',
+    '0',
+    '-1',
+    '99999999999999999999',
+    'INFINITY',
+    '-INFINITY',
+    'true',
+    'a',
+    'b',
+    '\u00e9' * 40,
+    '%s',
+    '../x',
+    '10.0.0.1',
+    '\u0663',
+    'x' * 300,
+    '[',
+    '*',
+    '"',
+    '{',
+    '}',
+    '# ',
+    '!',
+    ':',
+    '::',
+    '/0',
+    '2030-01-01',
+]
 
 
 def mutate(data, rng):
@@ -41,7 +67,9 @@ def mutate(data, rng):
             lines.insert(rng.randrange(len(lines) + 1), lines[at])
         elif how == 2:
             values = re.findall(rb'"([^"]*)"', data) or [b'']
-            lines[at] = re.sub(rb'"[^"]*"', lambda m: b'"' + rng.choice(values) + b'"', lines[at], count=1)
+            lines[at] = re.sub(
+                rb'"[^"]*"', lambda m: b'"' + rng.choice(values) + b'"', lines[at], count=1
+            )
         elif how == 3:
             word = rng.choice(WORDS).replace('"', "'").encode()
             lines[at] = re.sub(rb'"[^"]*"', lambda m: b'"' + word + b'"', lines[at], count=1)
@@ -61,15 +89,18 @@ def mutate(data, rng):
 
 
 def convert(files, judged):
-    """Imports the files. If `judged` is true, also asserts that `config check` accepts the result.
-    """
+    """Imports the files. If `judged` is true, also asserts that `config check` accepts the result."""
     notes = ImportReport()
     try:
         source = command.select_converter(files, notes, False)
         config = source.convert()
         assert ConfigWriter(source.head, config).text() and all(note[3] for note in notes.notes)
         if judged and config.get('nodes'):
-            errors = [text for _, kind, text in validate_and_repair(TOOL, source, config)[1] if kind == 'error']
+            errors = [
+                text
+                for _, kind, text in validate_and_repair(TOOL, source, config)[1]
+                if kind == 'error'
+            ]
             assert not errors, errors[0]
         return 'imported'
     except (ImportRejected, command.Failed) as error:
@@ -79,8 +110,17 @@ def convert(files, judged):
 
 def seeds():
     """Returns the seed inputs as lists of paths: single files, or all files of one directory."""
-    found = [[path] for path in sorted(glob.glob(f'{TOP}/tests/golden/import/*.xml') + glob.glob(f'{TOP}/tests/golden/import/*.conf'))]
-    return found + [sorted(glob.glob(f'{folder}/*')) for folder in sorted(glob.glob(f'{TOP}/tests/golden/import/*/'))]
+    found = [
+        [path]
+        for path in sorted(
+            glob.glob(f'{TOP}/tests/golden/import/*.xml')
+            + glob.glob(f'{TOP}/tests/golden/import/*.conf')
+        )
+    ]
+    return found + [
+        sorted(glob.glob(f'{folder}/*'))
+        for folder in sorted(glob.glob(f'{TOP}/tests/golden/import/*/'))
+    ]
 
 
 def main():
@@ -89,12 +129,18 @@ def main():
 
     def late(*_):
         raise TimeoutError(f'longer than {LIMIT_S} s')
+
     signal.signal(signal.SIGPROF, late)
-    corpus = [[(os.path.basename(path), open(path, 'rb').read()) for path in paths] for paths in seeds()]
+    corpus = [
+        [(os.path.basename(path), open(path, 'rb').read()) for path in paths] for paths in seeds()
+    ]
     count = {'imported': 0, 'refused': 0}
     for seed in range(first, first + rounds):
         rng = random.Random(seed)
-        files = [(name, mutate(data, rng) if rng.randrange(3) else data) for name, data in rng.choice(corpus)]
+        files = [
+            (name, mutate(data, rng) if rng.randrange(3) else data)
+            for name, data in rng.choice(corpus)
+        ]
         signal.setitimer(signal.ITIMER_PROF, LIMIT_S)
         try:
             count[convert(files, seed % 8 == 0)] += 1

@@ -14,10 +14,14 @@ from test_import_cases import cib, convert
 
 
 def primitive(name, agent, **parameters):
-    pairs = ''.join(f'<nvpair id="{name}-{key}" name="{key}" value="{value}"/>'
-                    for key, value in parameters.items())
-    return (f'<primitive id="{name}" class="ocf" provider="heartbeat" type="{agent}">'
-            f'<instance_attributes id="{name}-all">{pairs}</instance_attributes></primitive>')
+    pairs = ''.join(
+        f'<nvpair id="{name}-{key}" name="{key}" value="{value}"/>'
+        for key, value in parameters.items()
+    )
+    return (
+        f'<primitive id="{name}" class="ocf" provider="heartbeat" type="{agent}">'
+        f'<instance_attributes id="{name}-all">{pairs}</instance_attributes></primitive>'
+    )
 
 
 def resources_of(*primitives):
@@ -26,26 +30,43 @@ def resources_of(*primitives):
 
 
 def test_netdev_is_a_disk():
-    disk, = resources_of(primitive('fs', 'Filesystem', device='/dev/mapper/lun', fstype='xfs',
-                                   directory='/srv/db', options='_netdev,noatime'))
+    (disk,) = resources_of(
+        primitive(
+            'fs',
+            'Filesystem',
+            device='/dev/mapper/lun',
+            fstype='xfs',
+            directory='/srv/db',
+            options='_netdev,noatime',
+        )
+    )
     assert (disk['type'], disk['options']) == ('disk', '_netdev,noatime')
 
 
 @pytest.mark.parametrize('address, spelling', [('10.0.0.9', '10.0.0.9'), ('fd00::9', 'FD00:0::9')])
 def test_source_address(address, spelling):
     fip, first, last = resources_of(
-        primitive('ip', 'IPaddr2', ip=address), primitive('first', 'Dummy'),
-        primitive('src', 'IPsrcaddr', ipaddress=spelling), primitive('last', 'Dummy'))
+        primitive('ip', 'IPaddr2', ip=address),
+        primitive('first', 'Dummy'),
+        primitive('src', 'IPsrcaddr', ipaddress=spelling),
+        primitive('last', 'Dummy'),
+    )
     assert fip['source'] is True
     assert (first['depends'], sorted(last['depends'])) == (['ip'], ['first', 'ip'])
 
 
-@pytest.mark.parametrize('parameters', [{'ipaddress': '10.0.0.8'},
-                                        {'ipaddress': '10.0.0.9', 'table': '7'},
-                                        {'ipaddress': '10.0.0.9', 'destination': '10.1.0.0/16'}])
+@pytest.mark.parametrize(
+    'parameters',
+    [
+        {'ipaddress': '10.0.0.8'},
+        {'ipaddress': '10.0.0.9', 'table': '7'},
+        {'ipaddress': '10.0.0.9', 'destination': '10.1.0.0/16'},
+    ],
+)
 def test_source_address_that_stays_an_agent(parameters):
-    fip, agent = resources_of(primitive('ip', 'IPaddr2', ip='10.0.0.9'),
-                              primitive('src', 'IPsrcaddr', **parameters))
+    fip, agent = resources_of(
+        primitive('ip', 'IPaddr2', ip='10.0.0.9'), primitive('src', 'IPsrcaddr', **parameters)
+    )
     assert 'source' not in fip and agent['agent'] == 'heartbeat:IPsrcaddr'
 
 
@@ -74,8 +95,14 @@ FAULTS = {
 def test_known_faults(tmp_path):
     """The importer, `config check` and the manual agree."""
     (tmp_path / 'cib.xml').write_text(cib(''.join(xml for xml, _ in FAULTS.values())))
-    imported = json.loads(subprocess.run([f'{BIN}/holdfast-import', '--json', 'cib.xml'],
-                                         cwd=tmp_path, capture_output=True, check=False).stdout)
+    imported = json.loads(
+        subprocess.run(
+            [f'{BIN}/holdfast-import', '--json', 'cib.xml'],
+            cwd=tmp_path,
+            capture_output=True,
+            check=False,
+        ).stdout
+    )
     notes = [note for note in imported['list'] if note['text'].startswith('known fault')]
     assert all(note['imported'] for note in notes)
     for name, (_, parts) in FAULTS.items():
@@ -84,14 +111,23 @@ def test_known_faults(tmp_path):
         assert all(any(part in text for text in texts) for part in parts)
 
     (tmp_path / 'conf').write_text(imported['config'])
-    checked = subprocess.run([f'{BIN}/holdfast-tool', 'check', 'conf', '--file'], cwd=tmp_path,
-                             capture_output=True, check=False)
-    warnings = {problem['text'].partition(': ')[2] for problem in
-                json.loads(checked.stdout)['problems'] if 'known fault' in problem['text']}
+    checked = subprocess.run(
+        [f'{BIN}/holdfast-tool', 'check', 'conf', '--file'],
+        cwd=tmp_path,
+        capture_output=True,
+        check=False,
+    )
+    warnings = {
+        problem['text'].partition(': ')[2]
+        for problem in json.loads(checked.stdout)['problems']
+        if 'known fault' in problem['text']
+    }
     assert warnings == {note['text'] for note in notes}
 
-    rows = re.findall(r'^\| (\S+) \| (4[\d., ]+) \|',
-                      Path(f'{TOP}/docs/resource-agents.md').read_text(), re.M)
+    rows = re.findall(
+        r'^\| (\S+) \| (4[\d., ]+) \|', Path(f'{TOP}/docs/resource-agents.md').read_text(), re.M
+    )
     assert sorted(rows) == sorted(
         re.match(r'known fault of agent (\S+) \(resource-agents (.*?)\)', text).groups()
-        for text in warnings)
+        for text in warnings
+    )

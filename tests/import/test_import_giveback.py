@@ -33,7 +33,9 @@ class Holdfast:
         return {'db': {'current': 'n1'}}
 
 
-@pytest.mark.parametrize('fails, steps', SCENARIOS, ids=[fails or 'nothing' for fails, _ in SCENARIOS])
+@pytest.mark.parametrize(
+    'fails, steps', SCENARIOS, ids=[fails or 'nothing' for fails, _ in SCENARIOS]
+)
 def test_return_group(fails, steps, tmp_path, monkeypatch):
     here = str(tmp_path)
     for name in ('holdfast', 'crm_resource', 'crm_node', 'agent'):
@@ -43,7 +45,12 @@ def test_return_group(fails, steps, tmp_path, monkeypatch):
     monkeypatch.setenv('PATH', here, prepend=':')
     monkeypatch.setenv('FAILS', fails)
     old = oldcluster.Pacemaker.__new__(oldcluster.Pacemaker)
-    old.lock, old.holdfast, old.multiple, old.ids = os.open('/dev/null', os.O_RDONLY), Holdfast(here), set(), {'db': ['top']}
+    old.lock, old.holdfast, old.multiple, old.ids = (
+        os.open('/dev/null', os.O_RDONLY),
+        Holdfast(here),
+        set(),
+        {'db': ['top']},
+    )
     old.starters = {'db': [f'agent {one}' for one in ('disk', 'database', 'address')]}
     try:
         old.return_group_to_pacemaker('db')

@@ -20,7 +20,9 @@ PROGRAM = f'{BIN}/holdfast-import'
 
 
 def golden_text(folder, files):
-    done = subprocess.run([PROGRAM, '--', *files], cwd=folder, capture_output=True, text=True, check=False, timeout=60)
+    done = subprocess.run(
+        [PROGRAM, '--', *files], cwd=folder, capture_output=True, text=True, check=False, timeout=60
+    )
     return f'---- result\n{done.stdout}---- list\n{done.stderr}---- exit status {done.returncode}\n'
 
 
@@ -28,10 +30,23 @@ def clp_text(path):
     """Imports a clp.conf with --json and formats the result as golden text."""
     with tempfile.TemporaryDirectory() as directory:
         os.symlink(path, f'{directory}/clp.conf')
-        done = subprocess.run([PROGRAM, '--json', 'clp.conf'], cwd=directory, capture_output=True, text=True, check=False, timeout=60)
+        done = subprocess.run(
+            [PROGRAM, '--json', 'clp.conf'],
+            cwd=directory,
+            capture_output=True,
+            text=True,
+            check=False,
+            timeout=60,
+        )
     found = json.loads(done.stdout)
-    notes = ''.join(f'{n["file"]}:{n["line"]}: {n["path"]}: {"" if n["imported"] else "not imported: "}{n["text"]}\n' for n in found['list'])
-    problems = ''.join(f'result:{p["line"]}: {p["severity"]}: {p["text"]}\n' for p in found['problems'])
+    notes = ''.join(
+        f'{n["file"]}:{n["line"]}: {n["path"]}: '
+        f'{"" if n["imported"] else "not imported: "}{n["text"]}\n'
+        for n in found['list']
+    )
+    problems = ''.join(
+        f'result:{p["line"]}: {p["severity"]}: {p["text"]}\n' for p in found['problems']
+    )
     return f'---- result\n{found["config"]}---- list\n{notes}---- by hand\n{problems}'
 
 
@@ -55,7 +70,9 @@ def test_clusterpro(name):
 
 
 @pytest.mark.compute
-@pytest.mark.parametrize('first, rounds', [(1, 200), pytest.param(201, 1800, marks=pytest.mark.slow)])
+@pytest.mark.parametrize(
+    'first, rounds', [(1, 200), pytest.param(201, 1800, marks=pytest.mark.slow)]
+)
 def test_damaged_files(first, rounds):
     done = run_idle([sys.executable, f'{TOP}/tests/import/fuzz.py', str(rounds), str(first)])
     assert done.returncode == 0, done.stdout

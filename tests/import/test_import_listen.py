@@ -18,7 +18,9 @@ IPV4_ADDRESS, IPV6_ADDRESS = '192.0.2.100', '2001:db8::100'
 
 def address_announcement(address, mac):
     if ':' in address:
-        return struct.pack('!BBHI16sBB6s', 136, 0, 0, 0, socket.inet_pton(socket.AF_INET6, address), 2, 1, mac)
+        return struct.pack(
+            '!BBHI16sBB6s', 136, 0, 0, 0, socket.inet_pton(socket.AF_INET6, address), 2, 1, mac
+        )
     return struct.pack('!HHBBH6s4s10x', 1, 0x800, 6, 4, 2, mac, socket.inet_aton(address))
 
 
@@ -28,10 +30,17 @@ class FakeNetwork:
     def __init__(self, address):
         self.questions = 0
         self.ear = object.__new__(listen.NdpProber if ':' in address else listen.ArpProber)
-        self.ear.sock, self.other = socket.socketpair(socket.AF_UNIX, socket.SOCK_DGRAM | socket.SOCK_NONBLOCK)
+        self.ear.sock, self.other = socket.socketpair(
+            socket.AF_UNIX, socket.SOCK_DGRAM | socket.SOCK_NONBLOCK
+        )
         self.ear.mac, self.ear.send_probe = bytes(6), self.asked
         self.listener = listen.Listener([], {})
-        self.watched = listen.WatchedAddress(OwnershipTracker(address, lambda _, text, *machines: text.format(*machines)), 1, self.ear, 0)
+        self.watched = listen.WatchedAddress(
+            OwnershipTracker(address, lambda _, text, *machines: text.format(*machines)),
+            1,
+            self.ear,
+            0,
+        )
         self.listener.watched[address] = self.watched
         self.listener.floating.add(address)
 
@@ -56,14 +65,20 @@ def corrupt_packet(data, rng):
     data = bytearray(data)
     for _ in range(rng.choice((0, 0, 1, 4))):
         data[rng.randrange(len(data))] = rng.randrange(256)
-    return bytes(rng.choice((data, data, data[:rng.randrange(len(data))], data + rng.randbytes(40))))
+    return bytes(
+        rng.choice((data, data, data[: rng.randrange(len(data))], data + rng.randbytes(40)))
+    )
 
 
 def feed_corrupt_packets(rng):
     address = rng.choice((IPV4_ADDRESS, IPV6_ADDRESS))
     wire = FakeNetwork(address)
     for _ in range(200):
-        wire.send(corrupt_packet(address_announcement(address, bytes([2, 0, 0, 0, 0, rng.randrange(4)])), rng))
+        wire.send(
+            corrupt_packet(
+                address_announcement(address, bytes([2, 0, 0, 0, 0, rng.randrange(4)])), rng
+            )
+        )
         for _ in range(rng.choice((0, 0, 1, listen.MISSED_PROBES_MAX + 1))):
             wire.turn()
     wire.watched.owners.finish(listen.time.monotonic())
@@ -90,12 +105,17 @@ def test_probes_are_limited_with_many_macs(address):
 
 def test_netlink_overrun_rereads_addresses():
     """After the kernel has dropped notifications, the listener reads all addresses again."""
+
     def overrun(_):
         raise OSError(errno.ENOBUFS, 'No buffer space available')
+
     kernel = listen.NetlinkMonitor()
     kernel.addresses[IPV4_ADDRESS, 0] = 24
     kernel.sock = types.SimpleNamespace(recv=overrun, close=kernel.sock.close)
     assert list(kernel.read_changes()), 'nobody is told'
-    assert (IPV4_ADDRESS, 0) not in kernel.addresses, 'an address that has gone meanwhile is still there'
+    assert (
+        IPV4_ADDRESS,
+        0,
+    ) not in kernel.addresses, 'an address that has gone meanwhile is still there'
     list(kernel.read_changes())
     kernel.sock.close()

@@ -12,7 +12,12 @@ from owners import OwnershipTracker
 SCENARIOS = [
     ('always one', 'a0 a1 a2 !3', [], []),
     ('it fails, another one takes over', 'a0 a1 a- b6 !9', [('a', 'b', 1, 5)], []),
-    ('the other one is heard before the silence counts', 'a0 a1 b3 a- b4 !9', [('a', 'b', 1, 2)], []),
+    (
+        'the other one is heard before the silence counts',
+        'a0 a1 b3 a- b4 !9',
+        [('a', 'b', 1, 2)],
+        [],
+    ),
     ('handed over without a gap', 'a0 a1 b1 a- !9', [('a', 'b', 1, 0)], []),
     ('it returns', 'a0 a1 a- a7 !9', [('a', 'a', 1, 6)], []),
     ('nobody until the end', 'a0 a1 a- !9', [('a', None, 1, 8)], []),
@@ -33,11 +38,17 @@ def replay_scenario(story):
             (owners.finish if host == '!' else owners.reset_observation)(int(at) / 10)
         else:
             owners.record_seen(host, int(at) / 10)
-    return ([(before, after, round(at * 10), round(seconds * 10)) for at, seconds, before, after in owners.changes],
-            [(round(at * 10), round(seconds * 10)) for at, seconds, *_ in owners.both])
+    return (
+        [
+            (before, after, round(at * 10), round(seconds * 10))
+            for at, seconds, before, after in owners.changes
+        ],
+        [(round(at * 10), round(seconds * 10)) for at, seconds, *_ in owners.both],
+    )
 
 
-@pytest.mark.parametrize('story, changes, overlaps',
-                         [pytest.param(*row, id=name) for name, *row in SCENARIOS])
+@pytest.mark.parametrize(
+    'story, changes, overlaps', [pytest.param(*row, id=name) for name, *row in SCENARIOS]
+)
 def test_owner_changes_and_overlaps(story, changes, overlaps):
     assert replay_scenario(story) == (changes, overlaps)

@@ -34,8 +34,13 @@ class Machines:
     @staticmethod
     def build_image(release=lab.THIS_RELEASE):
         """Builds the image if necessary, or skips the test if that is impossible here."""
-        done = subprocess.run([f'{HERE}/build-image', '--if-needed', release], check=False,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+        done = subprocess.run(
+            [f'{HERE}/build-image', '--if-needed', release],
+            check=False,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+        )
         if done.returncode == CANNOT_RUN:
             pytest.skip(done.stdout.strip().rpartition('\n')[2])
         assert done.returncode == 0, done.stdout
@@ -55,8 +60,13 @@ class Machines:
     def logs(self):
         for i in lab.vms():
             try:
-                text = guest(i, 'dmesg | tail -n 40; journalctl -b -u holdfast -n 20 --no-pager; '
-                             f'{{ {self.diagnostics}; }} 2>&1', 30, check=False)
+                text = guest(
+                    i,
+                    'dmesg | tail -n 40; journalctl -b -u holdfast -n 20 --no-pager; '
+                    f'{{ {self.diagnostics}; }} 2>&1',
+                    30,
+                    check=False,
+                )
             except lab.Fail as error:
                 text = f'{error}\nThe end of its console:\n{lab.said(i)}'
             yield f'vm{i}', text

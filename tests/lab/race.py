@@ -26,6 +26,7 @@ def set_realtime(now, processes):
 
 def measure_power_loss(name, client, begin, ready, end):
     """Returns the median outage in seconds."""
+
     def owner_of():
         wait(f'{name} to be ready', ready)
         return wait('the service', lambda: client.served_since(time.monotonic() - 1))[0]

@@ -58,18 +58,29 @@ def write(i, path, text):
 
 # ---- Pacemaker ----
 
+
 def start_pacemaker(services, **sections):
     """Starts Pacemaker and replaces the given `sections` of the CIB, such as resources and
     constraints.
     """
     for i in NODES:
         write(i, '/etc/corosync/corosync.conf', COROSYNC)
-    on_both(f'systemctl -q enable {services} corosync pacemaker; sync; systemctl start corosync pacemaker')
-    wait('both nodes in Pacemaker', lambda: 'vm1 vm2' in guest(1, 'crm_mon -1 | grep Online:', check=False))
+    on_both(
+        f'systemctl -q enable {services} corosync pacemaker; sync; systemctl start corosync '
+        'pacemaker'
+    )
+    wait(
+        'both nodes in Pacemaker',
+        lambda: 'vm1 vm2' in guest(1, 'crm_mon -1 | grep Online:', check=False),
+    )
     # Some agents need more than 20 s on emulated machines. A longer timeout does not affect the
     # results as long as no operation fails.
-    guest(1, 'crm_attribute -n stonith-enabled -v true && crm_attribute -t rsc_defaults -n resource-stickiness -v 100 && '
-             'crm_attribute -t op_defaults -n timeout -v 300')
+    guest(
+        1,
+        'crm_attribute -n stonith-enabled -v true && crm_attribute -t rsc_defaults -n '
+        'resource-stickiness -v 100 && '
+        'crm_attribute -t op_defaults -n timeout -v 300',
+    )
     for name, text in sections.items():
         write(1, f'/root/{name}.xml', f'<{name}>{text}</{name}>\n')
         guest(1, f'cibadmin --replace -o {name} --xml-file /root/{name}.xml')
@@ -82,10 +93,13 @@ def pacemaker_runs(started):
 
 
 def stop_pacemaker(services):
-    on_both(f'systemctl stop pacemaker corosync; systemctl -q disable {services} corosync pacemaker')
+    on_both(
+        f'systemctl stop pacemaker corosync; systemctl -q disable {services} corosync pacemaker'
+    )
 
 
 # ---- the comparison ----
+
 
 def compare_products(machines, set_up, products):
     """Measures each product and prints the results.\\n\\n`products` maps each name to its functions
@@ -94,7 +108,9 @@ def compare_products(machines, set_up, products):
     """
     if os.environ.get('RIVAL') == 'no':
         products.popitem()
-    env = dict(os.environ, MORE='pacemaker pacemaker-cli-utils corosync sbd fence-agents resource-agents')
+    env = dict(
+        os.environ, MORE='pacemaker pacemaker-cli-utils corosync sbd fence-agents resource-agents'
+    )
     subprocess.run([HERE + '/lab', 'build', '--if-needed'], check=True, env=env)
     lab.down()
     try:
@@ -105,10 +121,15 @@ def compare_products(machines, set_up, products):
         on_both('systemctl daemon-reload')
         set_up()
         client = Client(ADDRESS)
-        medians = {name: measure_power_loss(name, client, *product) for name, product in products.items()}
+        medians = {
+            name: measure_power_loss(name, client, *product) for name, product in products.items()
+        }
     finally:
         lab.down()
     baseline = list(medians.values())[-1]
     for name, median in medians.items():
-        log(f'{name}: {median:.1f} s (median of {REPS})' + (f', {median / baseline:.2f} of the time of Pacemaker' if len(medians) > 1 else ''))
+        log(
+            f'{name}: {median:.1f} s (median of {REPS})'
+            + (f', {median / baseline:.2f} of the time of Pacemaker' if len(medians) > 1 else '')
+        )
     return 0

@@ -94,6 +94,7 @@ class Workload:
 
         def senders():
             return [n for n in self.clients[group].served_since(now) if n != f'vm{other_than}']
+
         what = f'{group} to be served' + (f' by vm{peer(other_than)}' if other_than else '')
         return int(wait(what, senders, seconds, 0.2)[-1][2:])
 
@@ -143,16 +144,21 @@ class Workload:
             served = collapse_repeats(first + client.served_since(self.since))
             wrote = collapse_repeats(first + writers[group])
             if wrote != served:
-                raise Violation(f'{group} was served by {", ".join(served)}, '
-                                f'but the array accepted writes from {", ".join(wrote)}')
+                raise Violation(
+                    f'{group} was served by {", ".join(served)}, '
+                    f'but the array accepted writes from {", ".join(wrote)}'
+                )
 
     def check_records(self):
         """Reads the files past the page cache. Returns the groups whose service has restarted."""
         restarted = []
         for group, client in self.clients.items():
             acknowledged = client.numbers()
-            text = guest(self.owner(group), f'set -e; for f in /srv/{group}/{{records,counts}}; do '
-                         'dd if=$f bs=1M iflag=direct status=none; echo; done')
+            text = guest(
+                self.owner(group),
+                f'set -e; for f in /srv/{group}/{{records,counts}}; do '
+                'dd if=$f bs=1M iflag=direct status=none; echo; done',
+            )
             if problem := verify(text.replace('\0', '').split('\n'), acknowledged):
                 raise Violation(f'{group}: {problem}')
             if text.count('begin') != self.starts[group]:
@@ -198,12 +204,20 @@ class Workload:
     @contextlib.contextmanager
     def stopped(self, i):
         """Stops all groups from node `i`. No node may write until the enclosed work has ended."""
-        guest(i, ' '.join(f'holdfast group stop {g} --wait & p="$p $!";' for g in self.clients)
-              + ' for p in $p; do wait $p || exit; done', TIMEOUT)
+        guest(
+            i,
+            ' '.join(f'holdfast group stop {g} --wait & p="$p $!";' for g in self.clients)
+            + ' for p in $p; do wait $p || exit; done',
+            TIMEOUT,
+        )
         self.check_writers()
         yield
-        late = [f'{len(nodes)} writes from {" and ".join(sorted(set(nodes)))} to the disks of '
-                f'{group}' for group, nodes in self.accepted_writes().items() if nodes]
+        late = [
+            f'{len(nodes)} writes from {" and ".join(sorted(set(nodes)))} to the disks of '
+            f'{group}'
+            for group, nodes in self.accepted_writes().items()
+            if nodes
+        ]
         code, out, err = lab.run(san.TARGET, 'san-target check', TIMEOUT)
         problems = [f'the array accepted {", ".join(late)} after `group stop`'] if late else []
         if code:
@@ -225,8 +239,10 @@ class Workload:
     def physical_volume(self):
         """The LUN of the volume group, its size in MiB and its number of extents."""
         name, size, extents = guest(
-            self.owner('xfs'), 'pvs --noheadings --units m --nosuffix -S vg_name=san '
-            '-o pv_name,dev_size,pv_pe_count').split()
+            self.owner('xfs'),
+            'pvs --noheadings --units m --nosuffix -S vg_name=san '
+            '-o pv_name,dev_size,pv_pe_count',
+        ).split()
         return int(name.rpartition('lun')[2]), int(float(size)), int(extents)
 
     def autoactivate_on_standby(self):
@@ -236,8 +252,10 @@ class Workload:
     def grow_lun(self):
         """Only the owner is rescanned."""
         guest(san.TARGET, f'san-target grow {san.EXT4_LUN} 8')
-        guest(self.owner('ext4'),
-              f'san-node resize {san.EXT4_LUN} && resize2fs /dev/mapper/lun{san.EXT4_LUN}')
+        guest(
+            self.owner('ext4'),
+            f'san-node resize {san.EXT4_LUN} && resize2fs /dev/mapper/lun{san.EXT4_LUN}',
+        )
 
     def lvextend(self):
         guest(self.owner('xfs'), 'lvextend -q -l +1 san/data && xfs_growfs /srv/xfs')
@@ -247,8 +265,11 @@ class Workload:
         lun, _, extents = self.physical_volume()
         device = f'/dev/mapper/lun{lun}'
         guest(san.TARGET, f'san-target grow {lun} 4')
-        guest(self.owner('xfs'), f'set -e; san-node resize {lun}; pvresize -q {device}; '
-              f'lvextend -q -l +1 san/data {device}:{extents}; xfs_growfs /srv/xfs')
+        guest(
+            self.owner('xfs'),
+            f'set -e; san-node resize {lun}; pvresize -q {device}; '
+            f'lvextend -q -l +1 san/data {device}:{extents}; xfs_growfs /srv/xfs',
+        )
 
     def add_lun(self):
         """Exports a replacement for the LUN of the volume group. Returns the old and the new."""
@@ -261,8 +282,11 @@ class Workload:
     def pvmove(self):
         """Moves the volume to a new LUN. Returns the old LUN, which is still exported."""
         old, new = self.add_lun()
-        guest(self.owner('xfs'), f'set -e; vgextend -q san /dev/mapper/lun{new}; '
-              f'pvmove -q -i 1 /dev/mapper/lun{old}; vgreduce -q san /dev/mapper/lun{old}')
+        guest(
+            self.owner('xfs'),
+            f'set -e; vgextend -q san /dev/mapper/lun{new}; '
+            f'pvmove -q -i 1 /dev/mapper/lun{old}; vgreduce -q san /dev/mapper/lun{old}',
+        )
         return old
 
     def retire(self, lun):

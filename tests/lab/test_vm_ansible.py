@@ -50,20 +50,49 @@ def set_up():
     lab.sh(['ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-f', WORKSTATION + '/key'])
     with open(WORKSTATION + '/key.pub', encoding='ascii') as key:
         on_both(PREPARE_MACHINE % key.read().strip())
-    reported = {'ansible_user': 'admin', 'ansible_ssh_private_key_file': WORKSTATION + '/key', 'ansible_python_interpreter': '/usr/bin/python3',
-            'ansible_ssh_common_args': '-o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null',
-            'holdfast_package': os.path.realpath(package()), 'holdfast_cluster': 'front', 'holdfast_ip': ADDRESS + '/24',
-            'holdfast_arbiter': '10.77.0.254' if len(NODES) == 2 else ''}
+    reported = {
+        'ansible_user': 'admin',
+        'ansible_ssh_private_key_file': WORKSTATION + '/key',
+        'ansible_python_interpreter': '/usr/bin/python3',
+        'ansible_ssh_common_args': '-o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null',
+        'holdfast_package': os.path.realpath(package()),
+        'holdfast_cluster': 'front',
+        'holdfast_ip': ADDRESS + '/24',
+        'holdfast_arbiter': '10.77.0.254' if len(NODES) == 2 else '',
+    }
     with open(WORKSTATION + '/inventory.json', 'w', encoding='ascii') as inventory:
-        json.dump({'front': {'hosts': {f'vm{i}': {'ansible_host': f'10.77.0.{i}'} for i in NODES}, 'vars': reported}}, inventory)
+        json.dump(
+            {
+                'front': {
+                    'hosts': {f'vm{i}': {'ansible_host': f'10.77.0.{i}'} for i in NODES},
+                    'vars': reported,
+                }
+            },
+            inventory,
+        )
 
 
 def run_playbook(book, *variables):
-    """Runs a playbook. Returns the number of changes reported for each machine, in ascending order.
-    """
-    env = dict(os.environ, ANSIBLE_ROLES_PATH=WORKSTATION + '/usr/share/ansible/roles', ANSIBLE_HOME=WORKSTATION + '/home', ANSIBLE_PIPELINING='1', ANSIBLE_TIMEOUT='60',
-               ANSIBLE_NOCOLOR='1', LC_ALL='C.UTF-8')
-    output = lab.sh([*lab.ns('ansible-playbook'), '-i', WORKSTATION + '/inventory.json', f'{EXAMPLES}/{book}', *('-e' + v for v in variables)], env=env)
+    """Runs a playbook. Returns the number of changes reported for each machine, in ascending order."""
+    env = dict(
+        os.environ,
+        ANSIBLE_ROLES_PATH=WORKSTATION + '/usr/share/ansible/roles',
+        ANSIBLE_HOME=WORKSTATION + '/home',
+        ANSIBLE_PIPELINING='1',
+        ANSIBLE_TIMEOUT='60',
+        ANSIBLE_NOCOLOR='1',
+        LC_ALL='C.UTF-8',
+    )
+    output = lab.sh(
+        [
+            *lab.ns('ansible-playbook'),
+            '-i',
+            WORKSTATION + '/inventory.json',
+            f'{EXAMPLES}/{book}',
+            *('-e' + v for v in variables),
+        ],
+        env=env,
+    )
     return sorted(int(n) for n in re.findall(r'(?m)^vm\d +: ok=.* changed=(\d+)', output))
 
 
@@ -73,14 +102,20 @@ def pinged(address):
     the replies.
     """
     longest, begin = [], time.time()
-    with tempfile.TemporaryFile('w+') as output, subprocess.Popen(lab.ns(f'ping -D -i 0.2 {address}'), stdout=output, stderr=subprocess.DEVNULL) as ping:
+    with tempfile.TemporaryFile('w+') as output, subprocess.Popen(
+        lab.ns(f'ping -D -i 0.2 {address}'), stdout=output, stderr=subprocess.DEVNULL
+    ) as ping:
         try:
             yield longest
         finally:
             ping.send_signal(signal.SIGINT)
             ping.wait()
         output.seek(0)
-        times = [begin, *map(float, re.findall(r'\[([\d.]+)\] \d+ bytes from', output.read())), time.time()]
+        times = [
+            begin,
+            *map(float, re.findall(r'\[([\d.]+)\] \d+ bytes from', output.read())),
+            time.time(),
+        ]
         longest += max(itertools.pairwise(times), key=lambda gap: gap[1] - gap[0])
 
 
@@ -97,16 +132,27 @@ def expect_rolling_reboot():
     """
     before = map_nodes(read_boot_id)
     with contextlib.ExitStack() as pings:
-        service, *machines = (pings.enter_context(pinged(address)) for address in (ADDRESS, *(f'10.77.0.{i}' for i in NODES)))
+        service, *machines = (
+            pings.enter_context(pinged(address))
+            for address in (ADDRESS, *(f'10.77.0.{i}' for i in NODES))
+        )
         yield
-        wait('each machine to reboot', lambda: all(now and now != then for now, then in zip(map_nodes(read_boot_id), before)))
+        wait(
+            'each machine to reboot',
+            lambda: all(now and now != then for now, then in zip(map_nodes(read_boot_id), before)),
+        )
         wait('the cluster', is_cluster_online)
     for one, other in itertools.pairwise(sorted(machines)):
         assert one[1] < other[0], f'two machines were away together for {one[1] - other[0]:.0f} s'
     silence, away = service[1] - service[0], min(end - begin for begin, end in machines)
-    assert silence < away / 2, \
-        f'clients waited for {silence:.1f} s, and a machine was away for {away:.0f} s'
-    print(f'each machine was away for {away:.0f} s or more, clients waited for {silence:.1f} s at most', flush=True)
+    assert (
+        silence < away / 2
+    ), f'clients waited for {silence:.1f} s, and a machine was away for {away:.0f} s'
+    print(
+        f'each machine was away for {away:.0f} s or more, clients waited for {silence:.1f} s at '
+        'most',
+        flush=True,
+    )
 
 
 def daemon_pids():
@@ -115,10 +161,13 @@ def daemon_pids():
 
 # ---- tests; each builds on the state that the previous one left ----
 
+
 def test_playbook_creates_cluster():
     """The manual's playbook turns new machines into a cluster with a floating IP."""
     reported = run_playbook('ansible/site.yml', TIMES)
-    assert len(reported) == len(NODES) and reported[0], f'a new cluster is told as {reported} changes'
+    assert (
+        len(reported) == len(NODES) and reported[0]
+    ), f'a new cluster is told as {reported} changes'
     lab.sh(lab.ns(f'ping -c 1 -w 5 {ADDRESS}'))
 
 
@@ -129,8 +178,9 @@ def test_change_is_applied_only_once():
     before = daemon_pids()
     reported = run_playbook('ansible/site.yml', TIMES, MONITOR)
     assert sum(reported) == 1, f'one change is told as {reported}'
-    assert all('gateway' in output for output in on_both('holdfast monitor list')), \
-        'not every node has the new monitor'
+    assert all(
+        'gateway' in output for output in on_both('holdfast monitor list')
+    ), 'not every node has the new monitor'
     reported = run_playbook('ansible/site.yml', TIMES, MONITOR)
     assert reported == [0] * len(NODES), f'no change is told as {reported}'
     assert daemon_pids() == before, 'an agent was restarted'
@@ -141,13 +191,21 @@ def test_needrestart_skips_the_daemon():
     daemon.
     """
     units = 'systemctl show -P MainPID holdfast neighbour'
-    guest(1, 'systemd-run --unit neighbour -E LD_PRELOAD=$(ls /usr/lib/*/libconfig.so.*[0-9] | head -n 1) sleep infinity')
+    guest(
+        1,
+        'systemd-run --unit neighbour -E LD_PRELOAD=$(ls /usr/lib/*/libconfig.so.*[0-9] | head -n '
+        '1) sleep infinity',
+    )
     agent, other = guest(1, units).split()
-    output = guest(1, '''file=$(realpath /usr/lib/*/libconfig.so.*[0-9] | head -n 1) && cp $file $file.new && mv $file.new $file
-        needrestart -l -r a 2>&1''')
+    output = guest(
+        1,
+        '''file=$(realpath /usr/lib/*/libconfig.so.*[0-9] | head -n 1) && cp $file $file.new && mv $file.new $file
+        needrestart -l -r a 2>&1''',
+    )
     now = guest(1, units).split()
-    assert 'holdfast.service' in output and now[0] == agent and now[1] != other, \
-        f'the agent and another service were {agent} and {other}, and are {now}: {output}'
+    assert (
+        'holdfast.service' in output and now[0] == agent and now[1] != other
+    ), f'the agent and another service were {agent} and {other}, and are {now}: {output}'
 
 
 def test_rolling_reboot():
@@ -163,7 +221,7 @@ def test_simultaneous_kernel_update():
     unattended-upgrades signals the need on the first machine, and needrestart on the others.
     """
     start = 'systemctl start --no-block holdfast-reboot'
-    path, = glob.glob(lab.CACHE + '/kernel/boot/vmlinuz-*')
+    (path,) = glob.glob(lab.CACHE + '/kernel/boot/vmlinuz-*')
     release = path.rpartition('vmlinuz-')[2].encode()
     with open(path, 'rb') as old, open(WORKSTATION + '/vmlinuz', 'wb') as new:
         new.write(old.read().replace(release, b'9' + release[1:]))

@@ -12,8 +12,14 @@ from vm_service import guest, lab, wait
 
 pytestmark = [pytest.mark.vm, pytest.mark.slow, pytest.mark.root, pytest.mark.timeout(1800)]
 
-PROGRAMS = ('holdfast', 'holdfastd', 'holdfast-work', 'holdfast-once', 'holdfast-manager',
-            'holdfast-channel')
+PROGRAMS = (
+    'holdfast',
+    'holdfastd',
+    'holdfast-work',
+    'holdfast-once',
+    'holdfast-manager',
+    'holdfast-channel',
+)
 CONFIG = '''cluster = { name = "lab"; };
 agent = { key_file = "/etc/holdfast/key"; };
 nodes = ( { name = "vm1"; links = [ "10.60.0.1", "10.61.0.1" ]; } );
@@ -37,9 +43,12 @@ def set_up():
     for program in PROGRAMS:
         lab.put(1, os.path.realpath(f'{BUILD}/bin/{program}'), f'/usr/sbin/{program}')
     guest(1, NETWORK)
-    guest(1, 'chmod 755 /usr/sbin/holdfast*; mkdir -p /etc/holdfast; '
-          f"echo '{CONFIG}' >/etc/holdfast/holdfast.conf; holdfast keygen /etc/holdfast/key; "
-          'systemd-run --unit holdfast /usr/sbin/holdfastd')
+    guest(
+        1,
+        'chmod 755 /usr/sbin/holdfast*; mkdir -p /etc/holdfast; '
+        f"echo '{CONFIG}' >/etc/holdfast/holdfast.conf; holdfast keygen /etc/holdfast/key; "
+        'systemd-run --unit holdfast /usr/sbin/holdfastd',
+    )
 
 
 @pytest.fixture(scope='module', autouse=True)
@@ -52,7 +61,9 @@ def wait_for_status(level, text):
         status = json.loads(guest(1, 'holdfast status --json', check=False) or '{}')
         verdict = status.get('verdict', {})
         return verdict.get('level') == level and any(
-            text in line for line in verdict['reasons'] + status['warnings'])
+            text in line for line in verdict['reasons'] + status['warnings']
+        )
+
     wait(f'the status {level} with "{text}"', matches)
 
 

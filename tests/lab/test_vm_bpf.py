@@ -10,8 +10,14 @@ from vm_service import lab
 
 pytestmark = [pytest.mark.vm, pytest.mark.slow, pytest.mark.root, pytest.mark.timeout(1800)]
 
-PROGRAMS = ['test_kernel_prog', 'test_kernel_filter', 'test_netns_kernel_prog', 'test_netns_kernel',
-            'test_story_netns_kernel_beside', 'test_netns_kernel_life']
+PROGRAMS = [
+    'test_kernel_prog',
+    'test_kernel_filter',
+    'test_netns_kernel_prog',
+    'test_netns_kernel',
+    'test_story_netns_kernel_beside',
+    'test_netns_kernel_life',
+]
 DIRECTORY = '/root/kernel-load'
 
 
@@ -30,7 +36,10 @@ def machine(machines):
 @pytest.mark.parametrize('program', PROGRAMS)
 def test_on_stock_kernel(program):
     status, output, _ = lab.run(
-        1, 'modprobe -aq tun sch_ingress cls_bpf veth bridge bonding 8021q macvlan; uname -r; '
-        f'cd {DIRECTORY} && LD_LIBRARY_PATH=. timeout 500 ./{program} 2>&1', 560)
+        1,
+        'modprobe -aq tun sch_ingress cls_bpf veth bridge bonding 8021q macvlan; uname -r; '
+        f'cd {DIRECTORY} && LD_LIBRARY_PATH=. timeout 500 ./{program} 2>&1',
+        560,
+    )
     print(output.decode(errors='replace'))
     assert status == 0

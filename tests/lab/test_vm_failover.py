@@ -15,8 +15,10 @@ SHORT = ('power', 'volume-power')  # the cases of `make check-vm`
 @pytest.fixture(scope='module')
 def missing_release(request, machines):
     """Why the machines cannot have both Debian releases, or None if they can."""
-    if not any(item.module is request.module and item.get_closest_marker('slow')
-               for item in request.session.items):
+    if not any(
+        item.module is request.module and item.get_closest_marker('slow')
+        for item in request.session.items
+    ):
         return 'the short run uses one release'
     for release in RELEASES:
         if not packages(release=release):
@@ -46,8 +48,9 @@ def configure(clients):
     return functools.lru_cache(maxsize=1)(start)
 
 
-@pytest.mark.parametrize('name', [
-    pytest.param(name, marks=() if name in SHORT else pytest.mark.slow) for name in CASES])
+@pytest.mark.parametrize(
+    'name', [pytest.param(name, marks=() if name in SHORT else pytest.mark.slow) for name in CASES]
+)
 def test_failover(name, clients, configure, missing_release):
     if CASES[name].fault is upgrade and missing_release:
         pytest.skip(missing_release)

@@ -12,8 +12,14 @@ CANNOT_RUN = 77
 
 
 def test_packages_under_systemd():
-    done = subprocess.run([f'{TOP}/tests/lab/package'], stdout=subprocess.PIPE,
-                          stderr=subprocess.STDOUT, text=True, errors='replace', check=False)
+    done = subprocess.run(
+        [f'{TOP}/tests/lab/package'],
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+        errors='replace',
+        check=False,
+    )
     if done.returncode == CANNOT_RUN:
         pytest.skip(done.stdout.strip())
     print(done.stdout)

@@ -8,7 +8,17 @@ import time
 import pytest
 
 import ledger
-from vm_service import map_nodes, guest, install, lab, on_both, start_cluster, status, is_cluster_online, wait
+from vm_service import (
+    map_nodes,
+    guest,
+    install,
+    lab,
+    on_both,
+    start_cluster,
+    status,
+    is_cluster_online,
+    wait,
+)
 from volume import FENCED_NODES, SECRET
 
 pytestmark = [pytest.mark.vm, pytest.mark.slow, pytest.mark.root, pytest.mark.timeout(1800)]
@@ -28,12 +38,17 @@ def cluster(machines):
 
 def set_up():
     install()
-    on_both(f"""{SECRET}; cd /etc/postgresql/*/main || exit
+    on_both(
+        f"""{SECRET}; cd /etc/postgresql/*/main || exit
 echo 'host postgres postgres 10.77.0.0/24 trust' >>pg_hba.conf
 printf "ledger.node = '%s'\\nshared_buffers = 16MB\\njit = off\\n" $(hostname) >>postgresql.conf
 rm -f /etc/systemd/system-generators/postgresql-generator  # the image has none, to boot faster
-systemctl enable holdfast postgresql && systemctl restart postgresql""")
-    start_cluster(f'cluster = {{ name = "lab"; takeover = "fence"; detection_time = "3s"; }};\n{FENCED_NODES}\ngroups = ();')
+systemctl enable holdfast postgresql && systemctl restart postgresql"""
+    )
+    start_cluster(
+        f'cluster = {{ name = "lab"; takeover = "fence"; detection_time = "3s"; }};\n'
+        f'{FENCED_NODES}\ngroups = ();'
+    )
     wait('the cluster', is_cluster_online)
 
 
@@ -42,19 +57,29 @@ def run_query(text):
         with contextlib.suppress(OSError):
             return [ledger.run_query(lab.NS, ADDRESS, text, patience=20)]
         return None
+
     return wait(f'an answer to {text}', answered)[0]
 
 
 def wait_for_write(by=('vm1', 'vm2')):
     since = time.monotonic()
-    return wait(f'a row to be written by {by}', lambda: [row[2] for row in rows.since(since, 'client') if row[2] in by])[0]
+    return wait(
+        f'a row to be written by {by}',
+        lambda: [row[2] for row in rows.since(since, 'client') if row[2] in by],
+    )[0]
 
 
 def wait_for_primary():
     """Waits until the standby is in sync, and returns the number of the primary's VM."""
+
     def whole():
-        states = {(d.get('status'), d.get('current')) for s in map_nodes(status) for d in (s or {}).get('databases') or [{}]}
+        states = {
+            (d.get('status'), d.get('current'))
+            for s in map_nodes(status)
+            for d in (s or {}).get('databases') or [{}]
+        }
         return len(states) == 1 and states.copy().pop()[0] == 'Normal' and states.pop()[1]
+
     if not rows.threads:
         run_query(ledger.Ledger.TABLE.replace('TABLE', 'TABLE IF NOT EXISTS') + '; TRUNCATE ledger')
         rows.add_writer('client', lab.NS, ADDRESS, patience=3, pause=0.1)
@@ -69,13 +94,15 @@ def check_rows():
 
 # ---- tests; each builds on the state that the previous one left ----
 
+
 def test_one_command_creates_pair():
     """One command turns two PostgreSQL servers that systemd runs into a pair."""
     wait('both servers', lambda: all('online' in output for output in on_both('pg_lsclusters')))
     guest(1, "cd /; runuser -u postgres -- psql -c 'CREATE TABLE before AS SELECT 1'")
     guest(1, f'holdfast postgres create --address {ADDRESS}/24 --yes')
-    assert wait_for_primary() == 1 and run_query('SELECT count(*) FROM before') == ['1'], \
-        'the data of vm1 are not served'
+    assert wait_for_primary() == 1 and run_query('SELECT count(*) FROM before') == [
+        '1'
+    ], 'the data of vm1 are not served'
 
 
 def test_switchover():
@@ -93,6 +120,8 @@ def test_power_cut():
     wait_for_write([f'vm{3 - lost}'])
     check_rows()
     lab.power(lost, 'on')  # in case fencing has not powered it on
-    assert wait_for_primary() != lost and 'active' not in guest(lost, "systemctl is-active 'postgresql@*'", check=False).split(), \
-        'it is not the standby, or Debian has started a server, too'
+    assert (
+        wait_for_primary() != lost
+        and 'active' not in guest(lost, "systemctl is-active 'postgresql@*'", check=False).split()
+    ), 'it is not the standby, or Debian has started a server, too'
     test_switchover()

@@ -67,19 +67,35 @@ def members():
             s = json.loads(guest(i, 'holdfast status --json', 30, check=False))
             if s.get('view'):
                 seen.append((s['view']['members'], [g['status'] for g in s['groups']]))
-    return seen[0][0] if seen and all(s == seen[0] for s in seen) and set(seen[0][1]) == {'Online'} and len(seen) == len(seen[0][0]) else None
+    return (
+        seen[0][0]
+        if seen
+        and all(s == seen[0] for s in seen)
+        and set(seen[0][1]) == {'Online'}
+        and len(seen) == len(seen[0][0])
+        else None
+    )
 
 
 def wait_members(*machines):
-    wait(f'{len(machines)} nodes to be a cluster', lambda: members() == [f'vm{i}' for i in machines])
+    wait(
+        f'{len(machines)} nodes to be a cluster', lambda: members() == [f'vm{i}' for i in machines]
+    )
 
 
 def join_node(i, command):
     """Runs `command` on vm1, and joins VM i with the address and code that it prints."""
-    guest(1, f"setsid --fork sh -c '{command} >/root/said 2>&1; echo exit $? >>/root/said' >/dev/null 2>&1 </dev/null")
+    guest(
+        1,
+        f"setsid --fork sh -c '{command} >/root/said 2>&1; echo exit $? >>/root/said' >/dev/null "
+        "2>&1 </dev/null",
+    )
     address, code = wait('a code', lambda: JOIN.search(guest(1, 'cat /root/said'))).groups()
     guest(i, f'echo {code} | holdfast join {address} --yes')
-    output = wait('the first machine to be ready', lambda: re.search(r'(?s).*exit (\d+)$', guest(1, 'cat /root/said').strip()))
+    output = wait(
+        'the first machine to be ready',
+        lambda: re.search(r'(?s).*exit (\d+)$', guest(1, 'cat /root/said').strip()),
+    )
     assert output.group(1) == '0', f'{command}: {output.group(0)}'
 
 
@@ -88,15 +104,24 @@ def expect_service(restart=False):
     """Asserts that every ping is answered during the block. With `restart`, allows an outage of
     MAX_RESTART_OUTAGE.
     """
-    with subprocess.Popen(lab.ns(f'ping -i {PING_INTERVAL} {ADDRESS}'), stdout=subprocess.PIPE, text=True) as ping:
+    with subprocess.Popen(
+        lab.ns(f'ping -i {PING_INTERVAL} {ADDRESS}'), stdout=subprocess.PIPE, text=True
+    ) as ping:
         try:
             yield
         finally:
             ping.send_signal(signal.SIGINT)
-            sent, answered = map(int, re.search(r'(\d+) packets transmitted, (\d+) received', ping.communicate()[0]).groups())
+            sent, answered = map(
+                int,
+                re.search(
+                    r'(\d+) packets transmitted, (\d+) received', ping.communicate()[0]
+                ).groups(),
+            )
     if sent < 2 or answered < sent - 1:  # the last reply may still be in flight
         lost = f'{sent - answered} of {sent} pings had no answer'
-        assert sent >= 2 and restart and (sent - answered) * PING_INTERVAL <= MAX_RESTART_OUTAGE, lost
+        assert (
+            sent >= 2 and restart and (sent - answered) * PING_INTERVAL <= MAX_RESTART_OUTAGE
+        ), lost
         print(f'{lost}, as agents start slowly here', flush=True)
 
 
@@ -111,16 +136,23 @@ def fencing_is_verified():
 
 
 def is_address_reachable():
-    return not subprocess.run(lab.ns(f'ping -c 1 -W 1 {ADDRESS}'), stdout=subprocess.DEVNULL, check=False).returncode
+    return not subprocess.run(
+        lab.ns(f'ping -c 1 -W 1 {ADDRESS}'), stdout=subprocess.DEVNULL, check=False
+    ).returncode
 
 
 def apply_config(change):
     """Applies the configuration that results from `change(text)` to all nodes."""
     text = change(guest(1, 'cat /etc/holdfast/holdfast.conf'))
-    guest(1, f"umask 077; cat >/root/new.conf <<'EOF'\n{text}\nEOF\nholdfast config apply /root/new.conf --yes")
+    guest(
+        1,
+        f"umask 077; cat >/root/new.conf <<'EOF'\n{text}\nEOF\n"
+        "holdfast config apply /root/new.conf --yes",
+    )
 
 
 # ---- tests; each builds on the state that the previous one left ----
+
 
 def test_setup_and_join_create_cluster():
     """One command on each of two new machines creates a cluster with a floating IP."""
@@ -143,7 +175,13 @@ def test_add_node():
     # with the short timeouts of `setup`, an idle VM needs up to half a CPU, so three would starve
     # on two CPUs
     with expect_service():
-        apply_config(lambda text: re.sub(r'detection_time = "\w+"', f'detection_time = "1s"; stall_timeout = "{MAX_RESTART_OUTAGE}s"', text))
+        apply_config(
+            lambda text: re.sub(
+                r'detection_time = "\w+"',
+                f'detection_time = "1s"; stall_timeout = "{MAX_RESTART_OUTAGE}s"',
+                text,
+            )
+        )
     with expect_service(restart=True):
         join_node(3, 'holdfast node add')
         wait_members(1, 2, 3)
@@ -154,8 +192,13 @@ def test_enable_fencing():
     takes over.
     """
     with expect_service(restart=True):
-        apply_config(lambda text: re.sub(r'name = "vm(\d)";', r'name = "vm\1"; fence = ( { devices = "bmc\1"; } );', text).replace(
-            'cluster = {', fence_devices(MACHINES) + '\ncluster = {\n takeover = "fence";', 1))
+        apply_config(
+            lambda text: re.sub(
+                r'name = "vm(\d)";', r'name = "vm\1"; fence = ( { devices = "bmc\1"; } );', text
+            ).replace(
+                'cluster = {', fence_devices(MACHINES) + '\ncluster = {\n takeover = "fence";', 1
+            )
+        )
         wait_members(1, 2, 3)
     wait('the fence devices to be verified', fencing_is_verified)
     # status 1 means degraded, for example while a just restarted daemon does not yet accept
@@ -182,14 +225,21 @@ def test_external_drbd():
     outdated or powered off.
     """
     for i in (1, 2):
-        guest(i, f'''cat >/etc/drbd.conf <<'END'
+        guest(
+            i,
+            f'''cat >/etc/drbd.conf <<'END'
 {DRBD}END
 install -D /usr/share/holdfast/import/scripts/drbd-outdate /etc/holdfast/scripts/drbd-outdate.r0
-modprobe drbd && drbdadm create-md --force r0 && drbdadm up r0''')
+modprobe drbd && drbdadm create-md --force r0 && drbdadm up r0''',
+        )
     wait_disk_state(1, 'Inconsistent/Inconsistent')
     guest(1, 'drbdadm new-current-uuid --clear-bitmap r0/0 && drbdadm primary r0')
-    guest(2, 'nft add table ip cut && nft "add chain ip cut in { type filter hook input priority 0; }" && nft add rule ip cut in meta l4proto tcp th dport 7788 drop '
-             '&& nft add rule ip cut in meta l4proto tcp th sport 7788 drop')
+    guest(
+        2,
+        'nft add table ip cut && nft "add chain ip cut in { type filter hook input priority 0; }" '
+        '&& nft add rule ip cut in meta l4proto tcp th dport 7788 drop '
+        '&& nft add rule ip cut in meta l4proto tcp th sport 7788 drop',
+    )
     write(1, 'first')
     wait_disk_state(1, 'UpToDate/Outdated')
     guest(2, 'nft delete table ip cut')

@@ -26,7 +26,12 @@ def volume(site):
     """Returns the status of the site's volume, or None if no node of the site reports it."""
     for i in SITES[site]:
         try:
-            return next(iter(json.loads(guest(i, 'holdfast volume list --json', 30, check=False))['volumes']), None)
+            return next(
+                iter(
+                    json.loads(guest(i, 'holdfast volume list --json', 30, check=False))['volumes']
+                ),
+                None,
+            )
         except (ValueError, KeyError, lab.Fail):
             pass
     return None
@@ -34,7 +39,9 @@ def volume(site):
 
 def used_on(site):
     """Returns the node of the site on which the volume's device exists, or None."""
-    return next((i for i in SITES[site] if guest(i, f'[ ! -b {VOLUME} ] || echo here', check=False)), None)
+    return next(
+        (i for i in SITES[site] if guest(i, f'[ ! -b {VOLUME} ] || echo here', check=False)), None
+    )
 
 
 def wait_used(site):
@@ -43,7 +50,10 @@ def wait_used(site):
 
 def wait_pair(state, sites=SITES):
     for site in sites:
-        wait(f'the pair to be {state} at {site}', lambda s=site: ((volume(s) or {}).get('pair') or {}).get('state') == state)
+        wait(
+            f'the pair to be {state} at {site}',
+            lambda s=site: ((volume(s) or {}).get('pair') or {}).get('state') == state,
+        )
 
 
 def switch(site, how=''):
@@ -63,12 +73,22 @@ def set_up():
         install(nodes)
         text = CONFIG % (site, nodes[0]) + fenced_nodes_config(nodes) + STORAGE
         for i in nodes:
-            guest(i, f"""{SECRET}; vgcreate -q copies $(readlink -f /dev/disk/by-id/virtio-data); systemctl -q enable holdfast
-                cat >/etc/holdfast/holdfast.conf <<'EOF'\n{text}\nEOF\nsync; systemctl start holdfast""")
+            guest(
+                i,
+                f"""{SECRET}; vgcreate -q copies $(readlink -f /dev/disk/by-id/virtio-data); systemctl -q enable holdfast
+                cat >/etc/holdfast/holdfast.conf <<'EOF'\n{text}\nEOF\nsync; systemctl start holdfast""",
+            )
     for site, nodes in SITES.items():
-        wait(f'{site} to be a cluster', lambda n=nodes: guest(n[0], 'holdfast status >/dev/null && echo yes', check=False))
+        wait(
+            f'{site} to be a cluster',
+            lambda n=nodes: guest(n[0], 'holdfast status >/dev/null && echo yes', check=False),
+        )
         guest(nodes[0], 'holdfast volume create data 64M --wait')
-    guest(wait_used('tokyo'), f'mkfs.ext4 -q {VOLUME} && mount {VOLUME} /mnt && echo from tokyo >/mnt/letter && umount /mnt')
+    guest(
+        wait_used('tokyo'),
+        f'mkfs.ext4 -q {VOLUME} && mount {VOLUME} /mnt && echo from tokyo >/mnt/letter && umount '
+        '/mnt',
+    )
     key = guest(1, 'holdfast site pair').strip()
     guest(3, f'echo {key} | holdfast site pair --key')
     key = guest(2, 'holdfast volume pair data').strip()
@@ -88,7 +108,11 @@ def test_switchover_in_both_directions():
     for site, other in (('osaka', 'tokyo'), ('tokyo', 'osaka')):
         owner = switch(site)
         assert not used_on(other), 'both sites use it'
-        found = guest(owner, f'mount {VOLUME} /mnt && cat /mnt/letter && echo from {site} >/mnt/letter && umount /mnt').strip()
+        found = guest(
+            owner,
+            f'mount {VOLUME} /mnt && cat /mnt/letter && echo from {site} >/mnt/letter && umount '
+            '/mnt',
+        ).strip()
         assert found == f'from {other}', f'{site} has read "{found}"'
         wait_pair('active')
 
@@ -102,7 +126,11 @@ def lose_tokyo(mode, more=0):
     owner = wait_used('tokyo')
     guest(owner, 'dmesg --clear')
     guest(owner, f'holdfast volume pair data --mode {mode}')
-    wait(f'DRBD to copy in mode {mode}', lambda: ('protocol A;' in ' '.join(guest(owner, 'drbdsetup show hf-1-site').split())) == (mode == 'Async'))
+    wait(
+        f'DRBD to copy in mode {mode}',
+        lambda: ('protocol A;' in ' '.join(guest(owner, 'drbdsetup show hf-1-site').split()))
+        == (mode == 'Async'),
+    )
     wait_pair('active')
     guest(owner, WRITER)
     last_path = f'{lab.vmdir(owner)}/share/last'
@@ -110,6 +138,7 @@ def lose_tokyo(mode, more=0):
     def last():
         with open(last_path, encoding='ascii') as f:
             return int(f.read() or 0)
+
     wait('numbers to be written', lambda: os.path.exists(last_path) and last() > 100)
     assert 'Connected ->' not in guest(owner, 'dmesg'), 'the link was cut for the other mode'
     if more:
@@ -120,11 +149,19 @@ def lose_tokyo(mode, more=0):
     for i in sorted(SITES['tokyo'], key=lambda i: i == owner):
         lab.power(i, 'off')
     if more:  # otherwise the switch would wait for the data that is not yet replicated
-        wait('osaka to miss tokyo', lambda: json.loads(guest(3, 'holdfast site list --json'))['sites'][0]['state'] == 'disconnected')
+        wait(
+            'osaka to miss tokyo',
+            lambda: json.loads(guest(3, 'holdfast site list --json'))['sites'][0]['state']
+            == 'disconnected',
+        )
     successor = switch('osaka', '--accept-data-loss')
-    found = [int(n) for n in guest(successor, f'mount {VOLUME} /mnt && cat /mnt/numbers && umount /mnt').split()]
-    assert found == list(range(1, len(found) + 1)), \
-        f'osaka has {len(found)} numbers, and not from the first to the last'
+    found = [
+        int(n)
+        for n in guest(successor, f'mount {VOLUME} /mnt && cat /mnt/numbers && umount /mnt').split()
+    ]
+    assert found == list(
+        range(1, len(found) + 1)
+    ), f'osaka has {len(found)} numbers, and not from the first to the last'
     acknowledged = last()
     os.unlink(last_path)
     lab.mend(owner, 0)
@@ -138,8 +175,9 @@ def test_lost_site_in_sync_mode_keeps_all_writes():
     first returns as its replica.
     """
     found, acknowledged = lose_tokyo('Sync')
-    assert found >= acknowledged, \
-        f'{acknowledged - found} of {acknowledged} acknowledged numbers are lost'
+    assert (
+        found >= acknowledged
+    ), f'{acknowledged - found} of {acknowledged} acknowledged numbers are lost'
     wait_pair('active')
     assert not used_on('tokyo'), 'both sites use it'
 
@@ -155,5 +193,6 @@ def test_lost_link_in_async_mode_splits_the_sites():
     guest(3, 'holdfast volume heal data --keep osaka --wait')
     wait_pair('active')
     assert not used_on('tokyo'), 'both sites use it'
-    assert 'The copy lacks at least the last' in guest(1, 'holdfast events -n 400'), \
-        'nobody has said what the copy lacked'
+    assert 'The copy lacks at least the last' in guest(
+        1, 'holdfast events -n 400'
+    ), 'nobody has said what the copy lacked'

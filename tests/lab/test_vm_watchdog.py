@@ -13,8 +13,13 @@ import pytest
 from harness import BUILD, TOP
 from vm_service import lab
 
-pytestmark = [pytest.mark.vm, pytest.mark.slow, pytest.mark.root, pytest.mark.timeout(1800),
-              pytest.mark.parametrize('driver', ['i6300esb', 'softdog'])]
+pytestmark = [
+    pytest.mark.vm,
+    pytest.mark.slow,
+    pytest.mark.root,
+    pytest.mark.timeout(1800),
+    pytest.mark.parametrize('driver', ['i6300esb', 'softdog']),
+]
 
 TIMEOUT = 5  # s
 CRASH_TIMEOUT = 30
@@ -97,27 +102,44 @@ def install():
     reset.
     """
     guest('mkdir -p /etc/holdfast /etc/systemd/system')
-    library = re.search(r'libconfig\.so\.\d+ => (\S+)', subprocess.run(
-        ['ldd', f'{BUILD}/bin/holdfastd'], capture_output=True, text=True, check=True).stdout).group(1)
-    for source, target in ((f'{BUILD}/bin/holdfastd', '/usr/sbin/holdfastd'), (f'{BUILD}/bin/holdfast', '/usr/bin/holdfast'),
-                           (f'{BUILD}/bin/holdfast-work', '/usr/sbin/holdfast-work'),
-                           (f'{BUILD}/bin/holdfast-once', '/usr/sbin/holdfast-once'),
-                           (library, f'/usr/lib/x86_64-linux-gnu/{os.path.basename(library)}'),
-                           (f'{TOP}/packaging/holdfast.service', '/etc/systemd/system/holdfast.service')):
+    library = re.search(
+        r'libconfig\.so\.\d+ => (\S+)',
+        subprocess.run(
+            ['ldd', f'{BUILD}/bin/holdfastd'], capture_output=True, text=True, check=True
+        ).stdout,
+    ).group(1)
+    for source, target in (
+        (f'{BUILD}/bin/holdfastd', '/usr/sbin/holdfastd'),
+        (f'{BUILD}/bin/holdfast', '/usr/bin/holdfast'),
+        (f'{BUILD}/bin/holdfast-work', '/usr/sbin/holdfast-work'),
+        (f'{BUILD}/bin/holdfast-once', '/usr/sbin/holdfast-once'),
+        (library, f'/usr/lib/x86_64-linux-gnu/{os.path.basename(library)}'),
+        (f'{TOP}/packaging/holdfast.service', '/etc/systemd/system/holdfast.service'),
+    ):
         lab.put(1, os.path.realpath(source), target)
-    guest('chmod 755 /usr/sbin/holdfast* /usr/bin/holdfast; ldconfig; [ -e /etc/holdfast/key ] || holdfast keygen /etc/holdfast/key; '
-          'systemctl daemon-reload; sync')
+    guest(
+        'chmod 755 /usr/sbin/holdfast* /usr/bin/holdfast; ldconfig; [ -e /etc/holdfast/key ] || '
+        'holdfast keygen /etc/holdfast/key; '
+        'systemctl daemon-reload; sync'
+    )
 
 
 def prepare_vm():
     """Waits for the VM, stops the daemon and loads the watchdog drivers."""
     lab.wait(1)
-    guest('systemctl stop holdfast; systemctl reset-failed holdfast; modprobe i6300esb; modprobe softdog; true', check=False)
+    guest(
+        'systemctl stop holdfast; systemctl reset-failed holdfast; modprobe i6300esb; modprobe '
+        'softdog; true',
+        check=False,
+    )
 
 
 def device_of(driver):
     identity = {'i6300esb': 'i6300ESB', 'softdog': 'Software'}[driver]
-    return guest(f"grep -l {identity} /sys/class/watchdog/*/identity | sed 's#.*/\\(watchdog[0-9]*\\)/.*#\\1#'")
+    return guest(
+        f"grep -l {identity} /sys/class/watchdog/*/identity | sed "
+        "'s#.*/\\(watchdog[0-9]*\\)/.*#\\1#'"
+    )
 
 
 def journal():
@@ -129,8 +151,10 @@ def agent_pid():
 
 
 def start(device, timeout=TIMEOUT):
-    guest(f'cat >/etc/holdfast/holdfast.conf <<X\n{CONFIG % ("/dev/" + device, timeout)}X\n'
-          f'journalctl --rotate >/dev/null 2>&1; systemctl start {SERVICE}')
+    guest(
+        f'cat >/etc/holdfast/holdfast.conf <<X\n{CONFIG % ("/dev/" + device, timeout)}X\n'
+        f'journalctl --rotate >/dev/null 2>&1; systemctl start {SERVICE}'
+    )
 
 
 def state(device):
@@ -146,27 +170,46 @@ def test_watchdog_resets_only_a_frozen_daemon(driver):
     device, boot = device_of(driver), boot_id()
     start(device)
     log_text = journal()
-    check_step(f'armed on /dev/{device}', state(device).startswith(f'active {TIMEOUT}') and 'does not respond for' in log_text,
-         next((line for line in log_text.splitlines() if 'does not respond for' in line), log_text[-300:]))
+    check_step(
+        f'armed on /dev/{device}',
+        state(device).startswith(f'active {TIMEOUT}') and 'does not respond for' in log_text,
+        next(
+            (line for line in log_text.splitlines() if 'does not respond for' in line),
+            log_text[-300:],
+        ),
+    )
     time.sleep(2 * TIMEOUT)
-    check_step(f'{2 * TIMEOUT} s later it has not been reset', boot_id() == boot and agent_pid(), state(device))
+    check_step(
+        f'{2 * TIMEOUT} s later it has not been reset',
+        boot_id() == boot and agent_pid(),
+        state(device),
+    )
 
     guest(f'systemctl stop {SERVICE}')
     check_step('orderly stop: disarmed', state(device).startswith('inactive'), state(device))
     time.sleep(TIMEOUT + 2)
     check_step(f'{TIMEOUT + 2} s later it has not been reset', boot_id() == boot)
 
-    guest(f'(setsid python3 -c \'{HOLD % ("/dev/" + device)}\' >/dev/null 2>&1 & echo $! >/tmp/holder)')
+    guest(
+        f'(setsid python3 -c \'{HOLD % ("/dev/" + device)}\' >/dev/null 2>&1 & echo $! '
+        '>/tmp/holder)'
+    )
     held = wait(lambda: state(device).startswith('active'))
     holder = guest('pgrep -f os.open.*watchdog | head -1')
     start(device)
     words = f'/dev/{device} is in use by python3 (pid {holder})'
-    check_step('held by another process: refused, with its name', held and words in journal(),
-         next((x for x in journal().splitlines() if 'in use by' in x), journal()[-300:]))
+    check_step(
+        'held by another process: refused, with its name',
+        held and words in journal(),
+        next((x for x in journal().splitlines() if 'in use by' in x), journal()[-300:]),
+    )
     guest(f'systemctl stop {SERVICE}')
     # The holder exits without the magic close, so disarm the device before the driver resets the
     # VM.
-    guest(f'kill {holder}; python3 -c \'import os; f = os.open("/dev/{device}", 1); os.write(f, b"V"); os.close(f)\'')
+    guest(
+        f'kill {holder}; python3 -c \'import os; f = os.open("/dev/{device}", 1); os.write(f, '
+        'b"V"); os.close(f)\''
+    )
 
     start(device)
     wait(lambda: state(device).startswith('active'))
@@ -177,9 +220,16 @@ def test_watchdog_resets_only_a_frozen_daemon(driver):
     after = time.monotonic()
     at = resets.wait()
     first = resets.fired or at
-    check_step('agent frozen (SIGSTOP): reset', at is not None and first - after < TIMEOUT + 3,
-         at and f'{"device fired" if resets.fired else "reset"} {first - after:.2f} to {first - before:.2f} s after the freeze; '
-                + (f'reset seen {at - first:.2f} s later' if resets.fired else ''))
+    check_step(
+        'agent frozen (SIGSTOP): reset',
+        at is not None and first - after < TIMEOUT + 3,
+        at
+        and (
+            f'{"device fired" if resets.fired else "reset"} {first - after:.2f} to '
+            f'{first - before:.2f} s after the freeze; '
+        )
+        + (f'reset seen {at - first:.2f} s later' if resets.fired else ''),
+    )
     lab.wait(1)
     check_step('it has booted anew', boot_id() != boot)
 
@@ -196,11 +246,16 @@ def test_restarted_daemon_takes_over_watchdog(driver):
     check_step('kill -9: ticks on', state(device).startswith('active'), state(device))
 
     def taken():
-        return next((x for x in journal().splitlines() if f'/dev/{device}, ' in x and 'taken over' in x), None)
+        return next(
+            (x for x in journal().splitlines() if f'/dev/{device}, ' in x and 'taken over' in x),
+            None,
+        )
 
     came = wait(lambda: agent_pid() not in (0, pid) and taken())
     check_step('the next agent takes it over', came, taken())
     time.sleep(CRASH_TIMEOUT + 2)
-    check_step(f'{CRASH_TIMEOUT + 2} s later it has not been reset', boot_id() == boot, state(device))
+    check_step(
+        f'{CRASH_TIMEOUT + 2} s later it has not been reset', boot_id() == boot, state(device)
+    )
     guest(f'systemctl stop {SERVICE}')
     check_step('orderly stop: disarmed', state(device).startswith('inactive'), state(device))

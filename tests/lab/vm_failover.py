@@ -9,7 +9,16 @@ disk from then on.
 import collections
 import time
 
-from vm_service import map_nodes, guest, healthy, install, lab, start_cluster, is_cluster_online, wait
+from vm_service import (
+    map_nodes,
+    guest,
+    healthy,
+    install,
+    lab,
+    start_cluster,
+    is_cluster_online,
+    wait,
+)
 from volume import are_replicas_in_sync, FENCED_NODES, SECRET, STORAGE, VOLUME, make_volume
 
 TARGET = 3
@@ -17,12 +26,21 @@ TARGET = 3
 FIRST, RELEASES = 1, ['12', '13']
 DISK = '/dev/disk/by-path/ip-10.79.0.3:3260-iscsi-iqn.2026-01.lab:'
 QUORUM = DISK + 'lio-lun-1'
-ADDRESS = {'shared': '10.77.0.201', 'san': '10.77.0.202', 'lvm': '10.77.0.203', 'copied': '10.77.0.204'}
+ADDRESS = {
+    'shared': '10.77.0.201',
+    'san': '10.77.0.202',
+    'lvm': '10.77.0.203',
+    'copied': '10.77.0.204',
+}
 # The cluster configurations differ in how a node knows that its peer no longer writes to the disk.
 # The flap limit is raised because the nodes fail much more often than the default tolerates.
-REPLICATED = """cluster = { name = "check"; takeover = "fence"; detection_time = "2s"; flap_limit = 8; };
+REPLICATED = (
+    """cluster = { name = "check"; takeover = "fence"; detection_time = "2s"; flap_limit = 8; };
 %(quorum)s
-""" + FENCED_NODES + STORAGE
+"""
+    + FENCED_NODES
+    + STORAGE
+)
 FENCED = REPLICATED + 'groups = ( %(shared)s, %(san)s );'
 RESERVED = """cluster = { name = "check"; detection_time = "2s"; flap_limit = 8; };
 agent = { watchdog = { device = "/dev/watchdog0"; }; };
@@ -46,31 +64,49 @@ def verify(lines, acknowledged):
     if lost:
         return f'{len(lost)} of {len(acknowledged)} records are lost'
     counts = {row[0]: row[1] for row in rows if row[0] in ('vm1', 'vm2')}
-    lives = [(row[1], {'vm1': row[2], 'vm2': row[3]}) for row in rows if row[0] == 'begin'] + [(None, counts)]
+    lives = [(row[1], {'vm1': row[2], 'vm2': row[3]}) for row in rows if row[0] == 'begin'] + [
+        (None, counts)
+    ]
     for (owner, before), (_, after) in zip(lives, lives[1:]):
         other = 'vm2' if owner == 'vm1' else 'vm1'
         if before[other] != after[other]:
             owners_found = ', '.join(' '.join(row) for row in rows if row[0] == 'begin')
-            return f'{other} has written {int(after[other]) - int(before[other])} times while {owner} had the disk ({owners_found}; now {counts})'
+            return (
+                f'{other} has written {int(after[other]) - int(before[other])} times while '
+                f'{owner} had the disk ({owners_found}; now {counts})'
+            )
     return ''
 
 
 # ---- set-up ----
 
+
 def owners():
     """Maps each group to the number of the VM that runs it."""
-    return {g['name']: int(g['current'][2:]) for g in wait('the cluster to be healthy', healthy)['groups']}
+    return {
+        g['name']: int(g['current'][2:])
+        for g in wait('the cluster to be healthy', healthy)['groups']
+    }
 
 
 def group(name, device, more='', first=''):
-    return GROUP % {'name': name, 'address': ADDRESS[name], 'device': device, 'more': more, 'first': first}
+    return GROUP % {
+        'name': name,
+        'address': ADDRESS[name],
+        'device': device,
+        'more': more,
+        'first': first,
+    }
 
 
 def expand_config(text):
-    return text % {'quorum': guest(1, 'grep ^quorum_disk /root/quorum'),
-                   'shared': group('shared', '/dev/disk/by-id/virtio-shared'), 'san': group('san', 'LABEL=san'),
-                   'reserved': group('san', 'LABEL=san', 'reservation = true;'),
-                   'lvm': group('lvm', '/dev/lab/data', 'lvm = true; reservation = true;')}
+    return text % {
+        'quorum': guest(1, 'grep ^quorum_disk /root/quorum'),
+        'shared': group('shared', '/dev/disk/by-id/virtio-shared'),
+        'san': group('san', 'LABEL=san'),
+        'reserved': group('san', 'LABEL=san', 'reservation = true;'),
+        'lvm': group('lvm', '/dev/lab/data', 'lvm = true; reservation = true;'),
+    }
 
 
 def start(cluster):
@@ -78,13 +114,26 @@ def start(cluster):
         start_cluster(expand_config(cluster))
     # otherwise the volume exists and the cluster is running
     elif not guest(1, 'vgs copies', check=False):
-        make_volume(expand_config(REPLICATED), group('copied', VOLUME, 'depends = [ "volume" ];', '{ type = "volume"; name = "volume"; volume = "data"; },'), 'true')
+        make_volume(
+            expand_config(REPLICATED),
+            group(
+                'copied',
+                VOLUME,
+                'depends = [ "volume" ];',
+                '{ type = "volume"; name = "volume"; volume = "data"; },',
+            ),
+            'true',
+        )
 
 
 def attach(i):
     # The appended zeros emulate the damage that a power cut can leave where multipathd wrote a key.
-    guest(i, f'lab-initiator 10.79.0.3 15 && lab-multipath paths {DISK}paths-lun-0; head -c 53 /dev/zero >>/etc/multipath/prkeys; '
-             f'{SECRET}; systemctl -q enable holdfast')
+    guest(
+        i,
+        f'lab-initiator 10.79.0.3 15 && lab-multipath paths {DISK}paths-lun-0; head -c 53 '
+        '/dev/zero >>/etc/multipath/prkeys; '
+        f'{SECRET}; systemctl -q enable holdfast',
+    )
 
 
 def set_up():
@@ -92,12 +141,18 @@ def set_up():
     guest(1, 'mkfs.ext4 -q /dev/disk/by-id/virtio-shared')
     install()
     map_nodes(attach)
-    guest(1, 'pvcreate -q /dev/mapper/paths && vgcreate -q --setautoactivation n lab /dev/mapper/paths && '
-             'lvcreate -q -Wn -l 100%FREE -n data lab && mkfs.ext4 -q /dev/lab/data && vgchange -q -an lab')
+    guest(
+        1,
+        'pvcreate -q /dev/mapper/paths && vgcreate -q --setautoactivation n lab /dev/mapper/paths '
+        '&& '
+        'lvcreate -q -Wn -l 100%FREE -n data lab && mkfs.ext4 -q /dev/lab/data && vgchange -q -an '
+        'lab',
+    )
     guest(1, f'holdfast disk init {QUORUM} --cluster check >/root/quorum')
 
 
 # ---- faults ----
+
 
 def cut(i, links, how):
     for k in links:
@@ -121,7 +176,11 @@ def upgrade(i):
     A real upgrade of all packages would take half an hour under emulation, so the VM gets a
     preinstalled system instead.
     """
-    guest(i, 'systemctl stop holdfast && tar -C / -cf /share/kept.tar etc/holdfast var/lib/holdfast etc/multipath/prkeys root/quorum')
+    guest(
+        i,
+        'systemctl stop holdfast && tar -C / -cf /share/kept.tar etc/holdfast var/lib/holdfast '
+        'etc/multipath/prkeys root/quorum',
+    )
     guest(i, "sync; setsid --fork sh -c 'sleep 1; systemctl poweroff' >/dev/null 2>&1 </dev/null")
     wait(f'vm{i} to be off', lambda: not lab.pid(i))
     lab.renew(i, RELEASES[-1])
@@ -141,7 +200,10 @@ def restart_target_losing_reservations(_):
 
 
 def wait_paths(i, n):
-    wait(f'{n} paths to work', lambda: guest(i, 'multipathd show paths raw format %t').split().count('active') == n)
+    wait(
+        f'{n} paths to work',
+        lambda: guest(i, 'multipathd show paths raw format %t').split().count('active') == n,
+    )
 
 
 def lose_paths(i):
@@ -167,25 +229,88 @@ Case = collections.namedtuple('Case', 'cluster moved what fault heal stay', defa
 CASES = {
     'reboot': Case(FENCED, ADDRESS, 'is restarted in good order', reboot, nothing),
     'power': Case(FENCED, ADDRESS, 'loses its power', lambda i: lab.power(i, 'off'), nothing),
-    'frozen': Case(FENCED, ADDRESS, 'stands still, its clock goes on', lambda i: lab.freeze(i, 0, 'stop'), nothing),
-    'lan': Case(FENCED, ADDRESS, 'loses the network, not the disks', lambda i: cut(i, (0, 1), 'carrier'), restore_links),
+    'frozen': Case(
+        FENCED,
+        ADDRESS,
+        'stands still, its clock goes on',
+        lambda i: lab.freeze(i, 0, 'stop'),
+        nothing,
+    ),
+    'lan': Case(
+        FENCED,
+        ADDRESS,
+        'loses the network, not the disks',
+        lambda i: cut(i, (0, 1), 'carrier'),
+        restore_links,
+    ),
     'target': Case(FENCED, [], 'sees the iSCSI target restart', restart_target, nothing),
-    'san': Case(FENCED, ['san'], 'loses the iSCSI disks, not the network', lambda i: cut(i, (2,), 'drop'), restore_links),
-    'unfenced-power': Case(RESERVED, ADDRESS, 'loses its power', lambda i: lab.power(i, 'off'), lambda i: lab.power(i, 'on')),
-    'unfenced-pause': Case(RESERVED, ADDRESS, 'stands still with its clock, then goes on', lambda i: lab.freeze(i, 0, 'pause'), lab.thaw),
-    'unfenced-lan': Case(RESERVED, ADDRESS, 'loses the network, not the disks', lambda i: cut(i, (0, 1), 'carrier'), restore_links),
+    'san': Case(
+        FENCED,
+        ['san'],
+        'loses the iSCSI disks, not the network',
+        lambda i: cut(i, (2,), 'drop'),
+        restore_links,
+    ),
+    'unfenced-power': Case(
+        RESERVED,
+        ADDRESS,
+        'loses its power',
+        lambda i: lab.power(i, 'off'),
+        lambda i: lab.power(i, 'on'),
+    ),
+    'unfenced-pause': Case(
+        RESERVED,
+        ADDRESS,
+        'stands still with its clock, then goes on',
+        lambda i: lab.freeze(i, 0, 'pause'),
+        lab.thaw,
+    ),
+    'unfenced-lan': Case(
+        RESERVED,
+        ADDRESS,
+        'loses the network, not the disks',
+        lambda i: cut(i, (0, 1), 'carrier'),
+        restore_links,
+    ),
     'unfenced-target': Case(RESERVED, [], 'sees the iSCSI target restart', restart_target, nothing),
-    'unfenced-amnesia': Case(RESERVED, [], 'sees it restart without its reservations', restart_target_losing_reservations, nothing),
-    'unfenced-paths': Case(RESERVED, ['san'], 'loses one of two paths to a disk, then the other one', lose_paths, restore_links, ['lvm']),
-    'volume-power': Case(REPLICATED, ['copied'], 'loses its power', lambda i: lab.power(i, 'off'), nothing),
-    'volume-lan': Case(REPLICATED, ['copied'], 'loses the network', lambda i: cut(i, (0, 1), 'carrier'), restore_links),
-    'volume-upgrade': Case(REPLICATED, ['copied'], f'is upgraded from Debian {" to ".join(RELEASES)}', upgrade, nothing),
+    'unfenced-amnesia': Case(
+        RESERVED,
+        [],
+        'sees it restart without its reservations',
+        restart_target_losing_reservations,
+        nothing,
+    ),
+    'unfenced-paths': Case(
+        RESERVED,
+        ['san'],
+        'loses one of two paths to a disk, then the other one',
+        lose_paths,
+        restore_links,
+        ['lvm'],
+    ),
+    'volume-power': Case(
+        REPLICATED, ['copied'], 'loses its power', lambda i: lab.power(i, 'off'), nothing
+    ),
+    'volume-lan': Case(
+        REPLICATED,
+        ['copied'],
+        'loses the network',
+        lambda i: cut(i, (0, 1), 'carrier'),
+        restore_links,
+    ),
+    'volume-upgrade': Case(
+        REPLICATED, ['copied'], f'is upgraded from Debian {" to ".join(RELEASES)}', upgrade, nothing
+    ),
 }
 
 
 def verify_files(i, name, acknowledged):
     """Checks the files of a service on VM i. Returns a description of the violation, or ''."""
-    text = guest(i, f"cat /srv/{name}/records; dd if=/srv/{name}/counts bs=4096 iflag=direct status=none | tr -d '\\0'")
+    text = guest(
+        i,
+        f"cat /srv/{name}/records; dd if=/srv/{name}/counts bs=4096 iflag=direct status=none | tr "
+        "-d '\\0'",
+    )
     return verify(text.split('\n'), acknowledged)
 
 
@@ -209,10 +334,23 @@ def verify_upgrade_outage(name, client, silence):
     """
     since = time.monotonic()
     guest(FIRST, f'holdfast group move {name} vm{FIRST} --wait')
-    wait(f'{name} to be served by the upgraded machine', lambda: client.served_since(time.monotonic() - 1) == [f'vm{FIRST}'])
+    wait(
+        f'{name} to be served by the upgraded machine',
+        lambda: client.served_since(time.monotonic() - 1) == [f'vm{FIRST}'],
+    )
     planned = client.silence(since)
-    print(f'{name} was away for {silence:.1f} s for the upgrade, and for {planned:.1f} s when it was moved by command')
-    return '' if silence < 2 * planned + 5 else f'{name} was away for {silence:.0f} s, and for {planned:.0f} s when it was moved by command'
+    print(
+        f'{name} was away for {silence:.1f} s for the upgrade, and for {planned:.1f} s when it '
+        'was moved by command'
+    )
+    return (
+        ''
+        if silence < 2 * planned + 5
+        else (
+            f'{name} was away for {silence:.0f} s, and for {planned:.0f} s when it was moved by '
+            'command'
+        )
+    )
 
 
 def run_case(name, clients):
@@ -222,20 +360,34 @@ def run_case(name, clients):
     for other in {g for g in before if before[g] != owner}:
         guest(owner, f'holdfast group move {other} vm{owner} --wait')
     for service in before:
-        wait(f'{service} to be served by vm{owner}', lambda s=service: clients[s].served_since(time.monotonic() - 1) == [f'vm{owner}'])
+        wait(
+            f'{service} to be served by vm{owner}',
+            lambda s=service: clients[s].served_since(time.monotonic() - 1) == [f'vm{owner}'],
+        )
     since = time.monotonic()
     case.fault(owner)
     for service in before:
-        wait(f'{service} to be served again' + (' by the other machine' if service in case.moved else ''), lambda s=service: [
-            n for n in clients[s].served_since(time.monotonic() - 2) if s not in case.moved or n != f'vm{owner}'])
+        wait(
+            f'{service} to be served again'
+            + (' by the other machine' if service in case.moved else ''),
+            lambda s=service: [
+                n
+                for n in clients[s].served_since(time.monotonic() - 2)
+                if s not in case.moved or n != f'vm{owner}'
+            ],
+        )
     silences = {s: clients[s].silence(since) for s in before}
     case.heal(owner)
     wait('both machines to be in the cluster', is_cluster_online)
     wrong = [w for w in (verify_service(s, clients[s], since, owner) for s in before) if w]
     if case.fault is upgrade:
         wait('both copies to be complete', are_replicas_in_sync)
-        wrong += [w for w in (verify_upgrade_outage(s, clients[s], silences[s]) for s in before) if w]
-    wrong += [f'{s} has moved' for s in case.stay if clients[s].served_since(since) != [f'vm{owner}']]
+        wrong += [
+            w for w in (verify_upgrade_outage(s, clients[s], silences[s]) for s in before) if w
+        ]
+    wrong += [
+        f'{s} has moved' for s in case.stay if clients[s].served_since(since) != [f'vm{owner}']
+    ]
     assert not wrong, '; '.join(wrong)
     gone = ', '.join(f'{s} {seconds:.0f} s' for s, seconds in silences.items())
     print(f'the owner {case.what}; without service: {gone}')

@@ -25,7 +25,9 @@ TimeoutStartSec=infinity
 
 def install_database():
     """Installs the unit and the configuration, which trusts all clients on the lab's network."""
-    on_both(f"""cd /etc/postgresql/15/main || exit
+    on_both(
+        f"""cd /etc/postgresql/15/main || exit
 echo 'host all all 10.77.0.0/24 trust' >>pg_hba.conf
 {{ echo "cluster_name = '$(hostname)'"; cat; }} >>postgresql.conf <<'EOF'\n{POSTGRES}EOF
-cat >/etc/systemd/system/database.service <<'EOF'\n{SERVICE}EOF""")
+cat >/etc/systemd/system/database.service <<'EOF'\n{SERVICE}EOF"""
+    )

@@ -15,7 +15,17 @@ import tempfile
 os.environ.setdefault('LAB', '/tmp/lab-san')
 os.environ.setdefault('LABNS', os.path.basename(os.environ['LAB']))
 
-from vm_service import BUILD, HERE, NODES, map_nodes, guest, lab, on_both, is_cluster_online, wait  # noqa: E402
+from vm_service import (
+    BUILD,
+    HERE,
+    NODES,
+    map_nodes,
+    guest,
+    lab,
+    on_both,
+    is_cluster_online,
+    wait,
+)  # noqa: E402
 
 PACKAGES = 'xfsprogs pacemaker pacemaker-cli-utils corosync sbd fence-agents resource-agents'
 TARGET = 3
@@ -23,8 +33,10 @@ PATHS = (1, 2)  # the links of the lab that have a portal
 QUORUM_LUN, EXT4_LUN, FIRST_PV_LUN, LAST_LUN = 0, 1, 2, 63
 PV_SIZE = 160  # MiB
 ADDRESS = {'ext4': '10.77.0.201', 'xfs': '10.77.0.202'}
-DISK = {'ext4': f'device = "/dev/mapper/lun{EXT4_LUN}";',
-        'xfs': 'device = "/dev/san/data"; lvm = true;'}
+DISK = {
+    'ext4': f'device = "/dev/mapper/lun{EXT4_LUN}";',
+    'xfs': 'device = "/dev/san/data"; lvm = true;',
+}
 
 # The nodes fail far more often than production nodes, and emulated processes start slowly.
 CLUSTER = """cluster = { name = "san"; detection_time = "3s"; stall_timeout = "20s";
@@ -54,9 +66,11 @@ def write(i, path, text):
 
 # ---- faults ----
 
+
 def change_filter(verb, i, paths):
-    pairs = ', '.join(f'"vm{a}-{k}" . "vm{b}-{k}"'
-                      for k in paths for a, b in ((i, TARGET), (TARGET, i)))
+    pairs = ', '.join(
+        f'"vm{a}-{k}" . "vm{b}-{k}"' for k in paths for a, b in ((i, TARGET), (TARGET, i))
+    )
     lab.sh(lab.ns('nft') + [f'{verb} element bridge san lost {{ {pairs} }}'])
 
 
@@ -71,28 +85,48 @@ def restore_paths(i, paths=PATHS):
 
 
 def restart_target(forget=False, seconds=2):
-    guest(TARGET, 'set -e; san-target stop; ' + ('san-target forget; ' if forget else '')
-          + f'sleep {seconds}; san-target start')
+    guest(
+        TARGET,
+        'set -e; san-target stop; '
+        + ('san-target forget; ' if forget else '')
+        + f'sleep {seconds}; san-target start',
+    )
 
 
 # ---- installation ----
 
+
 def staged_files(tree, stage):
     """Installs the build in `tree` below `stage`. Returns the files that a node needs."""
-    subprocess.run([f'{tree}/packaging/install-files'], check=True,
-                   env=dict(os.environ, DESTDIR=stage, BUILD=os.environ.get('BUILD', 'build')))
-    patterns = ('usr/bin/*', 'usr/sbin/*', 'usr/libexec/holdfast/*', 'usr/lib/udev/rules.d/*',
-                'usr/lib/sysusers.d/*', 'lib/systemd/system/*')
-    files = [f for p in patterns for f in glob.glob(p, root_dir=stage)
-             if os.path.isfile(f'{stage}/{f}')]
+    subprocess.run(
+        [f'{tree}/packaging/install-files'],
+        check=True,
+        env=dict(os.environ, DESTDIR=stage, BUILD=os.environ.get('BUILD', 'build')),
+    )
+    patterns = (
+        'usr/bin/*',
+        'usr/sbin/*',
+        'usr/libexec/holdfast/*',
+        'usr/lib/udev/rules.d/*',
+        'usr/lib/sysusers.d/*',
+        'lib/systemd/system/*',
+    )
+    files = [
+        f for p in patterns for f in glob.glob(p, root_dir=stage) if os.path.isfile(f'{stage}/{f}')
+    ]
     # strip complains about the scripts among them, and goes on.
-    subprocess.run(['strip', *(f for f in files if not os.path.islink(f'{stage}/{f}'))],
-                   cwd=stage, check=False, stderr=subprocess.DEVNULL)
+    subprocess.run(
+        ['strip', *(f for f in files if not os.path.islink(f'{stage}/{f}'))],
+        cwd=stage,
+        check=False,
+        stderr=subprocess.DEVNULL,
+    )
     return files
 
 
 def install_build(tree):
     """Copies the programs built in the source tree `tree` to both nodes, if they have changed."""
+
     def digest(path):
         with open(path, 'rb') as f:
             return hashlib.file_digest(f, 'sha256').hexdigest()
@@ -120,10 +154,24 @@ def install_build(tree):
 
 def prepare_nodes(tree, policy):
     with tempfile.TemporaryDirectory() as directory:
-        subprocess.run([f'{BUILD}/bin/holdfast', 'keygen', f'{directory}/key'], check=True,
-                       stdout=subprocess.DEVNULL)
-        subprocess.run(['gcc', '-std=gnu17', '-O2', '-D_GNU_SOURCE', '-static', '-o',
-                        f'{directory}/ledger', f'{HERE}/ledger.c'], check=True)
+        subprocess.run(
+            [f'{BUILD}/bin/holdfast', 'keygen', f'{directory}/key'],
+            check=True,
+            stdout=subprocess.DEVNULL,
+        )
+        subprocess.run(
+            [
+                'gcc',
+                '-std=gnu17',
+                '-O2',
+                '-D_GNU_SOURCE',
+                '-static',
+                '-o',
+                f'{directory}/ledger',
+                f'{HERE}/ledger.c',
+            ],
+            check=True,
+        )
 
         def prepare(i):
             lab.put(i, f'{HERE}/san-guest/san-node', '/usr/local/sbin/san-node')
@@ -132,15 +180,19 @@ def prepare_nodes(tree, policy):
             lab.put(i, f'{directory}/key', '/etc/holdfast/key')
             for name, address in ADDRESS.items():
                 write(i, f'/etc/systemd/system/ledger-{name}.service', UNIT % (name, address))
+
         map_nodes(prepare)
     install_build(tree)
 
 
 def make_file_systems():
     # The volume is smaller than mkfs.xfs recommends, because pvmove has to copy all of it.
-    guest(1, f"""set -e; mkfs.ext4 -q -b 4096 /dev/mapper/lun{EXT4_LUN}
+    guest(
+        1,
+        f"""set -e; mkfs.ext4 -q -b 4096 /dev/mapper/lun{EXT4_LUN}
         vgcreate -q san /dev/mapper/lun{FIRST_PV_LUN}; lvcreate -q -L 32M -n data san
-        mkfs.xfs -q --unsupported /dev/san/data""")
+        mkfs.xfs -q --unsupported /dev/san/data""",
+    )
     # The second node sees the volume group as it would at its next boot, and autoactivates it.
     guest(2, f'udevadm trigger --settle --action=add /dev/mapper/lun{FIRST_PV_LUN}; vgchange -aay')
 
@@ -161,13 +213,19 @@ def start_holdfast(groups=tuple(ADDRESS)):
 
 def start_machines(tree, policy):
     """Boots the lab and prepares the storage, with the build in `tree`. Holdfast is not started."""
-    subprocess.run([f'{HERE}/lab', 'build', '--if-needed'], check=True,
-                   env=dict(os.environ, LAB=lab.LAB, MORE=PACKAGES))
+    subprocess.run(
+        [f'{HERE}/lab', 'build', '--if-needed'],
+        check=True,
+        env=dict(os.environ, LAB=lab.LAB, MORE=PACKAGES),
+    )
     lab.down()
     lab.up(TARGET, 'san=0', 'mem=768', 'cold=1', 'realtime=1')
     subprocess.run(lab.ns('nft -f -'), input=FILTER, text=True, check=True)
     lab.put(TARGET, f'{HERE}/san-guest/san-target', '/usr/local/sbin/san-target')
-    guest(TARGET, f"""set -e; san-target init; san-target add {QUORUM_LUN} 32
-        san-target add {EXT4_LUN} 64; san-target add {FIRST_PV_LUN} {PV_SIZE}""")
+    guest(
+        TARGET,
+        f"""set -e; san-target init; san-target add {QUORUM_LUN} 32
+        san-target add {EXT4_LUN} 64; san-target add {FIRST_PV_LUN} {PV_SIZE}""",
+    )
     prepare_nodes(tree, policy)
     make_file_systems()

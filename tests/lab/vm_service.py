@@ -41,7 +41,9 @@ class Failure(Exception):
 def guest(i, command, limit=WAIT_TIMEOUT, check=True):
     code, out, err = lab.run(i, command, limit)
     if check and code:
-        raise Failure(f'vm{i}: {command}: exit {code}: {(err or out).decode(errors="replace").strip()[-500:]}')
+        raise Failure(
+            f'vm{i}: {command}: exit {code}: {(err or out).decode(errors="replace").strip()[-500:]}'
+        )
     return out.decode(errors='replace')
 
 
@@ -67,6 +69,7 @@ def wait(what, condition):
 
 # ---- Holdfast ----
 
+
 def status(i):
     """Returns the status that the daemon on VM i reports, or None if it does not respond."""
     try:
@@ -82,8 +85,10 @@ def healthy():
     The other nodes are queried only once the first is healthy, because each query takes a large
     part of a second from an emulated machine that is trying to start.
     """
+
     def good(seen):
         return seen and seen.get('verdict', {}).get('level') == 'healthy'
+
     first = status(NODES[0])
     return good(first) and all(map(good, map_nodes(status))) and first
 
@@ -91,8 +96,13 @@ def healthy():
 def is_cluster_online():
     """Returns whether all nodes are members of the cluster and all groups are online."""
     seen = map_nodes(status)
-    return all(s and s.get('view') and len(s['view']['members']) == len(NODES) and
-               all(g['status'] == 'Online' for g in s['groups']) for s in seen)
+    return all(
+        s
+        and s.get('view')
+        and len(s['view']['members']) == len(NODES)
+        and all(g['status'] == 'Online' for g in s['groups'])
+        for s in seen
+    )
 
 
 def start_cluster(text):
@@ -100,12 +110,21 @@ def start_cluster(text):
     VMs.
     """
     guest(1, 'holdfast cluster stop --yes --wait', check=False)
-    on_both(f"systemctl stop holdfast; umask 077; cat >/etc/holdfast/holdfast.conf <<'EOF'\n{text}\nEOF\nsync; systemctl start holdfast")
+    on_both(
+        f"systemctl stop holdfast; umask 077; cat >/etc/holdfast/holdfast.conf <<'EOF'\n{text}\n"
+        "EOF\nsync; systemctl start holdfast"
+    )
 
 
 def dump_diagnostics():
     """Prints logs and status of all nodes. The most useful output comes last."""
-    for command in ('dmesg | tail -n 20', 'journalctl -b -u holdfast -n 20 --no-pager', 'holdfast status --long', 'holdfast volume list; drbdsetup status --verbose', 'holdfast events -n 60'):
+    for command in (
+        'dmesg | tail -n 20',
+        'journalctl -b -u holdfast -n 20 --no-pager',
+        'holdfast status --long',
+        'holdfast volume list; drbdsetup status --verbose',
+        'holdfast events -n 60',
+    ):
         for i in NODES:
             try:
                 print(f'--- vm{i}: {command}\n{guest(i, command, 30, check=False)}')
@@ -117,7 +136,9 @@ def packages(name='holdfast', release=lab.THIS_RELEASE):
     """Returns the packages that `make deb` or `make packages` built for a Debian release, newest
     first.
     """
-    found = glob.glob(f'{BUILD}/{name}_*~deb{release}_*.deb') + glob.glob(f'{BUILD}/packages/*/{name}_*~deb{release}_*.deb')
+    found = glob.glob(f'{BUILD}/{name}_*~deb{release}_*.deb') + glob.glob(
+        f'{BUILD}/packages/*/{name}_*~deb{release}_*.deb'
+    )
     return sorted(found, key=os.path.getmtime, reverse=True)
 
 
@@ -136,21 +157,38 @@ def install(nodes=NODES):
     """
     with tempfile.TemporaryDirectory() as directory, concurrent.futures.ThreadPoolExecutor() as pool:
         key = f'{directory}/key'
-        subprocess.run([f'{BUILD}/bin/holdfast', 'keygen', key], check=True, stdout=subprocess.DEVNULL)
+        subprocess.run(
+            [f'{BUILD}/bin/holdfast', 'keygen', key], check=True, stdout=subprocess.DEVNULL
+        )
         ledger = f'{directory}/ledger'
-        subprocess.run(['gcc', '-std=gnu17', '-O2', '-D_GNU_SOURCE', '-static', '-o', ledger, HERE + '/ledger.c'], check=True)
+        subprocess.run(
+            [
+                'gcc',
+                '-std=gnu17',
+                '-O2',
+                '-D_GNU_SOURCE',
+                '-static',
+                '-o',
+                ledger,
+                HERE + '/ledger.c',
+            ],
+            check=True,
+        )
 
         def one(i):
             lab.put(i, ledger, '/usr/local/sbin/ledger')
             install_package(i)
             lab.put(i, key, '/etc/holdfast/key')
+
         list(pool.map(one, nodes))
 
 
 # ---- clients ----
 
+
 class Client(threading.Thread):
     """Sends consecutive numbers to a `ledger` service, repeating each until it is acknowledged."""
+
     PAUSE = 0  # seconds to wait after a failure
 
     def __init__(self, address):
@@ -212,7 +250,12 @@ class Client(threading.Thread):
         """Returns the sequence of nodes that have replied since then, without consecutive
         duplicates.
         """
-        return [node for node, _ in itertools.groupby(node for when, node in self.acknowledged if when > since)]
+        return [
+            node
+            for node, _ in itertools.groupby(
+                node for when, node in self.acknowledged if when > since
+            )
+        ]
 
     def silence(self, since):
         times = [since] + [when for when, _ in self.acknowledged if when > since]
@@ -223,6 +266,7 @@ class Database(Client):
     """A client for PostgreSQL. Each number is a row, and counts as acknowledged once it is
     committed.
     """
+
     PAUSE = 1  # PostgreSQL forks for each connection attempt, even during recovery
 
     def connect(self):
@@ -234,7 +278,10 @@ class Database(Client):
         return link
 
     def ask(self, number):
-        query = b"INSERT INTO ledger VALUES (%d) ON CONFLICT DO NOTHING; SELECT current_setting('cluster_name')\0" % number
+        query = (
+            b"INSERT INTO ledger VALUES (%d) ON CONFLICT DO NOTHING; SELECT "
+            b"current_setting('cluster_name')\0" % number
+        )
         self.link.write(b'Q' + struct.pack('!i', len(query) + 4) + query)
         return self.answer(self.link)
 

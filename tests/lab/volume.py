@@ -11,15 +11,30 @@ REPLICA_COUNT = 2
 
 
 def fence_devices(nodes):
-    return 'fencing = { devices = ( ' + ', '.join(f"""{{ name = "bmc{i}"; agent = "fence_holdfast_ipmi"; parameters = {{
+    return (
+        'fencing = { devices = ( '
+        + ', '.join(
+            f"""{{ name = "bmc{i}"; agent = "fence_holdfast_ipmi"; parameters = {{
     ip = "10.79.0.10{i}"; username = "admin"; cipher = "3"; workaround_flags = "opensesspriv"; }};
-  secrets = {{ password = "/etc/holdfast/bmc.secret"; }}; }}""" for i in nodes) + ' ); };'
+  secrets = {{ password = "/etc/holdfast/bmc.secret"; }}; }}"""
+            for i in nodes
+        )
+        + ' ); };'
+    )
 
 
 def fenced_nodes_config(nodes):
     """Returns the configuration of `nodes` with their fence devices."""
-    return fence_devices(nodes) + '\nnodes = ( ' + ', '.join(
-        f'{{ name = "vm{i}"; links = [ "10.77.0.{i}", "10.78.0.{i}" ]; fence = ( {{ devices = "bmc{i}"; }} ); }}' for i in nodes) + ' );'
+    return (
+        fence_devices(nodes)
+        + '\nnodes = ( '
+        + ', '.join(
+            f'{{ name = "vm{i}"; links = [ "10.77.0.{i}", "10.78.0.{i}" ]; fence = ( {{ devices = '
+            f'"bmc{i}"; }} ); }}'
+            for i in nodes
+        )
+        + ' );'
+    )
 
 
 FENCED_NODES = fenced_nodes_config(NODES)
@@ -36,22 +51,38 @@ def make_volume(cluster, groups, fill):
     The shell command `fill` populates the new file system at /mnt.
     """
     for i in NODES:
-        guest(i, 'vgs copies 2>/dev/null || vgcreate -q copies $(readlink -f /dev/disk/by-id/virtio-data)')
+        guest(
+            i,
+            'vgs copies 2>/dev/null || vgcreate -q copies $(readlink -f '
+            '/dev/disk/by-id/virtio-data)',
+        )
     start_cluster(cluster + 'groups = ();\n')
     wait('the cluster', is_cluster_online)
     guest(1, 'holdfast volume create data 200M --wait')
-    owner = wait('the volume', lambda: next((i for i in NODES if guest(i, f'[ ! -b {VOLUME} ] || echo here')), 0))
+    owner = wait(
+        'the volume',
+        lambda: next((i for i in NODES if guest(i, f'[ ! -b {VOLUME} ] || echo here')), 0),
+    )
     guest(owner, f'mkfs.ext4 -q {VOLUME} && mount {VOLUME} /mnt && {{ {fill}; }} && umount /mnt')
-    guest(1, f"cat >/root/new.conf <<'EOF'\n{cluster}groups = ( {groups} );\nEOF\nholdfast config apply /root/new.conf --yes --stop-groups")
+    guest(
+        1,
+        f"cat >/root/new.conf <<'EOF'\n{cluster}groups = ( {groups} );\nEOF\n"
+        "holdfast config apply /root/new.conf --yes --stop-groups",
+    )
 
 
 def are_replicas_in_sync():
     """Returns whether all nodes report that every replica has every acknowledged write."""
+
     def says(i):
         try:
             volumes = json.loads(guest(i, 'holdfast volume list --json', 30, check=False))
         except (ValueError, lab.Fail):
             return False
         volumes = volumes['volumes'] if isinstance(volumes, dict) else volumes
-        return bool(volumes) and all(len(v['copies']) == REPLICA_COUNT and all(c['state'] == 'complete' for c in v['copies']) for v in volumes)
+        return bool(volumes) and all(
+            len(v['copies']) == REPLICA_COUNT and all(c['state'] == 'complete' for c in v['copies'])
+            for v in volumes
+        )
+
     return all(map_nodes(says))

@@ -56,10 +56,16 @@ def included_files(path, directories):
     missing paths in the repository, because deleting a header affects the files that include it.
     """
     names = FILE_NAME.findall('\n'.join(DIRECTIVE.findall(snapshot(path).text)))
-    paths = {os.path.normpath(os.path.join(directory, name))
-             for name in names for directory in (os.path.dirname(path), *directories)}
-    return {candidate for candidate in paths
-            if snapshot(candidate).digest or not os.path.isabs(candidate)}
+    paths = {
+        os.path.normpath(os.path.join(directory, name))
+        for name in names
+        for directory in (os.path.dirname(path), *directories)
+    }
+    return {
+        candidate
+        for candidate in paths
+        if snapshot(candidate).digest or not os.path.isabs(candidate)
+    }
 
 
 def key_of(settings, paths):

@@ -56,6 +56,9 @@ def claims(paths):
                 if match := re.search(pattern, paragraph, re.I):
                     yield f'{path}:{line}: "{match[0]}" is stronger than docs/guarantees.md'
             for files, subject, limit in LIMITS:
-                if (re.fullmatch(files, path) and (match := re.search(subject, paragraph, re.I))
-                        and not re.search(limit, paragraph)):
+                if (
+                    re.fullmatch(files, path)
+                    and (match := re.search(subject, paragraph, re.I))
+                    and not re.search(limit, paragraph)
+                ):
                     yield f'{path}:{line}: "{match[0]}" lacks its limit ({limit})'

@@ -7,9 +7,12 @@ The expanded text has the same line numbers as the original.
 """
 import re
 
-TOKEN = re.compile(r'''
+TOKEN = re.compile(
+    r'''
     (?P<skip> /\*.*?\*/ | //[^\n]* | ^[ \t]*\#(?:/\*.*?\*/|\\\n|[^\n])* )
-    | "(?:\\.|[^"\\])*" | '(?:\\.|[^'\\])*' | \w+ | \S''', re.S | re.M | re.X)
+    | "(?:\\.|[^"\\])*" | '(?:\\.|[^'\\])*' | \w+ | \S''',
+    re.S | re.M | re.X,
+)
 ALIAS = re.compile(r'^#define\s+(\w+)\s+_cleanup_\((\w+)\)', re.M)
 BRACKETS = {'(': 1, '[': 1, '{': 1, ')': -1, ']': -1, '}': -1}
 JUMPS = ('return', 'break', 'continue', 'goto')
@@ -107,7 +110,7 @@ class Expander:
 
     def statement(self, live, targets):
         start = self.position
-        word, following = self.words[start:start + 2]
+        word, following = self.words[start : start + 2]
         in_loop = {'break': live, 'continue': live}
         if word == '{':
             self.block(live, targets)
@@ -149,7 +152,7 @@ class Expander:
         if word == 'goto':
             self.gotos.append((start, end, live))  # its label may come later
         elif word != 'return':
-            self.call_before(start, end, live[len(targets[word]):])
+            self.call_before(start, end, live[len(targets[word]) :])
         elif end == start + 1:
             self.call_before(start, end, live)
         elif live:  # the value is computed before the cleanups run

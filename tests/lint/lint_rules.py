@@ -22,19 +22,23 @@ PURE_FILES = '''core/*.c util/conftext.c util/digest.c util/hash.c util/parse.c 
 PURE_FUNCTIONS = re.compile(
     'mem(cpy|set|cmp|move|r?chr)|str(n?[cl]|p|r|s)[a-z]*|strerrordesc_np|__(mem|str)[a-z]+_chk|'
     '__v?snprintf_chk|v?snprintf|(__isoc(99|23)_)?sscanf|__assert_fail|__stack_chk_fail|'
-    '__ctype_b_loc|bsearch|qsort|_GLOBAL_OFFSET_TABLE_|__popcountdi2|__errno_location')
+    '__ctype_b_loc|bsearch|qsort|_GLOBAL_OFFSET_TABLE_|__popcountdi2|__errno_location'
+)
 PURITY_EXCEPTIONS = {
     r'core/(core|reconfigure)\.c': 'malloc|calloc|free',
     r'hb/.*': 'digest_[a-z]+|explicit_bzero',
     r'util/digest\.c': 'nettle_[a-z0-9_]+|explicit_bzero',
-    r'(report|monitor)/.*':
-        'malloc|calloc|free|store_[a-z_]+|status_text|json_[a-z_]+|config_(find|object)',
+    r'(report|monitor)/.*': 'malloc|calloc|free|store_[a-z_]+|status_text|json_[a-z_]+|config_(find|object)',
 }
 
 
 def definitions(symbols, paths):
-    return {name: path for path in paths for name, kind in symbols[path].items()
-            if kind not in UNDEFINED and name != 'main'}
+    return {
+        name: path
+        for path in paths
+        for name, kind in symbols[path].items()
+        if kind not in UNDEFINED and name != 'main'
+    }
 
 
 def duplicates(symbols):
@@ -60,8 +64,12 @@ def purity(symbols):
     for path in sorted(pure):
         allowed = [names for files, names in PURITY_EXCEPTIONS.items() if re.fullmatch(files, path)]
         for name, kind in symbols[path].items():
-            if (kind in UNDEFINED and name not in defined and not PURE_FUNCTIONS.fullmatch(name)
-                    and not any(re.fullmatch(names, name) for names in allowed)):
+            if (
+                kind in UNDEFINED
+                and name not in defined
+                and not PURE_FUNCTIONS.fullmatch(name)
+                and not any(re.fullmatch(names, name) for names in allowed)
+            ):
                 yield f'{path}: calls {name}'
 
 
@@ -74,12 +82,21 @@ def cycles(symbols):
             if kind in UNDEFINED and name in defined:
                 graph[path][defined[name]].append(name)
     reachable = {path: closure(path, lambda caller: graph[caller].keys()) for path in graph}
-    for cycle in {frozenset(other for other in reachable[path] if path in reachable[other])
-                  for path in graph}:
+    for cycle in {
+        frozenset(other for other in reachable[path] if path in reachable[other]) for path in graph
+    }:
         if len(cycle) > MAX_CYCLE:
-            yield '\n'.join([f'{len(cycle)} files call each other in a cycle:', *(
-                f'    {caller} -> {callee}: {" ".join(names)}' for caller in sorted(cycle)
-                for callee, names in sorted(graph[caller].items()) if callee in cycle)])
+            yield '\n'.join(
+                [
+                    f'{len(cycle)} files call each other in a cycle:',
+                    *(
+                        f'    {caller} -> {callee}: {" ".join(names)}'
+                        for caller in sorted(cycle)
+                        for callee, names in sorted(graph[caller].items())
+                        if callee in cycle
+                    ),
+                ]
+            )
 
 
 def licence(paths):
@@ -96,8 +113,10 @@ def readmes(directories):
 
 def rule_numbers():
     counts = collections.Counter(
-        number for path in glob.glob('docs/*.md')
-        for number in re.findall(r'^ *- \**([A-Z][0-9]+[a-z]?) ', snapshot(path).text, re.M))
+        number
+        for path in glob.glob('docs/*.md')
+        for number in re.findall(r'^ *- \**([A-Z][0-9]+[a-z]?) ', snapshot(path).text, re.M)
+    )
     return [f'{number}: two rules have this number' for number in counts if counts[number] > 1]
 
 
@@ -118,13 +137,22 @@ def sandbox():
     """No unit is more exposed than its own comment and holdfast-security(7) state."""
     manual = 'docs/man/holdfast-security.7'
     for unit in sorted(glob.glob('packaging/*.service')):
-        match = re.search(r'The rating of `systemd-analyze security` is (\d+\.\d)',
-                          snapshot(unit).text)
+        match = re.search(
+            r'The rating of `systemd-analyze security` is (\d+\.\d)', snapshot(unit).text
+        )
         if not match:
             yield f'{unit}: does not state its rating'
             continue
-        process = execute(['systemd-analyze', 'security', '--offline=true', '--no-pager',
-                           f'--threshold={int(match[1].replace(".", ""))}', unit])
+        process = execute(
+            [
+                'systemd-analyze',
+                'security',
+                '--offline=true',
+                '--no-pager',
+                f'--threshold={int(match[1].replace(".", ""))}',
+                unit,
+            ]
+        )
         if process.returncode:
             actual = (process.stderr + process.stdout).strip().rpartition('\n')[2]
             yield f'{unit}: {actual}, but the unit states {match[1]}'

@@ -31,9 +31,15 @@ Result = collections.namedtuple('Result', 'findings data', defaults=[''])
 
 
 def execute(command, **environment):
-    return subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True,
-                          errors='replace', check=False,
-                          env={**os.environ, 'LC_ALL': 'C.UTF-8', **environment})
+    return subprocess.run(
+        command,
+        stdin=subprocess.DEVNULL,
+        capture_output=True,
+        text=True,
+        errors='replace',
+        check=False,
+        env={**os.environ, 'LC_ALL': 'C.UTF-8', **environment},
+    )
 
 
 def findings_of(process, path):
@@ -46,8 +52,11 @@ def findings_of(process, path):
 
 @functools.lru_cache(None)
 def library_flags():
-    flags = [flag for name in LIBRARIES
-             for flag in execute(['pkg-config', '--cflags', name]).stdout.split()]
+    flags = [
+        flag
+        for name in LIBRARIES
+        for flag in execute(['pkg-config', '--cflags', name]).stdout.split()
+    ]
     return [re.sub('^-I', '-isystem', flag) for flag in dict.fromkeys(flags)]
 
 
@@ -93,8 +102,9 @@ class Tool:
         """Returns a Result for each path."""
         process = execute([self.program, *self.options, *paths])
         findings = findings_of(process, paths[0])
-        by_path = {path: [line for line in findings if line.startswith(f'{path}:')]
-                   for path in paths}
+        by_path = {
+            path: [line for line in findings if line.startswith(f'{path}:')] for path in paths
+        }
         if process.returncode not in (0, 1) or sum(map(len, by_path.values())) != len(findings):
             failure = findings + [f'{self.program} exited with status {process.returncode}']
             return [Result(failure) for _ in paths]  # it may not have reached every file
@@ -108,9 +118,10 @@ class Analyzer(Tool):
         return {*c_inputs(path), *self.configuration, 'tests/lint/lint_cleanup.py'}
 
     def check(self, paths):
-        path, = paths
-        headers = [snapshot(name).text for name in sorted(c_inputs(path))
-                   if not os.path.isabs(name)]
+        (path,) = paths
+        headers = [
+            snapshot(name).text for name in sorted(c_inputs(path)) if not os.path.isabs(name)
+        ]
         try:
             text = lint_cleanup.expand(snapshot(path).text, headers)
         except lint_cleanup.Unsupported as error:
@@ -133,27 +144,56 @@ class ClangTidy(Analyzer):
     def __init__(self, files, deep=False, explain=False):
         super().__init__(files)
         self.shown = 'warning|error|note' if explain else 'warning|error'
-        self.options = [*DIALECT, '-Wno-microsoft-anon-tag', *DEFINES, *library_flags(),
-                        '-fno-caret-diagnostics', '-Xclang', '-analyzer-config', '-Xclang',
-                        f'max-nodes={MAX_NODES_DEEP if deep else MAX_NODES}']
+        self.options = [
+            *DIALECT,
+            '-Wno-microsoft-anon-tag',
+            *DEFINES,
+            *library_flags(),
+            '-fno-caret-diagnostics',
+            '-Xclang',
+            '-analyzer-config',
+            '-Xclang',
+            f'max-nodes={MAX_NODES_DEEP if deep else MAX_NODES}',
+        ]
 
     def analyze(self, copy, directory):
         # The analyzer allocates its graph in many small steps; huge pages save the page faults.
-        process = execute([self.program, '--quiet', '--config-file=.clang-tidy', copy, '--',
-                           *self.options, f'-iquote{directory}'],
-                          GLIBC_TUNABLES='glibc.malloc.hugetlb=1')
-        lines = [line for line in process.stdout.splitlines()
-                 if re.search(f'(^|: )({self.shown}): ', line)]
+        process = execute(
+            [
+                self.program,
+                '--quiet',
+                '--config-file=.clang-tidy',
+                copy,
+                '--',
+                *self.options,
+                f'-iquote{directory}',
+            ],
+            GLIBC_TUNABLES='glibc.malloc.hugetlb=1',
+        )
+        lines = [
+            line
+            for line in process.stdout.splitlines()
+            if re.search(f'(^|: )({self.shown}): ', line)
+        ]
         findings = re.split(r'\n(?!.*: note: )', '\n'.join(lines))  # each with its notes
-        findings = [finding for finding in findings if finding and not HEADER_PADDING.match(finding)]
+        findings = [
+            finding for finding in findings if finding and not HEADER_PADDING.match(finding)
+        ]
         return findings or (findings_of(process, copy) if process.returncode else [])
 
 
 class Cppcheck(Analyzer):
     name = program = 'cppcheck'
-    options = ['--quiet', '--std=c11', '--enable=warning,performance,portability', '--inline-suppr',
-               '--suppress=missingIncludeSystem', '--suppress=normalCheckLevelMaxBranches',
-               *DEFINES, '--template={file}:{line}: {severity}: {message} [{id}]']
+    options = [
+        '--quiet',
+        '--std=c11',
+        '--enable=warning,performance,portability',
+        '--inline-suppr',
+        '--suppress=missingIncludeSystem',
+        '--suppress=normalCheckLevelMaxBranches',
+        *DEFINES,
+        '--template={file}:{line}: {severity}: {message} [{id}]',
+    ]
 
     def analyze(self, copy, directory):
         return findings_of(execute([self.program, *self.options, f'-I{directory}', copy]), copy)
@@ -161,6 +201,7 @@ class Cppcheck(Analyzer):
 
 class Symbols(Tool):
     """Lists the global symbols of a C file as lines of `name type`, without needing a build."""
+
     name = 'symbols'
     program = 'gcc'
 
@@ -172,15 +213,19 @@ class Symbols(Tool):
         return c_inputs(path)
 
     def check(self, paths):
-        path, = paths
+        (path,) = paths
         with tempfile.TemporaryDirectory(prefix='holdfast-lint-') as directory:
             process = execute([self.program, *self.options, '-o', f'{directory}/file.o', path])
             if process.returncode == 0:
                 process = execute(['nm', '--extern-only', '--portability', f'{directory}/file.o'])
         if process.returncode:
             return [Result(['\n'.join(findings_of(process, path))])]
-        return [Result([], ''.join(' '.join(line.split()[:2]) + '\n'
-                                   for line in process.stdout.splitlines()))]
+        return [
+            Result(
+                [],
+                ''.join(' '.join(line.split()[:2]) + '\n' for line in process.stdout.splitlines()),
+            )
+        ]
 
 
 class ClangFormat(Tool):
@@ -234,7 +279,7 @@ class Manuals(Tool):
         return execute(['man', '--version']).stdout + execute(['groff', '--version']).stdout
 
     def check(self, paths):
-        path, = paths
+        (path,) = paths
         process = execute([self.program, *self.options, path], MANROFFSEQ='')
         process.stdout = ''  # the formatted page
         return [Result([f'{path}: {line}' for line in findings_of(process, path)])]

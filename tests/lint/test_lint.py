@@ -21,8 +21,9 @@ PROLOGUE = '#include "util/cleanup.h"\n'
 class Repository:
     def __init__(self, path):
         self.path = path
-        self.environment = {name: value for name, value in os.environ.items()
-                            if not name.startswith('GIT_')}
+        self.environment = {
+            name: value for name, value in os.environ.items() if not name.startswith('GIT_')
+        }
         self.environment['XDG_CACHE_HOME'] = str(path.parent / 'cache')
 
     def write(self, name, text):
@@ -30,12 +31,21 @@ class Repository:
         (self.path / name).write_text(text)
 
     def git(self, *arguments):
-        subprocess.run(['git', '-c', 'user.name=test', '-c', 'user.email=test@example.org',
-                        *arguments], cwd=self.path, env=self.environment, check=True)
+        subprocess.run(
+            ['git', '-c', 'user.name=test', '-c', 'user.email=test@example.org', *arguments],
+            cwd=self.path,
+            env=self.environment,
+            check=True,
+        )
 
     def lint(self, check, *arguments, fails=False):
-        process = subprocess.run([self.path / 'tests/lint/run', '--only', check, *arguments],
-                                 env=self.environment, capture_output=True, text=True, check=False)
+        process = subprocess.run(
+            [self.path / 'tests/lint/run', '--only', check, *arguments],
+            env=self.environment,
+            capture_output=True,
+            text=True,
+            check=False,
+        )
         assert (process.returncode, process.stderr) == (int(fails), ''), process.stdout
         return process.stdout
 
@@ -43,8 +53,11 @@ class Repository:
 @pytest.fixture
 def repository(tmp_path):
     repository = Repository(tmp_path / 'clone')
-    shutil.copytree(f'{TOP}/tests/lint', repository.path / 'tests/lint',
-                    ignore=shutil.ignore_patterns('__pycache__'))
+    shutil.copytree(
+        f'{TOP}/tests/lint',
+        repository.path / 'tests/lint',
+        ignore=shutil.ignore_patterns('__pycache__'),
+    )
     (repository.path / 'util').mkdir()
     for name in ('.clang-tidy', '.flake8', '.shellcheckrc', '.gitignore', 'util/cleanup.h'):
         shutil.copy(f'{TOP}/{name}', repository.path / name)
@@ -58,13 +71,19 @@ def require(program):
 
 
 MEMORY_DEFECTS = {
-    'use_after_free': ('char *p = malloc(1); if (!p) return 0; free(p); *p = 1; return 0;',
-                       'after it is (freed|released)'),
+    'use_after_free': (
+        'char *p = malloc(1); if (!p) return 0; free(p); *p = 1; return 0;',
+        'after it is (freed|released)',
+    ),
     'leak': ('char *p = malloc(1); if (n) return 0; free(p); return 0;', 'leak'),
-    'freed_by_hand_and_by_cleanup': ('_cleanup_free_ char *p = malloc(1); free(p); return 0;',
-                                     '(free|release already) released'),
-    'returned_after_cleanup': ('_cleanup_free_ char *p = malloc(1); return p;',
-                               'after it is (freed|released)'),
+    'freed_by_hand_and_by_cleanup': (
+        '_cleanup_free_ char *p = malloc(1); free(p); return 0;',
+        '(free|release already) released',
+    ),
+    'returned_after_cleanup': (
+        '_cleanup_free_ char *p = malloc(1); return p;',
+        'after it is (freed|released)',
+    ),
     'overwritten': ('_cleanup_free_ char *p = malloc(1); p = malloc(2); return 0;', 'leak'),
     'taken_and_dropped': ('_cleanup_free_ char *p = malloc(1); TAKE_PTR(p); return 0;', 'leak'),
 }
@@ -101,12 +120,16 @@ def test_finding_in_header_of_new_directory(repository):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize('tool, name, text, code', [
-    ('flake8', 'findings/a.py', 'import os\n', 'F401'),
-    ('flake8', 'packaging/a', '#!/usr/bin/python3\nprint(missing)\n', 'F821'),
-    ('shellcheck', 'findings/a.sh', '# shellcheck shell=sh\nrm $1\n', 'SC2086'),
-    ('shellcheck', 'packaging/a', '#!/bin/bash\nrm $1\n', 'SC2086'),
-], ids=['python-extension', 'python-shebang', 'shell-extension', 'shell-shebang'])
+@pytest.mark.parametrize(
+    'tool, name, text, code',
+    [
+        ('flake8', 'findings/a.py', 'import os\n', 'F401'),
+        ('flake8', 'packaging/a', '#!/usr/bin/python3\nprint(missing)\n', 'F821'),
+        ('shellcheck', 'findings/a.sh', '# shellcheck shell=sh\nrm $1\n', 'SC2086'),
+        ('shellcheck', 'packaging/a', '#!/bin/bash\nrm $1\n', 'SC2086'),
+    ],
+    ids=['python-extension', 'python-shebang', 'shell-extension', 'shell-shebang'],
+)
 def test_script_finding(repository, tool, name, text, code):
     require(tool)
     repository.write(name, text)
@@ -164,7 +187,8 @@ def test_base_follows_headers_and_configuration(repository):
     repository.git('commit', '--quiet', '--message', 'base')
     (repository.path / 'new/inner.h').unlink()
     assert '1 analysed, 0 unchanged, 1 not checked' in repository.lint(
-        'clang-tidy', '--base', 'HEAD', fails=True)
+        'clang-tidy', '--base', 'HEAD', fails=True
+    )
     repository.write('new/inner.h', '')
     repository.write('.clang-tidy', 'Checks: -*,cert-err34-c\n')
     assert '(2 analysed, 0 unchanged)' in repository.lint('clang-tidy', '--base', 'HEAD')
@@ -212,8 +236,21 @@ int main(void) { for (int n = 0; n < 8; n++) { printf("= %d\n", f(n)); g(n); } }
 
 def test_expanded_cleanups_behave_like_the_compiler(tmp_path):
     def output(text):
-        subprocess.run(['gcc', '-w', '-D_cleanup_(f)=__attribute__((cleanup(f)))', '-x', 'c', '-',
-                        '-o', tmp_path / 'program'], input=text, text=True, check=True)
+        subprocess.run(
+            [
+                'gcc',
+                '-w',
+                '-D_cleanup_(f)=__attribute__((cleanup(f)))',
+                '-x',
+                'c',
+                '-',
+                '-o',
+                tmp_path / 'program',
+            ],
+            input=text,
+            text=True,
+            check=True,
+        )
         return subprocess.check_output([tmp_path / 'program'])
 
     expanded = lint_cleanup.expand(CONTROL_FLOW, [])
@@ -227,13 +264,17 @@ def test_unsupported_cleanup_is_refused():
         lint_cleanup.expand('void f(void) { for (_cleanup_(g) int i = 0;;) {} }', [])
 
 
-@pytest.mark.parametrize('name, text, finding', [
-    ('README.md', 'A service never runs\non two nodes at once.\n', 'is stronger than'),
-    ('README.md', '- The kernel stops its floating IPs.\n- XDP\n', 'lacks its limit'),
-    ('docs/packages.md', '| RHEL 9 | `make rpm` |\n', 'lacks its limit'),
-    ('docs/man/a.5', '.EX\ng = { accept_split_brain_risk = true; };\n.EE\n', 'an example sets'),
-    ('packaging/a.yml', 'accept_split_brain_risk: true\n', 'an example sets'),
-], ids=['absolute', 'limit-elsewhere', 'untested-system', 'manual-example', 'shipped-example'])
+@pytest.mark.parametrize(
+    'name, text, finding',
+    [
+        ('README.md', 'A service never runs\non two nodes at once.\n', 'is stronger than'),
+        ('README.md', '- The kernel stops its floating IPs.\n- XDP\n', 'lacks its limit'),
+        ('docs/packages.md', '| RHEL 9 | `make rpm` |\n', 'lacks its limit'),
+        ('docs/man/a.5', '.EX\ng = { accept_split_brain_risk = true; };\n.EE\n', 'an example sets'),
+        ('packaging/a.yml', 'accept_split_brain_risk: true\n', 'an example sets'),
+    ],
+    ids=['absolute', 'limit-elsewhere', 'untested-system', 'manual-example', 'shipped-example'],
+)
 def test_claim_is_too_strong(repository, name, text, finding):
     repository.write(name, text)
     assert re.search(f'^{name}:.*{finding}', repository.lint('claims', fails=True), re.M)

@@ -16,8 +16,16 @@ pytestmark = pytest.mark.compute
 FULL = os.environ.get('FULL', '') not in ('', '0')
 
 # The prefix of a name selects the model. Names without one of these prefixes use cluster.pml.
-MODELS = {'k_': 'kernel.pml', 'f_': 'fence.pml', 't_': 'two.pml', 'q_': 'disk.pml',
-          'v_': 'volume.pml', 'r_': 'rows.pml', 's_': 'sites.pml', 'w_': 'late_write.pml'}
+MODELS = {
+    'k_': 'kernel.pml',
+    'f_': 'fence.pml',
+    't_': 'two.pml',
+    'q_': 'disk.pml',
+    'v_': 'volume.pml',
+    'r_': 'rows.pml',
+    's_': 'sites.pml',
+    'w_': 'late_write.pml',
+}
 
 # Each name with its preprocessor definitions. HOSTS is the mask of the nodes that can run the
 # group; the other nodes are witnesses.
@@ -176,10 +184,26 @@ MUTANTS = {
 }
 
 # What `make check` runs: the small configurations, and a mutant of every model.
-QUICK_CONFIGURATIONS = ('pair', 'k_dark_cold', 'f_lives', 't_two', 'q_hold', 'v_copies',
-                        'w_watchdog')
-QUICK_MUTANTS = ('no_wait', 'k_k6_old', 'f_takeover', 't_a3', 'q_start', 'v_freeze', 'r_forgot',
-                 's_free', 'w_counts')
+QUICK_CONFIGURATIONS = (
+    'pair',
+    'k_dark_cold',
+    'f_lives',
+    't_two',
+    'q_hold',
+    'v_copies',
+    'w_watchdog',
+)
+QUICK_MUTANTS = (
+    'no_wait',
+    'k_k6_old',
+    'f_takeover',
+    't_a3',
+    'q_start',
+    'v_freeze',
+    'r_forgot',
+    's_free',
+    'w_counts',
+)
 
 # Only these searches run long enough to repay an optimized build and a large hash table. The size
 # of the table affects only the speed, because colliding states are chained.
@@ -200,14 +224,20 @@ class Search:
             shutil.copy(path, self.directory)
 
     def fail(self, reason, output):
-        pytest.fail(f'{output}\n{reason}; to reproduce: cd {self.directory} && '
-                    + ' && '.join(self.commands), pytrace=False)
+        pytest.fail(
+            f'{output}\n{reason}; to reproduce: cd {self.directory} && '
+            + ' && '.join(self.commands),
+            pytrace=False,
+        )
 
     def run(self, *command):
         self.commands.append(shlex.join(command))
         # A search mostly waits for memory, so huge pages make it much faster.
-        result = run_idle(command, cwd=self.directory,
-                          env=dict(os.environ, GLIBC_TUNABLES='glibc.malloc.hugetlb=1'))
+        result = run_idle(
+            command,
+            cwd=self.directory,
+            env=dict(os.environ, GLIBC_TUNABLES='glibc.malloc.hugetlb=1'),
+        )
         if result.returncode != 0:
             self.fail(f'{command[0]} exited with status {result.returncode}', result.stdout)
         return result.stdout
@@ -215,8 +245,19 @@ class Search:
     def verify(self, long=False):
         """Generates, compiles and runs the verifier, and returns its report."""
         self.run('spin', '-a', *self.definitions, self.model)
-        self.run('gcc', '-O2' if long else '-Og', '-fwhole-program', '-w', '-DSAFETY', '-DNOREDUCE',
-                 '-DNOCOMP', f'-DMEMLIM={7000 if FULL else 2900}', '-o', 'pan', 'pan.c')
+        self.run(
+            'gcc',
+            '-O2' if long else '-Og',
+            '-fwhole-program',
+            '-w',
+            '-DSAFETY',
+            '-DNOREDUCE',
+            '-DNOCOMP',
+            f'-DMEMLIM={7000 if FULL else 2900}',
+            '-o',
+            'pan',
+            'pan.c',
+        )
         report = self.run('./pan', '-m100000', '-w24' if long else '-w22')
         for path in glob.glob(os.path.join(self.directory, 'pan*')):
             os.unlink(path)
@@ -238,14 +279,21 @@ def model_of(name):
 
 def cases(table, quick, marks=()):
     assert set(quick) <= set(table)
-    return [pytest.param(name, definitions, id=name,
-                         marks=[] if name in quick else [pytest.mark.slow, *marks])
-            for name, definitions in table.items()]
+    return [
+        pytest.param(
+            name, definitions, id=name, marks=[] if name in quick else [pytest.mark.slow, *marks]
+        )
+        for name, definitions in table.items()
+    ]
 
 
-@pytest.mark.parametrize('name, definitions', [
-    *cases(CONFIGURATIONS, QUICK_CONFIGURATIONS),
-    *cases(FULL_CONFIGURATIONS if FULL else {}, (), [pytest.mark.timeout(3600)])])
+@pytest.mark.parametrize(
+    'name, definitions',
+    [
+        *cases(CONFIGURATIONS, QUICK_CONFIGURATIONS),
+        *cases(FULL_CONFIGURATIONS if FULL else {}, (), [pytest.mark.timeout(3600)]),
+    ],
+)
 def test_invariants_hold(name, definitions):
     search = Search(name, model_of(name), definitions)
     report = search.verify(long=name in LONG_SEARCHES)

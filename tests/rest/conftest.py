@@ -7,6 +7,7 @@ import pytest
 def r(use_cluster):
     """Three nodes with an API server each. The test runs in the clients' network namespace."""
     import rig  # imports jsonschema, which sessions without REST tests do not need
+
     cluster = use_cluster(rig.RestCluster().up())
     cluster.enter()
     cluster.serve()

@@ -13,10 +13,27 @@ import types
 import rig
 from rig import check
 
-PATHS = ('cluster', 'cluster/toratio', 'servers', 'servers/server1', 'groups', 'groups/failover1', 'groups?select=name',
-         'resources', 'monitors', 'metrics/groups/uptime', 'metrics/config/last-applied-date', '/metrics')
-INVALID_REQUESTS = (('GET', 'nothing', None, 400), ('GET', 'groups/nothing', None, 400), ('DELETE', 'cluster', None, 405),
-         ('POST', 'groups/start', '{"target": ', 400), ('POST', 'groups/nothing/stop', None, 400))
+PATHS = (
+    'cluster',
+    'cluster/toratio',
+    'servers',
+    'servers/server1',
+    'groups',
+    'groups/failover1',
+    'groups?select=name',
+    'resources',
+    'monitors',
+    'metrics/groups/uptime',
+    'metrics/config/last-applied-date',
+    '/metrics',
+)
+INVALID_REQUESTS = (
+    ('GET', 'nothing', None, 400),
+    ('GET', 'groups/nothing', None, 400),
+    ('DELETE', 'cluster', None, 405),
+    ('POST', 'groups/start', '{"target": ', 400),
+    ('POST', 'groups/nothing/stop', None, 400),
+)
 GROWTH_KB = 1024  # growth that is tolerated as noise
 
 
@@ -37,9 +54,17 @@ def send_random_request(gateway, client, chance):
         with rig.Client(gateway, 'intruder', 'guess', look=False) as c:
             return c.ask('GET', 'cluster'), (401,)
     if kind < 0.98:  # may conflict with the same operation from another process
-        return client.ask('POST', f'monitors/spare2/{chance.choice(("suspend", "resume"))}', '{"target": "server2"}'), (200, 409)
+        return client.ask(
+            'POST',
+            f'monitors/spare2/{chance.choice(("suspend", "resume"))}',
+            '{"target": "server2"}',
+        ), (200, 409)
     with contextlib.suppress(ConnectionError), rig.ApiServer.raw(gateway) as s:
-        s.sendall(rig.request_head()[:chance.randrange(100)] if kind < 0.99 else rig.request_head() + b'\r\n')
+        s.sendall(
+            rig.request_head()[: chance.randrange(100)]
+            if kind < 0.99
+            else rig.request_head() + b'\r\n'
+        )
     return None, ()
 
 
@@ -62,21 +87,42 @@ def soak(r, requests):
     seeds = itertools.count(1)
 
     def batch(n):
-        workers = [subprocess.Popen([sys.executable, __file__, g.address, str(g.port), g.keys['scheme'], str(n // 2), str(next(seeds))],
-                                    stderr=subprocess.PIPE, text=True) for g in both]
+        workers = [
+            subprocess.Popen(
+                [
+                    sys.executable,
+                    __file__,
+                    g.address,
+                    str(g.port),
+                    g.keys['scheme'],
+                    str(n // 2),
+                    str(next(seeds)),
+                ],
+                stderr=subprocess.PIPE,
+                text=True,
+            )
+            for g in both
+        ]
         errors = [w.communicate()[1] for w in workers]
         check(not any(w.returncode for w in workers), ''.join(errors)[-1000:])
+
     with r.gateway() as plain, r.gateway(scheme='https') as tls_server:
         both = (plain, tls_server)
         batch(max(requests // 10, 1000))
         before = [g.usage() for g in both]
         batch(requests)
-        r.wait('descriptors to be as before', lambda: all(g.usage()[1] <= b[1] for g, b in zip(both, before)))
+        r.wait(
+            'descriptors to be as before',
+            lambda: all(g.usage()[1] <= b[1] for g, b in zip(both, before)),
+        )
         after = [g.usage() for g in both]
         grown = [a[0] - b[0] for a, b in zip(after, before)]
         check(max(grown) <= GROWTH_KB, f'memory grew by {grown} kB, before: {before}')
-        return (f'{requests} requests: {before[0][0]} and {before[1][0]} kB (https), {grown[0]:+} and {grown[1]:+} at the end, '
-                f'{after[0][1]} and {after[1][1]} descriptors')
+        return (
+            f'{requests} requests: {before[0][0]} and {before[1][0]} kB (https), {grown[0]:+} and '
+            f'{grown[1]:+} at the end, '
+            f'{after[0][1]} and {after[1][1]} descriptors'
+        )
 
 
 if __name__ == '__main__':

@@ -46,17 +46,21 @@ def resolve_reference(part):
 
 
 def schema_violation(schema, value):
-    """Describes the most relevant violation of `schema` by `value`, or returns None if it is valid.
-    """
+    """Describes the most relevant violation of `schema` by `value`, or returns None if it is valid."""
     resolver = jsonschema.RefResolver('', document())
-    error = jsonschema.exceptions.best_match(jsonschema.Draft202012Validator(schema, resolver=resolver).iter_errors(value))
+    error = jsonschema.exceptions.best_match(
+        jsonschema.Draft202012Validator(schema, resolver=resolver).iter_errors(value)
+    )
     if not error:
         return None
-    where = ''.join(f'[{p}]' if isinstance(p, int) else f'.{p}' for p in error.absolute_path).lstrip('.')
+    where = ''.join(
+        f'[{p}]' if isinstance(p, int) else f'.{p}' for p in error.absolute_path
+    ).lstrip('.')
     return f'{where or "all of it"}: {error.message}'
 
 
 # ---- replies ----
+
 
 def find_operation(method, path):
     """Returns the operation for a request, or None. Literal paths take precedence over templated
@@ -80,15 +84,21 @@ def check_reply(method, path, http_status, content_type, body):
     if operation:
         response = operation['responses'].get(str(http_status))
         if not response:
-            raise SpecViolation(f'{what} is not described; there are {", ".join(operation["responses"])}')
+            raise SpecViolation(
+                f'{what} is not described; there are {", ".join(operation["responses"])}'
+            )
     elif http_status in GENERIC_ERRORS:
-        response = {'content': {'application/json': {'schema': {'$ref': '#/components/schemas/Failure'}}}}
+        response = {
+            'content': {'application/json': {'schema': {'$ref': '#/components/schemas/Failure'}}}
+        }
     else:
         raise SpecViolation(f'{what}, but it is not described')
     content = resolve_reference(response)['content']
     kind = content_type.partition(';')[0].strip().lower()
     if kind not in content:
-        raise SpecViolation(f'{what} is {content_type or "of no type"}, described as {", ".join(content)}')
+        raise SpecViolation(
+            f'{what} is {content_type or "of no type"}, described as {", ".join(content)}'
+        )
     text = body.decode() if isinstance(body, bytes) else body
     try:
         value = json.loads(text) if kind == 'application/json' else text
@@ -101,13 +111,20 @@ def check_reply(method, path, http_status, content_type, body):
 
 # ---- the document ----
 
+
 def walk(part, path=()):
     """Yields every object of the document with its key path, without descending into schemas and
     examples.
     """
     if isinstance(part, dict):
         yield path, part
-    for key, value in part.items() if isinstance(part, dict) else enumerate(part) if isinstance(part, list) else ():
+    for key, value in (
+        part.items()
+        if isinstance(part, dict)
+        else enumerate(part)
+        if isinstance(part, list)
+        else ()
+    ):
         if key not in ('schema', 'example') and path[-1:] != ('schemas',):
             yield from walk(value, (*path, key))
 
@@ -189,15 +206,21 @@ def find_operation_errors():
             if operation['operationId'] in seen:
                 yield f'{what}: operationId {operation["operationId"]} is not the only one'
             seen.add(operation['operationId'])
-            given = {p['name'] for p in map(resolve_reference, operation.get('parameters', [])) if p['in'] == 'path'}
+            given = {
+                p['name']
+                for p in map(resolve_reference, operation.get('parameters', []))
+                if p['in'] == 'path'
+            }
             if given != set(re.findall(r'{(\w+)}', path)):
                 yield f'{what}: parameters {given}'
 
 
 def faults():
-    """Returns the errors of the document. Structural errors hide those of examples and operations.
-    """
-    return [*find_schema_errors(), *find_reference_errors()] or [*find_example_errors(), *find_operation_errors()]
+    """Returns the errors of the document. Structural errors hide those of examples and operations."""
+    return [*find_schema_errors(), *find_reference_errors()] or [
+        *find_example_errors(),
+        *find_operation_errors(),
+    ]
 
 
 # ---- self-test of check_reply() ----
@@ -208,8 +231,22 @@ REPLIES = [  # method, path, status, content type, body, expected error
     ('GET', '/api/v1/cluster', 200, 'application/json', GOOD, None),
     ('GET', '/api/v1/cluster/?x=1', 200, 'application/json; charset=utf-8', GOOD.encode(), None),
     ('GET', '/api/v1/cluster', 200, 'text/html', GOOD, 'text/html'),
-    ('GET', '/api/v1/cluster', 200, 'application/json', GOOD.replace('Normal', 'Fine'), "cluster.status: 'Fine'"),
-    ('GET', '/api/v1/cluster', 200, 'application/json', GOOD.replace('"name": "c", ', ''), "'name' is a required property"),
+    (
+        'GET',
+        '/api/v1/cluster',
+        200,
+        'application/json',
+        GOOD.replace('Normal', 'Fine'),
+        "cluster.status: 'Fine'",
+    ),
+    (
+        'GET',
+        '/api/v1/cluster',
+        200,
+        'application/json',
+        GOOD.replace('"name": "c", ', ''),
+        "'name' is a required property",
+    ),
     ('GET', '/api/v1/cluster', 200, 'application/json', GOOD[:-1], 'no JSON'),
     ('GET', '/api/v1/cluster', 418, 'application/json', GONE, 'HTTP 418 is not described'),
     ('GET', '/api/v1/cluster', 500, 'application/json', GONE, "'cluster' is a required property"),

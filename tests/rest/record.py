@@ -55,8 +55,14 @@ def listen(name, place, to, context):
                     if token := TOKEN.search(reply.decode()):
                         tokens[token[1]] = name
                     if b'/objects/holdfast ' not in request:  # skip calls between the API servers
-                        exchanges.append({'to': name, 'request': without_tokens(request.decode()), 'status': int(reply.split()[1]),
-                                     'reply': without_tokens(reply.decode().partition('\r\n\r\n')[2])})
+                        exchanges.append(
+                            {
+                                'to': name,
+                                'request': without_tokens(request.decode()),
+                                'status': int(reply.split()[1]),
+                                'reply': without_tokens(reply.decode().partition('\r\n\r\n')[2]),
+                            }
+                        )
                 client.sendall(reply)
                 if b' HTTP/1.0\r\n' in request:
                     client.unwrap()
@@ -64,6 +70,7 @@ def listen(name, place, to, context):
 
     class Server(socketserver.ThreadingTCPServer):
         allow_reuse_address = daemon_threads = True
+
     threading.Thread(target=Server(place, Handler).serve_forever, daemon=True).start()
 
 

@@ -52,16 +52,30 @@ USERS = {  # name: (group, password hash, day of account expiry)
     'patient': ('holdfast', PASSWORD, ''),
     'nomad': ('holdfast', PASSWORD, ''),
     # users of the recordings, with the passwords local_pass and remote_pass
-    'local_user': ('holdfast', '$6$holdfast$4nENfGl..ff3MuVMxqNAcE6bupiicaa5XDnD/7XAnrTOcMHaFWPUXcjx9qaSVswRN3Y.FlGnQg6Ktpj1mmFed0', ''),
-    'remote_user': ('holdfast', '$6$holdfast$77xx2J9Azu8uAihfVhf59gZAh6OHqT6YfHUnpSI7DGF.WbP8kzR0kdSt3kRDsxO0tLQI8dWULBezQ7WzAKcB31', ''),
+    'local_user': (
+        'holdfast',
+        '$6$holdfast$4nENfGl..ff3MuVMxqNAcE6bupiicaa5XDnD/7XAnrTOcMHaFWPUXcjx9qaSVswRN3Y.FlGnQg6Ktpj1mmFed0',
+        '',
+    ),
+    'remote_user': (
+        'holdfast',
+        '$6$holdfast$77xx2J9Azu8uAihfVhf59gZAh6OHqT6YfHUnpSI7DGF.WbP8kzR0kdSt3kRDsxO0tLQI8dWULBezQ7WzAKcB31',
+        '',
+    ),
 }
 GROUPS = ('holdfast', 'holdfast-view')
 ID = 64100  # first user and group ID
 MESSAGES = {  # from chapter 4 of the guide
-    400: ['The requested URL has an error.'], 401: ['Authentication failed.'], 403: ['The request has not been allowed.'],
+    400: ['The requested URL has an error.'],
+    401: ['Authentication failed.'],
+    403: ['The request has not been allowed.'],
     405: ['The request has an error.'],
-    500: ['An error occurred while sending the request.', 'An error occurred while processing the request.',
-          'An error occurred while analyzing the response data.']}
+    500: [
+        'An error occurred while sending the request.',
+        'An error occurred while processing the request.',
+        'An error occurred while analyzing the response data.',
+    ],
+}
 PAM = """auth optional pam_exec.so quiet {dir}/asked
 auth required pam_unix.so nodelay
 account required pam_unix.so
@@ -76,16 +90,36 @@ CLONE_NEWNET = 0x40000000
 def groups(c):
     def one(n, *nodes):
         fip = f'{{ type = "fip"; name = "fip{n}"; address = "10.0.0.{100 + n}/24"; check = 0; }}'
-        return group_config(f'failover{n}', fip, c.program(f'exec{n}', depends=config_list(f'fip{n}')), nodes=config_list(*nodes))
-    return ('( ' + one(1, 'server1', 'server2', 'server3') + ', ' + one(2, 'server2', 'server3', 'server1') + ', '
-            + one(3, 'server3', 'server1') + ' )')
+        return group_config(
+            f'failover{n}',
+            fip,
+            c.program(f'exec{n}', depends=config_list(f'fip{n}')),
+            nodes=config_list(*nodes),
+        )
+
+    return (
+        '( '
+        + one(1, 'server1', 'server2', 'server3')
+        + ', '
+        + one(2, 'server2', 'server3', 'server1')
+        + ', '
+        + one(3, 'server3', 'server1')
+        + ' )'
+    )
 
 
 def monitors(_):
-    fips = [f'{{ name = "fipw{n}"; type = "fip"; resource = "fip{n}"; interval = "200ms"; timeout = "5s"; }}' for n in (1, 2)]
-    spares = [f'{{ name = "{n}"; type = "script"; command = [ "/bin/true" ]; interval = "1s"; timeout = "30s"; }}'
-              # for tests that run concurrently with others
-              for n in ('spare1', 'spare2', 'spare3')]
+    fips = [
+        f'{{ name = "fipw{n}"; type = "fip"; resource = "fip{n}"; interval = "200ms"; timeout = '
+        f'"5s"; }}'
+        for n in (1, 2)
+    ]
+    spares = [
+        f'{{ name = "{n}"; type = "script"; command = [ "/bin/true" ]; interval = "1s"; timeout = '
+        f'"30s"; }}'
+        # for tests that run concurrently with others
+        for n in ('spare1', 'spare2', 'spare3')
+    ]
     return ', '.join(fips + spares)
 
 
@@ -121,9 +155,16 @@ class ApiServerMixin:
         with open(f'{etc}/pam.d/holdfast-rest', 'w', encoding='ascii') as f:
             f.write(PAM.format(dir=self.dir))
         ids = {name: ID + i for i, name in enumerate([*GROUPS, *USERS])}
-        rows = {'group': [f'{g}:x:{ids[g]}:' + ','.join(u for u, row in USERS.items() if row[0] == g) for g in GROUPS],
-                'passwd': [f'{u}:x:{ids[u]}:{ids[u]}::/nonexistent:/usr/sbin/nologin' for u in USERS],
-                'shadow': [f'{u}:{password}:19000:0:99999:7::{end}:' for u, (_, password, end) in USERS.items()]}
+        rows = {
+            'group': [
+                f'{g}:x:{ids[g]}:' + ','.join(u for u, row in USERS.items() if row[0] == g)
+                for g in GROUPS
+            ],
+            'passwd': [f'{u}:x:{ids[u]}:{ids[u]}::/nonexistent:/usr/sbin/nologin' for u in USERS],
+            'shadow': [
+                f'{u}:{password}:19000:0:99999:7::{end}:' for u, (_, password, end) in USERS.items()
+            ],
+        }
         rows['group'] += [f'{u}:x:{ids[u]}:' for u in USERS]
         for name, more in rows.items():
             with open(f'/etc/{name}', encoding='utf-8') as f:
@@ -175,7 +216,12 @@ class RestCluster(ApiServerMixin, FlagFileCluster):
             f.truncate()
 
     def close_account(self, node, user):
-        self.change_file(node, 'shadow', f'\n{user}:{USERS[user][1]}:19000:0:99999:7:::', f'\n{user}:{USERS[user][1]}:19000:0:99999:7::1:')
+        self.change_file(
+            node,
+            'shadow',
+            f'\n{user}:{USERS[user][1]}:19000:0:99999:7:::',
+            f'\n{user}:{USERS[user][1]}:19000:0:99999:7::1:',
+        )
 
     def change_password(self, node, user, old, new):
         self.change_file(node, 'shadow', f'{user}:{old}:', f'{user}:{new}:')
@@ -185,7 +231,9 @@ class RestCluster(ApiServerMixin, FlagFileCluster):
 
     def asked(self, user):
         """Returns the source address of each PAM call for this user, oldest first."""
-        with contextlib.suppress(FileNotFoundError), open(f'{self.dir}/asked.log', encoding='utf-8') as f:
+        with contextlib.suppress(FileNotFoundError), open(
+            f'{self.dir}/asked.log', encoding='utf-8'
+        ) as f:
             return [line.partition(' ')[2].strip() for line in f if line.partition(' ')[0] == user]
         return []
 
@@ -199,8 +247,13 @@ class RestCluster(ApiServerMixin, FlagFileCluster):
             self.run_in(node, 'nft', 'delete', 'table', 'inet', 'alone')
             return
         others = '{ ' + ', '.join(self.address(n, 0) for n in self.names if n != node) + ' }'
-        self.run_in(node, 'nft', f'table inet alone {{ chain in {{ type filter hook input priority 0; ip saddr {others} drop; }}; '
-                                 f'chain out {{ type filter hook output priority 0; ip daddr {others} drop; }}; }}')
+        self.run_in(
+            node,
+            'nft',
+            f'table inet alone {{ chain in {{ type filter hook input priority 0; ip saddr '
+            f'{others} drop; }}; '
+            f'chain out {{ type filter hook output priority 0; ip daddr {others} drop; }}; }}',
+        )
 
     # ---- API servers ----
     def gateway(self, node='server2', **keys):
@@ -209,12 +262,19 @@ class RestCluster(ApiServerMixin, FlagFileCluster):
 
     def serve(self):
         """Starts an API server on each node at the default port. The last one uses HTTPS."""
-        self.main = {n: ApiServer(self, n, PORT, **({'scheme': 'https'} if n == 'server3' else {})).start() for n in self.names}
+        self.main = {
+            n: ApiServer(self, n, PORT, **({'scheme': 'https'} if n == 'server3' else {})).start()
+            for n in self.names
+        }
 
     def ran(self, script):
         """Returns the node on which the test script last ran."""
-        with contextlib.suppress(FileNotFoundError), open(f'{self.dir}/{script}-ran', encoding='ascii') as f:
-            return {f'net:[{os.stat(f"/run/netns/{self.ns(n)}").st_ino}]': n for n in self.names}.get(f.read().strip())
+        with contextlib.suppress(FileNotFoundError), open(
+            f'{self.dir}/{script}-ran', encoding='ascii'
+        ) as f:
+            return {
+                f'net:[{os.stat(f"/run/netns/{self.ns(n)}").st_ino}]': n for n in self.names
+            }.get(f.read().strip())
         return None
 
     def tidy(self):
@@ -233,6 +293,7 @@ class RestCluster(ApiServerMixin, FlagFileCluster):
         def so():
             g = next(g for g in self.status('server1')['groups'] if g['name'] == name)
             return g['status'].lower() == g['wanted']
+
         self.wait(f'{name} to be what is wanted', so)
 
     def state(self, path, at='server1'):
@@ -269,9 +330,21 @@ def validate_reply(method, path, reply):
     what = f'{method} {path}: {reply}'
     check(kind.partition(';')[0] == 'application/json', f'{what}: {kind}')
     result, good = reply.data['result'], reply.status == 200
-    check((result['code'], result['message']) == (0, '') if good else result['code'] == reply.status and result['message'], what)
-    check(good or method == 'POST' or result['message'] in MESSAGES.get(reply.status, [result['message']]), what)
-    check(method != 'POST' or 'detail' not in result, f'{what}: clients show people only the message')
+    check(
+        (result['code'], result['message']) == (0, '')
+        if good
+        else result['code'] == reply.status and result['message'],
+        what,
+    )
+    check(
+        good
+        or method == 'POST'
+        or result['message'] in MESSAGES.get(reply.status, [result['message']]),
+        what,
+    )
+    check(
+        method != 'POST' or 'detail' not in result, f'{what}: clients show people only the message'
+    )
     return reply
 
 
@@ -280,7 +353,22 @@ def basic(user, password):
 
 
 def make_certificate(certificate, key, kind=('ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1')):
-    lib.sh('openssl', 'req', '-x509', '-newkey', *kind, '-nodes', '-days', '2', '-subj', '/CN=own', '-out', certificate, '-keyout', key)
+    lib.sh(
+        'openssl',
+        'req',
+        '-x509',
+        '-newkey',
+        *kind,
+        '-nodes',
+        '-days',
+        '2',
+        '-subj',
+        '/CN=own',
+        '-out',
+        certificate,
+        '-keyout',
+        key,
+    )
 
 
 def insecure_tls_context():
@@ -294,8 +382,18 @@ class Client:
     """An HTTP client with one persistent connection."""
 
     def __init__(self, gateway, user='user', password='password', source=None, look=True):
-        kind, more = (http.client.HTTPSConnection, {'context': insecure_tls_context()}) if gateway.tls else (http.client.HTTPConnection, {})
-        self.http = kind(gateway.address, gateway.port, timeout=lib.WAIT_TIMEOUT, source_address=source and (source, 0), **more)
+        kind, more = (
+            (http.client.HTTPSConnection, {'context': insecure_tls_context()})
+            if gateway.tls
+            else (http.client.HTTPConnection, {})
+        )
+        self.http = kind(
+            gateway.address,
+            gateway.port,
+            timeout=lib.WAIT_TIMEOUT,
+            source_address=source and (source, 0),
+            **more,
+        )
         self.headers = {} if user is None else {'Authorization': basic(user, password)}
         self.look = look
 
@@ -323,16 +421,20 @@ class Client:
 
 
 class ApiServer:
-    """A `holdfast-rest` process on one node, with its own port, configuration and state directory.
-    """
+    """A `holdfast-rest` process on one node, with its own port, configuration and state directory."""
 
     def __init__(self, rig, node, port, **keys):
         self.rig, self.node, self.port, self.address = rig, node, port, rig.address(node, 0)
         self.name = f'{node}-rest-{port}'
         self.config = f'{rig.dir}/{self.name}.conf'
-        self.keys = {'port': port, 'scheme': 'http', 'socket': rig.socket(node), 'state_directory': f'{rig.dir}/{self.name}',
-                     'cluster_key': f'{rig.dir}/key',
-                     **keys}
+        self.keys = {
+            'port': port,
+            'scheme': 'http',
+            'socket': rig.socket(node),
+            'state_directory': f'{rig.dir}/{self.name}',
+            'cluster_key': f'{rig.dir}/key',
+            **keys,
+        }
         self.process = None
 
     @property
@@ -342,11 +444,17 @@ class ApiServer:
     def configure(self, **keys):
         self.keys.update(keys)
         with open(self.config, 'w', encoding='utf-8') as f:
-            f.writelines(f'{key} = {json.dumps(value)};\n' for key, value in self.keys.items() if value is not None)
+            f.writelines(
+                f'{key} = {json.dumps(value)};\n'
+                for key, value in self.keys.items()
+                if value is not None
+            )
 
     def start(self):
         self.configure()
-        self.process = self.rig.spawn(self.node, [self.rig.gateway_program, '--config', self.config], f'{self.name}.log')
+        self.process = self.rig.spawn(
+            self.node, [self.rig.gateway_program, '--config', self.config], f'{self.name}.log'
+        )
         # so that tree(), signal() and memory_kb() work for it
         self.rig.agents[self.name] = self.process
         self.rig.wait(f'{self.name} to listen', self.listens)
@@ -355,7 +463,9 @@ class ApiServer:
     def listens(self):
         if self.process.poll() is not None:
             raise Failure(f'{self.name} ended with {self.process.returncode}: {self.log()[-500:]}')
-        with contextlib.suppress(OSError), socket.create_connection((self.address, self.port), lib.WAIT_TIMEOUT):
+        with contextlib.suppress(OSError), socket.create_connection(
+            (self.address, self.port), lib.WAIT_TIMEOUT
+        ):
             return True
         return False
 
@@ -398,7 +508,9 @@ class ApiServer:
 
     def raw(self, data=b'', source=None):
         """Returns a raw connection, for tests that violate the protocol."""
-        s = socket.create_connection((self.address, self.port), lib.WAIT_TIMEOUT, source and (source, 0))
+        s = socket.create_connection(
+            (self.address, self.port), lib.WAIT_TIMEOUT, source and (source, 0)
+        )
         if self.tls:
             s = insecure_tls_context().wrap_socket(s)
         s.sendall(data)
@@ -417,7 +529,12 @@ class ApiServer:
 
 def request_head(method='GET', path=V1 + 'cluster', user='user', *lines):
     """Returns the request line and headers as bytes, without the terminating empty line."""
-    rows = [f'{method} {path} HTTP/1.1', 'Host: x', f'Authorization: {basic(user, "password")}', *lines]
+    rows = [
+        f'{method} {path} HTTP/1.1',
+        'Host: x',
+        f'Authorization: {basic(user, "password")}',
+        *lines,
+    ]
     return ''.join(f'{row}\r\n' for row in rows).encode()
 
 
@@ -430,7 +547,10 @@ def read_reply(sock):
 
 def expect(reply, status, reason=None):
     check(reply.status == status, f'{status} expected: {reply}')
-    check(reason is None or reply.data['result'].get('reason') == reason, f'reason {reason} expected: {reply}')
+    check(
+        reason is None or reply.data['result'].get('reason') == reason,
+        f'reason {reason} expected: {reply}',
+    )
     return reply
 
 
@@ -438,7 +558,11 @@ def retry_while_busy(rig, ask):
     """Repeats the request `ask` for as long as it is rejected because an earlier operation is in
     progress.
     """
+
     def settled():
         reply = ask()
-        return reply if (reply.status, reply.data['result'].get('reason')) != (409, 'busy') else None
+        return (
+            reply if (reply.status, reply.data['result'].get('reason')) != (409, 'busy') else None
+        )
+
     return rig.wait('the operation before to end', settled)

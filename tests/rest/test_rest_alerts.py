@@ -42,10 +42,18 @@ def all_served(said):
     """Returns whether every group that should run is online, and no node still reports a previous
     owner.
     """
+
     def groups(metric):
-        return [re.search('group="([^"]*)"', s)[1] for s, v in said.items() if s.startswith(f'{metric}{{') and v == '1']
+        return [
+            re.search('group="([^"]*)"', s)[1]
+            for s, v in said.items()
+            if s.startswith(f'{metric}{{') and v == '1'
+        ]
+
     here = groups('holdfast_group_here')
-    return set(groups('holdfast_group_wanted')) <= set(groups('holdfast_group_online')) and len(here) == len(set(here))
+    return set(groups('holdfast_group_wanted')) <= set(groups('holdfast_group_online')) and len(
+        here
+    ) == len(set(here))
 
 
 def quoted(text):
@@ -58,19 +66,33 @@ def rule_test(stages):
     """
     n = STAGE_MIN * 60 // STEP_S
     every = sorted({s for samples, _ in stages for s in samples})
-    lines = [f'rule_files: [{RULES}]', f'evaluation_interval: {STEP_S}s', 'tests:', f'  - interval: {STEP_S}s', '    input_series:']
+    lines = [
+        f'rule_files: [{RULES}]',
+        f'evaluation_interval: {STEP_S}s',
+        'tests:',
+        f'  - interval: {STEP_S}s',
+        '    input_series:',
+    ]
     for s in every:
-        values = ' '.join(f'{samples[s]}+0x{n - 1}' if s in samples else f'_x{n}' for samples, _ in stages)
+        values = ' '.join(
+            f'{samples[s]}+0x{n - 1}' if s in samples else f'_x{n}' for samples, _ in stages
+        )
         lines += [f'      - series: {quoted(s)}', f'        values: {quoted(values)}']
     lines.append('    promql_expr_test:')
     for i, (_, wanted) in enumerate(stages):
         for minute in CHECK_MINUTES:
             firing = [a for a, late in wanted if minute == CHECK_MINUTES[-1] or not late]
             firing = [a for a in firing if a != 'HoldfastFailover' or minute == CHECK_MINUTES[0]]
-            lines += ["      - expr: 'count by (alertname) (ALERTS{alertstate=\"firing\"})'", f'        eval_time: {i * STAGE_MIN + minute}m',
-                      '        exp_samples:' + ('' if firing else ' []')]
+            lines += [
+                "      - expr: 'count by (alertname) (ALERTS{alertstate=\"firing\"})'",
+                f'        eval_time: {i * STAGE_MIN + minute}m',
+                '        exp_samples:' + ('' if firing else ' []'),
+            ]
             for a in sorted(set(firing)):
-                lines += [f"          - labels: '{{alertname=\"{a}\"}}'", f'            value: {firing.count(a)}']
+                lines += [
+                    f"          - labels: '{{alertname=\"{a}\"}}'",
+                    f'            value: {firing.count(a)}',
+                ]
     return '\n'.join(lines) + '\n'
 
 
@@ -88,9 +110,12 @@ def test_alerts_fire_only_for_real_faults(r):
 
     def stage(*wanted):
         down = any(alert == 'HoldfastGroupDown' for alert, _ in wanted)
-        samples = r.wait('the groups to be served' if not down else 'the groups to be down',
-                      lambda: (lambda s: s if all_served(s) != down else None)(scrape(r, used)))
+        samples = r.wait(
+            'the groups to be served' if not down else 'the groups to be down',
+            lambda: (lambda s: s if all_served(s) != down else None)(scrape(r, used)),
+        )
         stages.append((samples, wanted))
+
     stage()
     r.do('server1', 'group', 'move', 'failover1', 'server2')
     stage()
@@ -107,9 +132,13 @@ def test_alerts_fire_only_for_real_faults(r):
     stage()
     try:
         r.isolate('server3')
-        r.wait('the group to fail over', lambda: r.state('groups/failover3')['current'] == 'server1')
+        r.wait(
+            'the group to fail over', lambda: r.state('groups/failover3')['current'] == 'server1'
+        )
         r.wait('the loser to know', lambda: not r.status('server3')['quorate'])
-        stage(('HoldfastNodeLost', False), ('HoldfastFailover', False), ('HoldfastUnprotected', True))
+        stage(
+            ('HoldfastNodeLost', False), ('HoldfastFailover', False), ('HoldfastUnprotected', True)
+        )
         r.isolate('server2')
         r.wait('all to stop', lambda: not any(r.status(n)['quorate'] for n in r.names))
         stage(*[('HoldfastGroupDown', False)] * 3)
@@ -120,6 +149,8 @@ def test_alerts_fire_only_for_real_faults(r):
     path = f'{r.dir}/alerts.yml'
     with open(path, 'w', encoding='utf-8') as f:
         f.write(rule_test(stages))
-    samples = subprocess.run([tool, 'test', 'rules', path], capture_output=True, text=True, check=False)
+    samples = subprocess.run(
+        [tool, 'test', 'rules', path], capture_output=True, text=True, check=False
+    )
     check(samples.returncode == 0, f'promtool: {samples.stdout}{samples.stderr}')
     report(f'{len(stages)} stages, {len(stages[0][0])} series')

@@ -30,9 +30,14 @@ def test_nec_client(r):
     """Acts like NEC's sample clients, which parse every reply as JSON and rely on result.code and
     result.message, ignoring the HTTP status.
     """
+
     def call(path, method='GET', body=None, password='password', base=f'http://10.0.0.1:29009{V1}'):
-        request = urllib.request.Request(base + path, body and json.dumps(body).encode(), method=method,
-                                         headers={'Authorization': rig.basic('user', password)})
+        request = urllib.request.Request(
+            base + path,
+            body and json.dumps(body).encode(),
+            method=method,
+            headers={'Authorization': rig.basic('user', password)},
+        )
         try:
             with urllib.request.urlopen(request, timeout=lib.WAIT_TIMEOUT) as response:
                 data = json.load(response)
@@ -42,9 +47,18 @@ def test_nec_client(r):
         check((int(result['code']) != 0) == (result['message'] != ''), f'{path}: {result}')
         return result['message'] == ''
 
-    wrong = [call('nothing'), call('groups/nothing/move', 'POST'), call('cluster', 'PUT'), call('cluster', password='wrong'),
-             call('cluster/resume', 'POST', ['x']), call('cluster', base=f'http://10.0.0.3:29009{V1}')]
-    right = [call(p) for p in ('cluster', 'servers', 'groups', 'resources', 'monitors', 'groups?select=name')]
+    wrong = [
+        call('nothing'),
+        call('groups/nothing/move', 'POST'),
+        call('cluster', 'PUT'),
+        call('cluster', password='wrong'),
+        call('cluster/resume', 'POST', ['x']),
+        call('cluster', base=f'http://10.0.0.3:29009{V1}'),
+    ]
+    right = [
+        call(p)
+        for p in ('cluster', 'servers', 'groups', 'resources', 'monitors', 'groups?select=name')
+    ]
     check(all(right) and not any(wrong), f'{right}, {wrong}')
     report(f'{len(right) + len(wrong)} calls')
 
@@ -61,8 +75,12 @@ def test_http_features_are_supported(r):
                 data = s.recv(65536)
                 check(data, f'closed after {text!r}')
                 text += data
-        for more, body in ((b'Transfer-Encoding: chunked\r\n', b'2\r\n{}\r\n0\r\n\r\n'), (b'Content-Length: 2\r\n', b'{}'),
-                           (b'Expect: 100-continue\r\nContent-Length: 2\r\n', b'{}'), (b'Connection: close\r\n', b'')):
+        for more, body in (
+            (b'Transfer-Encoding: chunked\r\n', b'2\r\n{}\r\n0\r\n\r\n'),
+            (b'Content-Length: 2\r\n', b'{}'),
+            (b'Expect: 100-continue\r\nContent-Length: 2\r\n', b'{}'),
+            (b'Connection: close\r\n', b''),
+        ):
             with g.raw(post + more + b'\r\n' + body) as s:
                 expect(rig.read_reply(s), 400)
         with g.raw(rig.request_head().replace(b'HTTP/1.1', b'HTTP/1.0') + b'\r\n') as s:
@@ -98,6 +116,7 @@ def test_connection_limit(r):
                 reply = rig.read_reply(s)
                 check(reply.status in (200, 503), reply)
                 return reply.status == 503 and rig.validate_reply('GET', f'{V1}cluster', reply)
+
         r.wait('all connections to be taken', all_taken)
         before = g.usage()
         for _ in range(20):  # the client always gets the reply, never a reset
@@ -123,6 +142,7 @@ def test_event_stream_limit_per_user(r):
 
     def status(s):
         return int(s.makefile('rb').readline().split()[1])
+
     for scheme in ('http', 'https'):
         with r.gateway(scheme=scheme) as g, contextlib.ExitStack() as stack:
             crowd = [stack.enter_context(g.raw(ask)) for _ in range(13)]
@@ -133,6 +153,7 @@ def test_event_stream_limit_per_user(r):
             def free(g=g):
                 with g.raw(ask) as s:
                     return status(s) == 200
+
             r.wait('a place to be free', free)
             took = time.monotonic() - since
             check(took < 9, f'{scheme}: free after {took:.1f} s only')
@@ -180,7 +201,7 @@ def churn_connections(g, n):
             with g.raw() as s:
                 if rng.random() < 0.5:
                     s.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack('ii', 1, 0))
-                s.sendall(GET[:rng.randrange(len(GET) + 1)])
+                s.sendall(GET[: rng.randrange(len(GET) + 1)])
         except ConnectionError:
             refused += 1
     return refused
@@ -188,8 +209,7 @@ def churn_connections(g, n):
 
 @pytest.mark.slow
 def test_connection_flood_leaks_nothing(r):
-    """During a flood of connections, an established client is served throughout, and nothing leaks.
-    """
+    """During a flood of connections, an established client is served throughout, and nothing leaks."""
     with r.gateway() as g, g.client(look=False) as c:
         expect(c.get('cluster'), 200)
         before, served, worst = g.usage(), 0, 0
@@ -211,7 +231,9 @@ def test_tls_handshakes_do_not_block_clients(r):
     """A flood of expensive TLS handshakes does not delay established clients."""
     own = (f'{r.dir}/rsa.pem', f'{r.dir}/rsa.key')
     rig.make_certificate(*own, ('rsa:4096',))
-    with r.gateway(scheme='https', certificate=own[0], key=own[1]) as g, g.client(look=False) as c, ThreadPoolExecutor(8) as pool:
+    with r.gateway(scheme='https', certificate=own[0], key=own[1]) as g, g.client(
+        look=False
+    ) as c, ThreadPoolExecutor(8) as pool:
         expect(c.get('cluster'), 200)
         end, took = time.monotonic() + 2, []
 
@@ -221,6 +243,7 @@ def test_tls_handshakes_do_not_block_clients(r):
                 with g.raw():
                     n += 1
             return n
+
         begun = [pool.submit(begin) for _ in range(8)]
         while time.monotonic() < end:
             start = time.monotonic()
@@ -230,9 +253,14 @@ def test_tls_handshakes_do_not_block_clients(r):
         median = statistics.median(took) * 1000
         # If the handshakes blocked the server, a reply would wait in the same queue as they do.
         handshake = 2000 * len(begun) / max(1, sum(b.result() for b in begun))
-        check(median < max(30, handshake / 2),
-              f'a reply took {median:.0f} ms, a handshake {handshake:.0f} ms')
-        report(f'{sum(b.result() for b in begun)} of 8 strangers; a reply meanwhile took {median:.1f} ms')
+        check(
+            median < max(30, handshake / 2),
+            f'a reply took {median:.0f} ms, a handshake {handshake:.0f} ms',
+        )
+        report(
+            f'{sum(b.result() for b in begun)} of 8 strangers; a reply meanwhile took '
+            f'{median:.1f} ms'
+        )
 
 
 @pytest.mark.slow
@@ -240,11 +268,19 @@ def test_slow_clients_time_out(r):
     """Each kind of slow client is disconnected at its timeout, not earlier, while other clients are
     served.
     """
-    post = rig.request_head('POST', f'{V1}groups/nothing/stop', 'user', 'Content-Length: 60000') + b'\r\n{'
+    post = (
+        rig.request_head('POST', f'{V1}groups/nothing/stop', 'user', 'Content-Length: 60000')
+        + b'\r\n{'
+    )
     many = rig.request_head(path='/openapi.json') + b'\r\n'
     kinds = {  # (initial data, data that is repeated forever, timeout in seconds)
-        'silent': (b'', b'', 12), 'half a head': (GET[:-2], b'', 12), 'head byte by byte': (GET[:-2] + b'X: ', b'x', 12),
-        'idle': (GET, b'', 35), 'body byte by byte': (post, b' ', 30), 'does not read': (many * 200, many, 35)}
+        'silent': (b'', b'', 12),
+        'half a head': (GET[:-2], b'', 12),
+        'head byte by byte': (GET[:-2] + b'X: ', b'x', 12),
+        'idle': (GET, b'', 35),
+        'body byte by byte': (post, b' ', 30),
+        'does not read': (many * 200, many, 35),
+    }
     with r.gateway() as g, g.client() as c, contextlib.ExitStack() as stack:
         ends, begun = select.poll(), {}
         for name, (first, _, _) in kinds.items():
@@ -268,11 +304,16 @@ def test_slow_clients_time_out(r):
                 with contextlib.suppress(OSError):
                     s.send(kinds[name][1])
             return not begun
+
         try:
             r.wait('all to be cut', all_cut)
         except lib.Failure as error:
-            raise lib.Failure(f'{error}, but not {[name for name, _, _ in begun.values()]}') from error
-        early = {name: took[name] for name, (_, _, limit) in kinds.items() if took[name] < limit - 1}
+            raise lib.Failure(
+                f'{error}, but not {[name for name, _, _ in begun.values()]}'
+            ) from error
+        early = {
+            name: took[name] for name, (_, _, limit) in kinds.items() if took[name] < limit - 1
+        }
         check(not early, f'cut before their time: {early}')
         report(', '.join(f'{name} {t:.0f} s' for name, t in took.items()))
 

@@ -39,7 +39,12 @@ HAPROXY_CHECKS = [
 
 def run_curl(command):
     """Runs a curl command and returns the reply and its status."""
-    done = subprocess.run(['sh', '-c', f'{command} -s -w " %{{http_code}}"'], capture_output=True, text=True, check=False)
+    done = subprocess.run(
+        ['sh', '-c', f'{command} -s -w " %{{http_code}}"'],
+        capture_output=True,
+        text=True,
+        check=False,
+    )
     text, _, status = done.stdout.rpartition(' ')
     return text, int(status)
 
@@ -61,7 +66,9 @@ def test_federation_examples_and_health_checks(r):
     rig.lib.sh('ip', '-n', r.ns('c'), 'route', 'add', ADDRESS, 'via', r.address('server1', 0))
     world = two_sites.FakeSites(cluster1=ADDRESS, cluster2='192.168.64.10')
     server = world.sites['cluster1'].serve(f'{r.dir}/federation.sock')
-    with rig.ApiServer(r, 'server1', 8080, socket=f'{r.dir}/federation.sock', anonymous_role='admin') as gateway:
+    with rig.ApiServer(
+        r, 'server1', 8080, socket=f'{r.dir}/federation.sock', anonymous_role='admin'
+    ) as gateway:
         for command, text, status in EXAMPLES:
             expect(command, text, status)
         expect_health_check_status(gateway, 418)

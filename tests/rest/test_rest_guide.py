@@ -18,84 +18,205 @@ pytestmark = pytest.mark.root
 
 OK = {'code': 0, 'message': ''}
 UPTIME = {'days': 1, 'hours': 1, 'minutes': 1, 'seconds': 1}
-GROUPS = [{'name': 'failover1', 'status': 'Online', 'current': 'server1', 'resources': [{'name': 'fip1'}]}]
-RESOURCES = [{'name': 'fip1', 'type': 'fip', 'status': 'Online', 'current': 'server1', 'group': 'failover1'}]
-MONITORS = [{'name': 'fipw1', 'type': 'fip', 'status': 'Normal', 'servers': [{'name': 'server1', 'status': 'Normal'}]}]
+GROUPS = [
+    {'name': 'failover1', 'status': 'Online', 'current': 'server1', 'resources': [{'name': 'fip1'}]}
+]
+RESOURCES = [
+    {'name': 'fip1', 'type': 'fip', 'status': 'Online', 'current': 'server1', 'group': 'failover1'}
+]
+MONITORS = [
+    {
+        'name': 'fipw1',
+        'type': 'fip',
+        'status': 'Normal',
+        'servers': [{'name': 'server1', 'status': 'Normal'}],
+    }
+]
 
 # command as printed, and the reply without "result"; a list stands for any number of such elements
 READ = [
-    ('curl -u user:password http://10.0.0.1:29009/api/v1/cluster', {'cluster': {'name': 'cluster', 'status': 'Normal'}}),
-    ('curl -u user:password http://10.0.0.1:29009/api/v1/cluster/toratio', {'cluster': {'toratio': 2}}),
-    ('curl -u user:password http://10.0.0.1:29009/api/v1/servers', {'servers': [{'name': 'server1', 'status': 'Online'}]}),
-    ('curl -u user:password http://10.0.0.1:29009/api/v1/servers/server1', {'servers': [{'name': 'server1', 'status': 'Online'}]}),
-    ('curl -u user:password http://10.0.0.1:29009/api/v1/servers?select=name', {'servers': [{'name': 'server1'}]}),
+    (
+        'curl -u user:password http://10.0.0.1:29009/api/v1/cluster',
+        {'cluster': {'name': 'cluster', 'status': 'Normal'}},
+    ),
+    (
+        'curl -u user:password http://10.0.0.1:29009/api/v1/cluster/toratio',
+        {'cluster': {'toratio': 2}},
+    ),
+    (
+        'curl -u user:password http://10.0.0.1:29009/api/v1/servers',
+        {'servers': [{'name': 'server1', 'status': 'Online'}]},
+    ),
+    (
+        'curl -u user:password http://10.0.0.1:29009/api/v1/servers/server1',
+        {'servers': [{'name': 'server1', 'status': 'Online'}]},
+    ),
+    (
+        'curl -u user:password http://10.0.0.1:29009/api/v1/servers?select=name',
+        {'servers': [{'name': 'server1'}]},
+    ),
     ('curl -u user:password http://10.0.0.1:29009/api/v1/groups', {'groups': GROUPS}),
     ('curl -u user:password http://10.0.0.1:29009/api/v1/groups/failover1', {'groups': GROUPS}),
-    ('curl -u user:password http://10.0.0.1:29009/api/v1/groups?select=name', {'groups': [{'name': 'failover1'}]}),
-    ('curl -u user:password http://10.0.0.1:29009/api/v1/groups/failover1?select=resources',
-     {'groups': [{'resources': [{'name': 'fip1'}]}]}),
+    (
+        'curl -u user:password http://10.0.0.1:29009/api/v1/groups?select=name',
+        {'groups': [{'name': 'failover1'}]},
+    ),
+    (
+        'curl -u user:password http://10.0.0.1:29009/api/v1/groups/failover1?select=resources',
+        {'groups': [{'resources': [{'name': 'fip1'}]}]},
+    ),
     ('curl -u user:password http://10.0.0.1:29009/api/v1/resources', {'resources': RESOURCES}),
     ('curl -u user:password http://10.0.0.1:29009/api/v1/resources/fip1', {'resources': RESOURCES}),
-    ('curl -u user:password http://10.0.0.1:29009/api/v1/resources?select=name', {'resources': [{'name': 'fip1'}]}),
+    (
+        'curl -u user:password http://10.0.0.1:29009/api/v1/resources?select=name',
+        {'resources': [{'name': 'fip1'}]},
+    ),
     ('curl -u user:password http://10.0.0.1:29009/api/v1/monitors', {'monitors': MONITORS}),
     ('curl -u user:password http://10.0.0.1:29009/api/v1/monitors/fipw1', {'monitors': MONITORS}),
-    ('curl -u user:password http://10.0.0.1:29009/api/v1/monitors?select=name', {'monitors': [{'name': 'fipw1'}]}),
-    ('curl -u user:password http://10.0.0.1:29009/api/v1/metrics/groups/uptime',
-     {'groups': [{'name': 'failover1', 'current': 'server1', 'uptime': UPTIME}]}),
-    ('curl -u user:password http://10.0.0.1:29009/api/v1/metrics/groups/failover1/uptime',
-     {'groups': [{'name': 'failover1', 'current': 'server1', 'uptime': UPTIME}]}),
-    ('curl -u user:password http://10.0.0.1:29009/api/v1/metrics/config/last-applied-date',
-     {'config': {'last-applied-date': '2023-07-17T01:19:03+09:00'}}),
+    (
+        'curl -u user:password http://10.0.0.1:29009/api/v1/monitors?select=name',
+        {'monitors': [{'name': 'fipw1'}]},
+    ),
+    (
+        'curl -u user:password http://10.0.0.1:29009/api/v1/metrics/groups/uptime',
+        {'groups': [{'name': 'failover1', 'current': 'server1', 'uptime': UPTIME}]},
+    ),
+    (
+        'curl -u user:password http://10.0.0.1:29009/api/v1/metrics/groups/failover1/uptime',
+        {'groups': [{'name': 'failover1', 'current': 'server1', 'uptime': UPTIME}]},
+    ),
+    (
+        'curl -u user:password http://10.0.0.1:29009/api/v1/metrics/config/last-applied-date',
+        {'config': {'last-applied-date': '2023-07-17T01:19:03+09:00'}},
+    ),
 ]
 
 # Each entry is a command as printed, and a path with the values that a client must see afterwards.
 # The order ensures that each command has an effect. Entries that do not start with "curl" are our
 # own intermediate steps.
 OPERATE = [
-    ('curl -u user:password -X POST http://10.0.0.1:29009/api/v1/cluster/suspend', 'cluster', {'status': 'Suspend'}),
-    ('curl -u user:password -X POST http://10.0.0.1:29009/api/v1/cluster/resume', 'cluster', {'status': 'Normal'}),
-    ("""curl -u user:password -X POST http://10.0.0.1:29009/api/v1/cluster/toratio/set -d '{ "ratio" : 2, "time" : "3d"}'""",
-     'cluster/toratio', {'toratio': 2}),
-    ('curl -u user:password -X POST http://10.0.0.1:29009/api/v1/cluster/toratio/reset', 'cluster/toratio', {'toratio': 1}),
-    ("""curl -u user:password -X POST http://10.0.0.1:29009/api/v1/monitors/fipw1/suspend -d '{ "target" : "server1" }'""",
-     'monitors/fipw1', {'server1': 'Suspend'}),
-    ("""curl -u user:password -X POST http://10.0.0.1:29009/api/v1/monitors/fipw1/resume -d '{ "target" : "server1" }'""",
-     'monitors/fipw1', {'server1': 'Normal'}),
-    ('curl -u user:password -X POST http://10.0.0.1:29009/api/v1/resources/exec1/stop', 'resources/exec1', {'status': 'Offline'}),
+    (
+        'curl -u user:password -X POST http://10.0.0.1:29009/api/v1/cluster/suspend',
+        'cluster',
+        {'status': 'Suspend'},
+    ),
+    (
+        'curl -u user:password -X POST http://10.0.0.1:29009/api/v1/cluster/resume',
+        'cluster',
+        {'status': 'Normal'},
+    ),
+    (
+        """curl -u user:password -X POST http://10.0.0.1:29009/api/v1/cluster/toratio/set -d '{ "ratio" : 2, "time" : "3d"}'""",
+        'cluster/toratio',
+        {'toratio': 2},
+    ),
+    (
+        'curl -u user:password -X POST http://10.0.0.1:29009/api/v1/cluster/toratio/reset',
+        'cluster/toratio',
+        {'toratio': 1},
+    ),
+    (
+        """curl -u user:password -X POST http://10.0.0.1:29009/api/v1/monitors/fipw1/suspend -d '{ "target" : "server1" }'""",
+        'monitors/fipw1',
+        {'server1': 'Suspend'},
+    ),
+    (
+        """curl -u user:password -X POST http://10.0.0.1:29009/api/v1/monitors/fipw1/resume -d '{ "target" : "server1" }'""",
+        'monitors/fipw1',
+        {'server1': 'Normal'},
+    ),
+    (
+        'curl -u user:password -X POST http://10.0.0.1:29009/api/v1/resources/exec1/stop',
+        'resources/exec1',
+        {'status': 'Offline'},
+    ),
     ('resources/fip1/stop', 'resources/fip1', {'status': 'Offline'}),
-    ("""curl -u user:password -X POST http://10.0.0.1:29009/api/v1/resources/fip1/start -d '{ "target" : "server1" }'""",
-     'resources/fip1', {'status': 'Online', 'current': 'server1'}),
+    (
+        """curl -u user:password -X POST http://10.0.0.1:29009/api/v1/resources/fip1/start -d '{ "target" : "server1" }'""",
+        'resources/fip1',
+        {'status': 'Online', 'current': 'server1'},
+    ),
     ('resources/exec1/start {"target": "server1"}', 'resources/exec1', {'status': 'Online'}),
-    ('curl -u user:password -X POST http://10.0.0.1:29009/api/v1/groups/failover1/stop', 'groups/failover1',
-     {'status': 'Offline', 'current': 'None'}),
-    ("""curl -u user:password -X POST http://10.0.0.1:29009/api/v1/groups/failover1/start -d '{ "target" : "server1" }'""",
-     'groups/failover1', {'status': 'Online', 'current': 'server1'}),
-    ("""curl -u user:password -X POST http://10.0.0.1:29009/api/v1/groups/stop -d '{ "target" : "server1" }'""",
-     'groups/failover1', {'status': 'Offline', 'current': 'None'}),
-    ("""curl -u user:password -X POST http://10.0.0.1:29009/api/v1/groups/start -d '{ "target" : "server1" }'""",
-     'groups/failover1', {'status': 'Online', 'current': 'server1'}),
-    ('curl -u user:password -X POST http://10.0.0.1:29009/api/v1/groups/failover1/move', 'groups/failover1',
-     {'status': 'Online', 'current': 'server2'}),
-    ("""curl -u user:password -X POST http://10.0.0.1:29009/api/v1/groups/failover1/move -d '{ "target" : "server1" }'""",
-     'groups/failover1', {'status': 'Online', 'current': 'server1'}),
-    ('curl -u user:password -X POST http://10.0.0.1:29009/api/v1/servers/server1/stop', 'servers/server1', {'status': 'Offline'}),
-    ('curl -u user:password -X POST http://10.0.0.1:29009/api/v1/servers/server1/start', 'servers/server1', {'status': 'Online'}),
-    ('curl -u user:password -X POST http://10.0.0.1:29009/api/v1/servers/server1/reboot', 'power', {'server1': ['reboot']}),
+    (
+        'curl -u user:password -X POST http://10.0.0.1:29009/api/v1/groups/failover1/stop',
+        'groups/failover1',
+        {'status': 'Offline', 'current': 'None'},
+    ),
+    (
+        """curl -u user:password -X POST http://10.0.0.1:29009/api/v1/groups/failover1/start -d '{ "target" : "server1" }'""",
+        'groups/failover1',
+        {'status': 'Online', 'current': 'server1'},
+    ),
+    (
+        """curl -u user:password -X POST http://10.0.0.1:29009/api/v1/groups/stop -d '{ "target" : "server1" }'""",
+        'groups/failover1',
+        {'status': 'Offline', 'current': 'None'},
+    ),
+    (
+        """curl -u user:password -X POST http://10.0.0.1:29009/api/v1/groups/start -d '{ "target" : "server1" }'""",
+        'groups/failover1',
+        {'status': 'Online', 'current': 'server1'},
+    ),
+    (
+        'curl -u user:password -X POST http://10.0.0.1:29009/api/v1/groups/failover1/move',
+        'groups/failover1',
+        {'status': 'Online', 'current': 'server2'},
+    ),
+    (
+        """curl -u user:password -X POST http://10.0.0.1:29009/api/v1/groups/failover1/move -d '{ "target" : "server1" }'""",
+        'groups/failover1',
+        {'status': 'Online', 'current': 'server1'},
+    ),
+    (
+        'curl -u user:password -X POST http://10.0.0.1:29009/api/v1/servers/server1/stop',
+        'servers/server1',
+        {'status': 'Offline'},
+    ),
+    (
+        'curl -u user:password -X POST http://10.0.0.1:29009/api/v1/servers/server1/start',
+        'servers/server1',
+        {'status': 'Online'},
+    ),
+    (
+        'curl -u user:password -X POST http://10.0.0.1:29009/api/v1/servers/server1/reboot',
+        'power',
+        {'server1': ['reboot']},
+    ),
     ('servers/server1/start', 'servers/server1', {'status': 'Online'}),
-    ('curl -u user:password -X POST http://10.0.0.1:29009/api/v1/servers/server1/shutdown', 'power',
-     {'server1': ['reboot', 'shutdown']}),
+    (
+        'curl -u user:password -X POST http://10.0.0.1:29009/api/v1/servers/server1/shutdown',
+        'power',
+        {'server1': ['reboot', 'shutdown']},
+    ),
     ('servers/server1/start', 'servers/server1', {'status': 'Online'}),
-    ('curl -u user:password -X POST http://10.0.0.1:29009/api/v1/cluster/stop', 'servers', {'status': 'Offline'}),
-    ('curl -u user:password -X POST http://10.0.0.1:29009/api/v1/cluster/start', 'servers', {'status': 'Online'}),
-    ('curl -u user:password -X POST http://10.0.0.1:29009/api/v1/cluster/reboot', 'power',
-     {'server1': ['reboot', 'shutdown', 'reboot'], 'server2': ['reboot'], 'server3': ['reboot']}),
+    (
+        'curl -u user:password -X POST http://10.0.0.1:29009/api/v1/cluster/stop',
+        'servers',
+        {'status': 'Offline'},
+    ),
+    (
+        'curl -u user:password -X POST http://10.0.0.1:29009/api/v1/cluster/start',
+        'servers',
+        {'status': 'Online'},
+    ),
+    (
+        'curl -u user:password -X POST http://10.0.0.1:29009/api/v1/cluster/reboot',
+        'power',
+        {'server1': ['reboot', 'shutdown', 'reboot'], 'server2': ['reboot'], 'server3': ['reboot']},
+    ),
     ('cluster/start', 'servers', {'status': 'Online'}),
-    ('curl -u user:password -X POST http://10.0.0.1:29009/api/v1/cluster/shutdown', 'power',
-     {'server2': ['reboot', 'shutdown'], 'server3': ['reboot', 'shutdown']}),
+    (
+        'curl -u user:password -X POST http://10.0.0.1:29009/api/v1/cluster/shutdown',
+        'power',
+        {'server2': ['reboot', 'shutdown'], 'server3': ['reboot', 'shutdown']},
+    ),
     ('cluster/start', 'servers', {'status': 'Online'}),
-    ('curl -u user:password -X POST http://10.0.0.1:29009/api/v1/scripts/run '
-     r"""-d '{ "script" : "script.bat", "target" : "10.0.0.2", "timeout" : 60, "logdir" : "C:\tmp\script.log" }'""",
-     'ran', {'script.bat': 'server2'}),
+    (
+        'curl -u user:password -X POST http://10.0.0.1:29009/api/v1/scripts/run '
+        r"""-d '{ "script" : "script.bat", "target" : "10.0.0.2", "timeout" : 60, "logdir" : "C:\tmp\script.log" }'""",
+        'ran',
+        {'script.bat': 'server2'},
+    ),
 ]
 
 
@@ -115,13 +236,26 @@ def shape(value):
 def curl(r, line):
     """Runs the command line unchanged. Our additional options are in a .curlrc file."""
     with open(f'{r.dir}/.curlrc', 'w', encoding='ascii') as f:
-        f.write('silent\nshow-error\nmax-time = 60\nwrite-out = "\\n%{http_code} %{content_type}"\n')
-    out = subprocess.run(['sh', '-c', line], env={**os.environ, 'CURL_HOME': r.dir}, capture_output=True, text=True, check=False)
+        f.write(
+            'silent\nshow-error\nmax-time = 60\nwrite-out = "\\n%{http_code} %{content_type}"\n'
+        )
+    out = subprocess.run(
+        ['sh', '-c', line],
+        env={**os.environ, 'CURL_HOME': r.dir},
+        capture_output=True,
+        text=True,
+        check=False,
+    )
     check(out.returncode == 0, f'{line}: exit {out.returncode}: {out.stderr}')
     body, _, trailer = out.stdout.rpartition('\n')
     code, _, kind = trailer.partition(' ')
-    method, path = 'POST' if ' -X POST ' in line else 'GET', '/api' + line.partition('/api')[2].partition(' ')[0]
-    return rig.validate_reply(method, path, rig.Reply(int(code), {'Content-Type': kind}, body.encode()))
+    method, path = (
+        'POST' if ' -X POST ' in line else 'GET',
+        '/api' + line.partition('/api')[2].partition(' ')[0],
+    )
+    return rig.validate_reply(
+        method, path, rig.Reply(int(code), {'Content-Type': kind}, body.encode())
+    )
 
 
 def test_guide_reads(r):
@@ -129,10 +263,13 @@ def test_guide_reads(r):
     for line, wanted in READ:
         reply = curl(r, line)
         check(reply.status == 200, f'{line}: {reply}')
-        check(shape(reply.data) == shape({'result': OK, **wanted}), f'{line}: the guide has another shape: {reply}')
+        check(
+            shape(reply.data) == shape({'result': OK, **wanted}),
+            f'{line}: the guide has another shape: {reply}',
+        )
         named = line.partition('/api/v1/')[2].partition('?')[0].split('/')[1:2]
         if named and named[0] in ('server1', 'failover1', 'fip1', 'fipw1') and '?' not in line:
-            (kind, objects), = ((k, v) for k, v in reply.data.items() if k != 'result')
+            ((kind, objects),) = ((k, v) for k, v in reply.data.items() if k != 'result')
             check([o['name'] for o in objects] == named, f'{line}: {kind} {objects}')
     report(f'{len(READ)} examples')
 
@@ -160,10 +297,14 @@ def test_guide_operations(r):
     def order(line):
         path, _, body = line.partition(' ')
         return curl(r, line) if path == 'curl' else r.main['server1'].ask('POST', path, body)
+
     for line, path, values in OPERATE:
         reply = retry_while_busy(r, lambda line=line: order(line))
         check(reply.status == 200 and json.loads(reply.body) == {'result': OK}, f'{line}: {reply}')
-        r.wait(f'{path} to be {values} after {line}', lambda path=path, values=values: has_values(r, path, values))
+        r.wait(
+            f'{path} to be {values} after {line}',
+            lambda path=path, values=values: has_values(r, path, values),
+        )
     report(f'{sum(row[0].startswith("curl") for row in OPERATE)} examples')
 
 
@@ -175,6 +316,8 @@ def test_stopped_cluster_reports_offline(r):
     main = r.main['server1']
     rig.expect(retry_while_busy(r, lambda: main.post('cluster/stop')), 200)
     for kind in ('servers', 'groups', 'resources', 'monitors'):
-        r.wait(f'{kind} to be offline', lambda kind=kind: has_values(r, kind, {'status': 'Offline'}))
+        r.wait(
+            f'{kind} to be offline', lambda kind=kind: has_values(r, kind, {'status': 'Offline'})
+        )
     rig.expect(retry_while_busy(r, lambda: main.post('cluster/start')), 200)
     r.wait('the servers to be online', lambda: has_values(r, 'servers', {'status': 'Online'}))

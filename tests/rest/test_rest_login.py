@@ -32,6 +32,7 @@ def test_wrong_passwords_cause_lockout(r):
         def over():
             time.sleep(0.5)
             return g.get('cluster', user='victim').status == 200
+
         r.wait('the lock-out to end', over)
         took = time.monotonic() - since
         check(took > 19, f'it ended after {took:.1f} s of 20')
@@ -80,15 +81,16 @@ def test_unknown_user_is_not_locked_out(r):
 def test_parallel_guesses_do_not_bypass_lockout(r):
     """Concurrent wrong passwords cannot bypass the lockout."""
     with r.gateway(lockout_failures=2) as g, ThreadPoolExecutor(8) as pool:
-        for reply in pool.map(lambda n: g.get('cluster', user='guessed', password=f'guess{n}'), range(8)):
+        for reply in pool.map(
+            lambda n: g.get('cluster', user='guessed', password=f'guess{n}'), range(8)
+        ):
             expect(reply, 401)
         asked = len(r.asked('guessed'))
         check(asked == 2, f'PAM was asked {asked} times')
 
 
 def test_login_cache(r):
-    """Polling causes one PAM call per 7.5 seconds, and many concurrent requests cause a single one.
-    """
+    """Polling causes one PAM call per 7.5 seconds, and many concurrent requests cause a single one."""
     with r.gateway() as g:
         for user, jobs, n in (('crowd', 20, 20), ('poller', 1, 300)):
             since = time.monotonic()
@@ -101,7 +103,10 @@ def test_login_cache(r):
         before = len(r.asked('poller'))
         for _ in range(3):
             expect(g.get('cluster', user='poller'), 200)
-        check(len(r.asked('poller')) - before == 3, f'without memory: {len(r.asked("poller")) - before} questions for 3 requests')
+        check(
+            len(r.asked('poller')) - before == 3,
+            f'without memory: {len(r.asked("poller")) - before} questions for 3 requests',
+        )
 
 
 @pytest.mark.slow
@@ -145,6 +150,7 @@ def test_login_is_renewed_in_background(r):
             time.sleep(0.2)
             expect(g.get('cluster', user='regular'), 200)
             return len(r.asked('regular')) == 2
+
         r.wait('PAM to be asked again', asked_again)
         for _ in range(5):
             expect(g.get('cluster', user='regular'), 200)

@@ -30,7 +30,10 @@ PROMTOOL = '/usr/local/lib/holdfast-test/promtool'
 def test_reload_loses_no_request(r):
     """A reload under continuous load loses no request, and an invalid file changes nothing."""
     with r.gateway(operate_groups=['holdfast', 'admims']) as g, ThreadPoolExecutor(2) as pool:
-        r.wait('the misspelt group to be told', lambda: 'operate_groups: there is no group "admims"' in g.log())
+        r.wait(
+            'the misspelt group to be told',
+            lambda: 'operate_groups: there is no group "admims"' in g.log(),
+        )
         enough = threading.Event()
 
         def ask_on():
@@ -42,7 +45,10 @@ def test_reload_loses_no_request(r):
             return n
 
         def serves(version):
-            return ('resources' in g.get('groups/failover1').data['groups'][0]) == (version != '1.0')
+            return ('resources' in g.get('groups/failover1').data['groups'][0]) == (
+                version != '1.0'
+            )
+
         busy = [pool.submit(ask_on) for _ in range(2)]
         try:
             for version in ('1.0', '1.3') * 5 + ('1.0',):
@@ -61,7 +67,10 @@ def test_reload_loses_no_request(r):
 @pytest.mark.slow
 def test_graceful_stop(r):
     """On shutdown, requests in progress complete and new connections are refused."""
-    r.script(f'{r.dir}/scripts/wait', f': >{r.dir}/wait-began\nwhile [ ! -e {r.dir}/wait-end ]; do sleep 0.05; done\n')
+    r.script(
+        f'{r.dir}/scripts/wait',
+        f': >{r.dir}/wait-began\nwhile [ ! -e {r.dir}/wait-end ]; do sleep 0.05; done\n',
+    )
 
     def closed():
         try:
@@ -72,6 +81,7 @@ def test_graceful_stop(r):
         except ConnectionResetError:
             pass
         return False
+
     with r.gateway() as g, ThreadPoolExecutor(1) as pool:
         running = pool.submit(g.post, 'scripts/run', script='wait', target='server2')
         r.wait('the script to run', lambda: os.path.exists(f'{r.dir}/wait-began'))
@@ -95,11 +105,22 @@ def test_worker_is_unprivileged_and_restarted(r):
         expect(g.get('cluster'), 200)
 
         def workers():
-            return {pid: read_proc_status(pid) for pid in r.tree(g.name) if read_proc_status(pid)['Uid'][0] == own}
-        (pid, about), = workers().items()
-        check(about['Uid'] == [own] * 4 and about['Gid'] == [own] * 4, f'{about["Uid"]} {about["Gid"]}')
-        check(about['NoNewPrivs'] == ['1'] and all(int(about[c][0], 16) == 0 for c in ('CapEff', 'CapPrm', 'CapInh', 'CapAmb')),
-              f'{about}')
+            return {
+                pid: read_proc_status(pid)
+                for pid in r.tree(g.name)
+                if read_proc_status(pid)['Uid'][0] == own
+            }
+
+        ((pid, about),) = workers().items()
+        check(
+            about['Uid'] == [own] * 4 and about['Gid'] == [own] * 4,
+            f'{about["Uid"]} {about["Gid"]}',
+        )
+        check(
+            about['NoNewPrivs'] == ['1']
+            and all(int(about[c][0], 16) == 0 for c in ('CapEff', 'CapPrm', 'CapInh', 'CapAmb')),
+            f'{about}',
+        )
         os.kill(pid, signal.SIGKILL)
         r.wait('another', lambda: pid not in r.tree(g.name) and workers())
         expect(g.get('cluster'), 200)
@@ -113,19 +134,47 @@ def test_compromised_process(r):
     """
     with open(f'{r.dir}/key', encoding='ascii') as f:
         key = next(word for word in f.read().split() if len(word) == 64)
-    calls = [('Introduce', {'user': 'root'}), ('RatioReset', {}), ('ConfigGet', {}), ('ConfigPrepare', {'id': 'x'}), ('VolumeStep', {'volume': 1, 'step': 'down'}),
-             ('Lower', {'access': 'admin', 'origin': 'server1', 'uid': 0}), ('PeerPair', {})]
+    calls = [
+        ('Introduce', {'user': 'root'}),
+        ('RatioReset', {}),
+        ('ConfigGet', {}),
+        ('ConfigPrepare', {'id': 'x'}),
+        ('VolumeStep', {'volume': 1, 'step': 'down'}),
+        ('Lower', {'access': 'admin', 'origin': 'server1', 'uid': 0}),
+        ('PeerPair', {}),
+    ]
     with r.gateway() as g:
         expect(g.get('cluster'), 200)
-        (pid, about), = ((pid, read_proc_status(pid)) for pid in r.tree(g.name) if read_proc_status(pid)['Uid'][0] != '0')
+        ((pid, about),) = (
+            (pid, read_proc_status(pid))
+            for pid in r.tree(g.name)
+            if read_proc_status(pid)['Uid'][0] != '0'
+        )
         for part in process_memory(pid):
-            check(key.encode() not in part and bytes.fromhex(key) not in part, 'the key of the cluster is in its memory')
+            check(
+                key.encode() not in part and bytes.fromhex(key) not in part,
+                'the key of the cluster is in its memory',
+            )
         ids = int(about['Uid'][0]), int(about['Gid'][0])
-        output = run_as(*ids, CALL_SCRIPT, r.socket(g.node), groups=[int(n) for n in about['Groups']], told=calls)
+        output = run_as(
+            *ids,
+            CALL_SCRIPT,
+            r.socket(g.node),
+            groups=[int(n) for n in about['Groups']],
+            told=calls,
+        )
         check([error_name(s) for s in output] == ['', ''] + ['PermissionDenied'] * 5, output)
-        r.wait('the order, as that of root', lambda: [e for e in r.events(g.node, 'request-received') if e['text'] == 'root'])
-        found = run_as(*ids, FIND_ACCESSIBLE_SCRIPT, r.dir, groups=[int(n) for n in about['Groups']])
-        check(f'{r.dir}/key' not in found['read'] and not found['write'], f'it can write to {found["write"]}')
+        r.wait(
+            'the order, as that of root',
+            lambda: [e for e in r.events(g.node, 'request-received') if e['text'] == 'root'],
+        )
+        found = run_as(
+            *ids, FIND_ACCESSIBLE_SCRIPT, r.dir, groups=[int(n) for n in about['Groups']]
+        )
+        check(
+            f'{r.dir}/key' not in found['read'] and not found['write'],
+            f'it can write to {found["write"]}',
+        )
 
 
 def server_certificate(g):
@@ -147,9 +196,16 @@ def test_certificate_is_kept_and_reloaded(r):
         with socket.create_connection((g.address, g.port)) as s, context.wrap_socket(s) as tls:
             check(tls.version() in ('TLSv1.2', 'TLSv1.3'), tls.version())
         for path in glob.glob(f'{g.keys["state_directory"]}/**', recursive=True):
-            check(os.path.isdir(path) or os.stat(path).st_mode & 0o077 == 0 or 'PRIVATE' not in open(path, encoding='ascii').read(),
-                  f'others may read {path}')
-        check(g.stop() == 0 and g.start() and server_certificate(g) == made, 'it must be the same after a restart')
+            check(
+                os.path.isdir(path)
+                or os.stat(path).st_mode & 0o077 == 0
+                or 'PRIVATE' not in open(path, encoding='ascii').read(),
+                f'others may read {path}',
+            )
+        check(
+            g.stop() == 0 and g.start() and server_certificate(g) == made,
+            'it must be the same after a restart',
+        )
         with g.client() as c:
             expect(c.get('cluster'), 200)
             g.configure(**own)
@@ -166,11 +222,13 @@ def test_certificate_is_kept_and_reloaded(r):
 
 def metrics(r, gateway):
     """Returns a scrape with the daemon's data. A scrape does not wait for a delayed daemon."""
+
     def scrape():
         reply = expect(gateway.get('/metrics'), 200)
         kind, text = reply.headers['Content-Type'], reply.body.decode()
         check(kind.startswith('text/plain; version=0.0.4'), kind)
         return '\nholdfast_up 1\n' in text and text
+
     return r.wait(f'{gateway.name} to report holdfast_up 1', scrape)
 
 
@@ -181,8 +239,13 @@ def test_metrics_format_is_valid(r):
     lines = f'{text.count(chr(10))} lines'
     if not os.path.exists(tool):
         pytest.skip('promtool is missing: packaging/install-deps tools')
-    output = subprocess.run([tool, 'check', 'metrics'], input=text, capture_output=True, text=True, check=False)
-    check(output.returncode == 0 and not output.stdout + output.stderr, f'promtool: {output.stdout}{output.stderr}')
+    output = subprocess.run(
+        [tool, 'check', 'metrics'], input=text, capture_output=True, text=True, check=False
+    )
+    check(
+        output.returncode == 0 and not output.stdout + output.stderr,
+        f'promtool: {output.stdout}{output.stderr}',
+    )
     report(lines)
 
 
@@ -193,11 +256,17 @@ def test_event_stream_resumes_without_gaps(r):
 
     def stream(last=None):
         more = [f'Last-Event-ID: {last}'] if last is not None else []
-        s = main.raw(rig.request_head('GET', f'{V1}events', 'user', 'Accept: text/event-stream', *more) + b'\r\n')
+        s = main.raw(
+            rig.request_head('GET', f'{V1}events', 'user', 'Accept: text/event-stream', *more)
+            + b'\r\n'
+        )
         response = rig.http.client.HTTPResponse(s)
         response.begin()
         kind = response.headers['Content-Type']
-        check(response.status == 200 and kind.partition(';')[0] == 'text/event-stream', f'{response.status} {kind}')
+        check(
+            response.status == 200 and kind.partition(';')[0] == 'text/event-stream',
+            f'{response.status} {kind}',
+        )
         return s, response
 
     def numbers(response):
@@ -213,13 +282,17 @@ def test_event_stream_resumes_without_gaps(r):
         for what in ('suspend', 'resume'):
             expect(main.post(f'monitors/spare3/{what}', target='server1'), 200)
         return r.events('server1')[-1]['number']
+
     s, response = stream()
     known = r.events('server1')[-1]['number']  # the stream must contain all later events
     with s:
         last, seen, live = cause(), [], numbers(response)
         while not seen or seen[-1] < last:
             seen.append(next(live))
-    check(seen == list(range(seen[0], seen[-1] + 1)) and seen[0] <= known + 1, f'{seen}, while {known} was the last before')
+    check(
+        seen == list(range(seen[0], seen[-1] + 1)) and seen[0] <= known + 1,
+        f'{seen}, while {known} was the last before',
+    )
     last = cause()  # while no client is connected
     s, response = stream(seen[-1])
     with s:
@@ -234,8 +307,11 @@ def test_event_stream_resumes_without_gaps(r):
         live, every = numbers(response), []
         while not every or every[-1] < last:
             every.append(next(live))
-    check(every == list(range(every[0], every[-1] + 1)), f'{len(every)} from {every[0]} to {every[-1]}')
-    s, response = stream(last + 10 ** 6)  # an ID from another node or from a lost event log
+    check(
+        every == list(range(every[0], every[-1] + 1)),
+        f'{len(every)} from {every[0]} to {every[-1]}',
+    )
+    s, response = stream(last + 10**6)  # an ID from another node or from a lost event log
     with s:
         last = cause()
         line = next(line for line in response if line[:1] in b'i:')
@@ -258,12 +334,20 @@ def test_stopped_node_still_serves_api(r):
     expect(rig.retry_while_busy(r, lambda: there.post('servers/server3/stop')), 200)
     r.wait('server3 to be stopped', lambda: r.state('servers/server3')['status'] == 'Offline')
     for path in ('cluster', 'servers', 'groups', 'resources'):
-        r.wait(f'{path} to be the same', lambda path=path: here.get(path).data == there.get(path).data)
+        r.wait(
+            f'{path} to be the same', lambda path=path: here.get(path).data == there.get(path).data
+        )
     expect(here.get('/healthz', user=None), 500)
-    r.wait('both nodes to show the same timeline',  # events are replicated asynchronously
-           lambda: here.get('explain').data['title'] == there.get('explain').data['title'])
-    expect(rig.retry_while_busy(r, lambda: here.post('groups/failover1/move', target='server2')), 200)
-    r.wait('the group to move', lambda: r.state('groups/failover1', 'server3')['current'] == 'server2')
+    r.wait(
+        'both nodes to show the same timeline',  # events are replicated asynchronously
+        lambda: here.get('explain').data['title'] == there.get('explain').data['title'],
+    )
+    expect(
+        rig.retry_while_busy(r, lambda: here.post('groups/failover1/move', target='server2')), 200
+    )
+    r.wait(
+        'the group to move', lambda: r.state('groups/failover1', 'server3')['current'] == 'server2'
+    )
     expect(rig.retry_while_busy(r, lambda: here.post('servers/server3/start')), 200)
     r.wait('server3 to be back', lambda: here.get('/healthz').status == 200)
 
@@ -299,26 +383,47 @@ def test_agent_lost(r):
     r.tidy()
     r.wait('it to be healthy', lambda: here.get('/healthz').status == 200)
     r.kill_agent('server3')
-    reply = r.wait('it to be noticed', lambda: (lambda a: a if a.status != 200 else None)(here.get('cluster')))
-    check((reply.status, reply.data['result']['message']) == (500, 'An error occurred while sending the request.'), reply)
+    reply = r.wait(
+        'it to be noticed', lambda: (lambda a: a if a.status != 200 else None)(here.get('cluster'))
+    )
+    check(
+        (reply.status, reply.data['result']['message'])
+        == (500, 'An error occurred while sending the request.'),
+        reply,
+    )
     check(reply.data['cluster'] == {'name': '', 'status': ''}, reply)
     expect(here.post('groups/failover3/move'), 500)
     health = here.get('/healthz', user=None)
-    check(health.status >= 500 and r.socket('server3') not in health.body.decode(), f'{health}: strangers learn no more')
+    check(
+        health.status >= 500 and r.socket('server3') not in health.body.decode(),
+        f'{health}: strangers learn no more',
+    )
     check('\nholdfast_up 0\n' in here.get('/metrics').body.decode(), 'its metrics must say so')
-    r.wait('the group to fail over', lambda: (lambda g: (g['status'], g['current']) == ('Online', 'server1'))(
-        r.state('groups/failover3')))
+    r.wait(
+        'the group to fail over',
+        lambda: (lambda g: (g['status'], g['current']) == ('Online', 'server1'))(
+            r.state('groups/failover3')
+        ),
+    )
 
     def explained():
         steps = expect(there.get('explain'), 200).data['steps']
         return any(s['event'].get('group') == 'failover3' for s in steps) and steps
+
     steps = r.wait('the failover to be explained', explained)
     r.kill_agent('server1')  # with two of three nodes gone, no node can take over its groups
-    r.wait('its group to be unknown', lambda: r.state('groups/failover1', 'server2')['status'] == 'Unknown')
+    r.wait(
+        'its group to be unknown',
+        lambda: r.state('groups/failover1', 'server2')['status'] == 'Unknown',
+    )
     r.start('server1')
     r.start('server3')
     r.wait('the agent to be back', lambda: (r.status('server3') or {}).get('quorate'))
-    r.wait('the gateway to say so', lambda: here.get('/healthz').status == 200 and here.get('cluster').status == 200, 15)
+    r.wait(
+        'the gateway to say so',
+        lambda: here.get('/healthz').status == 200 and here.get('cluster').status == 200,
+        15,
+    )
     report(f'{len(steps)} steps explained')
 
 
@@ -326,7 +431,9 @@ def test_agent_lost(r):
 def test_agent_unresponsive(r):
     """If the daemon accepts connections but never replies, every waiting client gets an error."""
     path = f'{r.dir}/silent'
-    with socket.socket(socket.AF_UNIX) as agent, r.gateway(socket=path) as g, ThreadPoolExecutor(5) as pool:
+    with socket.socket(socket.AF_UNIX) as agent, r.gateway(socket=path) as g, ThreadPoolExecutor(
+        5
+    ) as pool:
         expect(g.get('/openapi.json'), 200)  # the login is not part of the measurement
         agent.bind(path)
         agent.listen(8)
@@ -356,20 +463,36 @@ def test_config_check_json_matches_text(r):
             f.write(text)
 
     def run(*options):
-        return subprocess.run([f'{lib.BIN}/holdfast-rest', *options], capture_output=True, text=True, check=False)
+        return subprocess.run(
+            [f'{lib.BIN}/holdfast-rest', *options], capture_output=True, text=True, check=False
+        )
+
     result, shown_to_people = run('--check', '--json', '-c', wrong), run('--check', '-c', wrong)
     data = json.loads(result.stdout)
     lines = [f'{data["file"]}:{p["line"]}: {p["severity"]}: {p["text"]}' for p in data['problems']]
     check(result.returncode == shown_to_people.returncode == 78 and not data['valid'], f'{result}')
-    check(len(lines) == 2 and lines == shown_to_people.stderr.splitlines(), f'{lines} {shown_to_people}')
+    check(
+        len(lines) == 2 and lines == shown_to_people.stderr.splitlines(),
+        f'{lines} {shown_to_people}',
+    )
     result = run('--print', '--json', '-c', good)
     data = json.loads(result.stdout)
     check(result.returncode == 0 and data['valid'] and not data['problems'], f'{result}')
-    check('port = 5;' in data['config'] and data['config'] == run('--print', '-c', good).stdout, data['config'])
+    check(
+        'port = 5;' in data['config'] and data['config'] == run('--print', '-c', good).stdout,
+        data['config'],
+    )
     with open(good, 'w', encoding='ascii') as f:
         f.write('user = "nobody"; certificate = "/etc/hostname"; key = "/etc/hostname";\n')
     result = run('--check', '--json', '-c', good)
-    problems_text = ''.join(f'{good}: {p["severity"]}: {p["text"]}\n' for p in json.loads(result.stdout)['problems'])
-    check(result.returncode == 65 and '/etc/hostname' in problems_text and problems_text == run('--check', '-c', good).stderr, f'no certificate: {result}')
+    problems_text = ''.join(
+        f'{good}: {p["severity"]}: {p["text"]}\n' for p in json.loads(result.stdout)['problems']
+    )
+    check(
+        result.returncode == 65
+        and '/etc/hostname' in problems_text
+        and problems_text == run('--check', '-c', good).stderr,
+        f'no certificate: {result}',
+    )
     check(run('--print', '-c', good).returncode == 0, 'the settings themselves are right')
     check(run('--json').returncode == 64, '--json without --check is no way to start')

@@ -22,12 +22,17 @@ pytestmark = pytest.mark.root
 DRIVER = os.path.join(os.path.dirname(os.path.abspath(__file__)), 'browser.mjs')
 PICTURES = os.environ.get('PICTURES')
 OPEN_PAGES = 50
-HOSTILE = '<img src=x onerror="window.hacked=1">\'"><script>window.hacked=1</script>{{7*7}}javascript:alert(1)'
+HOSTILE = (
+    '<img src=x '
+    'onerror="window.hacked=1">\'"><script>window.hacked=1</script>{{7*7}}javascript:alert(1)'
+)
 
 
 class Browser:
     def __init__(self):
-        self.process = subprocess.Popen(['node', DRIVER], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        self.process = subprocess.Popen(
+            ['node', DRIVER], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True
+        )
         self.hear()
 
     def hear(self):
@@ -44,16 +49,25 @@ class Browser:
 
     def see(self, selector, text=''):
         """Waits until an element that matches `selector` contains `text`."""
-        self.do(f'await page.locator({json.dumps(selector)}, {{hasText: {json.dumps(text)}}}).first().waitFor()')
+        self.do(
+            f'await page.locator({json.dumps(selector)}, {{hasText: '
+            f'{json.dumps(text)}}}).first().waitFor()'
+        )
 
     def click(self, name, inside='body'):
-        self.do(f'await page.locator({json.dumps(inside)}).getByRole("button", {{name: {json.dumps(name)}, exact: true}}).first().click()')
+        self.do(
+            f'await page.locator({json.dumps(inside)}).getByRole("button", {{name: '
+            f'{json.dumps(name)}, exact: true}}).first().click()'
+        )
 
     def go_to(self, name):
         """Moves the focus to the named element, using only the keyboard."""
-        self.do(f'for (let i = 0; i < 60; i++) {{ await page.keyboard.press("Tab"); '
-                f'if (await page.evaluate("document.activeElement.innerText.trim()") === {json.dumps(name)}) return; }} '
-                f'throw new Error({json.dumps(f"{name} is out of reach for the keyboard")})')
+        self.do(
+            f'for (let i = 0; i < 60; i++) {{ await page.keyboard.press("Tab"); '
+            'if (await page.evaluate("document.activeElement.innerText.trim()") === '
+            f'{json.dumps(name)}) return; }} '
+            f'throw new Error({json.dumps(f"{name} is out of reach for the keyboard")})'
+        )
 
     def press(self, name):
         self.go_to(name)
@@ -64,21 +78,36 @@ class Browser:
         faults = self.do('return await audit()')
         self.audited = faults is not None
         check(not faults, f'{what}: {faults}')
-        wide = self.do('await page.setViewportSize({width: 320, height: 640}); '
-                       'const seen = await page.evaluate(`[document.documentElement.scrollWidth, document.querySelector("header .name")?.offsetHeight ?? 0]`); '
-                       'await page.setViewportSize({width: 1280, height: 900}); return seen')
-        check(wide[0] <= 320 and wide[1] < 40, f'{what}: on a screen of 320 pixels it is {wide[0]} wide, and the name of the cluster {wide[1]} high')
+        wide = self.do(
+            'await page.setViewportSize({width: 320, height: 640}); '
+            'const seen = await page.evaluate(`[document.documentElement.scrollWidth, '
+            'document.querySelector("header .name")?.offsetHeight ?? 0]`); '
+            'await page.setViewportSize({width: 1280, height: 900}); return seen'
+        )
+        check(
+            wide[0] <= 320 and wide[1] < 40,
+            f'{what}: on a screen of 320 pixels it is {wide[0]} wide, and the name of the cluster '
+            f'{wide[1]} high',
+        )
 
     def open_group(self, name):
         self.do(f'await page.locator(".map .pill:not(.ghost)", {{hasText: "{name}"}}).click()')
 
     def log_in(self, gateway, user, password='password'):
-        self.do(f'await page.goto("http{"s" if gateway.tls else ""}://{gateway.address}:{gateway.port}/")')
-        self.do(f'await page.fill("[name=user]", "{user}"); await page.fill("[name=password]", "{password}"); await page.press("[name=password]", "Enter")')
+        self.do(
+            f'await page.goto("http{"s" if gateway.tls else ""}://{gateway.address}:{gateway.port}/")'
+        )
+        self.do(
+            f'await page.fill("[name=user]", "{user}"); await page.fill("[name=password]", '
+            f'"{password}"); await page.press("[name=password]", "Enter")'
+        )
 
     def screenshot(self, name, full=True):
         if PICTURES:
-            self.do(f'await page.waitForTimeout(900); await page.screenshot({{path: "{PICTURES}/{name}.png", fullPage: {str(full).lower()}}})')
+            self.do(
+                f'await page.waitForTimeout(900); await page.screenshot({{path: '
+                f'"{PICTURES}/{name}.png", fullPage: {str(full).lower()}}})'
+            )
 
     def __enter__(self):
         return self
@@ -101,7 +130,10 @@ def check_login_and_move(r, b):
     b.see('.verdict', 'healthy')
     for n in (1, 2, 3):
         expect_group_on_node(b, f'failover{n}', f'server{n}')
-    check(b.do('return await page.evaluate("document.activeElement.tagName")') == 'H1', 'after the login the keyboard is nowhere')
+    check(
+        b.do('return await page.evaluate("document.activeElement.tagName")') == 'H1',
+        'after the login the keyboard is nowhere',
+    )
     b.go_to('server2')
     b.see('.future [aria-busy=false]', 'If server2 fails: group failover2 will probably move to')
     b.check_accessibility('the overview')
@@ -131,8 +163,7 @@ def process_tree(pid):
 
 @contextlib.contextmanager
 def raised_priority(*pids):
-    """Raises the priority of these processes and their descendants above the machine's other load.
-    """
+    """Raises the priority of these processes and their descendants above the machine's other load."""
     old_priorities = {}
     for pid in (p for top in pids for p in process_tree(top)):
         with contextlib.suppress(OSError):
@@ -149,13 +180,29 @@ def raised_priority(*pids):
 
 def measure_first_view(r, b):
     """Measures the time in ms from a reload until a logged-in user sees the cluster."""
-    seen = 'new Promise(done => { const look = () => document.querySelector(".verdict") ? done(performance.now()) : requestAnimationFrame(look); look(); })'
+    seen = (
+        'new Promise(done => { const look = () => document.querySelector(".verdict") ? '
+        'done(performance.now()) : requestAnimationFrame(look); look(); })'
+    )
     with raised_priority(b.process.pid, r.main['server1'].process.pid):
-        took = [b.do(f'await page.reload({{waitUntil: "commit"}}); return await page.evaluate({json.dumps(seen)})') for _ in range(6)]
-    files = b.do('return await page.evaluate(`["navigation", "resource"].flatMap(t => performance.getEntriesByType(t)).map(e => [e.name, e.transferSize]).filter(([name]) => !name.includes("/api/"))`)')
+        took = [
+            b.do(
+                f'await page.reload({{waitUntil: "commit"}}); return await '
+                f'page.evaluate({json.dumps(seen)})'
+            )
+            for _ in range(6)
+        ]
+    files = b.do(
+        'return await page.evaluate(`["navigation", "resource"].flatMap(t => '
+        'performance.getEntriesByType(t)).map(e => [e.name, e.transferSize]).filter(([name]) => '
+        '!name.includes("/api/"))`)'
+    )
     # 300 bytes is the size of a "not modified" reply. The duration is not checked, because it
     # depends on the machine.
-    check(len(files) <= 14 and all(n <= 300 for _, n in files), f'a page that the browser knows loads {files}')
+    check(
+        len(files) <= 14 and all(n <= 300 for _, n in files),
+        f'a page that the browser knows loads {files}',
+    )
     return f'first view after {min(took):.0f} ms'
 
 
@@ -188,15 +235,26 @@ def check_node_loss(r, b):
     """When the node that serves the UI fails, the UI says so, switches to another node and shows
     the failover.
     """
-    expect(rig.retry_while_busy(r, lambda: r.main['server2'].post('groups/failover1/move', target='server1')), 200)
+    expect(
+        rig.retry_while_busy(
+            r, lambda: r.main['server2'].post('groups/failover1/move', target='server1')
+        ),
+        200,
+    )
     expect_group_on_node(b, 'failover1', 'server1')
     r.settle_group('failover1')
     r.cut('server1')
     b.see('.source', 'live from server2, since server1 did not answer')
-    b.do('await page.locator(".node:has(h3:has-text(\\"server1\\")) .pill").waitFor({state: "detached"})')
+    b.do(
+        'await page.locator(".node:has(h3:has-text(\\"server1\\")) .pill").waitFor({state: '
+        '"detached"})'
+    )
     b.see('.failovers', 'group failover1 failed over from server1 to')
     b.screenshot('page-lost', full=False)
-    b.do('await page.locator(".failovers a", {hasText: "group failover1 failed over"}).first().click()')
+    b.do(
+        'await page.locator(".failovers a", {hasText: "group failover1 failed '
+        'over"}).first().click()'
+    )
     b.see('.story', 'last heartbeat from server1')
     b.see('.story .outage', 'Out of service for')
     b.do('await page.click("summary")')
@@ -216,7 +274,10 @@ def check_read_only_user(r, b):
     b.check_accessibility('the overview in the dark')
     b.open_group('failover2')
     b.see('dialog', 'Startup order')
-    check(b.do('return await page.locator("dialog .buttons button").allInnerTexts()') == ['Close'], 'a reader has buttons')
+    check(
+        b.do('return await page.locator("dialog .buttons button").allInnerTexts()') == ['Close'],
+        'a reader has buttons',
+    )
     b.do('await page.keyboard.press("Escape")')
     b.screenshot('page-dark')
     expect(r.main['server2'].ask('POST', 'groups/failover2/stop', user='reader'), 403)
@@ -228,13 +289,33 @@ def check_database_card(r, b):
     """
     with r.main['server2'].client(look=False) as c:
         status = c.get('status').data['status']
-    copies = [{'server': 'server1', 'state': 'old', 'percent': None, 'left_us': None}, {'server': 'server2', 'state': 'complete', 'percent': None, 'left_us': None}]
-    status['databases'] = [{'name': 'db', 'status': 'Caution', 'current': 'server2', 'group': 'db', 'copies': copies, 'behind_bytes': 4096, 'created': True,
-                            'message': 'database db has only one complete copy: the copy on server1 cannot be used (old)'}]
+    copies = [
+        {'server': 'server1', 'state': 'old', 'percent': None, 'left_us': None},
+        {'server': 'server2', 'state': 'complete', 'percent': None, 'left_us': None},
+    ]
+    status['databases'] = [
+        {
+            'name': 'db',
+            'status': 'Caution',
+            'current': 'server2',
+            'group': 'db',
+            'copies': copies,
+            'behind_bytes': 4096,
+            'created': True,
+            'message': 'database db has only one complete copy: the copy on server1 cannot be used (old)',
+        }
+    ]
     body = f'data: {json.dumps({"status": status, "sites": [], "node": "server2"})}\n\n'
-    b.do(f'await page.route("**/api/v1/status", route => route.fulfill({{contentType: "text/event-stream", body: {json.dumps(body)}}}))')
+    b.do(
+        f'await page.route("**/api/v1/status", route => route.fulfill({{contentType: '
+        f'"text/event-stream", body: {json.dumps(body)}}}))'
+    )
     b.do('await page.reload()')
-    for text in ('Caution, primary on server2, lag 4096 bytes', 'only one complete copy', 'complete'):
+    for text in (
+        'Caution, primary on server2, lag 4096 bytes',
+        'only one complete copy',
+        'complete',
+    ):
         b.see('[aria-label=Databases]', text)
     b.screenshot('page-database')
     b.do('await page.unroute("**/api/v1/status")')
@@ -248,33 +329,81 @@ def check_hostile_input(r, b):
     with g.client(look=False) as c:
         head = c.ask('GET', '/').headers
         policy = head['Content-Security-Policy']
-        check("script-src 'self';" in policy and "frame-ancestors 'none'" in policy and '10.0.0.1' in policy, policy)
+        check(
+            "script-src 'self';" in policy
+            and "frame-ancestors 'none'" in policy
+            and '10.0.0.1' in policy,
+            policy,
+        )
         evil = {'Origin': 'http://evil.example'}
         expect(c.ask('POST', 'groups/failover2/stop', headers=evil), 403)
-        check('Access-Control-Allow-Origin' not in c.ask('GET', 'groups', headers=evil).headers, 'a stranger may read')
-        expect(c.ask('OPTIONS', 'groups', headers={'Origin': f'http://{r.main["server1"].address}:{g.port}'}), 204)
+        check(
+            'Access-Control-Allow-Origin' not in c.ask('GET', 'groups', headers=evil).headers,
+            'a stranger may read',
+        )
+        expect(
+            c.ask(
+                'OPTIONS',
+                'groups',
+                headers={'Origin': f'http://{r.main["server1"].address}:{g.port}'},
+            ),
+            204,
+        )
         status = c.get('status').data['status']
 
     def spoil(part):
         if isinstance(part, dict):
-            return {key: HOSTILE if key in ('text', 'comment', 'message', 'cluster', 'type', 'name') and isinstance(value, str) else spoil(value)
-                    for key, value in part.items()}
+            return {
+                key: HOSTILE
+                if key in ('text', 'comment', 'message', 'cluster', 'type', 'name')
+                and isinstance(value, str)
+                else spoil(value)
+                for key, value in part.items()
+            }
         return [spoil(p) for p in part] if isinstance(part, list) else part
-    spoilt = {'status': spoil({**status, 'warnings': [HOSTILE]}), 'sites': [{'name': HOSTILE, 'state': HOSTILE}], 'node': HOSTILE}
-    events = {'events': [{'number': 10 ** 9, 'severity': HOSTILE, 'message': HOSTILE, 'group': HOSTILE, 'origin': HOSTILE, 'here_wall_us': 1}]}
+
+    spoilt = {
+        'status': spoil({**status, 'warnings': [HOSTILE]}),
+        'sites': [{'name': HOSTILE, 'state': HOSTILE}],
+        'node': HOSTILE,
+    }
+    events = {
+        'events': [
+            {
+                'number': 10**9,
+                'severity': HOSTILE,
+                'message': HOSTILE,
+                'group': HOSTILE,
+                'origin': HOSTILE,
+                'here_wall_us': 1,
+            }
+        ]
+    }
     body = f'data: {json.dumps(spoilt)}\n\ndata: {json.dumps(events)}\n\n'
-    b.do(f'await page.route("**/api/v1/status", route => route.fulfill({{contentType: "text/event-stream", body: {json.dumps(body)}}}))')
+    b.do(
+        f'await page.route("**/api/v1/status", route => route.fulfill({{contentType: '
+        f'"text/event-stream", body: {json.dumps(body)}}}))'
+    )
     b.do('await page.reload()')
     b.see('.verdict', 'onerror')
     b.see('.events', 'onerror')
-    check(b.do('return [await page.locator("img[src=x], script:not([src])").count(), await page.evaluate("String(window.hacked)")]') == [0, 'undefined'],
-          'a text has become more than that')
+    check(
+        b.do(
+            'return [await page.locator("img[src=x], script:not([src])").count(), await '
+            'page.evaluate("String(window.hacked)")]'
+        )
+        == [0, 'undefined'],
+        'a text has become more than that',
+    )
 
 
 def measure_open_pages_cost(r):
     """Many open pages cost the daemon almost no CPU time."""
     with r.gateway() as g:
-        head = rig.request_head('GET', f'{rig.V1}status', 'user', 'Accept: text/event-stream') + b'\r\n'
+        head = (
+            rig.request_head('GET', f'{rig.V1}status', 'user', 'Accept: text/event-stream')
+            + b'\r\n'
+        )
         pages = [g.raw(head) for _ in range(OPEN_PAGES)]
         try:
             for p in pages:
@@ -284,6 +413,7 @@ def measure_open_pages_cost(r):
             def used():  # the daemon has only one thread
                 with open(f'/proc/{pid}/schedstat', encoding='ascii') as f:
                     return int(f.read().split()[0]) / 1e9
+
             time.sleep(1)  # wait until the first status has been sent
             began, before = time.monotonic(), used()
             time.sleep(4)
@@ -301,7 +431,9 @@ def measure_open_pages_cost(r):
 
 def test_web_ui(r):
     """All checks share one browser, because it starts slowly."""
-    modules = [f'/usr/local/lib/holdfast-test/node_modules/{name}-core' for name in ('playwright', 'axe')]
+    modules = [
+        f'/usr/local/lib/holdfast-test/node_modules/{name}-core' for name in ('playwright', 'axe')
+    ]
     if not shutil.which('chromium') or not all(map(os.path.exists, modules)):
         pytest.skip('chromium, playwright-core or axe-core is missing: packaging/install-deps page')
     r.tidy()
@@ -309,10 +441,19 @@ def test_web_ui(r):
         check_login_and_move(r, b)
         view = measure_first_view(r, b)
         pause_monitor(b)
-        for part in (check_rejected_command, check_node_loss, check_read_only_user, check_database_card, check_hostile_input):
+        for part in (
+            check_rejected_command,
+            check_node_loss,
+            check_read_only_user,
+            check_database_card,
+            check_hostile_input,
+        ):
             part(r, b)
         check(not b.do('return complaints'), f'{b.do("return complaints")}')
         took = b.do('return Math.round(performance.now())')
     r.tidy()
     check(b.audited, 'the accessibility audit did not run')
-    report(f'seen, moved, refused, lost and found in {took / 1000:.0f} s; {view}; {measure_open_pages_cost(r)}')
+    report(
+        f'seen, moved, refused, lost and found in {took / 1000:.0f} s; {view}; '
+        f'{measure_open_pages_cost(r)}'
+    )

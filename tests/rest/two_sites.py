@@ -14,8 +14,16 @@ import time
 import uuid
 
 AGENT = 'io.holdfast.Agent.'
-CLUSTER_KEY = {'clusterPairID': int, 'clusterPairUUID': str, 'clusterUniqueID': str, 'mvip': str, 'name': str, 'password': str,
-               'rpcConnectionID': int, 'username': str}
+CLUSTER_KEY = {
+    'clusterPairID': int,
+    'clusterPairUUID': str,
+    'clusterUniqueID': str,
+    'mvip': str,
+    'name': str,
+    'password': str,
+    'rpcConnectionID': int,
+    'username': str,
+}
 VOLUME_KEY = {'mvip': str, 'volumeID': int, 'volumeName': str, 'volumePairUUID': str}
 
 
@@ -43,7 +51,9 @@ def read_key(text, wanted, other):
     if not isinstance(fields, dict):
         raise VarlinkError('KeyRefused', reason='damaged')
     if fields.keys() != wanted.keys() or any(type(fields[k]) is not t for k, t in wanted.items()):
-        raise VarlinkError('KeyRefused', reason='other' if fields.keys() == other.keys() else 'damaged')
+        raise VarlinkError(
+            'KeyRefused', reason='other' if fields.keys() == other.keys() else 'damaged'
+        )
     return fields
 
 
@@ -53,8 +63,21 @@ def now():
 
 class Site:
     def __init__(self, world, name, address):
-        self.world, self.name, self.address, self.uuid = world, name, address, str(uuid.uuid5(uuid.NAMESPACE_DNS, name))
-        self.volumes, self.sites, self.accounts, self.jobs, self.last, self.calls, self.slow = {}, {}, {}, {}, 0, [], False
+        self.world, self.name, self.address, self.uuid = (
+            world,
+            name,
+            address,
+            str(uuid.uuid5(uuid.NAMESPACE_DNS, name)),
+        )
+        self.volumes, self.sites, self.accounts, self.jobs, self.last, self.calls, self.slow = (
+            {},
+            {},
+            {},
+            {},
+            0,
+            [],
+            False,
+        )
         self.snapshots = {}  # by volume ID
 
     def number(self):
@@ -86,12 +109,28 @@ class Site:
     def twin(self, v):
         """Returns the paired volume at the other site, or None if the pairing is not complete."""
         p = v['pair']
-        return self.world.at(self.site(p['site'])['address']).volumes[p['remote_id']] if p and p['site'] else None
+        return (
+            self.world.at(self.site(p['site'])['address']).volumes[p['remote_id']]
+            if p and p['site']
+            else None
+        )
 
     def job(self, kind, about, **more):
         n = self.number() * 32
-        self.jobs[n] = {'number': n, 'kind': kind, 'object': about['name'], 'id': about['id'], 'user': 'root', 'state': 'succeeded', 'percent': 100,
-                        'began_wall_us': now(), 'ended_wall_us': now(), 'error': None, 'message': None, 'looks': 2 if self.slow else 0}
+        self.jobs[n] = {
+            'number': n,
+            'kind': kind,
+            'object': about['name'],
+            'id': about['id'],
+            'user': 'root',
+            'state': 'succeeded',
+            'percent': 100,
+            'began_wall_us': now(),
+            'ended_wall_us': now(),
+            'error': None,
+            'message': None,
+            'looks': 2 if self.slow else 0,
+        }
         return {'job': n, **more}
 
     def shown_job(self, n):
@@ -105,21 +144,53 @@ class Site:
 
     # ---- methods ----
     def GetStatus(self, lists=None):
-        return {'status': {'cluster': self.name, 'version': '1.0', 'quorate': True, 'self': 'n1', 'servers': [{'name': 'n1', 'id': 0}, {'name': 'n2', 'id': 1}]}}
+        return {
+            'status': {
+                'cluster': self.name,
+                'version': '1.0',
+                'quorate': True,
+                'self': 'n1',
+                'servers': [{'name': 'n1', 'id': 0}, {'name': 'n2', 'id': 1}],
+            }
+        }
 
     def VolumeList(self, volume=None):
-        return {'volumes': [self.volume(volume)] if volume else list(self.volumes.values()), 'next_id': self.last + 1, 'pool_bytes': 1 << 40, 'pool_free_bytes': 1 << 39}
+        return {
+            'volumes': [self.volume(volume)] if volume else list(self.volumes.values()),
+            'next_id': self.last + 1,
+            'pool_bytes': 1 << 40,
+            'pool_free_bytes': 1 << 39,
+        }
 
     def VolumeCreate(self, name, bytes, servers=None, thin=False, notes='', id=None):
         if any(v['name'] == name for v in self.volumes.values()):
             raise refused('exists', f'there is a volume {name} already')
         if id is not None and not self.last < id <= 65279:
-            raise refused('bad-value', f'a new volume cannot have this number: the next one is {self.last + 1}')
+            raise refused(
+                'bad-value',
+                f'a new volume cannot have this number: the next one is {self.last + 1}',
+            )
         self.last = (id or self.last + 1) - 1
         n = self.number()
-        self.volumes[n] = {'name': name, 'id': n, 'status': 'Normal', 'message': None, 'bytes': bytes, 'device': f'/dev/holdfast/volume/{name}', 'current': 'n1', 'group': name,
-                           'copies': [{'server': s, 'state': 'complete'} for s in ('n1', 'n2')], 'thin': thin, 'snapshots': [], 'created_wall_us': now(), 'deleted_wall_us': None,
-                           'purged_wall_us': None, 'target': False, 'pair': None, 'notes': notes}
+        self.volumes[n] = {
+            'name': name,
+            'id': n,
+            'status': 'Normal',
+            'message': None,
+            'bytes': bytes,
+            'device': f'/dev/holdfast/volume/{name}',
+            'current': 'n1',
+            'group': name,
+            'copies': [{'server': s, 'state': 'complete'} for s in ('n1', 'n2')],
+            'thin': thin,
+            'snapshots': [],
+            'created_wall_us': now(),
+            'deleted_wall_us': None,
+            'purged_wall_us': None,
+            'target': False,
+            'pair': None,
+            'notes': notes,
+        }
         return self.job('VolumeCreate', self.volumes[n], id=n)
 
     def VolumeModify(self, volume, bytes=None, target=None, notes=None):
@@ -128,18 +199,38 @@ class Site:
             raise refused('too-small', f'volume {v["name"]} cannot shrink')
         if target is not None and v['pair']:
             raise refused('paired', f'volume {v["name"]} is paired')
-        v.update({k: x for k, x in (('bytes', bytes), ('target', target), ('notes', notes)) if x is not None})
+        v.update(
+            {
+                k: x
+                for k, x in (('bytes', bytes), ('target', target), ('notes', notes))
+                if x is not None
+            }
+        )
         return self.job('VolumeModify', v)
 
     def VolumeSnapshot(self, volume, name=None, delete=False):
         v = self.volume(volume)
-        self.snapshots[v['id']] = [s for s in self.snapshots.get(v['id'], []) if s['name'] != name] + ([] if delete else [{'name': name, 'created_wall_us': now()}])
+        self.snapshots[v['id']] = [
+            s for s in self.snapshots.get(v['id'], []) if s['name'] != name
+        ] + ([] if delete else [{'name': name, 'created_wall_us': now()}])
         return self.job('VolumeSnapshot', v)
 
     def VolumeSnapshots(self, volume=None, own=False):
         """The queried node has no replica, so only this method reports the snapshots."""
-        return {'missing': [], 'snapshots': [{**s, 'volume': v['name'], 'id': v['id'], 'bytes': v['bytes'], 'servers': ['n1', 'n2']}
-                                             for v in ([self.volume(volume)] if volume else self.volumes.values()) for s in self.snapshots.get(v['id'], [])]}
+        return {
+            'missing': [],
+            'snapshots': [
+                {
+                    **s,
+                    'volume': v['name'],
+                    'id': v['id'],
+                    'bytes': v['bytes'],
+                    'servers': ['n1', 'n2'],
+                }
+                for v in ([self.volume(volume)] if volume else self.volumes.values())
+                for s in self.snapshots.get(v['id'], [])
+            ],
+        }
 
     def VolumeDelete(self, volume, purge=False):
         v = self.volume(volume)
@@ -147,7 +238,7 @@ class Site:
             raise refused('paired', f'volume {v["name"]} is paired with one at another site')
         if purge:
             del self.volumes[v['id']]
-        v.update(deleted_wall_us=now(), purged_wall_us=now() + 8 * 3600 * 10 ** 6, status='Suspend')
+        v.update(deleted_wall_us=now(), purged_wall_us=now() + 8 * 3600 * 10**6, status='Suspend')
         return self.job('VolumeDelete', v)
 
     def VolumeRestore(self, volume):
@@ -159,10 +250,31 @@ class Site:
         if len(self.sites) == 4:
             raise VarlinkError('TooMany', limit=4)
         n = self.number()
-        key = write_key({'clusterPairID': n, 'clusterPairUUID': self.deterministic_uuid(), 'clusterUniqueID': self.uuid[:4], 'mvip': self.address, 'name': self.name,
-                         'password': 'p' * 16, 'rpcConnectionID': n, 'username': '__SF_pair_' + 'u' * 16})
-        self.sites[n] = {'id': n, 'name': f'waiting-{n}', 'uuid': read_key(key, CLUSTER_KEY, VOLUME_KEY)['clusterPairUUID'], 'cluster_uuid': '', 'address': '', 'version': '',
-                         'state': 'waiting', 'latency_us': None, 'volumes': 0, 'message': None, 'notes': notes}
+        key = write_key(
+            {
+                'clusterPairID': n,
+                'clusterPairUUID': self.deterministic_uuid(),
+                'clusterUniqueID': self.uuid[:4],
+                'mvip': self.address,
+                'name': self.name,
+                'password': 'p' * 16,
+                'rpcConnectionID': n,
+                'username': '__SF_pair_' + 'u' * 16,
+            }
+        )
+        self.sites[n] = {
+            'id': n,
+            'name': f'waiting-{n}',
+            'uuid': read_key(key, CLUSTER_KEY, VOLUME_KEY)['clusterPairUUID'],
+            'cluster_uuid': '',
+            'address': '',
+            'version': '',
+            'state': 'waiting',
+            'latency_us': None,
+            'volumes': 0,
+            'message': None,
+            'notes': notes,
+        }
         return {'key': key, 'id': n}
 
     def SiteComplete(self, key, notes=''):
@@ -178,11 +290,22 @@ class Site:
         n = self.number()
         self.sites[n] = {**theirs, 'id': n, 'notes': notes}
         for s, peer in ((self.sites[n], other), (theirs, self)):
-            s.update(name=peer.name, cluster_uuid=peer.uuid, address=peer.address, version='1.0', state='connected', latency_us=1200)
+            s.update(
+                name=peer.name,
+                cluster_uuid=peer.uuid,
+                address=peer.address,
+                version='1.0',
+                state='connected',
+                latency_us=1200,
+            )
         return self.job('SiteComplete', self.sites[n], id=n)
 
     def SiteList(self):
-        return {'cluster_uuid': self.uuid, 'address': self.address, 'sites': list(self.sites.values())}
+        return {
+            'cluster_uuid': self.uuid,
+            'address': self.address,
+            'sites': list(self.sites.values()),
+        }
 
     def SiteRemove(self, site):
         s = self.site(site)
@@ -194,9 +317,32 @@ class Site:
         v = self.volume(volume)
         if v['pair'] and v['pair']['state'] != 'waiting':
             raise VarlinkError('AlreadyPaired', volume=v['name'])
-        v['pair'] = {'uuid': self.deterministic_uuid(), 'site': '', 'site_id': 0, 'remote_id': 0, 'remote_name': '', 'mode': mode, 'when_cut': 'continue', 'source': True,
-                     'state': 'waiting', 'since_wall_us': now(), 'paused': None, 'percent': None, 'message': None, 'notes': notes}
-        return {'key': write_key({'mvip': self.address, 'volumeID': v['id'], 'volumeName': v['name'], 'volumePairUUID': v['pair']['uuid']})}
+        v['pair'] = {
+            'uuid': self.deterministic_uuid(),
+            'site': '',
+            'site_id': 0,
+            'remote_id': 0,
+            'remote_name': '',
+            'mode': mode,
+            'when_cut': 'continue',
+            'source': True,
+            'state': 'waiting',
+            'since_wall_us': now(),
+            'paused': None,
+            'percent': None,
+            'message': None,
+            'notes': notes,
+        }
+        return {
+            'key': write_key(
+                {
+                    'mvip': self.address,
+                    'volumeID': v['id'],
+                    'volumeName': v['name'],
+                    'volumePairUUID': v['pair']['uuid'],
+                }
+            )
+        }
 
     def PairComplete(self, volume, key, overwrite=False, notes=''):
         k, v = read_key(key, VOLUME_KEY, CLUSTER_KEY), self.volume(volume)
@@ -208,9 +354,25 @@ class Site:
             raise VarlinkError('AlreadyPaired', volume=v['name'])
         if not overwrite:
             raise refused('data-loss', f'all data of volume {v["name"]} will be overwritten')
-        here = next(s for s in self.world.at(k['mvip']).sites.values() if s['address'] == self.address)
-        theirs['pair'].update(site=self.name, site_id=here['id'], remote_id=v['id'], remote_name=v['name'], state='active')
-        v['pair'] = {**theirs['pair'], 'site': there['name'], 'site_id': there['id'], 'remote_id': theirs['id'], 'remote_name': theirs['name'], 'source': False, 'notes': notes}
+        here = next(
+            s for s in self.world.at(k['mvip']).sites.values() if s['address'] == self.address
+        )
+        theirs['pair'].update(
+            site=self.name,
+            site_id=here['id'],
+            remote_id=v['id'],
+            remote_name=v['name'],
+            state='active',
+        )
+        v['pair'] = {
+            **theirs['pair'],
+            'site': there['name'],
+            'site_id': there['id'],
+            'remote_id': theirs['id'],
+            'remote_name': theirs['name'],
+            'source': False,
+            'notes': notes,
+        }
         v['target'] = True
         return self.job('PairComplete', v)
 
@@ -269,14 +431,34 @@ class Site:
     def SiteStatus(self):
         active, names = self.world.active, list(self.world.sites)
         if not active:
-            return {'status': 'unknown', 'valid_ms': 0, 'message': 'etcd cannot be reached', 'sites': []}
-        sites = [{'name': name, 'id': f'cluster_{i}', 'status': 'active' if name == active else 'passive', 'self': name == self.name} for i, name in enumerate(names, 1)]
-        return {'status': 'active' if self.name == active else 'passive', 'valid_ms': 1000, 'message': None, 'sites': sites}
+            return {
+                'status': 'unknown',
+                'valid_ms': 0,
+                'message': 'etcd cannot be reached',
+                'sites': [],
+            }
+        sites = [
+            {
+                'name': name,
+                'id': f'cluster_{i}',
+                'status': 'active' if name == active else 'passive',
+                'self': name == self.name,
+            }
+            for i, name in enumerate(names, 1)
+        ]
+        return {
+            'status': 'active' if self.name == active else 'passive',
+            'valid_ms': 1000,
+            'message': None,
+            'sites': sites,
+        }
 
     def become(self, active):
         if not self.world.active:
             raise refused('no-quorum', 'etcd cannot be reached')
-        self.world.active = self.name if active else next(name for name in self.world.sites if name != self.name)
+        self.world.active = (
+            self.name if active else next(name for name in self.world.sites if name != self.name)
+        )
         return {'answer': 'accepted', 'progress': None, 'done': True, 'failed': False}
 
     def SitePromote(self, wait=False, accept_data_loss=False):
@@ -296,7 +478,10 @@ class Site:
                 self.calls.append(method)
             try:
                 if not hasattr(Site, method) or not method[0].isupper():
-                    return {'error': 'org.varlink.service.MethodNotFound', 'parameters': {'method': method}}
+                    return {
+                        'error': 'org.varlink.service.MethodNotFound',
+                        'parameters': {'method': method},
+                    }
                 return {'parameters': getattr(self, method)(**message.get('parameters', {}))}
             except VarlinkError as r:
                 return {'error': AGENT + r.error, 'parameters': r.parameters}
@@ -336,6 +521,7 @@ class FakeSites:
 def main():
     """Serves two sites for manual tests of clients: two_sites.py SOCKET SOCKET [ADDRESS ADDRESS]"""
     import sys
+
     addresses = sys.argv[3:] or ['192.0.2.100', '192.0.2.200']
     world = FakeSites(local=addresses[0], remote=addresses[1])
     for site, path in zip(world.sites.values(), sys.argv[1:]):

@@ -41,8 +41,14 @@ ENUMERATING = ('cuts', 'two', 'disk')
 
 # The mutants that `make check` runs: one for each main safety rule and each way of building one.
 QUICK_MUTANTS = (
-    '01-q1-no-wait', '05-quorum-off-by-one', '70-k4-from-receipt', '85-x7-failure-is-success',
-    '117-a5-answer-ignored', '141-b6-no-wait', '161-u4-not-durable', '180-z4-free-at-once',
+    '01-q1-no-wait',
+    '05-quorum-off-by-one',
+    '70-k4-from-receipt',
+    '85-x7-failure-is-success',
+    '117-a5-answer-ignored',
+    '141-b6-no-wait',
+    '161-u4-not-durable',
+    '180-z4-free-at-once',
     '220-g42-without-a-lease',
 )
 
@@ -57,25 +63,37 @@ def seed_ranges():
         end = first + setting(campaign.variable, campaign.runs)
         starts = [first, *range(first + campaign.quick, end, campaign.chunk)]
         for start, stop in zip(starts, [*starts[1:], end]):
-            yield pytest.param(campaign.options, start, stop - start,
-                               id=f'{name}-{start}-{stop - 1}',
-                               marks=[] if start == first else [pytest.mark.slow])
+            yield pytest.param(
+                campaign.options,
+                start,
+                stop - start,
+                id=f'{name}-{start}-{stop - 1}',
+                marks=[] if start == first else [pytest.mark.slow],
+            )
 
 
 def mutants():
-    names = sorted(name.removesuffix('.mutant') for name in os.listdir(os.path.join(TOP, MUTANTS))
-                   if name.endswith('.mutant'))
+    names = sorted(
+        name.removesuffix('.mutant')
+        for name in os.listdir(os.path.join(TOP, MUTANTS))
+        if name.endswith('.mutant')
+    )
     assert set(QUICK_MUTANTS) <= set(names)
-    return [pytest.param(name, marks=[] if name in QUICK_MUTANTS else [pytest.mark.slow])
-            for name in names]
+    return [
+        pytest.param(name, marks=[] if name in QUICK_MUTANTS else [pytest.mark.slow])
+        for name in names
+    ]
 
 
 def run(*command):
     """Returns the output of a command that must succeed."""
     result = run_idle(command, cwd=TOP, env=dict(os.environ, BUILD=os.path.relpath(BUILD, TOP)))
     if result.returncode != 0:
-        pytest.fail(f'{result.stdout}\nexit status {result.returncode}; to reproduce: '
-                    f'{shlex.join(command)}', pytrace=False)
+        pytest.fail(
+            f'{result.stdout}\nexit status {result.returncode}; to reproduce: '
+            f'{shlex.join(command)}',
+            pytrace=False,
+        )
     print(result.stdout, end='')
     return result.stdout
 
@@ -86,8 +104,17 @@ def test_regression_seeds():
 
 @pytest.mark.parametrize('options, seed, runs', list(seed_ranges()))
 def test_campaign(options, seed, runs):
-    output = run(SIMULATOR, *options.split(), '--seed', str(seed), '--runs', str(runs),
-                 '--jobs', '1', '--verbose')
+    output = run(
+        SIMULATOR,
+        *options.split(),
+        '--seed',
+        str(seed),
+        '--runs',
+        str(runs),
+        '--jobs',
+        '1',
+        '--verbose',
+    )
     assert f'sim: {runs} schedules,' in output
 
 

@@ -28,7 +28,7 @@ STANDALONE_BOOT_TIME = 13
 
 class Fault:
     weight = 1
-    needs = None            # the name of a rig attribute that must be true
+    needs = None  # the name of a rig attribute that must be true
     # The fault affects only `node`, so it must not disturb a service on another node.
     is_local = True
     # The affected component. Two faults of one round must not use the same component of a node.
@@ -58,7 +58,10 @@ def switch_ports(hosts, links):
 
 def drop_rules(side, other_side, links, match=''):
     """Returns nftables rules that drop the frames from one set of hosts to another."""
-    return [f'iifname {switch_ports(side, links)} oifname {switch_ports(other_side, links)} {match} drop']
+    return [
+        f'iifname {switch_ports(side, links)} oifname {switch_ports(other_side, links)} {match} '
+        'drop'
+    ]
 
 
 def while_file_exists(path):
@@ -69,16 +72,24 @@ def while_file_exists(path):
 
 # ---- Network faults ----
 
+
 class Loss(Fault):
     weight = 8
 
     def draw(self, rng, rig):
-        return {'percent': rng.choice([10, 30, 50, 70, 80, 90, 90, 95, 95, 99]),
-                'direction': rng.choice(list(DIRECTIONS)), 'links': choose_links(rng, rig)}
+        return {
+            'percent': rng.choice([10, 30, 50, 70, 80, 90, 90, 95, 95, 99]),
+            'direction': rng.choice(list(DIRECTIONS)),
+            'links': choose_links(rng, rig),
+        }
 
     def active(self, rig, oracles):
-        rules = [f'{side} {switch_ports([self.node], self.links)} numgen random mod 100 < {self.percent} '
-                 'drop' for side in DIRECTIONS[self.direction]]
+        rules = [
+            f'{side} {switch_ports([self.node], self.links)} numgen random mod 100 < '
+            f'{self.percent} '
+            'drop'
+            for side in DIRECTIONS[self.direction]
+        ]
         is_heavy = self.percent >= HEAVY_LOSS_PERCENT and 0 in self.links
         with rig.switch.rules(*rules):
             with oracles.exposed(self, LOSS_NOTICE, lambda: is_heavy, is_measured=True):
@@ -87,15 +98,22 @@ class Loss(Fault):
 
 class DeadPort(Fault):
     """The switch port keeps its carrier but forwards no frames."""
+
     weight = 3
 
     def draw(self, rng, rig):
-        return {'direction': rng.choice(['inbound', 'outbound', 'both', 'both']),
-                'links': choose_links(rng, rig)}
+        return {
+            'direction': rng.choice(['inbound', 'outbound', 'both', 'both']),
+            'links': choose_links(rng, rig),
+        }
 
     def active(self, rig, oracles):
-        with rig.switch.rules(*(f'{side} {switch_ports([self.node], self.links)} drop'
-                                for side in DIRECTIONS[self.direction])):
+        with rig.switch.rules(
+            *(
+                f'{side} {switch_ports([self.node], self.links)} drop'
+                for side in DIRECTIONS[self.direction]
+            )
+        ):
             with oracles.exposed(self, holds=lambda: 0 in self.links):
                 yield
 
@@ -119,22 +137,28 @@ class PulledCable(Fault):
 
 class Delay(Fault):
     """Delays frames. A delay of one minute holds every frame until the fault is repaired."""
+
     weight = 4
 
     def draw(self, rng, rig):
-        return {'ms': rng.choice([20, 100, 200, 400, 800, 1500, 60000]),
-                'jitter': rng.choice([0, 0, 0.5]), 'direction': rng.choice(list(DIRECTIONS)),
-                'links': choose_links(rng, rig)}
+        return {
+            'ms': rng.choice([20, 100, 200, 400, 800, 1500, 60000]),
+            'jitter': rng.choice([0, 0, 0.5]),
+            'direction': rng.choice(list(DIRECTIONS)),
+            'links': choose_links(rng, rig),
+        }
 
     def active(self, rig, oracles):
-        matches = [f'{side} {switch_ports([self.node], self.links)}'
-                   for side in DIRECTIONS[self.direction]]
+        matches = [
+            f'{side} {switch_ports([self.node], self.links)}' for side in DIRECTIONS[self.direction]
+        ]
         with rig.switch.delay(matches, lambda: self.ms / 1000 * random.uniform(1 - self.jitter, 1)):
             yield
 
 
 class FullQueue(Fault):
     """Limits the bandwidth, so that the requests of the client and the observer fill the queue."""
+
     uses = 'queue'
 
     def draw(self, rng, rig):
@@ -152,26 +176,33 @@ class HeartbeatFilter(Fault):
         return {'direction': rng.choice(list(DIRECTIONS))}
 
     def active(self, rig, oracles):
-        with rig.switch.rules(*(f'{side} {switch_ports([self.node], range(rig.links))} udp dport 7410 drop'
-                                for side in DIRECTIONS[self.direction])), oracles.exposed(self):
+        with rig.switch.rules(
+            *(
+                f'{side} {switch_ports([self.node], range(rig.links))} udp dport 7410 drop'
+                for side in DIRECTIONS[self.direction]
+            )
+        ), oracles.exposed(self):
             yield
 
 
 class SplitWithClient(Fault):
     """Partitions the node and the client from all other hosts."""
+
     weight, is_local = 2, False
 
     def active(self, rig, oracles):
         local_side, links = [self.node, 'c'], range(rig.links)
         remote_side = [host for host in [*rig.names, 'g'] if host not in local_side]
-        with rig.switch.rules(*drop_rules(local_side, remote_side, links), *drop_rules(remote_side, local_side, links)):
+        with rig.switch.rules(
+            *drop_rules(local_side, remote_side, links), *drop_rules(remote_side, local_side, links)
+        ):
             with oracles.exposed(self):
                 yield
 
 
 class IsolatedPorts(Fault):
-    """The node reaches every host except the other nodes. A two-node cluster suffers split brain.
-    """
+    """The node reaches every host except the other nodes. A two-node cluster suffers split brain."""
+
     is_local = False
 
     def active(self, rig, oracles):
@@ -179,22 +210,30 @@ class IsolatedPorts(Fault):
         remote_side = [node for node in rig.names if node != self.node]
         if rig.has_arbiter:
             oracles.allow_split_brain()
-        with rig.switch.rules(*drop_rules(local_side, remote_side, links), *drop_rules(remote_side, local_side, links)):
+        with rig.switch.rules(
+            *drop_rules(local_side, remote_side, links), *drop_rules(remote_side, local_side, links)
+        ):
             with oracles.exposed(self):
                 yield
 
 
 class StormControl(Fault):
     """The switch limits the broadcast rate on the port of each node."""
+
     weight, is_local = 2, False
 
     def draw(self, rng, rig):
         return {'per_second': rng.choice([15, 30, 100])}
 
     def active(self, rig, oracles):
-        with rig.switch.rules(*(f'iifname "p{node}-0" ether daddr ff:ff:ff:ff:ff:ff limit rate '
-                                f'over {self.per_second}/second burst 10 packets drop'
-                                for node in rig.names), hook='prerouting'):
+        with rig.switch.rules(
+            *(
+                f'iifname "p{node}-0" ether daddr ff:ff:ff:ff:ff:ff limit rate '
+                f'over {self.per_second}/second burst 10 packets drop'
+                for node in rig.names
+            ),
+            hook='prerouting',
+        ):
             yield
 
 
@@ -205,8 +244,10 @@ class PingLimit(Fault):
         return {'per_second': rng.choice([2, 10, 20, 50])}
 
     def active(self, rig, oracles):
-        with rig.switch.rules('oifname "pg-0" icmp type echo-request limit rate over '
-                              f'{self.per_second}/second burst 5 packets drop'):
+        with rig.switch.rules(
+            'oifname "pg-0" icmp type echo-request limit rate over '
+            f'{self.per_second}/second burst 5 packets drop'
+        ):
             yield
 
 
@@ -219,6 +260,7 @@ class DeadGateway(Fault):
 
 
 # ---- Machine and daemon faults ----
+
 
 class PowerCut(Fault):
     weight, uses = 3, 'machine'
@@ -262,8 +304,10 @@ class ServiceCrash(Fault):
 
 # ---- Devices and agents that report wrong results ----
 
+
 class ArpProxyForDeadNode(Fault):
     """The node loses power, but the switch still answers ARP for the floating IP with its MAC."""
+
     uses, is_local = 'machine', False
 
     def draw(self, rng, rig):
@@ -277,13 +321,15 @@ class ArpProxyForDeadNode(Fault):
             # A fence device could power the node on, which would make the confirmation false.
             if self.confirm and not rig.has_fencing:
                 peer = next(node for node in rig.names if node != self.node)
-                oracles.note(rig.command(peer, 'fence', 'confirm', self.node,
-                                         '--i-checked-that-it-is-off'))
+                oracles.note(
+                    rig.command(peer, 'fence', 'confirm', self.node, '--i-checked-that-it-is-off')
+                )
         rig.restore_power(self.node)
 
 
 class BmcReadsOff(Fault):
     """The configured BMC belongs to a spare machine. Only `lying_device()` plans this fault."""
+
     weight, needs, uses = 0, 'has_fencing', 'bmc'
 
     def active(self, rig, oracles):
@@ -299,6 +345,7 @@ class BmcReadsOff(Fault):
 
 class BmcMisbehaves(Fault):
     """`lie` acknowledges commands without switching, and `broken` fails every request."""
+
     weight, needs, uses = 2, 'has_fencing', 'bmc'
 
     def draw(self, rng, rig):
@@ -313,6 +360,7 @@ class BmcMisbehaves(Fault):
 
 class StopLies(Fault):
     """The resource agent reports a successful stop and leaves the service running."""
+
     weight, needs, uses = 2, 'has_fencing', 'agent'
 
     def active(self, rig, oracles):
@@ -321,6 +369,7 @@ class StopLies(Fault):
 
 class SlowStop(Fault):
     """The service takes longer to stop than a lease lasts, so only fencing prevents an overlap."""
+
     weight, needs, uses = 2, 'has_fencing', 'agent'
 
     def active(self, rig, oracles):
@@ -328,6 +377,7 @@ class SlowStop(Fault):
 
 
 # ---- Maintenance operations ----
+
 
 class Reboot(Fault):
     weight, uses = 3, 'machine'
@@ -353,8 +403,11 @@ class HotRestart(Fault):
     weight, uses = 3, 'machine'
 
     def active(self, rig, oracles):
-        upgrade = rig.spawn(self.node, [f'{BIN}/holdfastd', '--hand-over', '--config',
-                                        f'{rig.dir}/{self.node}/conf'], 'hand-over.log')
+        upgrade = rig.spawn(
+            self.node,
+            [f'{BIN}/holdfastd', '--hand-over', '--config', f'{rig.dir}/{self.node}/conf'],
+            'hand-over.log',
+        )
         for _ in range(200):
             with contextlib.suppress(subprocess.TimeoutExpired):
                 upgrade.wait(0.05)
@@ -392,10 +445,11 @@ class GroupMove(Fault):
 
 # ---- Plans ----
 
+
 @dataclasses.dataclass
 class Step:
     fault: Fault
-    start: float     # seconds since the beginning of the round
+    start: float  # seconds since the beginning of the round
     duration: float
 
     def __str__(self):
@@ -423,24 +477,31 @@ class Plan:
     def spares_owner(self):
         """Returns whether all faults are confined to one node other than the owner."""
         nodes = {step.fault.node for step in self.steps}
-        return (len(nodes) == 1 and self.owner not in nodes
-                and all(step.fault.is_local for step in self.steps))
+        return (
+            len(nodes) == 1
+            and self.owner not in nodes
+            and all(step.fault.is_local for step in self.steps)
+        )
 
     def add(self, kind, node, start, duration, **parameters):
         fault = kind(self.rng, self.rig, node)
         fault.parameters.update(parameters)
         vars(fault).update(parameters)
-        if not fault.uses or not any((step.fault.uses, step.fault.node) == (fault.uses, node)
-                                     for step in self.steps):
+        if not fault.uses or not any(
+            (step.fault.uses, step.fault.node) == (fault.uses, node) for step in self.steps
+        ):
             self.steps.append(Step(fault, start, duration))
 
     def all_links(self):
         return list(range(self.rig.link_count))
 
     def add_random(self, start):
-        kinds = [kind for kind in Fault.__subclasses__()
-                 if not kind.needs or getattr(self.rig, kind.needs)]
-        kind, = self.rng.choices(kinds, [kind.weight for kind in kinds])
+        kinds = [
+            kind
+            for kind in Fault.__subclasses__()
+            if not kind.needs or getattr(self.rig, kind.needs)
+        ]
+        (kind,) = self.rng.choices(kinds, [kind.weight for kind in kinds])
         node = self.rng.choice([self.owner, self.rng.choice(self.rig.node_names()), self.standby])
         longest = 7 if self.rng.random() < 0.15 else 4  # the default stall_timeout is 5 s
         self.add(kind, node, start, self.rng.uniform(0.3, longest) + self.rig.detection_ms / 1000)
@@ -454,14 +515,24 @@ class Plan:
     # explicitly.
 
     def lossy_node(self):
-        self.add(Loss, self.rng.choice([self.owner, self.standby]), 0, self.rng.uniform(4, 6),
-                 percent=self.rng.choice([80, 90, 93, 95, 97]), links=self.all_links())
+        self.add(
+            Loss,
+            self.rng.choice([self.owner, self.standby]),
+            0,
+            self.rng.uniform(4, 6),
+            percent=self.rng.choice([80, 90, 93, 95, 97]),
+            links=self.all_links(),
+        )
 
     def maintenance_window(self):
         """A node reboots, and its peer has a network fault when it returns."""
         self.add(Reboot, self.standby, 0, 1.5)
-        self.add(self.rng.choice([DeadPort, DeadPort, Loss, HeartbeatFilter]), self.owner, 1,
-                 STANDALONE_BOOT_TIME if self.rig.has_arbiter else 4)
+        self.add(
+            self.rng.choice([DeadPort, DeadPort, Loss, HeartbeatFilter]),
+            self.owner,
+            1,
+            STANDALONE_BOOT_TIME if self.rig.has_arbiter else 4,
+        )
 
     def limited_probes(self):
         self.add(StormControl, self.owner, 0, 4.5)
@@ -472,12 +543,20 @@ class Plan:
         that.
         """
         self.add(BmcReadsOff, self.owner, 0, FENCE_NOTICE + 5)
-        self.add(self.rng.choice([DeadPort, IsolatedPorts, HeartbeatFilter]), self.owner,
-                 FENCE_NOTICE + 1, 3.5)
+        self.add(
+            self.rng.choice([DeadPort, IsolatedPorts, HeartbeatFilter]),
+            self.owner,
+            FENCE_NOTICE + 1,
+            3.5,
+        )
         self.add(SlowStop, self.owner, FENCE_NOTICE, 4)
         if self.rng.random() < 0.5:
-            self.add(self.rng.choice([HotRestart, Restart, Reboot]), self.standby,
-                     FENCE_NOTICE + 0.5, 0.3)
+            self.add(
+                self.rng.choice([HotRestart, Restart, Reboot]),
+                self.standby,
+                FENCE_NOTICE + 0.5,
+                0.3,
+            )
 
     def lying_stop(self):
         self.add(StopLies, self.owner, 0, 4)

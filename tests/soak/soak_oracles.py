@@ -11,7 +11,7 @@ import typing
 
 SECOND = 1000000
 PROBE_PERIOD_US = 10000
-MAX_REPLY_GAP_US = 25000         # a node that misses two of the observer's requests has stopped answering
+MAX_REPLY_GAP_US = 25000  # a node that misses two of the observer's requests has stopped answering
 # After a partition heals, one node stops within a second (holdfast-two-nodes(7)).
 SPLIT_RESOLUTION_US = SECOND
 
@@ -19,8 +19,9 @@ SPLIT_RESOLUTION_US = SECOND
 @dataclasses.dataclass
 class Exposure:
     """A fault after which the cluster would not survive one more failure."""
+
     fault: object
-    due: int                   # the time from which the status must report the fault
+    due: int  # the time from which the status must report the fault
     # returns false once the cluster has repaired the fault, for example by a power cycle
     holds: typing.Callable
     # the time for which a daemon must have run before it can detect the fault
@@ -34,7 +35,7 @@ class Oracles:
         self.notice_us = rig.detection_ms * 1000 + SECOND
         self.exposures = []
         self.split_since = None
-        self.violations = {}   # oracle name -> its first violation
+        self.violations = {}  # oracle name -> its first violation
         self.timeline = []
         self.status_checks = 0
 
@@ -72,15 +73,16 @@ class Oracles:
     # ---- Oracle: the status is accurate ----
 
     def client_log_end(self):
-        """Returns the time up to which the client has written its log, or 0 if it lags far behind.
-        """
+        """Returns the time up to which the client has written its log, or 0 if it lags far behind."""
         samples = self.watch.questions(self.watch.now() - SECOND)
         return samples[-1][0] if samples else 0
 
     def is_unanswered(self, since, until):
         """Returns whether the client sent requests throughout the period and received no reply."""
         stalled = sum(us for t, us in self.watch.client_stalls() if since < t <= until)
-        return all(responder[0] == '=' for _, responder in self.watch.replies(since - stalled, until))
+        return all(
+            responder[0] == '=' for _, responder in self.watch.replies(since - stalled, until)
+        )
 
     def due_exposures(self, at):
         for exposure in list(self.exposures):
@@ -109,28 +111,41 @@ class Oracles:
                 continue
             for exposure in self.due_exposures(queried_at):
                 if queried_at - self.rig.running_since[node] >= exposure.measure_us:
-                    self.record_violation('healthy-exposed', f'{node} says healthy during {exposure.fault}')
+                    self.record_violation(
+                        'healthy-exposed', f'{node} says healthy during {exposure.fault}'
+                    )
             # If the service has just recovered, the next requests of the client will show that.
             until = answered + 5 * PROBE_PERIOD_US
-            if (unanswered and wait(lambda: self.client_log_end() > until)
-                    and self.is_unanswered(logged - self.notice_us, self.client_log_end())):
-                self.record_violation('healthy-unanswered', f'{node} says healthy, but the client has had '
-                              f'no answer for {self.notice_us / SECOND} s')
+            if (
+                unanswered
+                and wait(lambda: self.client_log_end() > until)
+                and self.is_unanswered(logged - self.notice_us, self.client_log_end())
+            ):
+                self.record_violation(
+                    'healthy-unanswered',
+                    f'{node} says healthy, but the client has had '
+                    f'no answer for {self.notice_us / SECOND} s',
+                )
 
     # ---- Oracle: at most one owner ----
 
     def check_owners(self, repaired):
-        """Checks that the group never ran twice. `repaired` is the time when the last fault ended.
-        """
+        """Checks that the group never ran twice. `repaired` is the time when the last fault ended."""
         now = self.watch.now()
         periods = [(self.start, now)]
         if self.split_since:
             periods = [(self.start, self.split_since), (repaired + SPLIT_RESOLUTION_US, now)]
-        both = sum(self.watch.overlap_ms(since, until, MAX_REPLY_GAP_US) for since, until in periods)
+        both = sum(
+            self.watch.overlap_ms(since, until, MAX_REPLY_GAP_US) for since, until in periods
+        )
         if both:
-            self.record_violation('two-owners', f'two nodes answered for the floating IP for {both:.0f} ms')
+            self.record_violation(
+                'two-owners', f'two nodes answered for the floating IP for {both:.0f} ms'
+            )
         if nodes := self.rig.service_conflicts():
-            self.record_violation('two-services', f'{nodes[0]} started the service while it ran elsewhere')
+            self.record_violation(
+                'two-services', f'{nodes[0]} started the service while it ran elsewhere'
+            )
 
     # ---- Oracle: the service stays available or recovers ----
 
@@ -140,32 +155,48 @@ class Oracles:
         others = set(self.watch.answering_nodes(self.start, now)) - {owner}
         outage = self.watch.outage_ms(self.start, now)
         if others:
-            self.record_violation('needless-outage', f'{min(others)} took over from the healthy {owner}')
+            self.record_violation(
+                'needless-outage', f'{min(others)} took over from the healthy {owner}'
+            )
         elif outage * 1000 > self.notice_us:
-            self.record_violation('needless-outage', f'the healthy {owner} was silent for {outage:.0f} ms')
+            self.record_violation(
+                'needless-outage', f'the healthy {owner} was silent for {outage:.0f} ms'
+            )
 
     def is_served(self):
         now = self.watch.now()
         since = now - SECOND // 3
-        return (len(self.watch.answering_nodes(since, now)) == 1
-                and self.watch.outage_ms(since, now) < 150 and self.rig.service_runs())
+        return (
+            len(self.watch.answering_nodes(since, now)) == 1
+            and self.watch.outage_ms(since, now) < 150
+            and self.rig.service_runs()
+        )
 
     def check_crashes(self):
         for node, daemon in self.rig.daemons:
-            if (daemon.poll() or 0) < 0 and -daemon.returncode not in (signal.SIGKILL,
-                                                                       signal.SIGTERM):
-                self.record_violation('crash', f'holdfastd on {node} died of signal {-daemon.returncode}')
+            if (daemon.poll() or 0) < 0 and -daemon.returncode not in (
+                signal.SIGKILL,
+                signal.SIGTERM,
+            ):
+                self.record_violation(
+                    'crash', f'holdfastd on {node} died of signal {-daemon.returncode}'
+                )
 
     def record_reply_periods(self):
         """Adds the periods in which each node replied to the timeline."""
         periods = {}
         for t, responder in self.watch.replies(self.start):
             node_periods = periods.setdefault(responder, [])
-            if node_periods and t - node_periods[-1][1] <= (MAX_REPLY_GAP_US if responder[0] == '=' else SECOND // 2):
+            if node_periods and t - node_periods[-1][1] <= (
+                MAX_REPLY_GAP_US if responder[0] == '=' else SECOND // 2
+            ):
                 node_periods[-1][1] = t
             else:
                 node_periods.append([t, t])
         for responder, node_periods in periods.items():
-            text = f'{responder.lstrip("=")} answers the {"observer" if responder[0] == "=" else "client"}'
+            text = (
+                f'{responder.lstrip("=")} answers the '
+                f'{"observer" if responder[0] == "=" else "client"}'
+            )
             for since, until in node_periods:
                 self.note(f'{text} until {(until - self.start) / SECOND:.3f}', since)

@@ -57,6 +57,7 @@ def floating_ip(name, address=VIP, more=''):
 
 class Rig(lib.Cluster):
     """A cluster whose group `main` has the floating IP. All methods may be called concurrently."""
+
     title = None
     size, link_count = 3, 1
     has_arbiter = has_fencing = False
@@ -65,10 +66,10 @@ class Rig(lib.Cluster):
     def __init__(self, **options):
         super().__init__(nodes=self.size, detection=f'{self.detection_ms}ms', **options)
         self.switch = Switch(self.ns('sw'))
-        self.unplugged = []   # (host, link), once for each fault that has pulled this cable
-        self.daemons = []     # (node, process) for every daemon started so far
+        self.unplugged = []  # (host, link), once for each fault that has pulled this cable
+        self.daemons = []  # (node, process) for every daemon started so far
         self.running_since = {}  # node -> the time (Watch.now()) when its daemon started or resumed
-        self.revision = 0     # the revision number of the configuration
+        self.revision = 0  # the revision number of the configuration
         self.mutex = {node: threading.RLock() for node in self.names}
         self.macs['c'] = '02:5a:00:00:00:fe'
         if self.has_arbiter:
@@ -89,8 +90,10 @@ class Rig(lib.Cluster):
 
     def default_groups(self):
         comment = f'comment = "revision {self.revision}"; ' if self.revision else ''
-        return (f'( {self.other_groups()}'
-                f'{{ name = "main"; {comment}resources = ( {self.main_resources()} ); }} )')
+        return (
+            f'( {self.other_groups()}'
+            f'{{ name = "main"; {comment}resources = ( {self.main_resources()} ); }} )'
+        )
 
     def make_net(self):
         super().make_net()
@@ -100,8 +103,11 @@ class Rig(lib.Cluster):
     def make_host(self, name):
         super().make_host(name)
         if name in self.names:  # replies to the observer must not depend on ARP
-            self.ip(name, f'neigh replace {self.address("c", 0)} lladdr {self.macs["c"]} '
-                          'dev eth0 nud permanent')
+            self.ip(
+                name,
+                f'neigh replace {self.address("c", 0)} lladdr {self.macs["c"]} '
+                'dev eth0 nud permanent',
+            )
         for host, link in list(self.unplugged):
             if host == name:
                 self.set_carrier(host, link)
@@ -163,8 +169,15 @@ class Rig(lib.Cluster):
     def command(self, node, *arguments, timeout=5):
         """Runs the CLI and returns its exit status and last line. It may fail during a fault."""
         try:
-            result = sh(f'{BIN}/holdfast', '--socket', self.socket(node), *arguments, check=False,
-                        timeout=timeout, stdin=subprocess.DEVNULL)
+            result = sh(
+                f'{BIN}/holdfast',
+                '--socket',
+                self.socket(node),
+                *arguments,
+                check=False,
+                timeout=timeout,
+                stdin=subprocess.DEVNULL,
+            )
         except subprocess.TimeoutExpired:
             return f'no answer within {timeout} s'
         output = (result.stdout + result.stderr).strip().rpartition('\n')[2]
@@ -204,8 +217,11 @@ class PairWithManyGroups(Pair):
     title = 'the same pair with 20 groups'
 
     def other_groups(self):
-        return ''.join(f'{{ name = "g{i}"; resources = ( '
-                       f'{floating_ip(f"g{i}", f"10.90.0.{100 + i}")} ); }},\n' for i in range(19))
+        return ''.join(
+            f'{{ name = "g{i}"; resources = ( '
+            f'{floating_ip(f"g{i}", f"10.90.0.{100 + i}")} ); }},\n'
+            for i in range(19)
+        )
 
 
 class Trio(Rig):
@@ -231,13 +247,17 @@ class FencedTrio(Rig, power.PoweredCluster):
     locked = power.PoweredCluster.locked
 
     def own_mounts(self, node):
-        return (f'{super().own_mounts(node)} '
-                f'mount --bind {self.dir}/{node}.ocf /usr/lib/ocf/resource.d;')
+        return (
+            f'{super().own_mounts(node)} '
+            f'mount --bind {self.dir}/{node}.ocf /usr/lib/ocf/resource.d;'
+        )
 
     def main_resources(self):
-        return ('{ type = "ocf"; name = "service"; agent = "soak:service"; start_timeout = "10s"; '
-                f'stop_timeout = "5s"; parameters = {{ directory = "{self.dir}"; }}; }}, '
-                + floating_ip('main', more='depends = "service"; '))
+        return (
+            '{ type = "ocf"; name = "service"; agent = "soak:service"; start_timeout = "10s"; '
+            f'stop_timeout = "5s"; parameters = {{ directory = "{self.dir}"; }}; }}, '
+            + floating_ip('main', more='depends = "service"; ')
+        )
 
     def update_power_reading(self, node, is_on):
         path = f'{self.bmc[node].dir}/power'
@@ -277,5 +297,10 @@ class FencedTrio(Rig, power.PoweredCluster):
                     os.kill(int(pid.read()), signal.SIGKILL)
 
 
-RIGS = {'pair': Pair, 'pair-cable': PairWithCable, 'pair-many': PairWithManyGroups, 'trio': Trio,
-        'fenced': FencedTrio}
+RIGS = {
+    'pair': Pair,
+    'pair-cable': PairWithCable,
+    'pair-many': PairWithManyGroups,
+    'trio': Trio,
+    'fenced': FencedTrio,
+}

@@ -16,12 +16,22 @@ from soak_oracles import PROBE_PERIOD_US, Oracles
 from soak_rigs import RIGS
 
 BATCH = 5  # consecutive seeds that share a cluster
-ROTATION = ['pair', 'fenced', 'pair', 'fenced', 'pair-cable', 'trio', 'pair', 'fenced', 'pair',
-            'pair-many']
+ROTATION = [
+    'pair',
+    'fenced',
+    'pair',
+    'fenced',
+    'pair-cable',
+    'trio',
+    'pair',
+    'fenced',
+    'pair',
+    'pair-many',
+]
 TICK = 0.1
-SERVICE_LIMIT = 30      # seconds after the repair; covers startup_wait and one retry of fencing
+SERVICE_LIMIT = 30  # seconds after the repair; covers startup_wait and one retry of fencing
 HEALTHY_LIMIT = 90
-OPERATOR_DELAY = 4      # seconds for automatic recovery before the operator intervenes
+OPERATOR_DELAY = 4  # seconds for automatic recovery before the operator intervenes
 
 
 @dataclasses.dataclass
@@ -61,13 +71,14 @@ class Round:
 
     def unhealthy_reasons(self, statuses):
         """Returns the reasons why nodes do not report "healthy"."""
-        return [f'{node}: ' + ('; '.join(status['verdict']['reasons']) if status else 'no status')
-                for node, status in statuses.items()
-                if not status or status['verdict']['level'] != 'healthy']
+        return [
+            f'{node}: ' + ('; '.join(status['verdict']['reasons']) if status else 'no status')
+            for node, status in statuses.items()
+            if not status or status['verdict']['level'] != 'healthy'
+        ]
 
     def prepare(self):
-        """Starts the round from a healthy cluster; otherwise the status oracles would be vacuous.
-        """
+        """Starts the round from a healthy cluster; otherwise the status oracles would be vacuous."""
         rig, owner, watch = self.rig, self.plan.owner, self.rig.watch
         self.oracles = Oracles(rig, watch)
 
@@ -80,8 +91,11 @@ class Round:
         wait('a healthy cluster', self.oracles.is_served)
         # The command also resets the count for failover_limit.
         self.oracles.note(rig.command(owner, 'group', 'move', 'main', owner, '--wait', timeout=30))
-        wait(f'{owner} to serve', lambda: self.oracles.is_served() and watch.answering_nodes(
-            watch.now() - 300000, watch.now()) == [owner])
+        wait(
+            f'{owner} to serve',
+            lambda: self.oracles.is_served()
+            and watch.answering_nodes(watch.now() - 300000, watch.now()) == [owner],
+        )
         self.oracles = Oracles(rig, watch)
 
     def run_step(self, step):
@@ -100,8 +114,7 @@ class Round:
                 step.result()
 
     def act_as_operator(self, statuses):
-        """Performs the actions that require an administrator by design. None speeds up a recovery.
-        """
+        """Performs the actions that require an administrator by design. None speeds up a recovery."""
         for node, status in statuses.items():
             if not self.rig.has_power(node):
                 self.oracles.note(f'the operator switches {node} on')
@@ -113,8 +126,10 @@ class Round:
                 is_limit = 'lost repeatedly' in reason or 'failover_limit' in reason
                 if is_limit and advice[1:2] == ['start'] and reason not in self.advice_taken:
                     self.advice_taken.add(reason)
-                    self.oracles.note(f'the operator follows the advice of {node}: {reason}: '
-                                      + self.rig.command(node, *advice))
+                    self.oracles.note(
+                        f'the operator follows the advice of {node}: {reason}: '
+                        + self.rig.command(node, *advice)
+                    )
 
     def recover(self):
         oracles, start, was_served, noted = self.oracles, time.monotonic(), False, None
@@ -135,11 +150,13 @@ class Round:
                     noted = complaints
                     self.act_as_operator(statuses)
                 if not is_served and elapsed > (HEALTHY_LIMIT if was_served else SERVICE_LIMIT):
-                    oracles.record_violation('no-recovery', f'no service after {elapsed:.0f} s: '
-                                     f'{complaints}')
+                    oracles.record_violation(
+                        'no-recovery', f'no service after {elapsed:.0f} s: ' f'{complaints}'
+                    )
                 elif elapsed > HEALTHY_LIMIT:
-                    oracles.record_violation('no-recovery', f'not healthy after {elapsed:.0f} s: '
-                                     f'{complaints}')
+                    oracles.record_violation(
+                        'no-recovery', f'not healthy after {elapsed:.0f} s: ' f'{complaints}'
+                    )
             time.sleep(TICK if elapsed < OPERATOR_DELAY else 3 * TICK)
 
     def run(self):
@@ -164,8 +181,16 @@ class Round:
         wall_offset = time.time_ns() // 1000 - self.rig.watch.now()
         for node in self.rig.names:
             with contextlib.suppress(Exception):  # the daemon may be dead or hung
-                events = lib.sh(f'{lib.BIN}/holdfast', '--socket', self.rig.socket(node), 'events',
-                                '--json', '-n', '1000', timeout=5).stdout
+                events = lib.sh(
+                    f'{lib.BIN}/holdfast',
+                    '--socket',
+                    self.rig.socket(node),
+                    'events',
+                    '--json',
+                    '-n',
+                    '1000',
+                    timeout=5,
+                ).stdout
                 for event in json.loads(events)['events']:
                     at = event['wall_us'] - wall_offset
                     if at >= self.oracles.start and event['origin'] == node:
@@ -188,15 +213,21 @@ def run_rounds(seeds, name, logs, keep_all=False):
     try:
         for seed in seeds:
             plan, start = Plan(seed, RIGS[name]), time.monotonic()
-            result = Result(seed, name, str(plan), history=history,
-                            faults=[type(step.fault).__name__ for step in plan.steps])
+            result = Result(
+                seed,
+                name,
+                str(plan),
+                history=history,
+                faults=[type(step.fault).__name__ for step in plan.steps],
+            )
             current = None
             try:
                 rig = rig or start_rig(name)
                 current = Round(rig, plan)
                 current.run()
-                result.moved = rig.watch.answering_nodes(current.oracles.start,
-                                                   rig.watch.now()) != [plan.owner]
+                result.moved = rig.watch.answering_nodes(
+                    current.oracles.start, rig.watch.now()
+                ) != [plan.owner]
             except Exception:
                 result.violations['error'] = traceback.format_exc()
             if current:

@@ -33,15 +33,17 @@ def netlink_attribute(kind, value):
 def logged_frames(data):
     """Yields the output interface's index and the frame of each NFLOG message in `data`."""
     while data:
-        length, = struct.unpack_from('I', data)
+        (length,) = struct.unpack_from('I', data)
         attributes, at = {}, 20
         while at < length:
             size, kind = struct.unpack_from('HH', data, at)
-            attributes[kind & 0x3fff] = data[at + 4:at + size]
+            attributes[kind & 0x3FFF] = data[at + 4 : at + size]
             at += size + -size % 4
-        yield (int.from_bytes(attributes[NFULA_IFINDEX_PHYSOUTDEV], 'big'),
-               attributes[NFULA_L2HDR] + attributes[NFULA_PAYLOAD])
-        data = data[length + -length % 4:]
+        yield (
+            int.from_bytes(attributes[NFULA_IFINDEX_PHYSOUTDEV], 'big'),
+            attributes[NFULA_L2HDR] + attributes[NFULA_PAYLOAD],
+        )
+        data = data[length + -length % 4 :]
 
 
 def with_udp_checksum(frame):
@@ -49,8 +51,8 @@ def with_udp_checksum(frame):
     if frame[12:15] != b'\x08\x00\x45' or frame[23] != socket.IPPROTO_UDP:
         return frame
     words = frame[26:34] + b'\0\x11' + frame[38:40] + frame[34:40] + frame[42:]
-    total = int.from_bytes(words + bytes(len(words) % 2), 'big') % 0xffff
-    return frame[:40] + (0xffff - total).to_bytes(2, 'big') + frame[42:]
+    total = int.from_bytes(words + bytes(len(words) % 2), 'big') % 0xFFFF
+    return frame[:40] + (0xFFFF - total).to_bytes(2, 'big') + frame[42:]
 
 
 def port_set(ports):
@@ -71,11 +73,24 @@ class Switch:
     def rules(self, *rules, hook='forward', priority=0):
         """Applies nftables rules to all frames except the observer's, which must see every node."""
         table = f'fault{next(self.numbers)}'
-        self.run('nft', '-f', '-', input='\n'.join([
-            f'table bridge {table} {{', 'chain frames {',
-            f'type filter hook {hook} priority {priority}',
-            f'udp sport {OBSERVER_PORTS} accept', f'udp dport {OBSERVER_PORTS} accept',
-            *rules, '}', '}', '']))
+        self.run(
+            'nft',
+            '-f',
+            '-',
+            input='\n'.join(
+                [
+                    f'table bridge {table} {{',
+                    'chain frames {',
+                    f'type filter hook {hook} priority {priority}',
+                    f'udp sport {OBSERVER_PORTS} accept',
+                    f'udp dport {OBSERVER_PORTS} accept',
+                    *rules,
+                    '}',
+                    '}',
+                    '',
+                ]
+            ),
+        )
         try:
             yield
         finally:
@@ -85,8 +100,22 @@ class Switch:
     def queue(self, port, kbit, milliseconds):
         """Limits the bandwidth towards a host, with a queue of limited capacity."""
         # The port is missing while its node has no power.
-        self.run('tc', 'qdisc', 'replace', 'dev', port, 'root', 'tbf', 'rate', f'{kbit}kbit',
-                 'burst', '2k', 'latency', f'{milliseconds}ms', check=False)
+        self.run(
+            'tc',
+            'qdisc',
+            'replace',
+            'dev',
+            port,
+            'root',
+            'tbf',
+            'rate',
+            f'{kbit}kbit',
+            'burst',
+            '2k',
+            'latency',
+            f'{milliseconds}ms',
+            check=False,
+        )
         try:
             yield
         finally:
@@ -108,6 +137,7 @@ class Switch:
             except Exception as error:
                 errors.append(error)
             ready.set()
+
         thread = threading.Thread(target=main, daemon=True)
         thread.start()
         ready.wait()
@@ -129,17 +159,22 @@ class Switch:
         group = next(self.numbers)
 
         def forward(ready, done):
-            with socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, NETLINK_NETFILTER) as log, \
-                    socket.socket(socket.AF_PACKET, socket.SOCK_RAW, 0) as wire:
+            with socket.socket(
+                socket.AF_NETLINK, socket.SOCK_RAW, NETLINK_NETFILTER
+            ) as log, socket.socket(socket.AF_PACKET, socket.SOCK_RAW, 0) as wire:
+
                 def send(index, frame):
                     with contextlib.suppress(OSError):  # the port may be down or gone
                         wire.sendto(with_udp_checksum(frame), (socket.if_indextoname(index), 0))
 
-                body = (struct.pack('!BBH', 0, 0, group)
-                        + netlink_attribute(NFULA_CFG_CMD, bytes([NFULNL_CFG_CMD_BIND]))
-                        + netlink_attribute(NFULA_CFG_MODE,
-                                            struct.pack('!IBx', 2048, NFULNL_COPY_PACKET))
-                        + netlink_attribute(NFULA_CFG_QTHRESH, struct.pack('!I', 1)))
+                body = (
+                    struct.pack('!BBH', 0, 0, group)
+                    + netlink_attribute(NFULA_CFG_CMD, bytes([NFULNL_CFG_CMD_BIND]))
+                    + netlink_attribute(
+                        NFULA_CFG_MODE, struct.pack('!IBx', 2048, NFULNL_COPY_PACKET)
+                    )
+                    + netlink_attribute(NFULA_CFG_QTHRESH, struct.pack('!I', 1))
+                )
                 log.setsockopt(SOL_NETLINK, NETLINK_NO_ENOBUFS, 1)
                 log.send(struct.pack('IHHII', 16 + len(body), NFULNL_MSG_CONFIG, 5, 0, 0) + body)
                 if error := -struct.unpack_from('i', log.recv(4096), 16)[0]:
@@ -156,8 +191,11 @@ class Switch:
                 for _, index, frame in sorted(delayed):
                     send(index, frame)
 
-        rules = [f'{match} {protocol} log group {group} drop' for match in matches
-                 for protocol in ('ether type arp', 'ip protocol { icmp, udp }')]
+        rules = [
+            f'{match} {protocol} log group {group} drop'
+            for match in matches
+            for protocol in ('ether type arp', 'ip protocol { icmp, udp }')
+        ]
         with self.thread(forward), self.rules(*rules, priority=100):
             yield
 
@@ -174,6 +212,14 @@ class Switch:
                         continue
                     frame = bridge.recv(2048)
                     if frame[20:22] == b'\0\1' and frame[38:42] == address != frame[28:32]:
-                        bridge.send(frame[6:12] + mac + frame[12:20] + b'\0\2' + mac + address
-                                    + frame[22:32])
+                        bridge.send(
+                            frame[6:12]
+                            + mac
+                            + frame[12:20]
+                            + b'\0\2'
+                            + mac
+                            + address
+                            + frame[22:32]
+                        )
+
         return self.thread(answer)

@@ -21,9 +21,12 @@ class OracleFixture:
         watch = lib.Watch(path)
         watch.now = lambda: self.time
         rig = types.SimpleNamespace(
-            names=['n1', 'n2'], detection_ms=240, service_conflicts=lambda: self.conflicts,
+            names=['n1', 'n2'],
+            detection_ms=240,
+            service_conflicts=lambda: self.conflicts,
             running_since={'n1': 0, 'n2': 0},
-            quick_status=lambda node: {'verdict': {'level': self.level}})
+            quick_status=lambda node: {'verdict': {'level': self.level}},
+        )
         self.oracles = Oracles(rig, watch)
 
     def run(self, seconds, *replies):
@@ -105,6 +108,7 @@ def test_detects_false_failover(world):
 def test_plans_are_reproducible_and_use_all_faults():
     def plans():
         return [Plan(seed, RIGS[rig_name(seed)]) for seed in range(500)]
+
     assert list(map(str, plans())) == list(map(str, plans()))
     used = {type(step.fault) for plan in plans() for step in plan.steps}
     assert used == set(Fault.__subclasses__())

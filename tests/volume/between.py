@@ -29,7 +29,9 @@ def socket_in_namespace(namespace):
     if not namespace:
         return socket.socket()
     libc = ctypes.CDLL(None, use_errno=True)
-    with open('/proc/thread-self/ns/net', encoding='ascii') as own, open(f'/run/netns/{namespace}', encoding='ascii') as other:
+    with open('/proc/thread-self/ns/net', encoding='ascii') as own, open(
+        f'/run/netns/{namespace}', encoding='ascii'
+    ) as other:
         if libc.setns(other.fileno(), CLONE_NEWNET):
             raise OSError(ctypes.get_errno(), f'setns {namespace}')
         try:
@@ -90,7 +92,11 @@ class SiteResource(Resource):
 
     # ---- connection ----
     def place(self, far):
-        return ('127.0.0.1', self.node.ports[far]) if self.node.ports else parse_address(self.there if far else self.here)
+        return (
+            ('127.0.0.1', self.node.ports[far])
+            if self.node.ports
+            else parse_address(self.there if far else self.here)
+        )
 
     def try_connect(self):
         if not self.seeks:
@@ -114,7 +120,9 @@ class SiteResource(Resource):
             listener.settimeout(0.1)
             while self.is_up():
                 with contextlib.suppress(OSError):
-                    threading.Thread(target=self.handshake, args=(listener.accept()[0], False), daemon=True).start()
+                    threading.Thread(
+                        target=self.handshake, args=(listener.accept()[0], False), daemon=True
+                    ).start()
 
     def call(self, there):
         while self.is_up():
@@ -138,17 +146,32 @@ class SiteResource(Resource):
             if self.link != 'Connecting' or not self.disk or self.severed:
                 wire.close()
                 return
-            wire.put(number=self.number, secret=self.secret, discard=self.discard, role=self.role, state=self.state,
-                     room=self.disk.usable(), sums=self.checksums(), **self.disk.numbers())
+            wire.put(
+                number=self.number,
+                secret=self.secret,
+                discard=self.discard,
+                role=self.role,
+                state=self.state,
+                room=self.disk.usable(),
+                sums=self.checksums(),
+                **self.disk.numbers(),
+            )
         hello = next(wire.messages(), None)
         with self.kernel.lock:
-            if (not hello or hello['secret'] != self.secret or (self.number > hello['number']) != opened
-                    or self.link != 'Connecting' or self.severed):
+            if (
+                not hello
+                or hello['secret'] != self.secret
+                or (self.number > hello['number']) != opened
+                or self.link != 'Connecting'
+                or self.severed
+            ):
                 wire.close()
                 return
             connection.settimeout(None)
             self.wire, self.theirs, self.written = wire, hello['sums'], 0
-            self.other = types.SimpleNamespace(**hello, tell=lambda: None, disk=None, node=types.SimpleNamespace(name=None))
+            self.other = types.SimpleNamespace(
+                **hello, tell=lambda: None, disk=None, node=types.SimpleNamespace(name=None)
+            )
             self.link, self.frozen = 'Connected', False
             self.tell()
         threading.Thread(target=self.listen, args=(wire,), daemon=True).start()
@@ -183,7 +206,11 @@ class SiteResource(Resource):
                 return
             if abs(way) >= 100:
                 if abs(way) == 100:
-                    self.node.event(self.name, f'call helper name:{self.name} volume:0 minor:{self.minor} helper:split-brain')
+                    self.node.event(
+                        self.name,
+                        f'call helper name:{self.name} volume:0 minor:{self.minor} '
+                        'helper:split-brain',
+                    )
                 self.lose('StandAlone')
             elif way < 0:
                 self.disk.consistent, self.state = False, 'Inconsistent'
@@ -194,7 +221,11 @@ class SiteResource(Resource):
                 self.agree()
 
     def copying(self, word):
-        self.resync, self.other_state, self.left = word, self.other.state, self.disk.usable() // 1024
+        self.resync, self.other_state, self.left = (
+            word,
+            self.other.state,
+            self.disk.usable() // 1024,
+        )
         self.tell()
 
     def agree(self):
@@ -246,8 +277,8 @@ class SiteResource(Resource):
             for at in range(0, self.disk.usable(), BLOCK):
                 data = f.read(min(BLOCK, self.disk.usable() - at))
                 i, crc = at // BLOCK, zlib.crc32(data)
-                if self.theirs[i:i + 1] != [crc]:
-                    self.theirs[i:i + 1] = [crc]
+                if self.theirs[i : i + 1] != [crc]:
+                    self.theirs[i : i + 1] = [crc]
                     packed = zlib.compress(data, 1)
                     self.wire.put(packed, at=at, bytes=len(packed))
 
@@ -278,7 +309,12 @@ class SiteResource(Resource):
                 f.write(zlib.decompress(data))
         elif 'done' in m:
             self.disk.history = [self.disk.current, self.disk.history[0]]
-            self.disk.current, self.disk.bitmap, self.state, self.other.state = m['done'], 0, 'UpToDate', 'UpToDate'
+            self.disk.current, self.disk.bitmap, self.state, self.other.state = (
+                m['done'],
+                0,
+                'UpToDate',
+                'UpToDate',
+            )
             self.agree()
         elif 'forced' in m:
             threading.Thread(target=self.begin, args=(wire, -2), daemon=True).start()
@@ -338,17 +374,24 @@ class SiteResource(Resource):
 
     def attach(self, disk):
         self.disk, self.size = disk, disk.usable()
-        self.state = ('UpToDate' if disk.newest else 'Outdated') if disk.consistent else 'Inconsistent'
+        self.state = (
+            ('UpToDate' if disk.newest else 'Outdated') if disk.consistent else 'Inconsistent'
+        )
         self.tell()
 
     def promote(self, force):
         if self.role == 'Primary':
             return
         if self.other and self.other.role == 'Primary':
-            raise CommandFailed(11, f'{self.minor}: State change failed: (-1) Multiple primaries not allowed by config')
+            raise CommandFailed(
+                11,
+                f'{self.minor}: State change failed: (-1) Multiple primaries not allowed by config',
+            )
         forced = force and self.state != 'UpToDate'
         if not forced and self.state != 'UpToDate':
-            raise CommandFailed(17, f'{self.minor}: State change failed: (-2) Need access to UpToDate data')
+            raise CommandFailed(
+                17, f'{self.minor}: State change failed: (-2) Need access to UpToDate data'
+            )
         if forced or (not self.other and not self.disk.bitmap):
             self.disk.new_uuid()
         self.state, self.role = 'UpToDate', 'Primary'
@@ -361,7 +404,9 @@ class SiteResource(Resource):
 
     def demote(self):
         if self.opened:
-            raise CommandFailed(11, f'{self.minor}: State change failed: (-12) Device is held open by someone')
+            raise CommandFailed(
+                11, f'{self.minor}: State change failed: (-12) Device is held open by someone'
+            )
         self.push()
         self.role = 'Secondary'
         self.tell()

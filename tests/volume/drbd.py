@@ -9,7 +9,17 @@ import threading
 import time
 
 JUST_CREATED = 4
-DISK_STATE_ORDER = ['Diskless', 'Attaching', 'Failed', 'Negotiating', 'Inconsistent', 'Outdated', 'DUnknown', 'Consistent', 'UpToDate']
+DISK_STATE_ORDER = [
+    'Diskless',
+    'Attaching',
+    'Failed',
+    'Negotiating',
+    'Inconsistent',
+    'Outdated',
+    'DUnknown',
+    'Consistent',
+    'UpToDate',
+]
 
 
 def random_uuid():
@@ -45,7 +55,12 @@ class Metadata:
         self.current = random_uuid()
 
     def numbers(self):
-        return {'current': self.current, 'bitmap': self.bitmap, 'history': self.history, 'crashed': self.crashed}
+        return {
+            'current': self.current,
+            'bitmap': self.bitmap,
+            'history': self.history,
+            'crashed': self.crashed,
+        }
 
     def usable(self):
         """Returns the size in bytes that remains for data after DRBD's metadata."""
@@ -56,6 +71,7 @@ class UpperMetadata(Metadata):
     """The metadata of the resource between sites. It is stored on a replicated volume and
     replicated with it.
     """
+
     lower = top = None
 
 
@@ -108,7 +124,11 @@ def compare_uuids(a, b, a_primary, b_primary):
         return 1
     if b.current in a.history:
         return 2
-    if a.bitmap and a.bitmap == b.bitmap or set(a.history + [a.bitmap]) & set(b.history + [b.bitmap]) - {0}:
+    if (
+        a.bitmap
+        and a.bitmap == b.bitmap
+        or set(a.history + [a.bitmap]) & set(b.history + [b.bitmap]) - {0}
+    ):
         return 100
     return 1000
 
@@ -116,7 +136,7 @@ def compare_uuids(a, b, a_primary, b_primary):
 class Resource:
     def __init__(self, kernel, node, name):
         self.kernel, self.node, self.name = kernel, node, name
-        self.minor = self.disk = None   # device minor number; backing Volume
+        self.minor = self.disk = None  # device minor number; backing Volume
         self.state = 'Diskless'
         self.role, self.frozen, self.opened = 'Secondary', False, 0
         self.link = 'StandAlone'
@@ -135,30 +155,55 @@ class Resource:
     def objects(self):
         """Maps each object to its fields, as `drbdsetup events2` prints them."""
         nine = self.kernel.nine
-        peer = f'name:{self.name} peer-node-id:{1 if nine else 0} conn-name:{"other" if nine else "peer"}'
-        out = {f'resource name:{self.name}': [('role', self.role), ('suspended', 'fencing' if self.frozen else 'no')]}
+        peer = (
+            f'name:{self.name} peer-node-id:{1 if nine else 0} '
+            f'conn-name:{"other" if nine else "peer"}'
+        )
+        out = {
+            f'resource name:{self.name}': [
+                ('role', self.role),
+                ('suspended', 'fencing' if self.frozen else 'no'),
+            ]
+        }
         if self.here or self.peer:
-            out[f'connection {peer}'] = [('connection', self.link), ('role', self.other.role if self.other else 'Unknown')]
+            out[f'connection {peer}'] = [
+                ('connection', self.link),
+                ('role', self.other.role if self.other else 'Unknown'),
+            ]
         if self.minor is not None:
             out[f'device name:{self.name} volume:0 minor:{self.minor}'] = (
-                [('disk', self.state)] + ([('client', 'no'), ('quorum', 'yes')] if nine else []) + [('size', self.size // 1024), ('lower-pending', 0)])
+                [('disk', self.state)]
+                + ([('client', 'no'), ('quorum', 'yes')] if nine else [])
+                + [('size', self.size // 1024), ('lower-pending', 0)]
+            )
             if self.here or self.peer:
-                out[f'peer-device {peer} volume:0'] = [('replication', self.resync), ('peer-disk', self.other_state),
-                                                       ('resync-suspended', 'no'), ('out-of-sync', self.left)]
+                out[f'peer-device {peer} volume:0'] = [
+                    ('replication', self.resync),
+                    ('peer-disk', self.other_state),
+                    ('resync-suspended', 'no'),
+                    ('out-of-sync', self.left),
+                ]
         return out
 
     def tell(self):
         """Emits events for the changes since the last call."""
         new = self.objects() if self.name in self.node.resources else {}
         for key in reversed([k for k in self.lines if k not in new]):
-            self.node.event(self.name, f'destroy {key.rpartition(" minor:")[0] if key.startswith("device") else key}')
+            self.node.event(
+                self.name,
+                f'destroy {key.rpartition(" minor:")[0] if key.startswith("device") else key}',
+            )
         for key, fields in new.items():
             old = self.lines.get(key)
             changed = [f for f in fields if not old or f not in old]
             if [k for k, _ in changed] == ['size'] and not self.kernel.nine:
                 continue  # DRBD 8.4 has no event for a size change
             if changed:
-                self.node.event(self.name, f'{"change" if old else "create"} {key} ' + ' '.join(f'{k}:{v}' for k, v in changed))
+                self.node.event(
+                    self.name,
+                    f'{"change" if old else "create"} {key} '
+                    + ' '.join(f'{k}:{v}' for k, v in changed),
+                )
         self.lines = new
 
     # ---- connection ----
@@ -169,7 +214,13 @@ class Resource:
             self.kernel.replicate(self if self.role == 'Primary' else was)
         self.other, self.resync, self.link = None, 'Off', link
         self.other_state = self.other_state if old else 'DUnknown'
-        if was and self.role == 'Primary' and self.state == 'UpToDate' and not old and not self.disk.peer_old:
+        if (
+            was
+            and self.role == 'Primary'
+            and self.state == 'UpToDate'
+            and not old
+            and not self.disk.peer_old
+        ):
             self.frozen = self.new_uuid_due = True
             self.tell()
             threading.Thread(target=self.run_fence_peer_handler, daemon=True).start()
@@ -201,7 +252,11 @@ class Resource:
             if node is self.node or self.kernel.is_cut(self, node.name):
                 continue
             for r in list(node.resources.values()):
-                if r.link == self.link == 'Connecting' and r.here == self.there and r.there == self.here:
+                if (
+                    r.link == self.link == 'Connecting'
+                    and r.here == self.there
+                    and r.there == self.here
+                ):
                     self.meet(r)
                     return
 
@@ -225,7 +280,10 @@ class Resource:
                 r.tell()
             return
         way = compare_uuids(self.disk, other.disk, self.role == 'Primary', other.role == 'Primary')
-        consistent = [DISK_STATE_ORDER.index(r.state) > DISK_STATE_ORDER.index('Inconsistent') for r in (self, other)]
+        consistent = [
+            DISK_STATE_ORDER.index(r.state) > DISK_STATE_ORDER.index('Inconsistent')
+            for r in (self, other)
+        ]
         if abs(way) < 100 and consistent[0] != consistent[1]:
             way = 1 if consistent[0] else -1
         source, target = (self, other) if way > 0 else (other, self)
@@ -233,7 +291,10 @@ class Resource:
             for r in (self, other):
                 if way == 100:
                     for what in ('initial-split-brain', 'split-brain'):
-                        r.node.event(r.name, f'call helper name:{r.name} volume:0 minor:{r.minor} helper:{what}')
+                        r.node.event(
+                            r.name,
+                            f'call helper name:{r.name} volume:0 minor:{r.minor} helper:{what}',
+                        )
             self.part(other)
         elif way:
             threading.Thread(target=self.resynchronize, args=(source, target), daemon=True).start()
@@ -289,7 +350,9 @@ class Resource:
             with self.kernel.lock:
                 if source.other is not target:
                     return
-                source.left = target.left = int(left * max(0, end - time.monotonic()) / max(duration, 0.001))
+                source.left = target.left = int(
+                    left * max(0, end - time.monotonic()) / max(duration, 0.001)
+                )
         with self.kernel.lock:
             if source.other is not target:
                 return
@@ -305,17 +368,29 @@ class Resource:
         if self.role == 'Primary':
             return
         if self.other and self.other.role == 'Primary':
-            raise CommandFailed(11, f'{self.minor}: State change failed: (-1) Multiple primaries not allowed by config')
+            raise CommandFailed(
+                11,
+                f'{self.minor}: State change failed: (-1) Multiple primaries not allowed by config',
+            )
         good = self.state == 'UpToDate' or self.other and self.other.state == 'UpToDate'
         alone = not self.other and self.disk and not self.disk.peer_old
         if alone and self.state in ('UpToDate', 'Consistent') and not force:
             status = self.kernel.unlocked(lambda: self.node.helper('fence-peer', self.name))
             if status != 4:
-                text = '(-2) Need access to UpToDate data' if self.state == 'Consistent' else '(-7) Refusing to be Primary while peer is not outdated'
-                raise CommandFailed(17 if self.state == 'Consistent' else 11, f'{self.minor}: State change failed: {text}')
+                text = (
+                    '(-2) Need access to UpToDate data'
+                    if self.state == 'Consistent'
+                    else '(-7) Refusing to be Primary while peer is not outdated'
+                )
+                raise CommandFailed(
+                    17 if self.state == 'Consistent' else 11,
+                    f'{self.minor}: State change failed: {text}',
+                )
             self.disk.peer_old = good = True
         if not good and not (force and self.disk):
-            raise CommandFailed(17, f'{self.minor}: State change failed: (-2) Need access to UpToDate data')
+            raise CommandFailed(
+                17, f'{self.minor}: State change failed: (-2) Need access to UpToDate data'
+            )
         if self.disk and self.state != 'UpToDate':
             if force and self.state != 'Consistent':
                 self.disk.new_uuid()
@@ -332,7 +407,9 @@ class Resource:
         if self.role == 'Secondary':
             return
         if self.opened:
-            raise CommandFailed(11, f'{self.minor}: State change failed: (-12) Device is held open by someone')
+            raise CommandFailed(
+                11, f'{self.minor}: State change failed: (-12) Device is held open by someone'
+            )
         if self.other and self.resync == 'Established':
             self.kernel.replicate(self)
         self.role = 'Secondary'
@@ -359,7 +436,9 @@ class Resource:
 
     def attach(self, disk):
         self.disk = disk
-        self.state = ('Consistent' if disk.newest else 'Outdated') if disk.consistent else 'Inconsistent'
+        self.state = (
+            ('Consistent' if disk.newest else 'Outdated') if disk.consistent else 'Inconsistent'
+        )
         if self.state == 'Consistent' and disk.peer_old:
             self.state = 'UpToDate'
         self.size = self.size or disk.usable()

@@ -25,8 +25,8 @@ def attributes(data):
         n, kind = struct.unpack_from('=HH', data)
         if n < 4 or n > len(data):
             raise ValueError('an attribute that is cut off')
-        found[kind & 0x3fff] = data[4:n]
-        data = data[-(-n // 4) * 4:]
+        found[kind & 0x3FFF] = data[4:n]
+        data = data[-(-n // 4) * 4 :]
     return found
 
 
@@ -52,12 +52,16 @@ def address(data):
 
 def to_drbdsetup_args(command, data, nine):
     """Returns the drbdsetup arguments that are equivalent to a request."""
-    if struct.unpack_from('=I', data)[0] != 0xffffffff:
+    if struct.unpack_from('=I', data)[0] != 0xFFFFFFFF:
         raise ValueError('a device, where a connection is meant')
     parts = attributes(data[8:])
     context, options = attributes(parts[2]), attributes(parts[5])
     args = [COMMANDS[command], text(context.pop(2))]
-    args += [str(number(context.pop(6)))] if nine else [address(context.pop(3)), address(context.pop(4))]
+    args += (
+        [str(number(context.pop(6)))]
+        if nine
+        else [address(context.pop(3)), address(context.pop(4))]
+    )
     for kind, value in options.items():
         if kind in TEXTS:
             args.append(f'--{TEXTS[kind]}={text(value)}')
@@ -86,17 +90,28 @@ def handle_request(data, run, nine):
         return message(ERROR, struct.pack('=i', -22) + data[:16])
     if kind == CONTROL:
         known = command == 3 and text(attributes(data[20:])[2]) == 'drbd'
-        return message(CONTROL, b'\1\2\0\0' + struct.pack('=HHHxx', 6, 1, DRBD)) if known else message(ERROR, struct.pack('=i', -2) + data[:16])
+        return (
+            message(CONTROL, b'\1\2\0\0' + struct.pack('=HHHxx', 6, 1, DRBD))
+            if known
+            else message(ERROR, struct.pack('=i', -2) + data[:16])
+        )
     try:
         status, output = run(to_drbdsetup_args(command, data[20:], nine))
     except (ValueError, KeyError, IndexError, struct.error) as e:
         status, output = 10, f'({INVALID}) {e}'
     code = re.search(r'\((\d+)\)', output)
-    return message(DRBD, data[16:20] + struct.pack('=Ii', 0xffffffff, GOOD if status == 0 else int(code[1]) if code else INVALID))
+    return message(
+        DRBD,
+        data[16:20]
+        + struct.pack(
+            '=Ii', 0xFFFFFFFF, GOOD if status == 0 else int(code[1]) if code else INVALID
+        ),
+    )
 
 
 def serve(path, run, nine):
     """Serves requests on a Unix socket at `path` until the returned socket is closed."""
+
     def attend(connection):
         with connection, contextlib.suppress(OSError):
             while data := connection.recv(65536):

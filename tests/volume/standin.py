@@ -26,7 +26,20 @@ from between import SiteResource
 from drbd import JUST_CREATED, CommandFailed, Resource, Volume, random_uuid
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-TOOLS = ['drbdsetup', 'drbdsetup-84', 'drbdmeta', 'dmsetup', 'dd', 'lvs', 'lvcreate', 'lvchange', 'lvextend', 'lvremove', 'lvmconfig', 'vgs']
+TOOLS = [
+    'drbdsetup',
+    'drbdsetup-84',
+    'drbdmeta',
+    'dmsetup',
+    'dd',
+    'lvs',
+    'lvcreate',
+    'lvchange',
+    'lvextend',
+    'lvremove',
+    'lvmconfig',
+    'vgs',
+]
 EXTENT = 4 << 20
 
 
@@ -40,15 +53,25 @@ def lvm_reads_device(node, argv, *names):
     given = dict(re.findall(r'(\w*filter)=(\[.*?"\])', argv[argv.index('--config') + 1]))
     for text in (node.filters | given).values():
         patterns = re.findall(r'"([ar])\|(.*?)\|"', text)
-        verdicts = {next((verdict for verdict, pattern in patterns if re.search(pattern, name)), None) for name in names}
+        verdicts = {
+            next((verdict for verdict, pattern in patterns if re.search(pattern, name)), None)
+            for name in names
+        }
         if 'r' in verdicts and 'a' not in verdicts:
             return False
     return True
 
 
 def lvm_would_hang(node, argv):
-    return (node.disk_hangs and lvm_reads_device(node, argv, '/dev/sdx') or
-            any(r.frozen and lvm_reads_device(node, argv, f'/dev/drbd{r.minor}', f'/dev/block/147:{r.minor}') for r in node.resources.values()))
+    return (
+        node.disk_hangs
+        and lvm_reads_device(node, argv, '/dev/sdx')
+        or any(
+            r.frozen
+            and lvm_reads_device(node, argv, f'/dev/drbd{r.minor}', f'/dev/block/147:{r.minor}')
+            for r in node.resources.values()
+        )
+    )
 
 
 class Node:
@@ -75,16 +98,27 @@ class Node:
         os.makedirs(f'{self.folder}/module/drbd/parameters')
         with open(f'{self.folder}/module/drbd/version', 'w', encoding='ascii') as f:
             f.write(f'{kernel.version}\n')
-        with open(f'{self.folder}/module/drbd/parameters/usermode_helper', 'w', encoding='ascii') as f:
+        with open(
+            f'{self.folder}/module/drbd/parameters/usermode_helper', 'w', encoding='ascii'
+        ) as f:
             f.write('/sbin/drbdadm\n')
-        self.netlink = netlink.serve(f'{self.folder}/module/drbd/netlink', lambda argv: kernel.run(self, 'netlink', argv), kernel.nine)
+        self.netlink = netlink.serve(
+            f'{self.folder}/module/drbd/netlink',
+            lambda argv: kernel.run(self, 'netlink', argv),
+            kernel.nine,
+        )
 
     def mounts(self):
         """Returns shell commands that give a process this node's devices and the fake programs."""
-        return (f'mkdir -p /dev/mapper /dev/holdfast /dev/vg0; mount --bind {self.folder}/mapper /dev/mapper; mount --bind {self.folder}/vg0 /dev/vg0; '
-                f'mount --bind {self.folder}/holdfast /dev/holdfast; mount --bind {self.folder}/module /sys/module; '
-                f'mount --bind {self.kernel.program} {self.kernel.build}/bin/holdfast-volume; '
-                f'export PATH={self.kernel.folder}/bin:$PATH STANDIN={self.kernel.path} STANDIN_NODE={self.name}; ')
+        return (
+            f'mkdir -p /dev/mapper /dev/holdfast /dev/vg0; mount --bind {self.folder}/mapper '
+            f'/dev/mapper; mount --bind {self.folder}/vg0 /dev/vg0; '
+            f'mount --bind {self.folder}/holdfast /dev/holdfast; mount --bind '
+            f'{self.folder}/module /sys/module; '
+            f'mount --bind {self.kernel.program} {self.kernel.build}/bin/holdfast-volume; '
+            f'export PATH={self.kernel.folder}/bin:$PATH STANDIN={self.kernel.path} '
+            f'STANDIN_NODE={self.name}; '
+        )
 
     def event(self, name, line):
         for wanted, connection in list(self.listeners):
@@ -100,10 +134,16 @@ class Node:
         """
         with open(f'{self.folder}/module/drbd/parameters/usermode_helper', encoding='ascii') as f:
             program = f.read().strip()
-        env = {'PATH': f'{self.kernel.folder}/bin:/usr/sbin:/usr/bin', 'STANDIN': self.kernel.path, 'STANDIN_NODE': self.name}
+        env = {
+            'PATH': f'{self.kernel.folder}/bin:/usr/sbin:/usr/bin',
+            'STANDIN': self.kernel.path,
+            'STANDIN_NODE': self.name,
+        }
         self.log.append(('helper', what, argument))
         with contextlib.suppress(OSError):
-            return subprocess.run([program, what, argument], env=env, check=False, capture_output=True).returncode
+            return subprocess.run(
+                [program, what, argument], env=env, check=False, capture_output=True
+            ).returncode
         return 0
 
     def resource(self, name):
@@ -144,7 +184,12 @@ class FakeStorage:
 
     def __init__(self, folder, names, version='8.4.11', build='build', loops=True, netns=None):
         """`netns` maps each node to its network namespace, for connections to another site."""
-        self.folder, self.version, self.nine, self.loops = folder, version, version.startswith('9'), loops
+        self.folder, self.version, self.nine, self.loops = (
+            folder,
+            version,
+            version.startswith('9'),
+            loops,
+        )
         self.path = f'{folder}/standin'
         self.lock = threading.RLock()
         self.closed = threading.Event()
@@ -154,8 +199,13 @@ class FakeStorage:
         os.makedirs(f'{folder}/bin')
         self.build = os.path.abspath(build)
         tool = self.make('volume_tool', f'{HERE}/tool.c')
-        self.program = self.make('volume_program', f'{HERE}/kernel.c', f'{build}/obj/volume/main.o',
-                                 *(f'{build}/lib/lib{x}.a' for x in ('volume', 'proc', 'util')), '-lnl-3')
+        self.program = self.make(
+            'volume_program',
+            f'{HERE}/kernel.c',
+            f'{build}/obj/volume/main.o',
+            *(f'{build}/lib/lib{x}.a' for x in ('volume', 'proc', 'util')),
+            '-lnl-3',
+        )
         for name in TOOLS:
             shutil.copy(tool, f'{folder}/bin/{name}')
         self.nodes = {name: Node(self, name, (netns or {}).get(name)) for name in names}
@@ -167,9 +217,14 @@ class FakeStorage:
     def make(self, name, *of):
         """Builds a test program if it is older than its inputs, and returns its path."""
         made = f'{self.build}/test/{name}'
-        if not os.path.exists(made) or any(os.path.getmtime(made) < os.path.getmtime(x) for x in of if x[0] != '-'):
+        if not os.path.exists(made) or any(
+            os.path.getmtime(made) < os.path.getmtime(x) for x in of if x[0] != '-'
+        ):
             os.makedirs(os.path.dirname(made), exist_ok=True)
-            subprocess.run(['gcc', '-std=gnu17', '-O1', '-D_GNU_SOURCE', '-o', f'{made}.{os.getpid()}', *of], check=True)
+            subprocess.run(
+                ['gcc', '-std=gnu17', '-O1', '-D_GNU_SOURCE', '-o', f'{made}.{os.getpid()}', *of],
+                check=True,
+            )
             os.replace(f'{made}.{os.getpid()}', made)
         return made
 
@@ -193,6 +248,7 @@ class FakeStorage:
         def run():
             with self.lock:
                 act()
+
         return run
 
     def unlocked(self, act):
@@ -204,7 +260,10 @@ class FakeStorage:
             self.lock.acquire()
 
     def is_cut(self, r, node):
-        return any(pair == frozenset((r.node.name, node)) and network in (r.here or '') for pair, network in self.cuts)
+        return any(
+            pair == frozenset((r.node.name, node)) and network in (r.here or '')
+            for pair, network in self.cuts
+        )
 
     def cut(self, a, b, network=''):
         """Cuts all links between two nodes, or only the one whose addresses contain `network`."""
@@ -225,11 +284,19 @@ class FakeStorage:
     def replicate(self, source):
         """Copies the volume's data from `source` to its peer."""
         target = source.other
-        if target and not source.marked and source.disk and target.disk and os.path.exists(source.disk.path):
+        if (
+            target
+            and not source.marked
+            and source.disk
+            and target.disk
+            and os.path.exists(source.disk.path)
+        ):
             for top in source.node.tops.values():
                 if top['loop']:
                     subprocess.run(['blockdev', '--flushbufs', top['loop']], check=False)
-            subprocess.run(['cp', '--sparse=always', source.disk.path, target.disk.path], check=False)
+            subprocess.run(
+                ['cp', '--sparse=always', source.disk.path, target.disk.path], check=False
+            )
             target.disk.copy_upper_metadata(source.disk)
 
     # ---- requests ----
@@ -259,7 +326,12 @@ class FakeStorage:
         node.count += 1
         node.log.append((tool, *argv))
         how = node.trouble[0] if node.trouble and node.trouble[1] == node.count else ''
-        if how == 'hang' or tool == node.hangs or tool in ('lvs', 'vgs') and lvm_would_hang(node, argv):
+        if (
+            how == 'hang'
+            or tool == node.hangs
+            or tool in ('lvs', 'vgs')
+            and lvm_would_hang(node, argv)
+        ):
             node.hung += 1
             self.closed.wait()
             return 20, f'{tool}: the test has ended'
@@ -281,7 +353,11 @@ class FakeStorage:
         with self.lock:
             for r in node.resources.values():
                 for key, fields in r.objects().items() if name in (None, r.name) else ():
-                    send_output(connection, 1, f'exists {key} ' + ' '.join(f'{k}:{v}' for k, v in fields) + '\n')
+                    send_output(
+                        connection,
+                        1,
+                        f'exists {key} ' + ' '.join(f'{k}:{v}' for k, v in fields) + '\n',
+                    )
             send_output(connection, 1, 'exists -\n')
             if '--now' not in argv:
                 node.listeners.append((name, connection))
@@ -301,12 +377,16 @@ class FakeStorage:
         force = '--force' in options
         if what == 'new-resource':
             if words[0] not in node.resources:
-                node.resources[words[0]] = (SiteResource if words[0].endswith('-site') else Resource)(self, node, words[0])
+                node.resources[words[0]] = (
+                    SiteResource if words[0].endswith('-site') else Resource
+                )(self, node, words[0])
             r = node.resources[words[0]]
         elif what == 'down' and words[0] not in node.resources:
             return None
         elif what in ('disconnect', 'net-options') and not self.nine:
-            r = next((r for r in node.resources.values() if (r.here, r.there) == tuple(words)), None)
+            r = next(
+                (r for r in node.resources.values() if (r.here, r.there) == tuple(words)), None
+            )
             if not r:
                 raise CommandFailed(10, '??: Failure: (126) UnknownConnection')
         else:
@@ -330,7 +410,11 @@ class FakeStorage:
 
     @staticmethod
     def net_options(r, _words, _force, options):
-        r.waits = '--fencing=resource-and-stonith' in options if any(o.startswith('--fencing') for o in options) else r.waits
+        r.waits = (
+            '--fencing=resource-and-stonith' in options
+            if any(o.startswith('--fencing') for o in options)
+            else r.waits
+        )
         r.secret = next((o for o in options if o.startswith('--shared-secret=')), r.secret)
 
     disk_options = net_options
@@ -348,24 +432,52 @@ class FakeStorage:
     def show(self, r, *_):
         """Returns the resource's settings in the syntax of drbd.conf."""
         here, there = ((a or '').replace(':', ' ', 1) for a in (r.here, r.there))
-        secret = f'    net {{\n        shared-secret   \t"{r.secret.partition("=")[2]}";\n    }}\n' if r.secret else ''
+        secret = (
+            f'    net {{\n        shared-secret   \t"{r.secret.partition("=")[2]}";\n    }}\n'
+            if r.secret
+            else ''
+        )
         if self.nine:
-            path = f'        path {{\n            _this_host {here};\n            _remote_host {there};\n        }}\n' if here else ''
-            return f'resource "{r.name}" {{\n    _this_host {{\n        node-id\t\t\t0;\n    }}\n    connection {{\n        _peer_node_id 1;\n{path}{secret}    }}\n}}'
-        hosts = [f'    {which}_host {{\n        address\t\t\t{a};\n' + (end if a else '') for which, a, end in (('_remote', there, '    }\n'), ('_this', here, ''))]
-        return f'resource {r.name} {{\n{secret}' + (''.join(hosts) if here else '    _this_host {\n') + f'        volume 0 {{\n            device\t\t\tminor {r.minor};\n        }}\n    }}\n}}'
+            path = (
+                f'        path {{\n            _this_host {here};\n'
+                f'            _remote_host {there};\n        }}\n'
+                if here
+                else ''
+            )
+            return (
+                f'resource "{r.name}" {{\n    _this_host {{\n        node-id\t\t\t0;\n    }}\n'
+                f'    connection {{\n        _peer_node_id 1;\n{path}{secret}    }}\n}}'
+            )
+        hosts = [
+            f'    {which}_host {{\n        address\t\t\t{a};\n' + (end if a else '')
+            for which, a, end in (('_remote', there, '    }\n'), ('_this', here, ''))
+        ]
+        return (
+            f'resource {r.name} {{\n{secret}'
+            + (''.join(hosts) if here else '    _this_host {\n')
+            + (
+                f'        volume 0 {{\n            device\t\t\tminor {r.minor};\n        }}\n'
+                f'    }}\n}}'
+            )
+        )
 
     def attach(self, r, words, *_):
         disk = self.volume(r.node, words[0])
         if not disk.formatted:
-            raise CommandFailed(10, f'{r.minor}: Failure: (119) No valid meta-data signature found.')
+            raise CommandFailed(
+                10, f'{r.minor}: Failure: (119) No valid meta-data signature found.'
+            )
         if r.disk:
-            raise CommandFailed(10, f'{r.minor}: Failure: (124) Device is attached to a disk (use detach first)')
+            raise CommandFailed(
+                10, f'{r.minor}: Failure: (124) Device is attached to a disk (use detach first)'
+            )
         r.attach(disk)
 
     def connect(self, r, words, _, options):
         if r.link != 'StandAlone':
-            raise CommandFailed(10, f'{r.name}: Failure: (125) Device has a net-config (use disconnect first)')
+            raise CommandFailed(
+                10, f'{r.name}: Failure: (125) Device has a net-config (use disconnect first)'
+            )
         if not self.nine:
             (r.here, r.there), r.secret = words, self.secret(options)
             r.tell()
@@ -418,12 +530,18 @@ class FakeStorage:
 
     def invalidate_remote(self, r, *_):
         if self.nine or r.resync != 'Established':
-            raise CommandFailed(11, f'{r.minor}: State change failed: (-15) Need a connection to start verify or resync')
+            raise CommandFailed(
+                11,
+                f'{r.minor}: State change failed: (-15) Need a connection to start verify or '
+                'resync',
+            )
         threading.Thread(target=r.resynchronize, args=(r, r.other), daemon=True).start()
 
     def resize(self, r, *_):
         if 'Primary' not in (r.role, r.other and r.other.role):
-            raise CommandFailed(10, f'{r.minor}: Failure: (130) Only possible if one side is primary')
+            raise CommandFailed(
+                10, f'{r.minor}: Failure: (130) Only possible if one side is primary'
+            )
         if isinstance(r, SiteResource):
             r.resize()
             return
@@ -438,7 +556,10 @@ class FakeStorage:
     def get_gi(self, r, *_):
         if not r.disk:
             raise CommandFailed(1, 'Device has no disk')
-        return ':'.join(f'{u:016X}' for u in (r.disk.current, r.disk.bitmap, *r.disk.history)) + ':1:1:0:0:0:0:0'
+        return (
+            ':'.join(f'{u:016X}' for u in (r.disk.current, r.disk.bitmap, *r.disk.history))
+            + ':1:1:0:0:0:0:0'
+        )
 
     def drbdmeta(self, node, argv):
         _minor, _format, path, _index, what, *rest = [a for a in argv if not a.startswith('--')]
@@ -498,8 +619,11 @@ class FakeStorage:
             return f'  {64 << 20} {node.pool_percent:.2f}'
         key, _, value = options['--select'].partition('=')
         if key == 'origin':
-            return '\n'.join(f'  {os.path.basename(p)} {v.time} {",".join(sorted(v.tags))}' for p, v in node.volumes.items()
-                             if p.startswith(words[0]) and v.origin == value)
+            return '\n'.join(
+                f'  {os.path.basename(p)} {v.time} {",".join(sorted(v.tags))}'
+                for p, v in node.volumes.items()
+                if p.startswith(words[0]) and v.origin == value
+            )
         v = node.volumes.get(words[0] + '/' + value.strip('"'))
         return v and f'  {v.size} {",".join(sorted(v.tags))}'
 
@@ -521,14 +645,25 @@ class FakeStorage:
             size, tags, of = origin.size, {options['--addtag']}, os.path.basename(words[0])
         else:
             path = f'{words[0]}/{options["--name"]}'
-            size = -(-int((options.get('--size') or options['--virtualsize']).rstrip('b')) // EXTENT) * EXTENT
+            size = (
+                -(-int((options.get('--size') or options['--virtualsize']).rstrip('b')) // EXTENT)
+                * EXTENT
+            )
             tags, of = {options['--addtag']}, None
             if '--size' in options and size > node.free:
-                raise CommandFailed(5, f'  Volume group "{words[0]}" has insufficient free space ({node.free // EXTENT} extents): {size // EXTENT} required.')
+                raise CommandFailed(
+                    5,
+                    f'  Volume group "{words[0]}" has insufficient free space '
+                    f'({node.free // EXTENT} extents): {size // EXTENT} required.',
+                )
             if options.get('--thinpool', 'pool') not in node.pools:
                 raise CommandFailed(5, f'  Thin pool {options["--thinpool"]} not found.')
         if path in node.volumes:
-            raise CommandFailed(5, f'  Logical Volume "{options["--name"]}" already exists in volume group "{os.path.dirname(path)}"')
+            raise CommandFailed(
+                5,
+                f'  Logical Volume "{options["--name"]}" already exists in volume group '
+                f'"{os.path.dirname(path)}"',
+            )
         if words[0].partition('/')[0] != 'vg0':
             raise CommandFailed(5, f'  Volume group "{words[0]}" not found')
         made = node.volumes[path] = Volume(f'{node.folder}/{path}', size, tags, of)
@@ -569,8 +704,14 @@ class FakeStorage:
         if not top:
             raise CommandFailed(1, f'Device {words[0]} not found\nCommand failed.')
         if what == 'remove':
-            if self.users(top['loop']) or any(r.disk and getattr(r.disk, 'top', None) == words[0] for r in node.resources.values()):
-                raise CommandFailed(1, f'device-mapper: remove ioctl on {words[0]}  failed: Device or resource busy\nCommand failed.')
+            if self.users(top['loop']) or any(
+                r.disk and getattr(r.disk, 'top', None) == words[0] for r in node.resources.values()
+            ):
+                raise CommandFailed(
+                    1,
+                    f'device-mapper: remove ioctl on {words[0]}  failed: Device or resource busy\n'
+                    'Command failed.',
+                )
             self.close_lower(top)
             node.remove_top(words[0])
         elif what == 'info':
@@ -597,15 +738,28 @@ class FakeStorage:
     def create_top(self, node, name, table):
         lower = node.resource(table.split()[3].removeprefix('/dev/drbd'))
         if name in node.tops:
-            raise CommandFailed(1, f'device-mapper: create ioctl on {name} failed: Device or resource busy\nCommand failed.')
+            raise CommandFailed(
+                1,
+                f'device-mapper: create ioctl on {name} failed: Device or resource busy\n'
+                'Command failed.',
+            )
         if lower.role != 'Primary' or int(table.split()[1]) * 512 > lower.size:
-            raise CommandFailed(1, f'device-mapper: reload ioctl on {name} failed: Wrong medium type\nCommand failed.')
+            raise CommandFailed(
+                1,
+                f'device-mapper: reload ioctl on {name} failed: Wrong medium type\nCommand failed.',
+            )
         loop, size = None, int(table.split()[1]) * 512
         if self.loops and lower.disk and '+' not in name:  # otherwise only DRBD uses the device
             loop = loop_device.attach(lower.disk.path, '--sizelimit', str(size))
         os.symlink(loop or lower.disk.path, f'{node.folder}/mapper/{name}')
         lower.opened += 1
-        node.tops[name] = {'loop': loop, 'table': table, 'size': size, 'lower': lower, 'suspended': False}
+        node.tops[name] = {
+            'loop': loop,
+            'table': table,
+            'size': size,
+            'lower': lower,
+            'suspended': False,
+        }
 
     @staticmethod
     def close_lower(top):

@@ -10,9 +10,33 @@ import time
 
 import pytest
 
-from volume_rig import (CHECK, DIRECTIVE, DISCARD, RESUME_WRITES, HOLD, IN_USE, KEEP, KEPT, RELEASE,
-                        MAKE_SNAPSHOT, NONE, STALE, ORDER, INCONSISTENT, TIMEOUT, PURGED, REMOVE_SNAPSHOT,
-                        SIZE, SPLIT, UNKNOWN, CONSISTENT, Directive, Lab, Order, wait)
+from volume_rig import (
+    CHECK,
+    DIRECTIVE,
+    DISCARD,
+    RESUME_WRITES,
+    HOLD,
+    IN_USE,
+    KEEP,
+    KEPT,
+    RELEASE,
+    MAKE_SNAPSHOT,
+    NONE,
+    STALE,
+    ORDER,
+    INCONSISTENT,
+    TIMEOUT,
+    PURGED,
+    REMOVE_SNAPSHOT,
+    SIZE,
+    SPLIT,
+    UNKNOWN,
+    CONSISTENT,
+    Directive,
+    Lab,
+    Order,
+    wait,
+)
 
 pytestmark = pytest.mark.root  # the volumes are loop devices
 
@@ -87,8 +111,9 @@ def test_settings_arrive_one_by_one(lab):
         for i, volume in enumerate(volumes):
             b.configure(volume=volume, index=i, n=2)
             time.sleep(0.2)
-    assert b.is_(copy=CONSISTENT, in_sync=1) and ('drbdsetup', 'down', 'hf-7') not in b.node.log, \
-        'it was taken down'
+    assert (
+        b.is_(copy=CONSISTENT, in_sync=1) and ('drbdsetup', 'down', 'hf-7') not in b.node.log
+    ), 'it was taken down'
     b.configure(volume=8)
     wait('it to be taken down', lambda: 'hf-7' not in b.node.resources)
 
@@ -114,8 +139,11 @@ def test_link_loss(lab):
     a.allow(link=1)
     a.wait(in_sync=1)
     b.wait(copy=CONSISTENT, in_sync=1)
-    assert ('helper', 'before-resync-target', f'minor-{b.resource().minor}') in b.node.log, \
-        'the kernel asked nobody'
+    assert (
+        'helper',
+        'before-resync-target',
+        f'minor-{b.resource().minor}',
+    ) in b.node.log, 'the kernel asked nobody'
     a.stop()
     b.start()
     assert lab.read(b, 6) == b'newest', 'it was not brought up to date'
@@ -145,8 +173,10 @@ def test_former_replica_returns(lab):
         wait('it to begin anew', lambda before=before: b.hear() and formatted() > before)
         b.wait(copy=CONSISTENT, in_sync=1)
         copies = [r.copy for r in b.reports]  # the first report may predate the reconfiguration
-        assert UNKNOWN in copies and CONSISTENT not in copies[copies.index(UNKNOWN):copies.index(INCONSISTENT)], \
-            f'it was taken for whole: {copies}'
+        assert (
+            UNKNOWN in copies
+            and CONSISTENT not in copies[copies.index(UNKNOWN) : copies.index(INCONSISTENT)]
+        ), f'it was taken for whole: {copies}'
         b.configure(moved=moved)
         b.end(kill=True)
         b.watch(moved=moved)
@@ -167,8 +197,12 @@ def test_address_change(lab):
     a.allow(link=1, go_on=1)
     a.configure(link=1)
     b.configure(link=1)
-    wait('it to go by the new link', lambda: a.is_(in_sync=1, frozen=0) and b.is_(copy=CONSISTENT, in_sync=1) and
-         all(x.resource().here == f'ipv4:10.1.0.{x.name[1:]}:7507' for x in (a, b)))
+    wait(
+        'it to go by the new link',
+        lambda: a.is_(in_sync=1, frozen=0)
+        and b.is_(copy=CONSISTENT, in_sync=1)
+        and all(x.resource().here == f'ipv4:10.1.0.{x.name[1:]}:7507' for x in (a, b)),
+    )
     with open(f'{a.folder}/7.volume', encoding='ascii') as note:
         assert '\nlink=2\n' in note.read(), 'the next agent will not know the link'
     lab.write(a, b'written')
@@ -181,12 +215,14 @@ def test_address_change(lab):
     wait('the old link to be cut', lambda: a.resource().link == 'StandAlone')
     a.allow(link=1, go_on=1)
     b.configure(link=2)
-    wait('it to go by the newest link', lambda: a.is_(in_sync=1, frozen=0) and b.is_(copy=CONSISTENT, in_sync=1))
+    wait(
+        'it to go by the newest link',
+        lambda: a.is_(in_sync=1, frozen=0) and b.is_(copy=CONSISTENT, in_sync=1),
+    )
     before = len(a.node.log)
     a.configure(link=2)
     time.sleep(0.3)
-    assert not any('disconnect' in c for c in a.node.log[before:]), \
-        'a link that is right is cut'
+    assert not any('disconnect' in c for c in a.node.log[before:]), 'a link that is right is cut'
     b.end(kill=True)
     b.node.power_off()
     a.wait(frozen=0, connected=0)
@@ -225,10 +261,10 @@ def test_lvm_skips_frozen_volume(lab):
     assert not a.order(MAKE_SNAPSHOT, 'monday')[0], 'a snapshot while writes wait'
     assert not a.order(HOLD)[0], 'writes that wait are to be held'
     a.socket.send(bytes(Order(kind=ORDER, what=REMOVE_SNAPSHOT, id=7, number=99, name=b'sunday')))
-    assert 'busy' in a.order(MAKE_SNAPSHOT, 'monday')[1], \
-        'the removal of a snapshot does not wait'
-    assert not any(words[0][:2] in ('lv', 'vg') for words in a.node.log), \
-        'LVM was begun while writes wait'
+    assert 'busy' in a.order(MAKE_SNAPSHOT, 'monday')[1], 'the removal of a snapshot does not wait'
+    assert not any(
+        words[0][:2] in ('lv', 'vg') for words in a.node.log
+    ), 'LVM was begun while writes wait'
     a.allow(link=1, go_on=1)
     a.wait(frozen=0)
     wait('the snapshot to be removed', lambda: a.hear() and a.done.get(99) == (True, ''))
@@ -244,11 +280,13 @@ def test_snapshot_in_use(lab):
     assert not a.order(REMOVE_SNAPSHOT, 'monday')[0], 'a snapshot that stays is told as removed'
     a.node.opened.clear()
     a.node.group_fails = True
-    assert not a.order(REMOVE_SNAPSHOT, 'monday')[0], \
-        'a snapshot that LVM cannot look for is told as removed'
+    assert not a.order(REMOVE_SNAPSHOT, 'monday')[
+        0
+    ], 'a snapshot that LVM cannot look for is told as removed'
     a.node.group_fails = False
-    assert a.order(REMOVE_SNAPSHOT, 'monday')[0] and a.order(REMOVE_SNAPSHOT, 'monday')[0], \
-        'it is not removed'
+    assert (
+        a.order(REMOVE_SNAPSHOT, 'monday')[0] and a.order(REMOVE_SNAPSHOT, 'monday')[0]
+    ), 'it is not removed'
 
 
 def test_missing_volume_group(lab):
@@ -273,13 +311,20 @@ def test_lvm_filters(lab):
     wait('writes to wait', lambda: a.resource().frozen)
     a.node.disk_hangs = True
     hides, other = '["r|^/dev/sdx|","a|.*|"]', '["r|^/dev/sr|"]'
-    for a.node.filters in ({'filter': hides}, {'global_filter': hides}, {'filter': hides, 'global_filter': other},
-                           {'global_filter': hides, 'filter': '"r|^/dev/sr|"'}):
+    for a.node.filters in (
+        {'filter': hides},
+        {'global_filter': hides},
+        {'filter': hides, 'global_filter': other},
+        {'global_filter': hides, 'filter': '"r|^/dev/sr|"'},
+    ):
         assert a.run_until_hung('list')[0] == 0, f'LVM hangs with {a.node.filters}'
 
 
-@pytest.mark.parametrize('thin, stops', [(True, False), (False, False), (True, True)],
-                         ids=['thin', 'thick', 'thin-stopped'])
+@pytest.mark.parametrize(
+    'thin, stops',
+    [(True, False), (False, False), (True, True)],
+    ids=['thin', 'thick', 'thin-stopped'],
+)
 def test_foreign_disk(lab, thin, stops):
     """If the peer is lost while LVM hangs on an unrelated disk, writes still resume or the volume
     is still released (rule U9c).
@@ -292,7 +337,10 @@ def test_foreign_disk(lab, thin, stops):
     a.node.log.clear()
     a.allowed = {'link': 1, 'go_on': not stops}
     a.watch(thin=thin)  # a new watch process must query LVM for the free space and the size
-    wait('a look of LVM', lambda: a.hear() and any(words[0] in ('lvs', 'vgs') for words in a.node.log))
+    wait(
+        'a look of LVM',
+        lambda: a.hear() and any(words[0] in ('lvs', 'vgs') for words in a.node.log),
+    )
     lab.standin.cut('n1', 'n2')
     if stops:
         a.wait(frozen=1)
@@ -324,8 +372,9 @@ def test_unkillable_command(lab):
     lab.standin.cut('n1', 'n2')
     wait('writes to wait', lambda: a.resource().frozen)
     assert a.run('stop', limit=1)[0] is None, 'a stop beside a program that still works'
-    assert a.run('cut')[0] == 0 and a.run('go-on')[0] == 0 and not a.resource().frozen, \
-        'writes wait for what waits for them'
+    assert (
+        a.run('cut')[0] == 0 and a.run('go-on')[0] == 0 and not a.resource().frozen
+    ), 'writes wait for what waits for them'
     os.close(kept)
     os.close(program)
     a.stop()
@@ -338,9 +387,16 @@ def test_stale_peer_state_forces_resync(lab, stale):
     """
     lab.standin.stale_state = stale
     a, b = lab.up()
-    wait('both to be complete', lambda: a.hear() and b.hear() and a.resource().other_state == 'UpToDate' and a.report.in_sync)
-    assert any('invalidate-remote' in words for words in a.node.log + b.node.log) == stale, \
-        'all is copied if, and only if, it must'
+    wait(
+        'both to be complete',
+        lambda: a.hear()
+        and b.hear()
+        and a.resource().other_state == 'UpToDate'
+        and a.report.in_sync,
+    )
+    assert (
+        any('invalidate-remote' in words for words in a.node.log + b.node.log) == stale
+    ), 'all is copied if, and only if, it must'
 
 
 @drbd_8_only
@@ -354,13 +410,20 @@ def test_stale_peer_is_resynced_before_promotion(lab):
     lab.standin.locked(a.resource().receive_late_peer_state)()
     a.start()
     commands = [words[1] for words in a.node.log]
-    assert 'invalidate-remote' in commands[:commands.index('primary')], 'it is promoted first'
+    assert 'invalidate-remote' in commands[: commands.index('primary')], 'it is promoted first'
     b.wait(copy=INCONSISTENT)
 
 
 @drbd_8_only
-@pytest.mark.parametrize('resync, then', [('Established', 'back'), ('Established', 'away'),
-                                          ('Established', 'stopped'), ('StartingSyncS', 'back')])
+@pytest.mark.parametrize(
+    'resync, then',
+    [
+        ('Established', 'back'),
+        ('Established', 'away'),
+        ('Established', 'stopped'),
+        ('StartingSyncS', 'back'),
+    ],
+)
 def test_stale_peer_state_loses_no_write(lab, resync, then):
     """No write is lost if the stale peer state arrives while the volume is in use and the link
     fails before any step can run (rule U11c).
@@ -442,10 +505,12 @@ def test_takeover_runs_minimal_commands(lab):
     b.wait(promoted=1)
     # The watch process polls the pool and the snapshots periodically, independently of the start.
     periodic = {'lvmconfig', 'lv_size,data_percent', 'origin=hf-7'}
-    commands = [command for command in b.node.log[before:]
-                if command[0] != 'helper' and not periodic & set(command)]
-    assert [c[1] for c in commands] == ['disconnect', 'primary', 'create'], \
-        f'it took {commands}'
+    commands = [
+        command
+        for command in b.node.log[before:]
+        if command[0] != 'helper' and not periodic & set(command)
+    ]
+    assert [c[1] for c in commands] == ['disconnect', 'primary', 'create'], f'it took {commands}'
     assert '--noudevsync' in commands[-1], 'it waits for udev'
 
 
@@ -469,8 +534,9 @@ def test_standalone_writes_reported_after_restart(lab):
     a.allowed, a.reports = {}, []
     a.watch()
     a.wait(copy=CONSISTENT, ahead=1)
-    assert not [r for r in a.reports if r.copy == CONSISTENT and not r.ahead], \
-        'it said first that nothing was written alone'
+    assert not [
+        r for r in a.reports if r.copy == CONSISTENT and not r.ahead
+    ], 'it said first that nothing was written alone'
 
 
 def test_isolated_owner_releases_its_device(lab):
@@ -524,8 +590,9 @@ def test_recreated_replicas_are_not_in_sync(lab):
     for agent in lab.agents.values():
         agent.wait(copy=INCONSISTENT, connected=1)
     time.sleep(0.3)
-    assert all(a.is_(copy=INCONSISTENT) for a in lab.agents.values()), \
-        'an empty volume took the place of a lost one'
+    assert all(
+        a.is_(copy=INCONSISTENT) for a in lab.agents.values()
+    ), 'an empty volume took the place of a lost one'
 
 
 @pytest.mark.slow
@@ -539,8 +606,10 @@ def test_snapshots(lab):
         assert a.order(HOLD) == (True, ''), 'writes are not held'
         assert not a.order(RESUME_WRITES, volume=8)[0], 'the command for another volume succeeded'
         for agent in (a, b):
-            assert agent.order(MAKE_SNAPSHOT, 'monday') == (True, ''), \
-                f'{agent.name} has no snapshot'
+            assert agent.order(MAKE_SNAPSHOT, 'monday') == (
+                True,
+                '',
+            ), f'{agent.name} has no snapshot'
         suspended = a.node.tops['holdfast-db']['suspended']
         if a.order(RESUME_WRITES) == (True, ''):
             assert suspended, 'writes resumed during the hold'
@@ -550,6 +619,7 @@ def test_snapshots(lab):
         for agent in (a, b):
             assert agent.order(REMOVE_SNAPSHOT, 'monday')[0]
         return False
+
     wait('both snapshots within one hold', snapshot_within_one_hold)
     assert not a.node.tops['holdfast-db']['suspended'], 'writes wait for ever'
     wait('the list', lambda: b.hear() and b.snapshots == ['monday'])
@@ -568,8 +638,9 @@ def test_snapshots(lab):
     a.node.tops['holdfast-db']['suspended'] = True
     # simulates that the process that suspended the writes was killed
     with open(f'{a.folder}/7.hold', 'w', encoding='ascii'):
-        assert a.run('look')[0] == 0 and not a.node.tops['holdfast-db']['suspended'], \
-            'writes wait for ever'
+        assert (
+            a.run('look')[0] == 0 and not a.node.tops['holdfast-db']['suspended']
+        ), 'writes wait for ever'
     a.stop()
     for agent in (a, b):
         agent.configure(wanted=KEPT)
@@ -588,16 +659,19 @@ def test_snapshot_rollback(lab):
     a.start()
     lab.write(a, b'old data')
     for agent in (a, b):
-        assert agent.order(MAKE_SNAPSHOT, 'monday') == (True, ''), \
-            f'{agent.name} has no snapshot'
+        assert agent.order(MAKE_SNAPSHOT, 'monday') == (True, ''), f'{agent.name} has no snapshot'
     lab.write(a, b'new')
     a.stop()
-    assert a.order(CHECK, 'monday')[0] and 'not on this node' in a.order(CHECK, 'sunday')[1], \
-        'it does not know its snapshots'
+    assert (
+        a.order(CHECK, 'monday')[0] and 'not on this node' in a.order(CHECK, 'sunday')[1]
+    ), 'it does not know its snapshots'
     for agent in (a, b):
         agent.pair(serves=0, back=b'monday')
     a.start_without_device()
-    wait('it to begin', lambda: a.hear() and any(c[0] == 'lvchange' and 'vg0/hf-7.monday' in c for c in a.node.log))
+    wait(
+        'it to begin',
+        lambda: a.hear() and any(c[0] == 'lvchange' and 'vg0/hf-7.monday' in c for c in a.node.log),
+    )
     a.end(kill=True)
     a.watch()
     a.wait_pair(back=1)
@@ -610,8 +684,9 @@ def test_snapshot_rollback(lab):
         agent.pair(serves=1, back=b'')
     assert lab.read(b, 8) == b'old data', f'it has other data: {lab.read(b, 8)}'
     b.wait_pair(back=0)
-    assert b.is_device_available() and ('dmsetup', 'remove', 'holdfast-db') not in b.node.log, \
-        'it was taken away again'
+    assert (
+        b.is_device_available() and ('dmsetup', 'remove', 'holdfast-db') not in b.node.log
+    ), 'it was taken away again'
     b.stop()
     a.start()
     assert lab.read(a, 8) == b'old data', 'the other copy has other data'
@@ -661,6 +736,7 @@ def test_new_watch_process_adopts_state(lab):
 
 # ---- two sites ----
 
+
 def test_site_switch(sites):
     """Site replication is inserted below a volume in use. The data reaches the other site, which
     then takes over.
@@ -700,8 +776,9 @@ def test_site_switch(sites):
     for agent in (b, d):
         agent.wait_pair(up=0)
         wait('both to have it', agent.is_device_available)
-        assert agent.lab.read(agent, 5) == b'three' and 'holdfast-+7' not in agent.node.tops, \
-            'the pair is not gone'
+        assert (
+            agent.lab.read(agent, 5) == b'three' and 'holdfast-+7' not in agent.node.tops
+        ), 'the pair is not gone'
 
 
 @pytest.mark.slow
@@ -762,8 +839,7 @@ def test_new_owner_takes_over_site_replication(sites):
 
 @pytest.mark.slow
 def test_site_lost_during_resync(sites):
-    """If the other site is lost during a resync of this one, the last consistent state is restored.
-    """
+    """If the other site is lost during a resync of this one, the last consistent state is restored."""
     a, b, c, d = sites
     for agent in (a, b):
         agent.pair(uuid=UUID, link=1)
@@ -790,7 +866,9 @@ def test_site_lost_during_resync(sites):
     for agent in (c, d):
         agent.pair(serves=1)
     c.wait_pair(serves=1)
-    assert c.is_device_available() and c.lab.read(c, 3) == b'one', 'the last whole state is not back'
+    assert (
+        c.is_device_available() and c.lab.read(c, 3) == b'one'
+    ), 'the last whole state is not back'
 
 
 @pytest.mark.slow
@@ -973,8 +1051,11 @@ def test_undetected_split_brain(sites):
 
 # ---- failing commands ----
 
-@pytest.mark.parametrize('how', [
-    'hang', *(pytest.param(how, marks=pytest.mark.slow) for how in ('fail', 'lost', 'late'))])
+
+@pytest.mark.parametrize(
+    'how',
+    ['hang', *(pytest.param(how, marks=pytest.mark.slow) for how in ('fail', 'lost', 'late'))],
+)
 def test_command_faults(lab, how):
     """The reported result of a start or stop is correct, whichever command fails, hangs, is late or
     loses its reply.
@@ -987,8 +1068,7 @@ def test_command_faults(lab, how):
         a.node.trouble = (how, a.node.count + k)
         started = a.run_until_hung('start')
         hit = a.node.count >= a.node.trouble[1]
-        assert started[0] != 0 or a.is_device_available(), \
-            f'{how} {k}: started, it says: {started}'
+        assert started[0] != 0 or a.is_device_available(), f'{how} {k}: started, it says: {started}'
         a.node.trouble = None
         a.stop('urgent=true')
     k, hit = 0, True
@@ -1014,7 +1094,12 @@ def test_interrupted_stop(lab):
     a.node.log.clear()
     a.stop()
     a.start()
-    a.node.trouble = ('lost', a.node.count + 1 + next(i for i, words in enumerate(a.node.log) if words[:2] == ('dmsetup', 'remove')))
+    a.node.trouble = (
+        'lost',
+        a.node.count
+        + 1
+        + next(i for i, words in enumerate(a.node.log) if words[:2] == ('dmsetup', 'remove')),
+    )
     a.stop()
     for again in (True, False):
         a.start()

@@ -23,13 +23,33 @@ SIZE = 8 << 20
 SETTINGS, DIRECTIVE, ORDER, PAIR, REPORT, SNAPSHOT, DONE, PAIR_REPORT = range(8)
 IN_USE, KEPT, PURGED = range(3)
 UNKNOWN, NONE, CONSISTENT, STALE, INCONSISTENT, FAILED, SPLIT = range(7)
-HOLD, MAKE_SNAPSHOT, RESUME_WRITES, REMOVE_SNAPSHOT, DISCARD, KEEP, RELEASE, FIT, MOUNT, CHECK = range(10)
+(
+    HOLD,
+    MAKE_SNAPSHOT,
+    RESUME_WRITES,
+    REMOVE_SNAPSHOT,
+    DISCARD,
+    KEEP,
+    RELEASE,
+    FIT,
+    MOUNT,
+    CHECK,
+) = range(10)
 
 
 # ---- include/volume.h ----
 def struct(name, *fields):
     types = {'b': ctypes.c_uint8, 'h': ctypes.c_uint16, 'i': ctypes.c_uint32, 'q': ctypes.c_uint64}
-    return type(name, (ctypes.Structure,), {'_fields_': [(n, types.get(t, t)) for n, t in (f.split(':') if isinstance(f, str) else f for f in fields)]})
+    return type(
+        name,
+        (ctypes.Structure,),
+        {
+            '_fields_': [
+                (n, types.get(t, t))
+                for n, t in (f.split(':') if isinstance(f, str) else f for f in fields)
+            ]
+        },
+    )
 
 
 def text(n):
@@ -37,18 +57,110 @@ def text(n):
 
 
 Side = struct('Side', ('name', text(32)), ('address', ctypes.c_uint8 * 128))
-Settings = struct('Settings', 'kind:b', 'index:b', 'n:b', 'wanted:b', 'id:i', 'bytes:q', ('name', text(32)), ('group', text(64)),
-                  ('pool', text(64)), ('copy', Side * 2), ('secret', text(64)), 'moved:q', 'first:b', 'link:b')
-Directive = struct('Clearance', 'kind:b', 'id:i', 'number:i', 'change:i', 'go_on:b', 'link:b', 'leaves:b', 'fresh:b')
-Report = struct('Report', 'kind:b', 'copy:b', 'id:i', 'change:i', 'clearance:i', 'promoted:b', 'there:b', 'frozen:b', 'ahead:b', 'connected:b',
-                'in_sync:b', 'percent:b', 'behind_bytes:q', 'left_us:q', 'bytes:q', 'pool_bytes:q', 'pool_free:q', ('problem', text(160)))
-Pair = struct('Pair', 'kind:b', 'serves:b', 'id:i', ('uuid', text(37)), 'first:b', 'link:b', 'sync:b', 'wait:b', 'discard:b',
-              ('secret', text(64)), ('back', text(32)))
-PairReport = struct('PairReport', 'kind:b', 'up:b', 'id:i', 'serves:b', 'connected:b', 'in_sync:b', 'ahead:b', 'written:b', 'whole:b', 'split:b', 'frozen:b',
-                    'back:b', 'percent:b', 'behind_bytes:q', 'left_us:q', 'whole_wall_us:q', ('problem', text(160)))
-Order = struct('Order', 'kind:b', 'what:b', 'id:i', 'number:i', 'force:b', ('name', text(32)), ('path', text(128)))
+Settings = struct(
+    'Settings',
+    'kind:b',
+    'index:b',
+    'n:b',
+    'wanted:b',
+    'id:i',
+    'bytes:q',
+    ('name', text(32)),
+    ('group', text(64)),
+    ('pool', text(64)),
+    ('copy', Side * 2),
+    ('secret', text(64)),
+    'moved:q',
+    'first:b',
+    'link:b',
+)
+Directive = struct(
+    'Clearance',
+    'kind:b',
+    'id:i',
+    'number:i',
+    'change:i',
+    'go_on:b',
+    'link:b',
+    'leaves:b',
+    'fresh:b',
+)
+Report = struct(
+    'Report',
+    'kind:b',
+    'copy:b',
+    'id:i',
+    'change:i',
+    'clearance:i',
+    'promoted:b',
+    'there:b',
+    'frozen:b',
+    'ahead:b',
+    'connected:b',
+    'in_sync:b',
+    'percent:b',
+    'behind_bytes:q',
+    'left_us:q',
+    'bytes:q',
+    'pool_bytes:q',
+    'pool_free:q',
+    ('problem', text(160)),
+)
+Pair = struct(
+    'Pair',
+    'kind:b',
+    'serves:b',
+    'id:i',
+    ('uuid', text(37)),
+    'first:b',
+    'link:b',
+    'sync:b',
+    'wait:b',
+    'discard:b',
+    ('secret', text(64)),
+    ('back', text(32)),
+)
+PairReport = struct(
+    'PairReport',
+    'kind:b',
+    'up:b',
+    'id:i',
+    'serves:b',
+    'connected:b',
+    'in_sync:b',
+    'ahead:b',
+    'written:b',
+    'whole:b',
+    'split:b',
+    'frozen:b',
+    'back:b',
+    'percent:b',
+    'behind_bytes:q',
+    'left_us:q',
+    'whole_wall_us:q',
+    ('problem', text(160)),
+)
+Order = struct(
+    'Order',
+    'kind:b',
+    'what:b',
+    'id:i',
+    'number:i',
+    'force:b',
+    ('name', text(32)),
+    ('path', text(128)),
+)
 Done = struct('Done', 'kind:b', 'number:i', 'good:b', ('problem', text(160)))
-Snapshot = struct('Snapshot', 'kind:b', 'index:b', 'n:b', 'id:i', ('name', text(32)), 'created_wall_us:q', 'bytes:q')
+Snapshot = struct(
+    'Snapshot',
+    'kind:b',
+    'index:b',
+    'n:b',
+    'id:i',
+    ('name', text(32)),
+    'created_wall_us:q',
+    'bytes:q',
+)
 
 
 class Failure(AssertionError):
@@ -80,14 +192,29 @@ class Agent:
         self.allowed, self.done, self.snapshots, self.reports = {}, {}, [], []
 
     def command(self, *args):
-        return ['unshare', '-m', 'sh', '-c', f'{self.node.mounts()} exec "$@"', 'sh', PROGRAM, *args]
+        return [
+            'unshare',
+            '-m',
+            'sh',
+            '-c',
+            f'{self.node.mounts()} exec "$@"',
+            'sh',
+            PROGRAM,
+            *args,
+        ]
 
     def run(self, action, *words, limit=TIMEOUT):
         """Returns the exit status and the output. The status is None if the program was killed
         after `limit` seconds.
         """
         args = self.command(action, 'id=7', 'name=db', f'folder={self.folder}', *words)
-        with subprocess.Popen(args, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, start_new_session=True) as p:
+        with subprocess.Popen(
+            args,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+            start_new_session=True,
+        ) as p:
             try:
                 output, _ = p.communicate(timeout=limit)
                 return p.returncode, output.strip()
@@ -97,12 +224,27 @@ class Agent:
 
     def run_until_hung(self, action, *words):
         """Like run(), but kills the program as soon as one of its commands hangs."""
-        args, hung = self.command(action, 'id=7', 'name=db', f'folder={self.folder}', *words), self.node.hung
-        with subprocess.Popen(args, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-                              start_new_session=True) as p:
+        args, hung = (
+            self.command(action, 'id=7', 'name=db', f'folder={self.folder}', *words),
+            self.node.hung,
+        )
+        with subprocess.Popen(
+            args,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+            start_new_session=True,
+        ) as p:
             try:
-                wait(f'{action} to end or hang', lambda: p.poll() is not None or self.node.hung > hung)
-                return (None, 'killed') if p.poll() is None else (p.returncode, p.stdout.read().strip())
+                wait(
+                    f'{action} to end or hang',
+                    lambda: p.poll() is not None or self.node.hung > hung,
+                )
+                return (
+                    (None, 'killed')
+                    if p.poll() is None
+                    else (p.returncode, p.stdout.read().strip())
+                )
             finally:
                 p.kill()
 
@@ -114,7 +256,9 @@ class Agent:
     def start_without_device(self):
         """Starts the volume and asserts that its device is not made available."""
         status, output = self.run('start')
-        assert status == 0 and not self.is_device_available(), f'{self.name}: start: {status}, {output}'
+        assert (
+            status == 0 and not self.is_device_available()
+        ), f'{self.name}: start: {status}, {output}'
 
     def stop(self, *words):
         status, output = self.run('stop', *words)
@@ -130,14 +274,20 @@ class Agent:
 
     def is_device_available(self):
         r = self.resource()
-        return bool(r and r.role == 'Primary' and 'holdfast-db' in self.node.tops and
-                    os.path.islink(f'{self.node.folder}/holdfast/volume/db'))
+        return bool(
+            r
+            and r.role == 'Primary'
+            and 'holdfast-db' in self.node.tops
+            and os.path.islink(f'{self.node.folder}/holdfast/volume/db')
+        )
 
     # ---- the watch process ----
     def watch(self, **settings):
         self.socket, theirs = socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET)
         with open(f'{self.lab.folder}/{self.name}.log', 'ab') as log:
-            self.process = subprocess.Popen(self.command('watch', f'folder={self.folder}'), stdin=theirs, stdout=log, stderr=log)
+            self.process = subprocess.Popen(
+                self.command('watch', f'folder={self.folder}'), stdin=theirs, stdout=log, stderr=log
+            )
         theirs.close()
         self.report = self.paired = None
         self.configure(**settings)
@@ -145,13 +295,17 @@ class Agent:
 
     def is_idle(self):
         """The watch process sleeps, and its only child is the one that reads DRBD's events."""
+
         def read(path):
             with open(f'/proc/{path}', encoding='utf-8') as f:
                 return f.read()
 
         def has_step():
-            return any('events2' not in read(f'{child}/cmdline')
-                       for child in read(f'{pid}/task/{pid}/children').split())
+            return any(
+                'events2' not in read(f'{child}/cmdline')
+                for child in read(f'{pid}/task/{pid}/children').split()
+            )
+
         pid = self.process.pid
         try:
             return not has_step() and ') S ' in read(f'{pid}/stat') and not has_step()
@@ -167,13 +321,41 @@ class Agent:
         self.process.wait()
         self.process = None
 
-    def configure(self, wanted=IN_USE, size=SIZE, thin=True, n=1, index=0, volume=7, link=0, moved=0, group=b'vg0'):
-        s = Settings(kind=SETTINGS, n=n, index=index, wanted=wanted, id=volume, bytes=size, name=b'db' if volume == 7 else b'web', group=group, pool=b'pool' if thin else b'',
-                     secret=b'0123456789abcdef', moved=moved, first=self.name == 'n1', link=link + 1)
+    def configure(
+        self,
+        wanted=IN_USE,
+        size=SIZE,
+        thin=True,
+        n=1,
+        index=0,
+        volume=7,
+        link=0,
+        moved=0,
+        group=b'vg0',
+    ):
+        s = Settings(
+            kind=SETTINGS,
+            n=n,
+            index=index,
+            wanted=wanted,
+            id=volume,
+            bytes=size,
+            name=b'db' if volume == 7 else b'web',
+            group=group,
+            pool=b'pool' if thin else b'',
+            secret=b'0123456789abcdef',
+            moved=moved,
+            first=self.name == 'n1',
+            link=link + 1,
+        )
         names = [self.name, next(x for x in self.lab.agents if x != self.name)] if n else []
         for side, name in zip(s.copy, names):
             side.name = name.encode()
-            address = socket.AF_INET.to_bytes(2, sys.byteorder) + b'\0\0' + socket.inet_aton(f'10.{link}.0.{name[1:]}')
+            address = (
+                socket.AF_INET.to_bytes(2, sys.byteorder)
+                + b'\0\0'
+                + socket.inet_aton(f'10.{link}.0.{name[1:]}')
+            )
             ctypes.memmove(side.address, address, len(address))
         self.socket.send(bytes(s))
 
@@ -184,13 +366,21 @@ class Agent:
 
     def wait_pair(self, **facts):
         def told():
-            for agent in [*self.lab.agents.values(), *(self.lab.other.agents.values() if self.lab.other else ())]:
+            for agent in [
+                *self.lab.agents.values(),
+                *(self.lab.other.agents.values() if self.lab.other else ()),
+            ]:
                 agent.hear()
             return self.paired and all(getattr(self.paired, k) == v for k, v in facts.items())
+
         try:
             wait(f'{self.name} to tell {facts}', told)
         except Failure as e:
-            told = {n: getattr(self.paired, n) for n, _ in PairReport._fields_} if self.paired else None
+            told = (
+                {n: getattr(self.paired, n) for n, _ in PairReport._fields_}
+                if self.paired
+                else None
+            )
             raise Failure(f'{e}. It told {told}') from None
 
     def hear(self):
@@ -215,7 +405,7 @@ class Agent:
                 self.paired = PairReport.from_buffer_copy(data)
             elif data[0] == SNAPSHOT:
                 s = Snapshot.from_buffer_copy(data)
-                self.snapshots = self.snapshots[:s.index] + ([s.name.decode()] if s.n else [])
+                self.snapshots = self.snapshots[: s.index] + ([s.name.decode()] if s.n else [])
         return self.report
 
     def allow(self, **allowed):
@@ -226,16 +416,40 @@ class Agent:
         """Directs the replica to disconnect, and waits until it has."""
         self.allow(link=0)
         number = self.clearances
-        wait(f'{self.name} to be cut off', lambda: self.hear().clearance >= number and not self.report.connected)
+        wait(
+            f'{self.name} to be cut off',
+            lambda: self.hear().clearance >= number and not self.report.connected,
+        )
 
     def answer(self):
         if self.allowed and self.report:
             self.clearances += 1
-            self.socket.send(bytes(Directive(kind=DIRECTIVE, id=7, number=self.clearances, change=self.report.change, **self.allowed)))
+            self.socket.send(
+                bytes(
+                    Directive(
+                        kind=DIRECTIVE,
+                        id=7,
+                        number=self.clearances,
+                        change=self.report.change,
+                        **self.allowed,
+                    )
+                )
+            )
 
     def order(self, what, name='', force=False, volume=7):
         self.orders += 1
-        self.socket.send(bytes(Order(kind=ORDER, what=what, id=volume, number=self.orders, force=force, name=name.encode())))
+        self.socket.send(
+            bytes(
+                Order(
+                    kind=ORDER,
+                    what=what,
+                    id=volume,
+                    number=self.orders,
+                    force=force,
+                    name=name.encode(),
+                )
+            )
+        )
         number = self.orders
         wait(f'an answer to order {what}', lambda: self.hear() and number in self.done)
         return self.done[number]
@@ -249,6 +463,7 @@ class Agent:
             for agent in self.lab.agents.values():
                 agent.hear()
             return self.is_(**facts)
+
         try:
             wait(f'{self.name} to tell {facts}', told)
         except Failure as e:
@@ -268,7 +483,11 @@ class Lab:
 
     def close(self):
         for agent in self.agents.values():  # pytest shows this if the test has failed
-            print(f'  {agent.name}: the last commands of {len(agent.node.log)}:', *(' '.join(c)[:110] for c in agent.node.log[-16:]), sep='\n    ')
+            print(
+                f'  {agent.name}: the last commands of {len(agent.node.log)}:',
+                *(' '.join(c)[:110] for c in agent.node.log[-16:]),
+                sep='\n    ',
+            )
         for agent in self.agents.values():
             agent.end()
         self.standin.close()

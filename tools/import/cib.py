@@ -6,10 +6,25 @@ place.py turns the result into groups.
 import datetime
 import re
 
-from agents import MONITOR_OP_REASONS, NotImportable, convert_promotable_drbd, convert_primitive, convert_operation_timeouts, convert_promotable_operations, parse_duration
+from agents import (
+    MONITOR_OP_REASONS,
+    NotImportable,
+    convert_promotable_drbd,
+    convert_primitive,
+    convert_operation_timeouts,
+    convert_promotable_operations,
+    parse_duration,
+)
 from constraints import Constraints, Clone, Unit
 from rules import INFINITY, SCORE, add_scores, parse_score
-from target import NAME_MAX, RESOURCES_MAX, NameMapper, ImportRejected, parse_unicast_address, is_valid_config_text
+from target import (
+    NAME_MAX,
+    RESOURCES_MAX,
+    NameMapper,
+    ImportRejected,
+    parse_unicast_address,
+    is_valid_config_text,
+)
 
 ROLES = {'Stopped', 'Started', 'Master', 'Slave', 'Promoted', 'Unpromoted'}
 ORDER_KINDS = {'Optional', 'Mandatory', 'Serialize'}
@@ -18,9 +33,24 @@ MULTI_PROMOTED_REASON = 'only a single OCF agent can be promoted, and on one nod
 UNIQUE_CLONE_REASON = 'clones that differ from each other (globally-unique) are not supported'
 TRUE_VALUES = ('on', 'true', 'yes', 'y', '1')
 NOT_MANAGED = 'Pacemaker did not manage it, and leaves it running'
-UNMANAGED_HINT = 'what Pacemaker does not manage keeps running when Pacemaker stops. End this before the move, and import again'
-CONTAINERS = {'cib', 'configuration', 'resources', 'constraints', 'crm_config', 'cluster_property_set', 'nodes', 'alerts', 'acls',
-              'rsc_defaults', 'op_defaults', 'tags'}
+UNMANAGED_HINT = (
+    'what Pacemaker does not manage keeps running when Pacemaker stops. End this before the move, '
+    'and import again'
+)
+CONTAINERS = {
+    'cib',
+    'configuration',
+    'resources',
+    'constraints',
+    'crm_config',
+    'cluster_property_set',
+    'nodes',
+    'alerts',
+    'acls',
+    'rsc_defaults',
+    'op_defaults',
+    'tags',
+}
 RESOURCE_TAGS = ('primitive', 'group', 'clone', 'master', 'bundle')
 
 
@@ -47,8 +77,20 @@ class Cib(Constraints):
         schema = re.search(r'-(\d+)', cib.get('validate-with', ''), re.A)
         self.strict = cib.get('validate-with') != 'none'
         self.schema = int(schema.group(1)) if schema else 0
-        self.by_id = {node.get('id'): node for node in self.conf.within(*RESOURCE_TAGS, 'template', 'instance_attributes',
-                      'meta_attributes', 'operations', 'nvpair', 'resource_set', 'rule', 'tag')}
+        self.by_id = {
+            node.get('id'): node
+            for node in self.conf.within(
+                *RESOURCE_TAGS,
+                'template',
+                'instance_attributes',
+                'meta_attributes',
+                'operations',
+                'nvpair',
+                'resource_set',
+                'rule',
+                'tag',
+            )
+        }
         self.names, self.of, self.units, self.devices = NameMapper(), {}, [], []
         self.followed = set()
         # For each node attribute that a ping or link agent sets: the equivalent monitor settings,
@@ -56,15 +98,24 @@ class Cib(Constraints):
         self.watched = {}
         self.together, self.apart, self.orders, self.count = [], [], [], 0
         self.validate_cib()
-        self.properties = self.read_nvpair_sets(self.conf.find('crm_config'), 'cluster_property_set')
+        self.properties = self.read_nvpair_sets(
+            self.conf.find('crm_config'), 'cluster_property_set'
+        )
         # Pacemaker 3.1 has renamed stonith-* to fencing-*.
         for new in [name for name in self.properties if name.startswith('fencing-')]:
             self.properties.setdefault('stonith-' + new[8:], self.properties.pop(new))
         self.defaults = self.read_nvpair_sets(self.conf, 'rsc_defaults', inner='meta_attributes')
-        self.op_timeout = parse_duration(self.read_nvpair_sets(self.conf, 'op_defaults', inner='meta_attributes').take('timeout'))
+        self.op_timeout = parse_duration(
+            self.read_nvpair_sets(self.conf, 'op_defaults', inner='meta_attributes').take('timeout')
+        )
         if self.schema >= 4:
-            self.report_to_check(self.conf, 'an upgrade to Pacemaker 3 drops resources of upstart, nagios and rkt without a word, and starts what needs them '
-                        'alone. To see whether it did, import a CIB from before, too: /var/lib/pacemaker/cib/cib-*.raw')
+            self.report_to_check(
+                self.conf,
+                'an upgrade to Pacemaker 3 drops resources of upstart, nagios and rkt without a '
+                'word, and starts what needs them '
+                'alone. To see whether it did, import a CIB from before, too: '
+                '/var/lib/pacemaker/cib/cib-*.raw',
+            )
         self.read_nodes()
         for node in self.children('resources'):
             self.read_resource(node)
@@ -73,7 +124,11 @@ class Cib(Constraints):
             self.read_constraint(node)
         for attribute, (_, node) in self.watched.items():
             if attribute not in self.followed:
-                self.report_not_imported(node, 'no constraint makes use of it. To move a group when a connection fails: a monitor with gate = true')
+                self.report_not_imported(
+                    node,
+                    'no constraint makes use of it. To move a group when a connection fails: a '
+                    'monitor with gate = true',
+                )
 
     # ---- import report ----
 
@@ -86,7 +141,11 @@ class Cib(Constraints):
                 pass
             elif node.tag == 'nvpair':
                 parts.append(node.get('name') or node.get('id') or 'nvpair')
-            elif node.tag.endswith('_attributes') or node.tag in ('utilization', 'resource_set', 'lifetime'):
+            elif node.tag.endswith('_attributes') or node.tag in (
+                'utilization',
+                'resource_set',
+                'lifetime',
+            ):
                 parts.append(node.tag)
             else:
                 parts.append(f'{node.tag}@{node.get("id") or node.get("name") or ""}')
@@ -109,21 +168,52 @@ class Cib(Constraints):
 
     def validate_cib(self):
         """Rejects a CIB that Pacemaker itself would reject."""
-        for node in self.conf.within('primitive', 'master', 'rkt', 'lifetime', 'date_spec', 'rule', 'resource_set', 'rsc_location',
-                                     'rsc_colocation', 'rsc_order'):
+        for node in self.conf.within(
+            'primitive',
+            'master',
+            'rkt',
+            'lifetime',
+            'date_spec',
+            'rule',
+            'resource_set',
+            'rsc_location',
+            'rsc_colocation',
+            'rsc_order',
+        ):
             problem = None
             for name in ('score', 'role', 'rsc-role', 'with-rsc-role', 'kind'):
                 value = node.get(name)
-                if value is not None and (not SCORE.fullmatch(value) if name == 'score' else value not in
-                                          (ORDER_KINDS if name == 'kind' else ROLES)):
+                if value is not None and (
+                    not SCORE.fullmatch(value)
+                    if name == 'score'
+                    else value not in (ORDER_KINDS if name == 'kind' else ROLES)
+                ):
                     problem = f'{name} = "{value[:40]}" is not valid'
-            if node.tag == 'primitive' and not node.get('template') and not (node.get('class') and node.get('type')):
+            if (
+                node.tag == 'primitive'
+                and not node.get('template')
+                and not (node.get('class') and node.get('type'))
+            ):
                 problem = 'class or type is missing'
-            if self.schema >= 4 and (node.tag in GONE_IN_4 or node.get('class') in ('nagios', 'upstart') or node.get('moon')):
-                what = f'class {node.get("class")}' if node.tag == 'primitive' else 'moon' if node.get('moon') else f'<{node.tag}>'
+            if self.schema >= 4 and (
+                node.tag in GONE_IN_4
+                or node.get('class') in ('nagios', 'upstart')
+                or node.get('moon')
+            ):
+                what = (
+                    f'class {node.get("class")}'
+                    if node.tag == 'primitive'
+                    else 'moon'
+                    if node.get('moon')
+                    else f'<{node.tag}>'
+                )
                 problem = f'{what} does not exist in {self.conf.parent.get("validate-with")}'
             if problem and self.strict:
-                raise ImportRejected(node.line, f'{self.element_path(node)}: {problem}. Pacemaker refuses this file, too: crm_verify -x FILE')
+                raise ImportRejected(
+                    node.line,
+                    f'{self.element_path(node)}: {problem}. Pacemaker refuses this file, too: '
+                    'crm_verify -x FILE',
+                )
 
     def children(self, tag):
         node = self.conf.find(tag)
@@ -141,10 +231,14 @@ class Cib(Constraints):
         if inner:
             sets = [child for outer in sets for child in outer.all(inner)]
         found = Options()
-        for one in sorted(map(self.resolve_id_ref, sets), key=lambda s: -parse_score(s.get('score'))):
+        for one in sorted(
+            map(self.resolve_id_ref, sets), key=lambda s: -parse_score(s.get('score'))
+        ):
             one.used = True
             if one.all('rule'):
-                self.report_not_imported(one, 'settings that a rule switches on and off are not supported')
+                self.report_not_imported(
+                    one, 'settings that a rule switches on and off are not supported'
+                )
                 for child in one.within():
                     child.used = True
                 continue
@@ -158,16 +252,28 @@ class Cib(Constraints):
             node.used = True
             name = node.get('uname') or node.get('id')
             if node.get('type') in ('remote', 'ping') or not name:
-                self.report_not_imported(node, 'remote nodes are not supported. Install Holdfast there too, and add it to nodes')
+                self.report_not_imported(
+                    node,
+                    'remote nodes are not supported. Install Holdfast there too, and add it to '
+                    'nodes',
+                )
                 continue
             own = self.read_nvpair_sets(node, 'instance_attributes')
             self.nodes.append(name)
             self.attributes[name] = {pair: own.peek(pair) for pair in own}
-            self.attributes[name].update({'#uname': name, '#id': node.get('id'), '#kind': 'cluster'})
+            self.attributes[name].update(
+                {'#uname': name, '#id': node.get('id'), '#kind': 'cluster'}
+            )
             if own.take('standby', 'false').lower() in TRUE_VALUES:
-                self.report_not_imported(own['standby'], f'the node is on standby, which is a command here: holdfast server stop {name}')
+                self.report_not_imported(
+                    own['standby'],
+                    f'the node is on standby, which is a command here: holdfast server stop {name}',
+                )
             if own.take('maintenance', 'false').lower() in TRUE_VALUES:
-                self.report_not_imported(own['maintenance'], f'{UNMANAGED_HINT}. What runs on this node starts by command only')
+                self.report_not_imported(
+                    own['maintenance'],
+                    f'{UNMANAGED_HINT}. What runs on this node starts by command only',
+                )
         if not self.nodes:
             raise ImportRejected(self.conf.line, 'there are no nodes in this CIB')
 
@@ -203,7 +309,10 @@ class Cib(Constraints):
             return
         unit = Unit(name, node)
         if node.tag == 'bundle':
-            unit.missing = 'bundles of containers are not supported. Use type "ocf" with agent heartbeat:podman'
+            unit.missing = (
+                'bundles of containers are not supported. Use type "ocf" with agent '
+                'heartbeat:podman'
+            )
             self.report_not_imported(node, unit.missing)
             for child in node.within('primitive'):
                 self.of[child.get('id')] = unit
@@ -246,10 +355,16 @@ class Cib(Constraints):
                 attribute = options.take('name') or f'ethmonitor-{interface}'
             else:
                 hosts = re.split(r'[\s,]+', options.take('host_list', '').strip())
-                keys = {'type': 'ping', 'addresses': [host for host in map(parse_unicast_address, hosts) if host][:16]}
+                keys = {
+                    'type': 'ping',
+                    'addresses': [host for host in map(parse_unicast_address, hosts) if host][:16],
+                }
                 attribute = options.take('name') or 'pingd'
                 if not all(map(parse_unicast_address, hosts)) and any(hosts):
-                    self.report_to_check(options['host_list'], 'host names are not supported, so only its IP addresses are asked')
+                    self.report_to_check(
+                        options['host_list'],
+                        'host names are not supported, so only its IP addresses are asked',
+                    )
             self.watched[attribute] = keys, node
             self.of[name] = None
             for operation in self.read_operations(node).values():
@@ -260,13 +375,19 @@ class Cib(Constraints):
 
     def get_class_and_type(self, node):
         template = self.by_id.get(node.get('template'))
-        return [node.get(key) or (template.get(key) if template else None) for key in ('class', 'type')]
+        return [
+            node.get(key) or (template.get(key) if template else None) for key in ('class', 'type')
+        ]
 
     def fill(self, unit, node, members, around=None):
         """Adds the importable members to the unit. `around` holds the options of the enclosing
         clone.
         """
-        own = self.read_resource_nvpairs(node, 'meta_attributes') if node.tag == 'group' else Options()
+        own = (
+            self.read_resource_nvpairs(node, 'meta_attributes')
+            if node.tag == 'group'
+            else Options()
+        )
         own.update({name: pair for name, pair in (around or {}).items() if name not in own})
         unit.chained = own.take('ordered', 'true').lower() not in ('false', 'no', 'off', '0')
         for member in members:
@@ -281,17 +402,29 @@ class Cib(Constraints):
 
     def convert_member(self, unit, member, meta):
         template = self.by_id.get(member.get('template')) or member
-        kind, provider, agent = (member.get(key) or template.get(key) for key in ('class', 'provider', 'type'))
+        kind, provider, agent = (
+            member.get(key) or template.get(key) for key in ('class', 'provider', 'type')
+        )
         options = self.read_resource_nvpairs(member, 'instance_attributes')
-        name = clone_instance_name(member.get('id') or '', unit.at) if unit.at else member.get('id') or ''
+        name = (
+            clone_instance_name(member.get('id') or '', unit.at)
+            if unit.at
+            else member.get('id') or ''
+        )
 
         def note(node, text, lost):
             self.add_report_entry(node or member, text, lost)
+
         try:
             if unit.id in self.promotable and not unit.roles:
                 made = convert_promotable_drbd(self.names.get(name), options)
-                self.report_to_check(member, 'DRBD has to run on both nodes before: systemctl enable drbd. A handler "fence-peer" that calls '
-                            'crm-fence-peer needs Pacemaker. Replace it: DRBD OF YOUR OWN in holdfast-from-pacemaker(7)')
+                self.report_to_check(
+                    member,
+                    'DRBD has to run on both nodes before: systemctl enable drbd. A handler '
+                    '"fence-peer" that calls '
+                    'crm-fence-peer needs Pacemaker. Replace it: DRBD OF YOUR OWN in '
+                    'holdfast-from-pacemaker(7)',
+                )
             else:
                 made = convert_primitive(self.names.get(name), kind, provider, agent, options, note)
             if unit.roles and made['type'] != 'ocf':
@@ -304,12 +437,20 @@ class Cib(Constraints):
             return None
         made.at = member
         if made['name'] != name and not unit.at:
-            self.report_to_check(member, f'renamed to {made["name"]}, because names can have at most 31 of the characters A-Z a-z 0-9 _ - .')
+            self.report_to_check(
+                member,
+                f'renamed to {made["name"]}, because names can have at most 31 of the characters '
+                'A-Z a-z 0-9 _ - .',
+            )
         for option in options.values():
             if not option.used:
-                self.report_not_imported(option, f'resources of type {made["type"]} have no such setting')
+                self.report_not_imported(
+                    option, f'resources of type {made["type"]} have no such setting'
+                )
         operations = self.read_operations(member)
-        convert_operation_timeouts(made, operations, self.op_timeout, self.is_fencing_enabled(), note)
+        convert_operation_timeouts(
+            made, operations, self.op_timeout, self.is_fencing_enabled(), note
+        )
         if unit.roles:
             convert_promotable_operations(made, operations)
         for operation in operations.values():
@@ -328,34 +469,70 @@ class Cib(Constraints):
         def get(name, default=None):
             value = meta.take(name, own.take(name, default))
             return self.defaults.take(name, default) if value is default else value
+
         fallback = self.properties.take('default-resource-stickiness', '0')
-        unit.stickiness = add_scores(unit.stickiness, parse_score(get('resource-stickiness', fallback)))
+        unit.stickiness = add_scores(
+            unit.stickiness, parse_score(get('resource-stickiness', fallback))
+        )
         priority = parse_score(get('priority'))
         if priority:
-            self.report_not_imported(next(o['priority'] for o in (meta, own, self.defaults) if 'priority' in o), 'groups have no priorities')
+            self.report_not_imported(
+                next(o['priority'] for o in (meta, own, self.defaults) if 'priority' in o),
+                'groups have no priorities',
+            )
         unit.priority = max(unit.priority, priority)
         limit = get('migration-threshold', 'INFINITY')
-        unit.limit = min(unit.limit, (parse_score(limit, INFINITY) if not limit.startswith('-') else 0) or INFINITY)
+        unit.limit = min(
+            unit.limit,
+            (parse_score(limit, INFINITY) if not limit.startswith('-') else 0) or INFINITY,
+        )
         if limit.startswith('-'):
-            self.report_not_imported((meta if 'migration-threshold' in meta else self.defaults)['migration-threshold'],
-                      'a limit below 0 has no effect, as in Pacemaker 3')
+            self.report_not_imported(
+                (meta if 'migration-threshold' in meta else self.defaults)['migration-threshold'],
+                'a limit below 0 has no effect, as in Pacemaker 3',
+            )
         if 10 < unit.limit < INFINITY:
-            self.report_not_imported(next(o['migration-threshold'] for o in (meta, own, self.defaults) if 'migration-threshold' in o),
-                      'a resource that fails is restarted once, then its group moves. For more restarts: start_retries')
+            self.report_not_imported(
+                next(
+                    o['migration-threshold']
+                    for o in (meta, own, self.defaults)
+                    if 'migration-threshold' in o
+                ),
+                'a resource that fails is restarted once, then its group moves. For more '
+                'restarts: start_retries',
+            )
         elif made and 1 < unit.limit < INFINITY:
             made['start_retries'] = max(unit.limit - 1, made.get('start_retries') or 0)
         if get('target-role', 'Started').lower() in ('stopped', 'slave', 'unpromoted'):
             unit.stopped = 'it was stopped (target-role)'
-        if get('maintenance', 'false').lower() in TRUE_VALUES or get('is-managed', 'true').lower() in ('false', 'no', 'off', '0'):
+        if get('maintenance', 'false').lower() in TRUE_VALUES or get(
+            'is-managed', 'true'
+        ).lower() in ('false', 'no', 'off', '0'):
             unit.stopped = unit.stopped or NOT_MANAGED
             self.report_to_check(unit.node, f'{UNMANAGED_HINT}. Its group starts by command only')
         self.accept_default_meta(meta)
 
     def accept_default_meta(self, meta):
-        same = {'allow-migrate': 'false', 'multiple-active': 'stop_start', 'is-managed': 'true', 'maintenance': 'false', 'collocated': 'true',
-                'interleave': None, 'notify': None, 'ordered': None, 'failure-timeout': '0', 'critical': 'true',
-                'globally-unique': 'false', 'clone-node-max': '1', 'master-max': '1', 'promoted-max': '1', 'master-node-max': '1',
-                'promoted-node-max': '1', 'promotable': None, 'clone-max': None}
+        same = {
+            'allow-migrate': 'false',
+            'multiple-active': 'stop_start',
+            'is-managed': 'true',
+            'maintenance': 'false',
+            'collocated': 'true',
+            'interleave': None,
+            'notify': None,
+            'ordered': None,
+            'failure-timeout': '0',
+            'critical': 'true',
+            'globally-unique': 'false',
+            'clone-node-max': '1',
+            'master-max': '1',
+            'promoted-max': '1',
+            'master-node-max': '1',
+            'promoted-node-max': '1',
+            'promotable': None,
+            'clone-max': None,
+        }
         for name, pair in meta.items():
             if name in same and same[name] in (None, (pair.get('value') or '').lower()):
                 pair.used = True
@@ -382,7 +559,12 @@ class Cib(Constraints):
         if promotable and len(members) == 1 and self.get_class_and_type(members[0])[1] == 'drbd':
             self.promotable = self.promotable | {name}
             self.fill(unit, node, members, meta)
-        elif promotable and inner.tag == 'primitive' and self.get_class_and_type(inner)[0] == 'ocf' and has_one_promoted(meta):
+        elif (
+            promotable
+            and inner.tag == 'primitive'
+            and self.get_class_and_type(inner)[0] == 'ocf'
+            and has_one_promoted(meta)
+        ):
             self.read_promotable_clone(unit, node, inner, meta)
         elif meta.peek('clone-max') == '1' and not promotable:
             self.fill(unit, inner, members, meta)
@@ -406,11 +588,18 @@ class Cib(Constraints):
         self.fill(unit, node, [inner], meta)
         if unit.missing:
             return
-        self.report_to_check(node, 'what its agent has noted in Pacemaker, such as whose data are old, is not imported. Change over while all copies '
-                    'are up to date: see RESOURCES WITH ROLES in holdfast-from-pacemaker(7)')
+        self.report_to_check(
+            node,
+            'what its agent has noted in Pacemaker, such as whose data are old, is not imported. '
+            'Change over while all copies '
+            'are up to date: see RESOURCES WITH ROLES in holdfast-from-pacemaker(7)',
+        )
         limit = meta.peek('clone-max', '')
         if re.fullmatch(r'\d{1,3}', limit, re.A) and int(limit) < len(self.nodes):
-            self.report_to_check(meta['clone-max'], 'it runs on all nodes of its group. Leave only those in nodes that have its data')
+            self.report_to_check(
+                meta['clone-max'],
+                'it runs on all nodes of its group. Leave only those in nodes that have its data',
+            )
 
     def read_anonymous_clone(self, node, name, inner, members, meta):
         """Imports a clone as one pinned group per node. Units that systemd can start at boot are
@@ -418,15 +607,26 @@ class Cib(Constraints):
         """
         clone = Clone(name, node)
         limit = meta.peek('clone-max', '')
-        clone.nodes = self.nodes[:int(limit) if re.fullmatch(r'\d{1,3}', limit, re.A) else None]
+        clone.nodes = self.nodes[: int(limit) if re.fullmatch(r'\d{1,3}', limit, re.A) else None]
         if len(clone.nodes) < len(self.nodes):
-            self.report_to_check(meta['clone-max'], f'imported for these nodes alone: {", ".join(clone.nodes) or "none"}')
+            self.report_to_check(
+                meta['clone-max'],
+                f'imported for these nodes alone: {", ".join(clone.nodes) or "none"}',
+            )
         for one in [node, inner, *members]:
             self.of[one.get('id')] = clone
-        units = [member for member in members if self.get_class_and_type(member)[0] in ('systemd', 'service')]
+        units = [
+            member
+            for member in members
+            if self.get_class_and_type(member)[0] in ('systemd', 'service')
+        ]
         for member in units:
-            unit = convert_primitive('x', 'systemd', None, self.get_class_and_type(member)[1], Options(), None)['unit']
-            self.report_not_imported(member, f'systemd starts it on every node as well: systemctl enable --now {unit}')
+            unit = convert_primitive(
+                'x', 'systemd', None, self.get_class_and_type(member)[1], Options(), None
+            )['unit']
+            self.report_not_imported(
+                member, f'systemd starts it on every node as well: systemctl enable --now {unit}'
+            )
             clone.gates.append({'type': 'systemd', 'unit': unit})
             self.mark_subtree_used(member)
         others = [member for member in members if member not in units]
@@ -452,7 +652,9 @@ class Cib(Constraints):
             else:
                 clone.down = clone.down or f'no monitor can tell whether {clone.id} runs'
         if others and not clone.down:
-            self.report_to_check(node, 'imported as a group for each node. A new node needs one, too')
+            self.report_to_check(
+                node, 'imported as a group for each node. A new node needs one, too'
+            )
 
     def make_instance_monitor(self, made):
         """Returns a monitor that passes where an instance of this resource runs, or None."""
@@ -462,43 +664,80 @@ class Cib(Constraints):
         values = [f'OCF_RESKEY_{key}={value}' for key, value in made.get('parameters', {}).items()]
         if len(values) > 50 or not all(map(is_valid_config_text, values)):
             return None
-        return {'type': 'script', 'command': ['/usr/bin/env', 'OCF_ROOT=/usr/lib/ocf', f'OCF_RESOURCE_INSTANCE={made["name"]}',
-                                              *values, f'/usr/lib/ocf/resource.d/{provider}/{agent}', 'monitor']}
+        return {
+            'type': 'script',
+            'command': [
+                '/usr/bin/env',
+                'OCF_ROOT=/usr/lib/ocf',
+                f'OCF_RESOURCE_INSTANCE={made["name"]}',
+                *values,
+                f'/usr/lib/ocf/resource.d/{provider}/{agent}',
+                'monitor',
+            ],
+        }
 
     # ---- current status ----
 
     def read_status(self):
         self.usable = set(self.nodes)
         for name in self.nodes:
-            if {self.attributes[name].get(word, '').lower() for word in ('standby', 'maintenance')} & {'on', 'true', 'yes', '1'}:
+            if {
+                self.attributes[name].get(word, '').lower() for word in ('standby', 'maintenance')
+            } & {'on', 'true', 'yes', '1'}:
                 self.usable.discard(name)
         states = self.status.all('node_state') if self.status else []
         if states:
             self.usable &= {state.get('uname') for state in states}
         for state in states:
-            name = state.get('uname') or next((n for n in self.nodes if self.attributes[n]['#id'] == state.get('id')), None)
+            name = state.get('uname') or next(
+                (n for n in self.nodes if self.attributes[n]['#id'] == state.get('id')), None
+            )
             if name not in self.attributes:
                 continue
-            if state.get('crmd') == 'offline' or state.get('in_ccm') in ('false', '0') or state.get('join') == 'down':
+            if (
+                state.get('crmd') == 'offline'
+                or state.get('in_ccm') in ('false', '0')
+                or state.get('join') == 'down'
+            ):
                 self.usable.discard(name)
             for pair in state.within('nvpair'):
                 key, value = pair.get('name') or '', pair.get('value') or ''
                 failed = re.match(r'fail-count-([^#]+)', key)
                 unit = self.of.get(failed.group(1).partition(':')[0]) if failed else None
                 if isinstance(unit, Unit):
-                    unit.failed_on[name] = add_scores(unit.failed_on.get(name, 0), parse_score(value))
-                elif key in ('standby', 'maintenance', 'shutdown') and value.lower() not in ('off', 'false', 'no', '0', ''):
+                    unit.failed_on[name] = add_scores(
+                        unit.failed_on.get(name, 0), parse_score(value)
+                    )
+                elif key in ('standby', 'maintenance', 'shutdown') and value.lower() not in (
+                    'off',
+                    'false',
+                    'no',
+                    '0',
+                    '',
+                ):
                     self.usable.discard(name)
                 elif not failed:
                     self.attributes[name].setdefault(key, value)
             for resource in state.within('lrm_resource'):
                 unit = self.of.get((resource.get('id') or '').partition(':')[0])
-                if isinstance(unit, Unit) and is_active_by_history(resource, unit.id in self.promotable):
+                if isinstance(unit, Unit) and is_active_by_history(
+                    resource, unit.id in self.promotable
+                ):
                     unit.runs_on.add(name)
                     if self.attributes[name].get('maintenance', '').lower() in TRUE_VALUES:
                         unit.stopped = unit.stopped or NOT_MANAGED
-        for name, reason, text in (('stop-all-resources', 'all resources were stopped (stop-all-resources)', 'all groups start by command only'),
-                                ('maintenance-mode', NOT_MANAGED, f'{UNMANAGED_HINT}. All groups start by command only')):
+        for name, reason, text in (
+            (
+                'stop-all-resources',
+                'all resources were stopped (stop-all-resources)',
+                'all groups start by command only',
+            ),
+            (
+                'maintenance-mode',
+                NOT_MANAGED,
+                f'{UNMANAGED_HINT}. All groups start by command only',
+            ),
+        ):
             if self.properties.peek(name, 'false').lower() in TRUE_VALUES:
                 self.report_to_check(self.properties[name], text)
                 for unit in self.units:
@@ -507,12 +746,12 @@ class Cib(Constraints):
 
 def has_one_promoted(meta):
     return meta.peek('globally-unique', 'false').lower() not in TRUE_VALUES and all(
-        meta.peek(name, '1') == '1' for name in ('promoted-max', 'master-max', 'clone-node-max'))
+        meta.peek(name, '1') == '1' for name in ('promoted-max', 'master-max', 'clone-node-max')
+    )
 
 
 def clone_instance_name(name, node):
-    """Returns the name of a clone instance, shortening `name` so that the node name is not cut off.
-    """
+    """Returns the name of a clone instance, shortening `name` so that the node name is not cut off."""
     return f'{name[:max(NAME_MAX - 1 - len(node), 8)]}-{node}'
 
 
@@ -521,8 +760,12 @@ def is_active_by_history(resource, promoted):
     `promoted`, whether it is promoted there.
     """
     state = False
-    for operation in sorted(resource.all('lrm_rsc_op'), key=lambda o: int(o.get('call-id') or 0) if re.fullmatch(
-            r'\d{1,9}', o.get('call-id') or '', re.A) else -1):
+    for operation in sorted(
+        resource.all('lrm_rsc_op'),
+        key=lambda o: int(o.get('call-id') or 0)
+        if re.fullmatch(r'\d{1,9}', o.get('call-id') or '', re.A)
+        else -1,
+    ):
         name, code = operation.get('operation'), operation.get('rc-code')
         if name in ('stop', 'migrate_to') and code == '0':
             state = False

@@ -7,22 +7,33 @@ from target import Settings, parse_unicast_address, is_valid_config_text
 
 ADDRESSES_MAX = 16
 MIRROR_DISK_REASON = 'mirrored disks are not supported in this version'
-USE_TCP_REASON = 'this type is not supported. To check that the port accepts connections, use type "tcp"'
+USE_TCP_REASON = (
+    'this type is not supported. To check that the port accepts connections, use type "tcp"'
+)
 UNSUPPORTED_MONITORS = {
-    'pidw': 'the process of a start script cannot be monitored. Use type "pid" with the PID file of the program, or type "process" with '
-            'its name',
+    'pidw': 'the process of a start script cannot be monitored. Use type "pid" with the PID file of '
+    'the program, or type "process" with '
+    'its name',
     'volmgrw': 'this type is not supported. Use type "script" with a program',
     **dict.fromkeys(('mdw', 'mdnw', 'hdw', 'hdnw'), MIRROR_DISK_REASON),
     'arpw': 'the floating IP itself announces its address. See refresh',
-    **dict.fromkeys(('ftpw', 'smtpw', 'pop3w', 'imap4w'), USE_TCP_REASON)}
-UNSUPPORTED_MONITOR_REASON = 'this type is not supported. Use type "script" with a program, or type "tcp" for a port'
-MONITOR_SETTINGS = [('polling/interval', 'interval', SECONDS, 1, 86400), ('polling/timeout', 'timeout', SECONDS, 1, 86400),
-                ('polling/reconfirmation', 'retries', NUMBER, 0, 100), ('firstmonwait', 'first_wait', SECONDS, 0, 86400),
-                ('emergency/timeout/notreconfirmation/use', 'retry_on_timeout', NOT, 0, 1),
-                ('emergency/timeout/notrecovery/use', 'recover_on_timeout', NOT, 0, 1)]
+    **dict.fromkeys(('ftpw', 'smtpw', 'pop3w', 'imap4w'), USE_TCP_REASON),
+}
+UNSUPPORTED_MONITOR_REASON = (
+    'this type is not supported. Use type "script" with a program, or type "tcp" for a port'
+)
+MONITOR_SETTINGS = [
+    ('polling/interval', 'interval', SECONDS, 1, 86400),
+    ('polling/timeout', 'timeout', SECONDS, 1, 86400),
+    ('polling/reconfirmation', 'retries', NUMBER, 0, 100),
+    ('firstmonwait', 'first_wait', SECONDS, 0, 86400),
+    ('emergency/timeout/notreconfirmation/use', 'retry_on_timeout', NOT, 0, 1),
+    ('emergency/timeout/notrecovery/use', 'recover_on_timeout', NOT, 0, 1),
+]
 
 
 # ---- converters by type: each fills `out`, or returns the reason why it cannot ----
+
 
 def convert_fip_monitor(source, out, node):
     for place in ('target', 'relation/name'):
@@ -43,7 +54,9 @@ def convert_ping_monitor(source, out, node):
         address = entry.get('ip')
         entry.used = True
         if len(out['addresses']) == ADDRESSES_MAX:
-            source.report_dropped(entry, '', f'a monitor can have at most {ADDRESSES_MAX} addresses')
+            source.report_dropped(
+                entry, '', f'a monitor can have at most {ADDRESSES_MAX} addresses'
+            )
         elif not parse_unicast_address(address):
             source.report_dropped(entry, '', 'not an IP address. Host names are not supported')
         else:
@@ -53,7 +66,12 @@ def convert_ping_monitor(source, out, node):
 
 def convert_link_monitor(_source, out, node):
     name = node.peek('parameters/object')
-    if not name or not re.fullmatch(r'[^/: ]{1,15}', name) or name in ('.', '..') or not is_valid_config_text(name):
+    if (
+        not name
+        or not re.fullmatch(r'[^/: ]{1,15}', name)
+        or name in ('.', '..')
+        or not is_valid_config_text(name)
+    ):
         return 'no interface is given'
     out['interface'] = node.get('parameters/object')
     return None
@@ -62,10 +80,17 @@ def convert_link_monitor(_source, out, node):
 def convert_script_monitor(source, out, node):
     normal = node.get('parameters/normalval')
     node.get('parameters/default')  # implied by the path, so only mark it as used
-    source.convert_command(out, 'command', node, 'parameters/path', 'monitor.s', node.name, 'genw.sh')
+    source.convert_command(
+        out, 'command', node, 'parameters/path', 'monitor.s', node.name, 'genw.sh'
+    )
     if not source.read_number(node, 'parameters/sync', 1, 1):
-        source.add_report_entry(node, 'parameters/sync', 'the program must end after each check. For a program that keeps running, use a monitor of type '
-                    '"process"')
+        source.add_report_entry(
+            node,
+            'parameters/sync',
+            'the program must end after each check. For a program that keeps running, use a '
+            'monitor of type '
+            '"process"',
+        )
     if normal and normal != '0':
         source.report_dropped(node, 'parameters/normalval', 'only exit code 0 means healthy')
     return None
@@ -80,14 +105,20 @@ def convert_process_monitor(source, out, node):
     if not name.startswith('/') and (len(name.encode()) > 15 or '/' in name):
         return 'for a name of more than 15 bytes, give the full path of the program'
     out['process'] = node.get('parameters/processname')
-    source.convert_numeric_settings(out, node, [('parameters/processnum', 'minimum', NUMBER, 1, 100000)])
+    source.convert_numeric_settings(
+        out, node, [('parameters/processnum', 'minimum', NUMBER, 1, 100000)]
+    )
     return None
 
 
 def convert_userspace_monitor(source, out, node):
     out['#watchdog'] = '#watchdog = "/dev/watchdog"; # resets the node when this check hangs'
     if node.get('parameters/method'):
-        source.add_report_entry(node, 'parameters/method', 'this monitor uses no watchdog unless you enable the line watchdog in the result')
+        source.add_report_entry(
+            node,
+            'parameters/method',
+            'this monitor uses no watchdog unless you enable the line watchdog in the result',
+        )
     return None
 
 
@@ -104,7 +135,9 @@ def convert_disk_monitor(source, out, node):
 
 
 def convert_http_monitor(source, out, node):
-    https, uri, host = (node.peek(f'parameters/{name}') for name in ('https', 'requesturi', 'servername'))
+    https, uri, host = (
+        node.peek(f'parameters/{name}') for name in ('https', 'requesturi', 'servername')
+    )
     if https and https != '0':
         return 'https is not supported. Use type "script" with a program'
     host = '127.0.0.1' if not host or host.lower() == 'localhost' else host
@@ -115,7 +148,9 @@ def convert_http_monitor(source, out, node):
     for name in ('requesturi', 'servername', 'https'):
         node.get(f'parameters/{name}')
     port = source.read_number(node, 'parameters/port', 65535, 80) or 80
-    out['url'] = f'http://{f"[{host}]" if ":" in host else host}:{port}{"" if (uri or "").startswith("/") else "/"}{uri or ""}'
+    out[
+        'url'
+    ] = f'http://{f"[{host}]" if ":" in host else host}:{port}{"" if (uri or "").startswith("/") else "/"}{uri or ""}'
     if source.read_number(node, 'parameters/requesttype', 1, 1) == 0:
         source.add_report_entry(node, 'parameters/requesttype', 'Holdfast sends GET, not HEAD')
     return None
@@ -123,22 +158,34 @@ def convert_http_monitor(source, out, node):
 
 # For each CLUSTERPRO type: the Holdfast type, whether by default it only checks while its target is
 # active, and the converter.
-MONITOR_TYPES = {'fipw': ('fip', True, convert_fip_monitor), 'ipw': ('ping', False, convert_ping_monitor), 'miiw': ('link', False, convert_link_monitor), 'genw': ('script', False, convert_script_monitor),
-         'psw': ('process', False, convert_process_monitor), 'userw': ('userspace', False, convert_userspace_monitor), 'diskw': ('disk', False, convert_disk_monitor),
-         'httpw': ('http', True, convert_http_monitor)}
+MONITOR_TYPES = {
+    'fipw': ('fip', True, convert_fip_monitor),
+    'ipw': ('ping', False, convert_ping_monitor),
+    'miiw': ('link', False, convert_link_monitor),
+    'genw': ('script', False, convert_script_monitor),
+    'psw': ('process', False, convert_process_monitor),
+    'userw': ('userspace', False, convert_userspace_monitor),
+    'diskw': ('disk', False, convert_disk_monitor),
+    'httpw': ('http', True, convert_http_monitor),
+}
 
 
 # ---- settings that all monitors have ----
+
 
 def convert_monitor_target(source, out, node, active):
     target = node.get('target')
     active = source.read_number(node, 'polling/timing', 1, int(active))
     if active and (source.find_resource(target) or source.find_group(target)):
-        out['target'] = source.map_name('resource' if source.find_resource(target) else 'group', target)
+        out['target'] = source.map_name(
+            'resource' if source.find_resource(target) else 'group', target
+        )
         return
     out['timing'] = 'always'
     if active and target:
-        source.report_dropped(node, 'target', 'the resource itself is not imported, so the monitor always checks')
+        source.report_dropped(
+            node, 'target', 'the resource itself is not imported, so the monitor always checks'
+        )
 
 
 def convert_monitor_nodes(source, out, node):
@@ -160,12 +207,18 @@ def convert_recovery_target(source, out, node):
     if kind == 'cls':
         out['recovery'] = 'server'
         return kind
-    if (kind == 'grp' and source.find_group(name)) or (kind == 'rsc' and source.find_resource(name)):
+    if (kind == 'grp' and source.find_group(name)) or (
+        kind == 'rsc' and source.find_resource(name)
+    ):
         out['recovery'] = source.map_name('group' if kind == 'grp' else 'resource', name)
         return kind
     out['recovery'] = 'none'
     if kind or name:
-        source.report_dropped(node, 'relation/name' if name else 'relation/type', 'the recovery target is not imported, so errors are only reported')
+        source.report_dropped(
+            node,
+            'relation/name' if name else 'relation/type',
+            'the recovery target is not imported, so errors are only reported',
+        )
     return None
 
 
@@ -173,12 +226,22 @@ def convert_recovery_steps(source, out, node, recovers):
     recovered = recovers in ('rsc', 'grp')
     action = node.get('emergency/action')
     # The fallback values are CLUSTERPRO's default thresholds.
-    out['restarts'] = source.read_number(node, 'emergency/threshold/restart', 100, 3 if recovered else 0)
+    out['restarts'] = source.read_number(
+        node, 'emergency/threshold/restart', 100, 3 if recovered else 0
+    )
     out['failovers'] = source.read_number(node, 'emergency/threshold/fo', 100, int(recovered))
     if source.read_number(node, 'emergency/threshold/script', 100, 0):
-        source.report_dropped(node, 'emergency/threshold/script', 'a script is not a recovery step of its own. Use before_restart')
+        source.report_dropped(
+            node,
+            'emergency/threshold/script',
+            'a script is not a recovery step of its own. Use before_restart',
+        )
     if action and not recovers:
-        source.report_dropped(node, 'emergency/action', 'without restarts and failovers, the first error would cause this action')
+        source.report_dropped(
+            node,
+            'emergency/action',
+            'without restarts and failovers, the first error would cause this action',
+        )
     elif (action == '2' and not recovered) or (action == '16' and recovers != 'rsc'):
         source.report_dropped(node, 'emergency/action', 'the recovery target has nothing to stop')
     else:
@@ -189,12 +252,20 @@ def convert_recovery_steps(source, out, node, recovers):
     before.get('path')
     before.get('default')  # implied by the path, so only mark it as used
     reported = False
-    for path, key in (('userestart', 'before_restart'), ('usefailover', 'before_failover'), ('use', 'before_final')):
+    for path, key in (
+        ('userestart', 'before_restart'),
+        ('usefailover', 'before_failover'),
+        ('use', 'before_final'),
+    ):
         if source.read_number(before, path, 1, 0):
-            source.convert_command(out, key, before, 'path', 'monitor.s', node.name, 'preaction.sh', reported)
+            source.convert_command(
+                out, key, before, 'path', 'monitor.s', node.name, 'preaction.sh', reported
+            )
             reported = True
     if reported:
-        source.convert_numeric_settings(out, before, [('timeout', 'script_timeout', SECONDS, 1, 86400)])
+        source.convert_numeric_settings(
+            out, before, [('timeout', 'script_timeout', SECONDS, 1, 86400)]
+        )
 
 
 def convert_monitors(source, nodes, most):
@@ -204,8 +275,15 @@ def convert_monitors(source, nodes, most):
             continue
         kind, active, put = MONITOR_TYPES.get(node.tag, (None, None, None))
         own = Settings()
-        node.why = ('the name is missing' if node.name is None else 'too many monitors for Holdfast' if len(made) == most else
-                    put(source, own, node) if put else UNSUPPORTED_MONITORS.get(node.tag, UNSUPPORTED_MONITOR_REASON))
+        node.why = (
+            'the name is missing'
+            if node.name is None
+            else 'too many monitors for Holdfast'
+            if len(made) == most
+            else put(source, own, node)
+            if put
+            else UNSUPPORTED_MONITORS.get(node.tag, UNSUPPORTED_MONITOR_REASON)
+        )
         if node.why:
             continue
         node.used = node.carried = True

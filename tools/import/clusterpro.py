@@ -5,41 +5,111 @@ import re
 from clpmonitor import MIRROR_DISK_REASON, convert_monitors
 from clptree import AUTO, BOOL, EMPTY_ITEM, NUMBER, SECONDS, walk_tree
 from deciders import PlaceholderAddresses, has_movable_services, add_split_brain_protection
-from target import (COMMENT_MAX, DEPENDS_MAX, EXCLUSIONS_MAX, LINKS_MAX, MONITORS_MAX, NODES_MAX, RENAMED, WAITS_MAX, NameMapper, Commented, Settings,
-                    parse_unicast_address, sanitize_name, split_command_line, is_valid_config_text)
+from target import (
+    COMMENT_MAX,
+    DEPENDS_MAX,
+    EXCLUSIONS_MAX,
+    LINKS_MAX,
+    MONITORS_MAX,
+    NODES_MAX,
+    RENAMED,
+    WAITS_MAX,
+    NameMapper,
+    Commented,
+    Settings,
+    parse_unicast_address,
+    sanitize_name,
+    split_command_line,
+    is_valid_config_text,
+)
 
 SCRIPT_DIR = '/etc/holdfast/scripts'  # the user must copy the scripts that accompany clp.conf here
-NEEDS_FENCING_REASON = 'this action needs a fencing device for each node (FENCING in holdfast.conf(5))'
-QUORUM_LOSS = [('stop-groups', 'the value is 0 (no action), but Holdfast always stops the groups'), ('stop-service', None), ('shutdown', None),
-               ('reboot', None), ('panic', None),
-               ('watchdog-reset', 'this action needs a watchdog. Set watchdog in agent (WATCHDOG in holdfast.conf(5))'),
-               ('panic', 'imported as a kernel panic, without the watchdog'),
-               ('bmc-reset', NEEDS_FENCING_REASON), ('bmc-off', NEEDS_FENCING_REASON), ('bmc-cycle', NEEDS_FENCING_REASON), ('bmc-nmi', NEEDS_FENCING_REASON)]
-FINAL_ACTIONS = ['continue', 'none', 'stop-group', 'stop-service', 'shutdown', 'reboot', None, None, 'panic', 'watchdog-reset', 'watchdog-panic',
-          'bmc-reset', 'bmc-off', 'bmc-cycle', 'bmc-nmi', 'io-fence', 'stop-resource']
+NEEDS_FENCING_REASON = (
+    'this action needs a fencing device for each node (FENCING in holdfast.conf(5))'
+)
+QUORUM_LOSS = [
+    ('stop-groups', 'the value is 0 (no action), but Holdfast always stops the groups'),
+    ('stop-service', None),
+    ('shutdown', None),
+    ('reboot', None),
+    ('panic', None),
+    (
+        'watchdog-reset',
+        'this action needs a watchdog. Set watchdog in agent (WATCHDOG in holdfast.conf(5))',
+    ),
+    ('panic', 'imported as a kernel panic, without the watchdog'),
+    ('bmc-reset', NEEDS_FENCING_REASON),
+    ('bmc-off', NEEDS_FENCING_REASON),
+    ('bmc-cycle', NEEDS_FENCING_REASON),
+    ('bmc-nmi', NEEDS_FENCING_REASON),
+]
+FINAL_ACTIONS = [
+    'continue',
+    'none',
+    'stop-group',
+    'stop-service',
+    'shutdown',
+    'reboot',
+    None,
+    None,
+    'panic',
+    'watchdog-reset',
+    'watchdog-panic',
+    'bmc-reset',
+    'bmc-off',
+    'bmc-cycle',
+    'bmc-nmi',
+    'io-fence',
+    'stop-resource',
+]
 RESOURCE_TYPES = {
-    'fip': None, 'exec': None, 'disk': None, 'md': MIRROR_DISK_REASON, 'hd': MIRROR_DISK_REASON,
+    'fip': None,
+    'exec': None,
+    'disk': None,
+    'md': MIRROR_DISK_REASON,
+    'hd': MIRROR_DISK_REASON,
     'volmgr': 'a resource of type disk with lvm = true activates its logical volume itself',
-    'nas': 'this type is not supported. To mount a network file system, use type "ocf" with agent heartbeat:Filesystem',
-    'vm': 'this type is not supported. To run a virtual machine, use type "ocf" with agent heartbeat:VirtualDomain'}
-GROUP_TYPES = {None: None, 'failover': None,
-               'cluster': 'Holdfast needs no management group, because commands work on every node',
-               'virtualmachine': 'groups of virtual machines are not supported'}
+    'nas': (
+        'this type is not supported. To mount a network file system, use type "ocf" with agent '
+        'heartbeat:Filesystem'
+    ),
+    'vm': (
+        'this type is not supported. To run a virtual machine, use type "ocf" with agent '
+        'heartbeat:VirtualDomain'
+    ),
+}
+GROUP_TYPES = {
+    None: None,
+    'failover': None,
+    'cluster': 'Holdfast needs no management group, because commands work on every node',
+    'virtualmachine': 'groups of virtual machines are not supported',
+}
 
 # Numeric settings that are converted directly: path, key, converter, minimum, maximum.
 GROUP_SETTINGS = [('failover', 'failover', AUTO, 0, 1), ('failback', 'failback', AUTO, 0, 1)]
-RESOURCE_SETTINGS = [('act/retry', 'start_retries', NUMBER, 0, 100), ('act/fo', 'failovers', NUMBER, 0, 100),
-                 ('deact/retry', 'stop_retries', NUMBER, 0, 100)]
-EXEC_SETTINGS = [('parameters/timeout/start', 'start_timeout', SECONDS, 1, 86400), ('parameters/timeout/stop', 'stop_timeout', SECONDS, 1, 86400)]
+RESOURCE_SETTINGS = [
+    ('act/retry', 'start_retries', NUMBER, 0, 100),
+    ('act/fo', 'failovers', NUMBER, 0, 100),
+    ('deact/retry', 'stop_retries', NUMBER, 0, 100),
+]
+EXEC_SETTINGS = [
+    ('parameters/timeout/start', 'start_timeout', SECONDS, 1, 86400),
+    ('parameters/timeout/stop', 'stop_timeout', SECONDS, 1, 86400),
+]
 
 
 def make_timeout_settings(start, stop, most):
-    return [('act/timeout', 'start_timeout', SECONDS, start, most), ('deact/timeout', 'stop_timeout', SECONDS, stop, most)]
+    return [
+        ('act/timeout', 'start_timeout', SECONDS, start, most),
+        ('deact/timeout', 'stop_timeout', SECONDS, stop, most),
+    ]
 
 
 class Clusterpro:
-    head = ['Made by `holdfast import` from a configuration of CLUSTERPRO X. Check the',
-            'list of settings that were not imported before you use this file.']
+    head = [
+        'Made by `holdfast import` from a configuration of CLUSTERPRO X. Check the',
+        'list of settings that were not imported before you use this file.',
+    ]
     mends = True
 
     def __init__(self, file, root, notes):
@@ -65,12 +135,21 @@ class Clusterpro:
             self.report_unused_settings(child)
         if node.used or (node.children and not node.text):
             return
-        first = next((one for one in node.parent.children if one.tag == node.tag), node) if node.parent else node
+        first = (
+            next((one for one in node.parent.children if one.tag == node.tag), node)
+            if node.parent
+            else node
+        )
         if not node.parent:
             self.report_dropped(node, '', 'this text is outside of any setting')
         else:
-            self.report_dropped(node, '', 'the same setting is already imported' if first is not node and first.used and node.name is None
-                      else node.reason())
+            self.report_dropped(
+                node,
+                '',
+                'the same setting is already imported'
+                if first is not node and first.used and node.name is None
+                else node.reason(),
+            )
 
     # ---- values ----
 
@@ -106,7 +185,9 @@ class Clusterpro:
                 continue
             fit = min(max(value, low), high)
             if fit != value:
-                self.add_report_entry(node, path, f'{value} is not allowed for {key}, so the value is now {fit}')
+                self.add_report_entry(
+                    node, path, f'{value} is not allowed for {key}, so the value is now {fit}'
+                )
             out[key] = make(fit)
 
     def map_name(self, kind, name):
@@ -132,13 +213,20 @@ class Clusterpro:
     def convert_final_action(self, out, node, path, key):
         code = self.read_number(node, path, 999)
         monitor, stop = key == 'final_action', key == 'on_stop_failure'
-        fits = code is not None and code < len(FINAL_ACTIONS) and FINAL_ACTIONS[code] and (code != 0 if monitor else code != 16 and not (stop and code == 2))
+        fits = (
+            code is not None
+            and code < len(FINAL_ACTIONS)
+            and FINAL_ACTIONS[code]
+            and (code != 0 if monitor else code != 16 and not (stop and code == 2))
+        )
         if fits:
             out[key] = FINAL_ACTIONS[code]
         elif code is not None:
             self.report_dropped(node, path, f'final action {code} does not exist here')
         elif stop:  # point out CLUSTERPRO's different default
-            out['#' + key] = 'on_stop_failure = "shutdown"; # default of CLUSTERPRO; default of Holdfast: "none"'
+            out[
+                '#' + key
+            ] = 'on_stop_failure = "shutdown"; # default of CLUSTERPRO; default of Holdfast: "none"'
 
     def convert_command(self, out, key, node, path, folder, subfolder, fallback, said=False):
         """Converts an absolute command with its arguments, or the name of a script that accompanies
@@ -151,15 +239,30 @@ class Clusterpro:
                 return
             out[key], shell = split_command_line(text)
             if shell:
-                self.add_report_entry(found, '', 'imported as a shell command, because of quotes or other special characters')
+                self.add_report_entry(
+                    found,
+                    '',
+                    'imported as a shell command, because of quotes or other special characters',
+                )
             return
         parts = [folder, subfolder, text or fallback]
         kinds = ('group', 'resource') if node.group else (None, 'monitor')
-        ours = '/'.join([SCRIPT_DIR, *(self.map_name(kind, part) if kind else part for kind, part in zip(kinds, parts)), sanitize_name(parts[2])])
+        ours = '/'.join(
+            [
+                SCRIPT_DIR,
+                *(self.map_name(kind, part) if kind else part for kind, part in zip(kinds, parts)),
+                sanitize_name(parts[2]),
+            ]
+        )
         out[key] = [ours]
         if not said:
-            self.add_report_entry(found or node, '', f'copy scripts/{"/".join(parts)} from the directory of clp.conf to {ours} on every node, and make '
-                                         'it executable')
+            self.add_report_entry(
+                found or node,
+                '',
+                f'copy scripts/{"/".join(parts)} from the directory of clp.conf to {ours} on '
+                'every node, and make '
+                'it executable',
+            )
 
     # ---- selection of the groups and resources to import ----
 
@@ -171,17 +274,33 @@ class Clusterpro:
 
     def select_importable(self):
         for group in self.root.all('group'):
-            group.why = 'it has no name' if group.name is None else GROUP_TYPES.get(group.peek('type'), 'only groups of type failover are supported')
+            group.why = (
+                'it has no name'
+                if group.name is None
+                else GROUP_TYPES.get(
+                    group.peek('type'), 'only groups of type failover are supported'
+                )
+            )
             group.carried = group.used = not group.why
             if group.carried:
                 group.get('type')
             for entry in group.all('resource'):
                 resource = self.resolve_resource_ref(entry.name)
                 if not resource or resource.group:
-                    self.report_dropped(entry, '', 'this resource already belongs to another group' if resource else 'this resource is not in the file')
+                    self.report_dropped(
+                        entry,
+                        '',
+                        'this resource already belongs to another group'
+                        if resource
+                        else 'this resource is not in the file',
+                    )
                     continue
                 resource.group = group
-                resource.why = RESOURCE_TYPES.get(resource.tag, 'this type of resource is not supported') if group.carried else group.why
+                resource.why = (
+                    RESOURCE_TYPES.get(resource.tag, 'this type of resource is not supported')
+                    if group.carried
+                    else group.why
+                )
                 resource.carried = group.carried and not resource.why
                 entry.used, entry.why = resource.carried, resource.why
         for node in (self.root.find('resource') or EMPTY_ITEM).children:
@@ -193,23 +312,42 @@ class Clusterpro:
         return group if group and group.carried else None
 
     def find_resource(self, name):
-        return next((node for node in (self.root.find('resource') or EMPTY_ITEM).children if node.carried and node.name is not None and
-                     node.name == name), None)
+        return next(
+            (
+                node
+                for node in (self.root.find('resource') or EMPTY_ITEM).children
+                if node.carried and node.name is not None and node.name == name
+            ),
+            None,
+        )
 
     # ---- cluster and nodes ----
 
     def convert_heartbeat_timing(self, out, cluster):
         timeout = self.read_number(cluster, 'heartbeat/timeout')
         if timeout is None:
-            out['#detection_time'] = '#detection_time = "90s"; # default of CLUSTERPRO; default of Holdfast: "1s"'
+            out[
+                '#detection_time'
+            ] = '#detection_time = "90s"; # default of CLUSTERPRO; default of Holdfast: "1s"'
         elif not 30 <= timeout <= 600000:
-            self.report_dropped(cluster, 'heartbeat/timeout', f'{timeout} ms is not allowed for detection_time')
+            self.report_dropped(
+                cluster, 'heartbeat/timeout', f'{timeout} ms is not allowed for detection_time'
+            )
         else:
             out['detection_time'] = f'{timeout}ms'
-            self.add_report_entry(cluster, 'heartbeat/timeout', 'imported as detection_time, which also sets the other times. The default of Holdfast is 1 s')
+            self.add_report_entry(
+                cluster,
+                'heartbeat/timeout',
+                'imported as detection_time, which also sets the other times. The default of '
+                'Holdfast is 1 s',
+            )
             interval = self.read_number(cluster, 'heartbeat/interval')
             if interval is not None and (not 10 <= interval <= 60000 or 3 * interval > timeout):
-                self.report_dropped(cluster, 'heartbeat/interval', f'{interval} ms is not allowed, or more than a third of the timeout')
+                self.report_dropped(
+                    cluster,
+                    'heartbeat/interval',
+                    f'{interval} ms is not allowed, or more than a third of the timeout',
+                )
             elif interval is not None:
                 out['interval'] = f'{interval}ms'
 
@@ -220,15 +358,26 @@ class Clusterpro:
         if len(self.root.all('server')) != 2:
             return
         partition = self.root.find('networkpartition') or EMPTY_ITEM
-        items = [item for np in partition.all('pingnp') for group in np.all('grp') for item in group.all('list')]
-        found = [item.get('ip') for item in [item for item in items if parse_unicast_address(item.peek('ip'))][:4]]
+        items = [
+            item
+            for np in partition.all('pingnp')
+            for group in np.all('grp')
+            for item in group.all('list')
+        ]
+        found = [
+            item.get('ip')
+            for item in [item for item in items if parse_unicast_address(item.peek('ip'))][:4]
+        ]
         out['arbiter'] = found or self.free.arbiter()
 
     def convert_quorum_loss_action(self, out, cluster):
         path = 'networkpartition/npaction'
         code = self.read_number(cluster, path, 999)
         if code is None:
-            out['#quorum'] = '#on_quorum_loss = "shutdown"; # default of CLUSTERPRO; default of Holdfast: "stop-groups"'
+            out['#quorum'] = (
+                '#on_quorum_loss = "shutdown"; # default of CLUSTERPRO; default of Holdfast: '
+                '"stop-groups"'
+            )
         elif code >= len(QUORUM_LOSS):
             self.report_dropped(cluster, path, f'on_quorum_loss has no action {code}')
         else:
@@ -239,18 +388,33 @@ class Clusterpro:
     def read_last_node_policy(self, cluster):
         """A value of 1 below `survive` suppresses final actions when no other node is healthy."""
         survive = cluster.find('survive') or EMPTY_ITEM
-        start, stop = self.read_number(survive, 'rscact', 1, 1), self.read_number(survive, 'rscdeact', 1, 1)
+        start, stop = self.read_number(survive, 'rscact', 1, 1), self.read_number(
+            survive, 'rscdeact', 1, 1
+        )
         if start != stop:
-            self.add_report_entry(survive, 'rscact' if survive.peek('rscact') else 'rscdeact', 'Holdfast has one setting for starts and stops. Final '
-                      'actions of resources are not carried out if no other node is healthy')
+            self.add_report_entry(
+                survive,
+                'rscact' if survive.peek('rscact') else 'rscdeact',
+                'Holdfast has one setting for starts and stops. Final '
+                'actions of resources are not carried out if no other node is healthy',
+            )
         self.resources_alone = not start and not stop
         self.monitors_alone = not self.read_number(survive, 'monitor', 1, 1)
 
     def convert_cluster_settings(self):
         out, cluster = Settings(), self.root.find('cluster') or EMPTY_ITEM
-        name, comment, system = cluster.get('name'), cluster.get('comment'), self.root.get('all/serveros')
+        name, comment, system = (
+            cluster.get('name'),
+            cluster.get('comment'),
+            self.root.get('all/serveros'),
+        )
         if system and system.lower() != 'linux':
-            self.add_report_entry(self.root, 'all/serveros', f'the operating system is "{system[:20]}", but only settings of Linux servers are known')
+            self.add_report_entry(
+                self.root,
+                'all/serveros',
+                f'the operating system is "{system[:20]}", but only settings of Linux servers are '
+                'known',
+            )
         if name:
             self.convert_name(out, cluster.find('name'), name, 'cluster')
         else:
@@ -258,7 +422,9 @@ class Clusterpro:
         if comment and is_valid_config_text(comment):
             out['#comment'] = f'# {comment}'
         elif comment:
-            self.report_dropped(cluster, 'comment', 'the text has line breaks or control characters')
+            self.report_dropped(
+                cluster, 'comment', 'the text has line breaks or control characters'
+            )
         self.convert_heartbeat_timing(out, cluster)
         self.convert_arbiter(out)
         self.convert_quorum_loss_action(out, cluster)
@@ -268,10 +434,18 @@ class Clusterpro:
     def find_heartbeat_devices(self):
         """Returns the devices of the LAN heartbeats in order of priority. Each becomes a link."""
         ids = []
-        for node in self.sort_children_by_priority(self.root.find('heartbeat'), ('lanhb', 'lankhb'), 'priority', LINKS_MAX):
+        for node in self.sort_children_by_priority(
+            self.root.find('heartbeat'), ('lanhb', 'lankhb'), 'priority', LINKS_MAX
+        ):
             device = node.get('device')
             if device is None or device in ids:
-                self.report_dropped(node, '', 'another heartbeat already uses this device' if device else 'no device is given')
+                self.report_dropped(
+                    node,
+                    '',
+                    'another heartbeat already uses this device'
+                    if device
+                    else 'no device is given',
+                )
             else:
                 ids.append(device)
         return ids
@@ -294,16 +468,29 @@ class Clusterpro:
         for server in self.sort_children_by_priority(self.root, ('server',), 'priority', NODES_MAX):
             out = Settings()
             if server.name is None or self.root.named('server', server.name) is not server:
-                self.report_dropped(server, '', 'it has no name' if server.name is None else 'another server has this name')
+                self.report_dropped(
+                    server,
+                    '',
+                    'it has no name' if server.name is None else 'another server has this name',
+                )
                 continue
             self.convert_name(out, server, server.name, 'server')
-            links = [address for address in (self.read_device_address(server, one) for one in ids) if address]
+            links = [
+                address
+                for address in (self.read_device_address(server, one) for one in ids)
+                if address
+            ]
             like = links if len(links) == len(ids) and links else like
             if links and len(links) == len(ids):
                 out['links'] = links
             elif self.root.all('server')[1:]:
                 out['links'] = self.free.links(len(nodes), out.get('name', 'this node'), like)
-                self.add_report_entry(server, '', f'addresses are missing for {len(ids) - len(links)} of {len(ids)} heartbeats. Complete links in the result')
+                self.add_report_entry(
+                    server,
+                    '',
+                    f'addresses are missing for {len(ids) - len(links)} of {len(ids)} heartbeats. '
+                    'Complete links in the result',
+                )
             nodes.append(out)
         return nodes
 
@@ -312,8 +499,19 @@ class Clusterpro:
         uses.
         """
         disk = (self.root.find('heartbeat') or EMPTY_ITEM).find('diskhb')
-        devices = [server.named('device', disk.peek('device')) for server in self.root.all('server')] if disk and disk.peek('device') else []
-        return next((device.peek('info')[:100] for device in devices if device and device.peek('info') and is_valid_config_text(device.peek('info'))), 'DEVICE')
+        devices = (
+            [server.named('device', disk.peek('device')) for server in self.root.all('server')]
+            if disk and disk.peek('device')
+            else []
+        )
+        return next(
+            (
+                device.peek('info')[:100]
+                for device in devices
+                if device and device.peek('info') and is_valid_config_text(device.peek('info'))
+            ),
+            'DEVICE',
+        )
 
     # ---- groups ----
 
@@ -328,14 +526,26 @@ class Clusterpro:
             else:
                 wait.used = True
                 if self.read_number(wait, 'sameserver', 1, 0):
-                    self.add_report_entry(wait, 'sameserver', 'CLUSTERPRO waits only if both groups start on the same server, but Holdfast always waits. With '
-                              'start_after_same_node = true, the group also starts only on that node')
+                    self.add_report_entry(
+                        wait,
+                        'sameserver',
+                        'CLUSTERPRO waits only if both groups start on the same server, but '
+                        'Holdfast always waits. With '
+                        'start_after_same_node = true, the group also starts only on that node',
+                    )
                 found.append(self.map_name('group', wait.name))
         return found
 
     def convert_stop_ordering(self, out, deact):
-        words = [word for path, word, fallback in (('cluster/use', 'cluster', 1), ('server/use', 'server', 0), ('other/use', 'group', 0))
-                 if self.read_number(deact, path, 1, fallback)]
+        words = [
+            word
+            for path, word, fallback in (
+                ('cluster/use', 'cluster', 1),
+                ('server/use', 'server', 0),
+                ('other/use', 'group', 0),
+            )
+            if self.read_number(deact, path, 1, fallback)
+        ]
         if not words:
             deact.why = 'this wait is switched off for every occasion'
             return
@@ -358,12 +568,21 @@ class Clusterpro:
                 self.report_dropped(policy, '', 'this server is not in the file')
         if nodes:
             out['nodes'] = nodes
-        entries = [(entry, self.resolve_resource_ref(entry.name)) for entry in group.all('resource')]
-        resources = [resource if resource and resource.group is group and resource.carried else None for _, resource in entries]
+        entries = [
+            (entry, self.resolve_resource_ref(entry.name)) for entry in group.all('resource')
+        ]
+        resources = [
+            resource if resource and resource.group is group and resource.carried else None
+            for _, resource in entries
+        ]
         if None in resources:
             group.get('start')
             out['autostart'] = Commented(False, 'some resources were not imported')
-            self.add_report_entry(group, '', 'some resources of this group are not imported, so it has autostart = false')
+            self.add_report_entry(
+                group,
+                '',
+                'some resources of this group are not imported, so it has autostart = false',
+            )
         else:
             self.convert_numeric_settings(out, group, [('start', 'autostart', BOOL, 0, 1)])
         self.convert_numeric_settings(out, group, GROUP_SETTINGS)
@@ -376,8 +595,12 @@ class Clusterpro:
             self.convert_stop_ordering(out, deact)
         for i, (entry, _) in enumerate(entries):
             if entry.why:
-                out[f'#{i}'] = f'# {sanitize_name(entry.name.partition("@")[2])} is missing: {entry.why}'
-        made = [self.make_resource(resource) for resource in resources if resource and not resource.used]
+                out[
+                    f'#{i}'
+                ] = f'# {sanitize_name(entry.name.partition("@")[2])} is missing: {entry.why}'
+        made = [
+            self.make_resource(resource) for resource in resources if resource and not resource.used
+        ]
         if made:
             out['resources'] = made
         return out
@@ -392,15 +615,25 @@ class Clusterpro:
             if depend.name is None and not depend.text:
                 continue  # an explicitly empty dependency list
             if not other or other.group is not node.group:
-                self.report_dropped(depend, '', 'the resource itself is not imported. Check the order of starts and stops')
+                self.report_dropped(
+                    depend,
+                    '',
+                    'the resource itself is not imported. Check the order of starts and stops',
+                )
             elif len(found) == DEPENDS_MAX:
-                self.report_dropped(depend, '', f'a resource can depend on at most {DEPENDS_MAX} others')
+                self.report_dropped(
+                    depend, '', f'a resource can depend on at most {DEPENDS_MAX} others'
+                )
             else:
                 found.append(self.map_name('resource', depend.name))
         # By default, programs start after the group's addresses and disks.
         if not said and node.tag == 'exec':
-            found = [self.map_name('resource', other.name) for tag in ('fip', 'disk') for other in self.root.find('resource').all(tag)
-                     if other.carried and other.group is node.group][:DEPENDS_MAX]
+            found = [
+                self.map_name('resource', other.name)
+                for tag in ('fip', 'disk')
+                for other in self.root.find('resource').all(tag)
+                if other.carried and other.group is node.group
+            ][:DEPENDS_MAX]
         return found
 
     def make_resource(self, node):
@@ -416,14 +649,22 @@ class Clusterpro:
         self.convert_final_action(out, node, 'deact/action', 'on_stop_failure')
         if self.resources_alone:
             out['final_action_on_last_node'] = True
-        {'fip': self.convert_fip_settings, 'disk': self.convert_disk_settings, 'exec': self.convert_exec_settings}[node.tag](out, node)
+        {
+            'fip': self.convert_fip_settings,
+            'disk': self.convert_disk_settings,
+            'exec': self.convert_exec_settings,
+        }[node.tag](out, node)
         return out
 
     def convert_fip_settings(self, out, node):
         text = node.get('parameters/ip')
         self.convert_numeric_settings(out, node, make_timeout_settings(2, 1, 3600))
         if not text or not is_valid_config_text(text):
-            self.add_report_entry(node, 'parameters/ip' if node.find('parameters/ip') else '', 'the address is missing. Set address in the result')
+            self.add_report_entry(
+                node,
+                'parameters/ip' if node.find('parameters/ip') else '',
+                'the address is missing. Set address in the result',
+            )
             return
         # for example "fe80::1%eth0/64"
         address, zone, prefix = re.match(r'([^%]*)(%[^/]*)?(.*)', text).groups()
@@ -434,8 +675,12 @@ class Clusterpro:
     def convert_disk_settings(self, out, node):
         kind = node.get('parameters/disktype')
         self.convert_numeric_settings(out, node, make_timeout_settings(5, 5, 86400))
-        for path, key, required in (('device', 'device', True), ('mount/point', 'mount_point', True), ('fs', 'filesystem', False),
-                                    ('mount/option', 'options', False)):
+        for path, key, required in (
+            ('device', 'device', True),
+            ('mount/point', 'mount_point', True),
+            ('fs', 'filesystem', False),
+            ('mount/option', 'options', False),
+        ):
             text = node.get(f'parameters/{path}')
             if text and is_valid_config_text(text):
                 out[key] = text
@@ -446,12 +691,19 @@ class Clusterpro:
 
     def convert_exec_settings(self, out, node):
         for key, path in (('start', 'act'), ('stop', 'deact')):
-            self.convert_command(out, key, node, f'parameters/{path}/path', node.group.name, node.name, f'{key}.sh')
+            self.convert_command(
+                out, key, node, f'parameters/{path}/path', node.group.name, node.name, f'{key}.sh'
+            )
         self.convert_numeric_settings(out, node, EXEC_SETTINGS)
         for key, path in (('start', 'act'), ('stop', 'deact')):
             if not self.read_number(node, f'parameters/{path}/sync', 1, 1):
-                self.add_report_entry(node, f'parameters/{path}/sync', 'Holdfast always waits for the end of a start script. The script must end after the '
-                          'start, or use type "systemd"')
+                self.add_report_entry(
+                    node,
+                    f'parameters/{path}/sync',
+                    'Holdfast always waits for the end of a start script. The script must end '
+                    'after the '
+                    'start, or use type "systemd"',
+                )
             # CLUSTERPRO stores a second timeout of 180 s next to that of the script.
             if node.find(f'parameters/timeout/{key}'):
                 node.get(f'{path}/timeout')
@@ -470,9 +722,15 @@ class Clusterpro:
         def put(name, absolute, groups):
             if len(groups) < 2 or len(made) == EXCLUSIONS_MAX:
                 return False
-            made.append(Settings(name=self.map_name('exclusion', name), kind='absolute' if absolute else 'normal',
-                                 groups=[self.map_name('group', group) for group in groups]))
+            made.append(
+                Settings(
+                    name=self.map_name('exclusion', name),
+                    kind='absolute' if absolute else 'normal',
+                    groups=[self.map_name('group', group) for group in groups],
+                )
+            )
             return True
+
         for node in self.root.all('xclrule'):
             kind, groups = (node.get('type') or '1').lower(), []
             if node.name is None or kind not in ('1', '2', 'normal', 'absolute'):
@@ -487,11 +745,29 @@ class Clusterpro:
                     self.report_dropped(group, '', 'the group itself is not imported')
             node.used = True
             if not put(node.name, kind in ('2', 'absolute'), groups):
-                self.report_dropped(node, '', 'fewer than two of the groups are imported' if len(groups) < 2 else 'too many exclusion rules for Holdfast')
+                self.report_dropped(
+                    node,
+                    '',
+                    'fewer than two of the groups are imported'
+                    if len(groups) < 2
+                    else 'too many exclusion rules for Holdfast',
+                )
         for absolute in (True, False):
-            groups = [group for group in self.root.all('group') if group.carried and self.read_number(group, 'exclusive', 2, 0) >= 1 + absolute]
-            if groups and not put('exclusive-absolute' if absolute else 'exclusive-normal', absolute, [group.name for group in groups]):
-                self.report_dropped(groups[-1], 'exclusive', f'no other group has an {"absolute " if absolute else ""}exclusion')
+            groups = [
+                group
+                for group in self.root.all('group')
+                if group.carried and self.read_number(group, 'exclusive', 2, 0) >= 1 + absolute
+            ]
+            if groups and not put(
+                'exclusive-absolute' if absolute else 'exclusive-normal',
+                absolute,
+                [group.name for group in groups],
+            ):
+                self.report_dropped(
+                    groups[-1],
+                    'exclusive',
+                    f'no other group has an {"absolute " if absolute else ""}exclusion',
+                )
         return made
 
     def convert(self):
@@ -505,10 +781,16 @@ class Clusterpro:
         if len(nodes) > 1 and has_movable_services(groups, len(nodes)):
             add_split_brain_protection(config, len(nodes) == 2, self.find_heartbeat_disk())
             if config['cluster'].pop('arbiter', None) and self.root.find('networkpartition/pingnp'):
-                self.add_report_entry(self.root, 'networkpartition/pingnp', 'an arbiter is enough for floating IPs, but not for programs')
+                self.add_report_entry(
+                    self.root,
+                    'networkpartition/pingnp',
+                    'an arbiter is enough for floating IPs, but not for programs',
+                )
         config['nodes'], config['groups'] = nodes, groups
         config['exclusions'] = self.make_exclusions()
-        config['monitors'] = convert_monitors(self, (self.root.find('monitor') or EMPTY_ITEM).children, MONITORS_MAX)
+        config['monitors'] = convert_monitors(
+            self, (self.root.find('monitor') or EMPTY_ITEM).children, MONITORS_MAX
+        )
         self.root.used = not self.root.text
         self.report_unused_settings(self.root)
         return config

@@ -16,15 +16,38 @@ import xmltree
 from repair import disable_group_autostart, validate_and_repair
 from target import UNTIL_CUTOVER, ImportReport, ImportRejected, mask_control_chars
 
-EXIT_DONE, EXIT_NEEDS_EDITING, EXIT_ERRORS, EXIT_USAGE, EXIT_NO_INPUT, EXIT_CANNOT_CREATE = 0, 1, 2, 64, 66, 73
-SUPPORTED_FORMATS_HINT = 'What can be imported: a CIB of Pacemaker (cibadmin --query), keepalived.conf of all nodes, clp.conf of CLUSTERPRO X'
+EXIT_DONE, EXIT_NEEDS_EDITING, EXIT_ERRORS, EXIT_USAGE, EXIT_NO_INPUT, EXIT_CANNOT_CREATE = (
+    0,
+    1,
+    2,
+    64,
+    66,
+    73,
+)
+SUPPORTED_FORMATS_HINT = (
+    'What can be imported: a CIB of Pacemaker (cibadmin --query), keepalived.conf of all nodes, '
+    'clp.conf of CLUSTERPRO X'
+)
 COROSYNC = '/etc/corosync/corosync.conf'
 # The standard locations of the configuration of the supported cluster managers.
-LOCAL_CONFIG_PATHS = ['/etc/keepalived/keepalived.conf', '/var/lib/pacemaker/cib/cib.xml', '/opt/nec/clusterpro/etc/clp.conf']
+LOCAL_CONFIG_PATHS = [
+    '/etc/keepalived/keepalived.conf',
+    '/var/lib/pacemaker/cib/cib.xml',
+    '/opt/nec/clusterpro/etc/clp.conf',
+]
 # Formats that cannot be imported, each recognized by a keyword that only it contains.
-UNSUPPORTED_FORMATS = [('primitive ', "a configuration in the words of crmsh, which cannot be imported. Use the output of 'cibadmin --query'"),
-          ('accept_split_brain_risk', 'a configuration of Holdfast. To use it: holdfast config apply FILE'),
-          ('detection_time', 'a configuration of Holdfast. To use it: holdfast config apply FILE')]
+UNSUPPORTED_FORMATS = [
+    (
+        'primitive ',
+        "a configuration in the words of crmsh, which cannot be imported. Use the output of "
+        "'cibadmin --query'",
+    ),
+    (
+        'accept_split_brain_risk',
+        'a configuration of Holdfast. To use it: holdfast config apply FILE',
+    ),
+    ('detection_time', 'a configuration of Holdfast. To use it: holdfast config apply FILE'),
+]
 
 
 class Failed(Exception):
@@ -60,13 +83,19 @@ def detect_file_format(data):
 def make_pacemaker_converter(files, kinds, notes, own):
     path, data = files[kinds.index('pacemaker')]
     corosync_files = [file for file, kind in zip(files, kinds) if kind == 'corosync']
-    for near in [] if corosync_files else [os.path.join(os.path.dirname(path), 'corosync.conf')] + ([COROSYNC] if own else []):
+    for near in (
+        []
+        if corosync_files
+        else [os.path.join(os.path.dirname(path), 'corosync.conf')] + ([COROSYNC] if own else [])
+    ):
         if os.path.exists(near):
             corosync_files.append((near, read_input_file(near)))
     blocks = None
     if corosync_files:
         try:
-            blocks = corosync_files[0][0], corosync.parse_corosync_conf(corosync_files[0][1].decode('utf-8', 'replace'))
+            blocks = corosync_files[0][0], corosync.parse_corosync_conf(
+                corosync_files[0][1].decode('utf-8', 'replace')
+            )
         except ImportRejected as error:
             raise Failed(EXIT_ERRORS, corosync_files[0][0], error.text, error.line) from None
     return pacemaker.Pacemaker(path, xmltree.parse_xml(data), notes, blocks, here if own else None)
@@ -82,13 +111,22 @@ def select_converter(files, notes, own):
             raise Failed(EXIT_USAGE, files[-1][0], 'give one CIB, and corosync.conf')
         return make_pacemaker_converter(files, kinds, notes, own)
     if set(kinds) == {'keepalived'}:
-        read = [(path, node, root) for path, data in files for node, root in keepalivedconf.parse_keepalived_conf(path, data)]
+        read = [
+            (path, node, root)
+            for path, data in files
+            for node, root in keepalivedconf.parse_keepalived_conf(path, data)
+        ]
         return keepalived.Keepalived(read, notes, here if own and len(read) == 1 else None)
     path, data = files[0]
     if kinds[0] == 'clusterpro' and len(files) == 1:
         return clusterpro.Clusterpro(path, clptree.parse_clp_conf(data), notes)
     if set(kinds) == {'corosync'}:
-        raise Failed(EXIT_ERRORS, path, "this is the configuration of Corosync alone. Give the CIB of Pacemaker too: cibadmin --query >cib.xml")
+        raise Failed(
+            EXIT_ERRORS,
+            path,
+            "this is the configuration of Corosync alone. Give the CIB of Pacemaker too: cibadmin "
+            "--query >cib.xml",
+        )
     for word, text in UNSUPPORTED_FORMATS:
         if word.encode() in data:
             raise Failed(EXIT_ERRORS, path, f'this is {text}')
@@ -105,7 +143,11 @@ def write_output(path, text):
         with open(path, 'x', encoding='utf-8') as file:
             file.write(text)
     except OSError as error:
-        raise Failed(EXIT_CANNOT_CREATE, path or 'standard output', f'cannot write this file: {error.strerror}') from None
+        raise Failed(
+            EXIT_CANNOT_CREATE,
+            path or 'standard output',
+            f'cannot write this file: {error.strerror}',
+        ) from None
 
 
 def print_import_report(notes, problems, judged, name):
@@ -113,37 +155,71 @@ def print_import_report(notes, problems, judged, name):
     found, words = notes.sorted()
     for note in found:
         print(f'{note[0]}:{note[1]}: {words(note)}', file=sys.stderr)
-    print(f'settings not imported: {notes.count(True)}, settings to check: {notes.count(False)}', file=sys.stderr)
+    print(
+        f'settings not imported: {notes.count(True)}, settings to check: {notes.count(False)}',
+        file=sys.stderr,
+    )
     if any(kind != 'warning' for _, kind, _ in problems):
         print('correct these problems before you use the result:', file=sys.stderr)
         for line, kind, text in problems:
             print(f'{name}:{line}: {kind}: {text}', file=sys.stderr)
     if not judged:
-        print("the result was not checked, because holdfast-tool cannot be run. Use 'holdfast config check'", file=sys.stderr)
+        print(
+            "the result was not checked, because holdfast-tool cannot be run. Use 'holdfast "
+            "config check'",
+            file=sys.stderr,
+        )
 
 
 def format_json_result(notes, writer, problems):
     found, _ = notes.sorted()
-    return json.dumps({
-        'schema': 1, 'config': writer.text(), 'not_imported': notes.count(True), 'to_check': notes.count(False),
-        'list': [{'file': n[0], 'line': n[1], 'path': n[2], 'text': n[3], 'imported': not n[4]} for n in found],
-        'problems': [{'line': line, 'severity': kind, 'text': text} for line, kind, text in problems]}, indent=2, ensure_ascii=False) + '\n'
+    return (
+        json.dumps(
+            {
+                'schema': 1,
+                'config': writer.text(),
+                'not_imported': notes.count(True),
+                'to_check': notes.count(False),
+                'list': [
+                    {'file': n[0], 'line': n[1], 'path': n[2], 'text': n[3], 'imported': not n[4]}
+                    for n in found
+                ],
+                'problems': [
+                    {'line': line, 'severity': kind, 'text': text} for line, kind, text in problems
+                ],
+            },
+            indent=2,
+            ensure_ascii=False,
+        )
+        + '\n'
+    )
 
 
 def load_local_cluster_config():
     """Returns [(path, contents)] for the cluster manager that is configured on this node."""
     files = [path for path in LOCAL_CONFIG_PATHS if os.path.exists(path)]
     if len(files) > 1:
-        raise Failed(EXIT_USAGE, 'this node', f'there are several clusters here. Name the file that is meant: {", ".join(files)}')
+        raise Failed(
+            EXIT_USAGE,
+            'this node',
+            f'there are several clusters here. Name the file that is meant: {", ".join(files)}',
+        )
     if not files:
-        raise Failed(EXIT_NO_INPUT, 'this node', f'there is no cluster here that this user can see ({", ".join(LOCAL_CONFIG_PATHS)}). Name a file. {SUPPORTED_FORMATS_HINT}')
+        raise Failed(
+            EXIT_NO_INPUT,
+            'this node',
+            f'there is no cluster here that this user can see ({", ".join(LOCAL_CONFIG_PATHS)}). '
+            f'Name a file. {SUPPORTED_FORMATS_HINT}',
+        )
     running = here.query_running_cib() if 'pacemaker' in files[0] else None
     return [(files[0], running or read_input_file(files[0]))]
 
 
 def run_import(files, output, in_json, stopped):
     own, notes = not files, ImportReport()
-    loaded = load_local_cluster_config() if own else [(path, read_input_file(path)) for path in files]
+    loaded = (
+        load_local_cluster_config() if own else [(path, read_input_file(path)) for path in files]
+    )
     files = [path for path, _ in loaded]
     try:
         source = select_converter(loaded, notes, own)
@@ -153,11 +229,16 @@ def run_import(files, output, in_json, stopped):
         for group in config['groups'] if stopped else []:
             disable_group_autostart(group, UNTIL_CUTOVER)
     except ImportRejected as error:
-        raise Failed(EXIT_ERRORS, error.file or files[0], mask_control_chars(error.text), error.line) from None
+        raise Failed(
+            EXIT_ERRORS, error.file or files[0], mask_control_chars(error.text), error.line
+        ) from None
     tool = os.path.join(os.path.dirname(os.path.abspath(sys.argv[0])), 'holdfast-tool')
     writer, problems = validate_and_repair(tool, source, config)
     validated, problems = problems is not None, problems or []
-    problems = sorted(problems + [(line, 'to do', text) for line, text in writer.todo], key=lambda problem: problem[0])
+    problems = sorted(
+        problems + [(line, 'to do', text) for line, text in writer.todo],
+        key=lambda problem: problem[0],
+    )
     if output:
         write_output(output, writer.text())
     if in_json:
@@ -166,12 +247,21 @@ def run_import(files, output, in_json, stopped):
         if not output:
             write_output(None, writer.text())
         print_import_report(notes, problems, validated, output or 'the result')
-    return EXIT_DONE if validated and all(kind == 'warning' for _, kind, _ in problems) else EXIT_NEEDS_EDITING
+    return (
+        EXIT_DONE
+        if validated and all(kind == 'warning' for _, kind, _ in problems)
+        else EXIT_NEEDS_EDITING
+    )
 
 
 def report_fatal_error(error, in_json):
     if in_json:
-        sys.stdout.write(json.dumps({'schema': 1, 'error': {'name': 'NotImported', 'message': error.words()}}, indent=2) + '\n')
+        sys.stdout.write(
+            json.dumps(
+                {'schema': 1, 'error': {'name': 'NotImported', 'message': error.words()}}, indent=2
+            )
+            + '\n'
+        )
     print(error.words(), file=sys.stderr)
     return error.status
 

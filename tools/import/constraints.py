@@ -37,7 +37,14 @@ class Clone:
     """
 
     def __init__(self, name, node):
-        self.id, self.node, self.nodes, self.units, self.gates, self.down = name, node, [], {}, [], None
+        self.id, self.node, self.nodes, self.units, self.gates, self.down = (
+            name,
+            node,
+            [],
+            {},
+            [],
+            None,
+        )
 
 
 def block_autostart(item, why):
@@ -52,16 +59,32 @@ class Constraints:
 
     def read_constraint(self, node):
         node.used = True
-        kind = {'rsc_location': self.read_location_constraint, 'rsc_colocation': self.read_colocation_constraint, 'rsc_order': self.read_order_constraint}.get(node.tag)
+        kind = {
+            'rsc_location': self.read_location_constraint,
+            'rsc_colocation': self.read_colocation_constraint,
+            'rsc_order': self.read_order_constraint,
+        }.get(node.tag)
         if kind is None:
-            self.report_not_imported(node, 'tickets are not supported. Two sites: see site in holdfast.conf(5)' if node.tag == 'rsc_ticket'
-                      else 'there is no such constraint')
+            self.report_not_imported(
+                node,
+                'tickets are not supported. Two sites: see site in holdfast.conf(5)'
+                if node.tag == 'rsc_ticket'
+                else 'there is no such constraint',
+            )
         elif self.is_within_lifetime(node):
             kind(node)
             if len(self.together) + len(self.apart) + len(self.orders) > PAIRS_MAX:
                 raise ImportRejected(node.line, 'there are too many constraints')
-        for child in node.within('lifetime', 'rule', 'expression', 'date_expression', 'date_spec', 'duration', 'resource_set',
-                                 'resource_ref'):
+        for child in node.within(
+            'lifetime',
+            'rule',
+            'expression',
+            'date_expression',
+            'date_spec',
+            'duration',
+            'resource_set',
+            'resource_ref',
+        ):
             child.used = True
 
     def is_within_lifetime(self, node):
@@ -73,7 +96,10 @@ class Constraints:
             if found.holds is False:
                 self.report_not_imported(node, 'its lifetime has ended or not begun')
                 return False
-            self.report_to_check(node, 'it counts for some time only, but is imported without an end. Remove it later')
+            self.report_to_check(
+                node,
+                'it counts for some time only, but is imported without an end. Remove it later',
+            )
         return True
 
     def resolve_resource_refs(self, node, name):
@@ -97,8 +123,18 @@ class Constraints:
         """Returns (members, sequential, element) for each resource set of the constraint."""
         found = []
         for one in map(self.resolve_id_ref, node.all('resource_set')):
-            members = [member for ref in one.all('resource_ref') for member in self.resolve_resource_refs(ref, 'id')]
-            found.append((members, one.get('sequential', 'true').lower() not in ('false', 'no', 'off', '0'), one))
+            members = [
+                member
+                for ref in one.all('resource_ref')
+                for member in self.resolve_resource_refs(ref, 'id')
+            ]
+            found.append(
+                (
+                    members,
+                    one.get('sequential', 'true').lower() not in ('false', 'no', 'off', '0'),
+                    one,
+                )
+            )
         if sum(len(members) for members, _, _ in found) ** 2 > PAIRS_MAX:
             raise ImportRejected(node.line, f'{self.element_path(node)}: it has too many resources')
         return found
@@ -115,28 +151,54 @@ class Constraints:
         matched.
         """
         other = pattern.startswith('!')
-        found = [self.of[one.get('id')] for one in self.children('resources') if self.of.get(one.get('id'))]
+        found = [
+            self.of[one.get('id')]
+            for one in self.children('resources')
+            if self.of.get(one.get('id'))
+        ]
         try:
             match = compile_name_pattern(pattern[other:])
         except re.error:
-            self.report_not_imported(node, 'this pattern of names is not supported, so what it may mean starts by command only')
+            self.report_not_imported(
+                node,
+                'this pattern of names is not supported, so what it may mean starts by command '
+                'only',
+            )
             for target in found:
                 block_autostart(target, 'a constraint that may concern it is not imported')
             return []
-        return [self.of[one.get('id')] for one in self.children('resources')
-                if self.of.get(one.get('id')) and bool(match(one.get('id'))) != other]
+        return [
+            self.of[one.get('id')]
+            for one in self.children('resources')
+            if self.of.get(one.get('id')) and bool(match(one.get('id'))) != other
+        ]
 
     def read_location_constraint(self, node):
         targets = self.resolve_location_targets(node)
-        left = next((why for begin, why in GENERATED_CONSTRAINTS.items() if (node.get('id') or '').startswith(begin)), None)
+        left = next(
+            (
+                why
+                for begin, why in GENERATED_CONSTRAINTS.items()
+                if (node.get('id') or '').startswith(begin)
+            ),
+            None,
+        )
         if left:
-            self.report_to_check(node, f'{left}. Imported as it is now, so remove it first if it is not needed')
+            self.report_to_check(
+                node, f'{left}. Imported as it is now, so remove it first if it is not needed'
+            )
         if node.get('role') in ('Slave', 'Unpromoted', 'Stopped'):
             self.report_not_imported(node, 'this role does not exist here')
             return
-        if {node.get('role'), *(rule.get('role') for rule in node.all('rule'))} & {'Master', 'Promoted'} and any(
-                getattr(target, 'roles', False) for target in targets):
-            self.report_to_check(node, 'imported for the whole group: where it must not be promoted, it does not run either')
+        if {node.get('role'), *(rule.get('role') for rule in node.all('rule'))} & {
+            'Master',
+            'Promoted',
+        } and any(getattr(target, 'roles', False) for target in targets):
+            self.report_to_check(
+                node,
+                'imported for the whole group: where it must not be promoted, it does not run '
+                'either',
+            )
         for rule in node.all('rule'):
             self.read_location_rule(node, self.resolve_id_ref(rule), targets)
         if node.get('node') is not None:
@@ -152,7 +214,9 @@ class Constraints:
                 if isinstance(target, Clone):
                     if score == -INFINITY and name in target.nodes:
                         target.nodes.remove(name)
-                        self.units = [unit for unit in self.units if unit is not target.units.get(name)]
+                        self.units = [
+                            unit for unit in self.units if unit is not target.units.get(name)
+                        ]
                     elif name in target.units:
                         target.units[name].scores[name] = score
                 else:
@@ -171,17 +235,27 @@ class Constraints:
             attributes |= found.attributes
             if found.holds is None:
                 if score == -INFINITY:
-                    self.report_not_imported(node, 'a ban that comes and goes with the time is not supported, so the group needs a command to start')
+                    self.report_not_imported(
+                        node,
+                        'a ban that comes and goes with the time is not supported, so the group '
+                        'needs a command to start',
+                    )
                     for target in targets:
                         target.down = target.down or 'it must not run at all times'
                 else:
-                    self.report_not_imported(node, 'preferences that come and go with the time are not supported')
+                    self.report_not_imported(
+                        node, 'preferences that come and go with the time are not supported'
+                    )
                 return
             if found.holds:
                 scores[name] = parse_score(self.attributes[name].get(named)) if named else score
         if attributes | ({named} if named else set()):
-            self.report_to_check(node, f'imported as the nodes that it means now: {", ".join(sorted(scores)) or "none"}. Holdfast has no '
-                        'attributes of nodes')
+            self.report_to_check(
+                node,
+                f'imported as the nodes that it means now: {", ".join(sorted(scores)) or "none"}. '
+                'Holdfast has no '
+                'attributes of nodes',
+            )
         self.prefer(targets, scores, node)
 
     def convert_connectivity_rule(self, node, score, named, targets, watched):
@@ -191,35 +265,59 @@ class Constraints:
         self.followed |= watched
         for target in targets:
             if isinstance(target, Clone):
-                self.report_not_imported(node, 'a clone is not stopped by this: only what needs the connection moves')
+                self.report_not_imported(
+                    node, 'a clone is not stopped by this: only what needs the connection moves'
+                )
                 continue
             for attribute in sorted(watched):
                 keys, _ = self.watched[attribute]
                 if not keys.get('addresses') and not keys.get('interface'):
                     self.report_not_imported(node, f'nothing is known of what sets "{attribute}"')
                 else:
-                    target.gates.append(dict(keys, gate=True if score == -INFINITY and not named else 'prefer'))
+                    target.gates.append(
+                        dict(keys, gate=True if score == -INFINITY and not named else 'prefer')
+                    )
 
     def is_colocated_with_promotable(self, node):
-        return any(getattr(other, 'roles', False) for other in self.resolve_resource_refs(node, 'with-rsc'))
+        return any(
+            getattr(other, 'roles', False) for other in self.resolve_resource_refs(node, 'with-rsc')
+        )
 
     def read_colocation_constraint(self, node):
         score = parse_score(node.get('score'))
         if node.get('node-attribute', '#uname') != '#uname':
-            self.report_not_imported(node, 'resources can only be tied to the same node, not to another attribute')
-            for target in self.resolve_resource_refs(node, 'rsc') if node.get('rsc') and abs(score) == INFINITY else []:
+            self.report_not_imported(
+                node, 'resources can only be tied to the same node, not to another attribute'
+            )
+            for target in (
+                self.resolve_resource_refs(node, 'rsc')
+                if node.get('rsc') and abs(score) == INFINITY
+                else []
+            ):
                 block_autostart(target, 'a constraint that concerns it is not imported')
             return
         if {node.get('rsc-role'), node.get('with-rsc-role')} & {'Slave', 'Unpromoted', 'Stopped'}:
             self.report_not_imported(node, 'this role does not exist here')
-            for target in self.resolve_resource_refs(node, 'rsc') if node.get('rsc') and score > 0 and self.is_colocated_with_promotable(node) else []:
+            for target in (
+                self.resolve_resource_refs(node, 'rsc')
+                if node.get('rsc') and score > 0 and self.is_colocated_with_promotable(node)
+                else []
+            ):
                 block_autostart(target, 'it belongs beside a copy that is not promoted')
             return
-        pairs = [(a, b) for a in self.resolve_resource_refs(node, 'rsc') for b in self.resolve_resource_refs(node, 'with-rsc')] if node.get('rsc') else []
+        pairs = (
+            [
+                (a, b)
+                for a in self.resolve_resource_refs(node, 'rsc')
+                for b in self.resolve_resource_refs(node, 'with-rsc')
+            ]
+            if node.get('rsc')
+            else []
+        )
         before = []
         for members, sequential, one in self.sets(node):
             if parse_score(one.get('score'), score) < 0:
-                pairs += [(b, a) for i, a in enumerate(members) for b in members[i + 1:]]
+                pairs += [(b, a) for i, a in enumerate(members) for b in members[i + 1 :]]
             elif sequential:
                 pairs += list(zip(members[1:], members))
             pairs += [(a, b) for a in before for b in members]
@@ -229,20 +327,36 @@ class Constraints:
             return
         for a, b in pairs:
             if a is not b and 0 < score < INFINITY and getattr(b, 'roles', False):
-                self.report_to_check(node, f'{a.id} is always where {b.id} is promoted, as if the score were INFINITY')
+                self.report_to_check(
+                    node,
+                    f'{a.id} is always where {b.id} is promoted, as if the score were INFINITY',
+                )
                 self.together.append((a, b, INFINITY, node))
             elif a is not b:
                 (self.together if score > 0 else self.apart).append((a, b, score, node))
 
     def read_order_constraint(self, node):
-        kind = node.get('kind') or ('Optional' if parse_score(node.get('score'), INFINITY) == 0 else 'Mandatory')
-        if node.get('first-action') in ('stop', 'demote') or node.get('then-action') in ('stop', 'demote'):
+        kind = node.get('kind') or (
+            'Optional' if parse_score(node.get('score'), INFINITY) == 0 else 'Mandatory'
+        )
+        if node.get('first-action') in ('stop', 'demote') or node.get('then-action') in (
+            'stop',
+            'demote',
+        ):
             self.report_not_imported(node, 'only starts can wait for each other')
             return
         if kind == 'Serialize':
             self.report_not_imported(node, 'starts that only exclude each other are not supported')
             return
-        pairs = [(a, b) for a in self.resolve_resource_refs(node, 'first') for b in self.resolve_resource_refs(node, 'then')] if node.get('first') else []
+        pairs = (
+            [
+                (a, b)
+                for a in self.resolve_resource_refs(node, 'first')
+                for b in self.resolve_resource_refs(node, 'then')
+            ]
+            if node.get('first')
+            else []
+        )
         before = []
         for members, sequential, _ in self.sets(node):
             if sequential:

@@ -44,5 +44,7 @@ def parse_corosync_conf(text):
                 raise ImportRejected(number, f'"{line[:40]}" is not a setting of corosync.conf')
             stack[-1].values[key.strip()] = value.strip(), number
     if len(stack) > 1:
-        raise ImportRejected(stack[-1].line, f'the block "{stack[-1].name[:40]}" is not closed: }} is missing')
+        raise ImportRejected(
+            stack[-1].line, f'the block "{stack[-1].name[:40]}" is not closed: }} is missing'
+        )
     return stack[0]

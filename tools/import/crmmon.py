@@ -12,7 +12,7 @@ from owners import OwnershipTracker
 from target import ImportRejected, mask_control_chars
 
 COMMAND = ['/usr/sbin/crm_mon', '-1', '--output-as=xml']
-TIMEOUT_S = 30        # for one call of crm_mon
+TIMEOUT_S = 30  # for one call of crm_mon
 IDLE_POLL_S, BUSY_POLL_S = 1, 0.2  # The poll intervals, normally and while a group is down.
 ACTIVE_ROLES = {'Started', 'Promoted', 'Master'}
 # OCF exit codes of errors that will not go away, such as "not installed" and "not configured".
@@ -42,8 +42,15 @@ class CrmMonPoller(threading.Thread):
     @staticmethod
     def query_crm_mon():
         try:
-            done = subprocess.run(COMMAND, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, timeout=TIMEOUT_S,
-                                  check=False, start_new_session=True)
+            done = subprocess.run(
+                COMMAND,
+                stdin=subprocess.DEVNULL,
+                stdout=subprocess.PIPE,
+                stderr=subprocess.DEVNULL,
+                timeout=TIMEOUT_S,
+                check=False,
+                start_new_session=True,
+            )
             return xmltree.parse_xml(done.stdout) if done.returncode == 0 else None
         except (OSError, ImportRejected, subprocess.TimeoutExpired):
             return None
@@ -72,9 +79,15 @@ class CrmMonSnapshot:
         def children(name):
             found = tree.find(name)
             return found.children if found else []
+
         self.nodes = {node.get('name'): node for node in children('nodes')}
-        self.online = [name for name, node in self.nodes.items() if is_attribute_true(node, 'online')]
-        self.failures = {(one.get('op_key'), one.get('node'), one.get('call'), one.get('last-rc-change')): one for one in children('failures')}
+        self.online = [
+            name for name, node in self.nodes.items() if is_attribute_true(node, 'online')
+        ]
+        self.failures = {
+            (one.get('op_key'), one.get('node'), one.get('call'), one.get('last-rc-change')): one
+            for one in children('failures')
+        }
         self.resources = {}
         for one in tree.find('resources').within('resource') if tree.find('resources') else []:
             self.resources.setdefault((one.get('id') or '').partition(':')[0], []).append(one)
@@ -103,16 +116,35 @@ class GroupTracker:
 
     def running_nodes(self, state):
         """Returns the nodes on which all resources of the group run."""
-        found = [{node.get('name') for one in state.resources.get(part, []) if one.get('role') in ACTIVE_ROLES and not is_attribute_true(one, 'failed')
-                  for node in one.all('node')} for part in self.parts]
-        return {node for node in set.intersection(*found) if self.only in (None, node) and node in state.online}
+        found = [
+            {
+                node.get('name')
+                for one in state.resources.get(part, [])
+                if one.get('role') in ACTIVE_ROLES and not is_attribute_true(one, 'failed')
+                for node in one.all('node')
+            }
+            for part in self.parts
+        ]
+        return {
+            node
+            for node in set.intersection(*found)
+            if self.only in (None, node) and node in state.online
+        }
 
     def find_move_reason(self, state, news):
         last = self.owners.owner
         node = state.nodes.get(last)
-        if any(one.get('target_role') == 'Stopped' for part in self.parts for one in state.resources.get(part, [])):
+        if any(
+            one.get('target_role') == 'Stopped'
+            for part in self.parts
+            for one in state.resources.get(part, [])
+        ):
             return MoveReason('it was stopped by command', None, self.before)
-        if node and (is_attribute_true(node, 'shutdown') or node.get('expected_up') == 'false' and not is_attribute_true(node, 'unclean')):
+        if node and (
+            is_attribute_true(node, 'shutdown')
+            or node.get('expected_up') == 'false'
+            and not is_attribute_true(node, 'unclean')
+        ):
             return MoveReason(f'Pacemaker was stopped on {last}', f'leave={last}', self.before)
         if last not in state.online or is_attribute_true(node, 'unclean'):
             return MoveReason(f'{last} was lost', f'down={last}', self.before)
@@ -120,18 +152,35 @@ class GroupTracker:
             return MoveReason(f'{last} is on standby', f'leave={last}', self.before)
         if not news:
             return MoveReason('a command or a rule moved it', f'move={self.name}', self.before)
-        text = f'{failed_resource_name(news[-1])} failed on {news[-1].get("node")}: {news[-1].get("exitstatus")}'
+        text = (
+            f'{failed_resource_name(news[-1])} failed on {news[-1].get("node")}: '
+            f'{news[-1].get("exitstatus")}'
+        )
         interval = news[-1].get('interval') or ''
-        more = (f'. Pacemaker checks it every {int(interval) / 1000:g} s, so it can have been down for that much longer'
-                if news[-1].get('task') == 'monitor' and interval.isdecimal() and int(interval) else '')
+        more = (
+            f'. Pacemaker checks it every {int(interval) / 1000:g} s, so it can have been down '
+            'for that much longer'
+            if news[-1].get('task') == 'monitor' and interval.isdecimal() and int(interval)
+            else ''
+        )
         return MoveReason(mask_control_chars(text), 'restart', self.before, more)
 
     def update_from_snapshot(self, at, state, before):
         """Updates the group from a snapshot. Returns True if the group runs, or has never run."""
-        own = {key: one for key, one in state.failures.items() if failed_resource_name(one) in self.parts}
-        new_failures = [one for key, one in own.items() if key not in self.known] if self.before else []
+        own = {
+            key: one
+            for key, one in state.failures.items()
+            if failed_resource_name(one) in self.parts
+        }
+        new_failures = (
+            [one for key, one in own.items() if key not in self.known] if self.before else []
+        )
         runs, last = self.running_nodes(state), self.owners.owner
-        if last and (last not in runs or new_failures) and (not self.reason or self.reason.ask == f'move={self.name}'):
+        if (
+            last
+            and (last not in runs or new_failures)
+            and (not self.reason or self.reason.ask == f'move={self.name}')
+        ):
             self.reason = self.find_move_reason(state, new_failures)
         # it stopped and restarted between two polls
         if last in runs and new_failures and last in self.owners.runs:
@@ -156,9 +205,17 @@ class PacemakerTracker:
 
     def __init__(self, source, teller):
         self.names = source.names
-        self.followed = [GroupTracker(group.made, group.units, teller(f'group {group.made["name"]}')) for group in source.groups
-                         if any(unit.resources for unit in group.units)]
-        self.primitives = {made.at.get('id'): made for group in source.groups for unit in group.units for made in unit.resources}
+        self.followed = [
+            GroupTracker(group.made, group.units, teller(f'group {group.made["name"]}'))
+            for group in source.groups
+            if any(unit.resources for unit in group.units)
+        ]
+        self.primitives = {
+            made.at.get('id'): made
+            for group in source.groups
+            for unit in group.units
+            for made in unit.resources
+        }
         self.poll, self.seen, self.last = CrmMonPoller(), True, None
 
     def process_events(self):
@@ -166,8 +223,13 @@ class PacemakerTracker:
             at, tree = self.poll.said.get()
             if tree and tree.find('nodes'):
                 self.seen, self.last = True, CrmMonSnapshot(tree)
-                before = {one.name: next(iter(one.running_nodes(self.last)), None) for one in self.followed}, self.last.online
-                self.poll.busy = not all([one.update_from_snapshot(at, self.last, before) for one in self.followed])
+                before = {
+                    one.name: next(iter(one.running_nodes(self.last)), None)
+                    for one in self.followed
+                }, self.last.online
+                self.poll.busy = not all(
+                    [one.update_from_snapshot(at, self.last, before) for one in self.followed]
+                )
             elif self.seen:
                 self.seen = False
                 for one in self.followed:
@@ -183,11 +245,21 @@ class PacemakerTracker:
         """Returns {resource: the reason why its health check does not work}."""
         found = {}
         for name, made in self.primitives.items():
-            checks = [one for one in made.at.within('op') if one.get('name') == 'monitor' and one.get('enabled', 'true') != 'false' and
-                      (one.get('interval') or '0').lstrip('0')[:1].isdigit()]
+            checks = [
+                one
+                for one in made.at.within('op')
+                if one.get('name') == 'monitor'
+                and one.get('enabled', 'true') != 'false'
+                and (one.get('interval') or '0').lstrip('0')[:1].isdigit()
+            ]
             if not checks and not made.at.get('template'):
-                found[name] = 'Pacemaker never checks it, because it has no operation "monitor" with an interval'
+                found[name] = (
+                    'Pacemaker never checks it, because it has no operation "monitor" with an '
+                    'interval'
+                )
         for one in self.last.failures.values() if self.last else []:
             if one.get('exitcode') in PERMANENT_OCF_ERRORS:
-                found[failed_resource_name(one)] = mask_control_chars(f'it cannot run on {one.get("node")}: {one.get("exitstatus")}')
+                found[failed_resource_name(one)] = mask_control_chars(
+                    f'it cannot run on {one.get("node")}: {one.get("exitstatus")}'
+                )
         return found

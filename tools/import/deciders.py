@@ -18,35 +18,62 @@ class PlaceholderAddresses:
     """
 
     def __init__(self, text):
-        free = [place for place in DOCUMENTATION_NETWORKS if place.rpartition('.')[0] + '.' not in text] or [DOCUMENTATION_NETWORKS[0]]
+        free = [
+            place for place in DOCUMENTATION_NETWORKS if place.rpartition('.')[0] + '.' not in text
+        ] or [DOCUMENTATION_NETWORKS[0]]
         self.hosts = ipaddress.ip_network(free[0])
 
     def links(self, number, name, like=('',)):
         """Returns placeholder link addresses of the same families as `like`, another node's
         addresses.
         """
-        made = [f'2001:db8:ffff:{i}::{number + 1}' if ':' in one else str(self.hosts[1 + number + 32 * i]) for i, one in enumerate(like[:7])]
+        made = [
+            f'2001:db8:ffff:{i}::{number + 1}'
+            if ':' in one
+            else str(self.hosts[1 + number + 32 * i])
+            for i, one in enumerate(like[:7])
+        ]
         return Commented(made, f'the address of {name} for heartbeats', todo=True)
 
     def arbiter(self):
-        return Commented([str(self.hosts[254])], 'an address outside both nodes that always answers, mostly the gateway', todo=True)
+        return Commented(
+            [str(self.hosts[254])],
+            'an address outside both nodes that always answers, mostly the gateway',
+            todo=True,
+        )
 
 
 def has_movable_services(groups, count):
-    """Returns whether a group that can run on several nodes has resources other than floating IPs.
-    """
-    return any(len(group.get('nodes', range(count))) > 1 and any(resource['type'] != 'fip' for resource in group.get('resources', []))
-               for group in groups)
+    """Returns whether a group that can run on several nodes has resources other than floating IPs."""
+    return any(
+        len(group.get('nodes', range(count))) > 1
+        and any(resource['type'] != 'fip' for resource in group.get('resources', []))
+        for group in groups
+    )
 
 
 def add_split_brain_protection(config, two, disk='DEVICE'):
     """Keeps services from running twice: a watchdog resets a hung node, and with two nodes a quorum
     disk breaks the tie.
     """
-    config['agent'] = Settings(watchdog=Settings(device=Commented('/dev/watchdog', 'each node needs one. Without hardware for it load softdog')))
+    config['agent'] = Settings(
+        watchdog=Settings(
+            device=Commented(
+                '/dev/watchdog', 'each node needs one. Without hardware for it load softdog'
+            )
+        )
+    )
     if two:
         detection = config['cluster'].get('detection_time', '0ms')
         more = {'timeout': detection} if int(detection[:-2]) > 5000 else {}
-        config['quorum_disk'] = Settings(device='/dev/holdfast/quorum', **more, id=Commented(
-            '0' * 16, f"what 'holdfast disk init {disk}' prints. Or, without a shared disk: fencing, a third node, or an arbiter: "
-            'holdfast-two-nodes(7)', todo=True))
+        config['quorum_disk'] = Settings(
+            device='/dev/holdfast/quorum',
+            **more,
+            id=Commented(
+                '0' * 16,
+                f"what 'holdfast disk init {disk}' prints. Or, without a shared disk: fencing, a "
+                "third node, or an arbiter: "
+                'holdfast-two-nodes(7)',
+                todo=True,
+            ),
+        )

@@ -13,13 +13,29 @@ SIMULATIONS_MAX = 16  # distinct simulations; each costs some CPU time
 
 def make_simulated_status(groups, names, before, up):
     """Builds as much of the daemon's status as `holdfast-tool simulate` needs."""
+
     def row(group):
         node = before[group.name] and names.get(before[group.name])
-        return {'name': group.name, 'wanted': 'online' if node else 'offline', 'status': 'Online' if node else 'Offline', 'current': node,
-                'owner': node, 'resources': [{'name': made['name'], 'servers': [{'server': node, 'status': 'Online'}] if node else []}
-                                             for made in group.made['resources']]}
-    return {'servers': [{'name': node, 'state': 'member'} for node in up], 'view': {'members': up, 'coordinator': up[0]},
-            'groups': [row(group) for group in groups]}
+        return {
+            'name': group.name,
+            'wanted': 'online' if node else 'offline',
+            'status': 'Online' if node else 'Offline',
+            'current': node,
+            'owner': node,
+            'resources': [
+                {
+                    'name': made['name'],
+                    'servers': [{'server': node, 'status': 'Online'}] if node else [],
+                }
+                for made in group.made['resources']
+            ],
+        }
+
+    return {
+        'servers': [{'name': node, 'state': 'member'} for node in up],
+        'view': {'members': up, 'coordinator': up[0]},
+        'groups': [row(group) for group in groups],
+    }
 
 
 def run_simulator(tool, state, question):
@@ -27,9 +43,21 @@ def run_simulator(tool, state, question):
     incomplete.
     """
     try:
-        done = subprocess.run([tool, 'simulate', 'json', question], input=json.dumps(state), capture_output=True, text=True, timeout=30, check=False)
-        return {group['name']: (group['after'], None if group['outage_us'] is None else group['outage_us'] / 1e6)
-                for group in json.loads(done.stdout)['groups']}
+        done = subprocess.run(
+            [tool, 'simulate', 'json', question],
+            input=json.dumps(state),
+            capture_output=True,
+            text=True,
+            timeout=30,
+            check=False,
+        )
+        return {
+            group['name']: (
+                group['after'],
+                None if group['outage_us'] is None else group['outage_us'] / 1e6,
+            )
+            for group in json.loads(done.stdout)['groups']
+        }
     except (OSError, ValueError, KeyError, subprocess.TimeoutExpired):
         return {}
 
@@ -42,12 +70,14 @@ def describe_prediction(group, found, last):
         return 'it would stop until an administrator acts'
     programs = any(made['type'] != 'fip' for made in group.made['resources'])
     return f'it would {"stay" if node == last and not seconds else "run"} on {node}' + (
-        f' after {format_duration(seconds)}{" and the time that its programs take" if programs else ""}' if seconds else '')
+        f' after {format_duration(seconds)}{" and the time that its programs take" if programs else ""}'
+        if seconds
+        else ''
+    )
 
 
 def predict_holdfast_outcomes(tool, config, followed, names):
-    """Returns a list for each group, with a prediction text or None for each change of its owner.
-    """
+    """Returns a list for each group, with a prediction text or None for each change of its owner."""
     results, texts = {}, []
     for group in followed:
         texts.append([])
@@ -61,8 +91,15 @@ def predict_holdfast_outcomes(tool, config, followed, names):
                 placed, up = reason.before
                 key = json.dumps([event, placed, up])
                 if key not in results and len(results) < SIMULATIONS_MAX:
-                    state = {'config': config, 'status': make_simulated_status(followed, names, placed, [names.get(node) for node in up])}
+                    state = {
+                        'config': config,
+                        'status': make_simulated_status(
+                            followed, names, placed, [names.get(node) for node in up]
+                        ),
+                    }
                     results[key] = run_simulator(tool, state, event)
-                text = describe_prediction(group, results.get(key, {}).get(group.name), names.get(change[2]))
+                text = describe_prediction(
+                    group, results.get(key, {}).get(group.name), names.get(change[2])
+                )
             texts[-1].append(text)
     return texts

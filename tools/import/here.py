@@ -14,7 +14,13 @@ def query_running_cib():
     each resource runs.
     """
     try:
-        done = subprocess.run(['/usr/sbin/cibadmin', '--query'], stdin=subprocess.DEVNULL, capture_output=True, timeout=20, check=False)
+        done = subprocess.run(
+            ['/usr/sbin/cibadmin', '--query'],
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            timeout=20,
+            check=False,
+        )
     except (OSError, subprocess.TimeoutExpired):
         return None
     return done.stdout if done.returncode == 0 and b'<cib' in done.stdout else None
@@ -31,8 +37,16 @@ def lookup_in_hosts_file(name):
             lines = [line.partition('#')[0].split() for line in file]
     except OSError:
         return None
-    return next((words[0] for words in lines if name in words[1:] and parse_unicast_address(words[0]) and not
-                 ipaddress.ip_address(words[0]).is_loopback), None)
+    return next(
+        (
+            words[0]
+            for words in lines
+            if name in words[1:]
+            and parse_unicast_address(words[0])
+            and not ipaddress.ip_address(words[0]).is_loopback
+        ),
+        None,
+    )
 
 
 def default_gateway():

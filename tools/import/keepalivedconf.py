@@ -11,13 +11,16 @@ from target import ImportRejected
 
 KEEPALIVED_DIR = '/etc/keepalived/'
 DEPTH_MAX, LINES_MAX, FILES_MAX, LINE_MAX, REPEATS_MAX = 16, 100000, 64, 4096, 1024
-WORD = re.compile(r'''"((?:[^"\\]|\\.)*)"|'([^']*)'|([{}])(?=\s|$)|((?:[^\s"'{}]|[{}](?!\s|$))+|["'])''')
+WORD = re.compile(
+    r'''"((?:[^"\\]|\\.)*)"|'([^']*)'|([{}])(?=\s|$)|((?:[^\s"'{}]|[{}](?!\s|$))+|["'])'''
+)
 
 
 class Line:
     """A keyword with its arguments and, for a block, its child lines. `used` means imported or
     reported.
     """
+
     __slots__ = ('words', 'file', 'number', 'block', 'used', 'parent')
 
     def __init__(self, words, file, number, parent):
@@ -68,8 +71,11 @@ def expand_seq_directive(text, form):
     name, *words = (word.strip() for word in text.split(','))
     *before, last = (int(word, 16 if 'x' in word.lower() else 10) for word in words)
     first = before[0] if before else 1 if last > 0 else -1
-    step, = before[1:] or [1 if last >= first else -1]
-    return [{name: format(n, form)} for n in range(first, last + (1 if step > 0 else -1), step)[:REPEATS_MAX + 1]]
+    (step,) = before[1:] or [1 if last >= first else -1]
+    return [
+        {name: format(n, form)}
+        for n in range(first, last + (1 if step > 0 else -1), step)[: REPEATS_MAX + 1]
+    ]
 
 
 def expand_lst_directive(text):
@@ -97,24 +103,39 @@ class Reader:
         for number, line in enumerate(text.splitlines(), 1):
             self.lines += 1
             if self.lines > LINES_MAX or len(line) + len(pending) > LINE_MAX:
-                raise ImportRejected(number, f'there are more than {LINES_MAX} lines, or a line has more than {LINE_MAX} characters', file)
+                raise ImportRejected(
+                    number,
+                    f'there are more than {LINES_MAX} lines, or a line has more than {LINE_MAX} '
+                    'characters',
+                    file,
+                )
             line = strip_comment(line).rstrip()
             begin = begin if pending else number
             if line.endswith('\\'):  # a multi-line definition keeps its line breaks
-                pending += line[:-1] + ('\n' if re.match(r'\s*(@\S+\s+)?\$\w+\s*=', pending + line, re.A) else ' ')
+                pending += line[:-1] + (
+                    '\n' if re.match(r'\s*(@\S+\s+)?\$\w+\s*=', pending + line, re.A) else ' '
+                )
                 continue
             self.parse_line(file, begin, (pending + line).strip())
             pending = ''
         if len(self.stack) > depth:
             open_one = self.stack[-1]
-            raise ImportRejected(open_one.number, f'the block "{" ".join(open_one.words)[:60]}" is not closed: }} is missing', file)
+            raise ImportRejected(
+                open_one.number,
+                f'the block "{" ".join(open_one.words)[:60]}" is not closed: }} is missing',
+                file,
+            )
 
     def parse_line(self, file, number, text, depth=0):
-        """Parses one logical line. `depth` counts the definitions and repetitions that produced it.
-        """
+        """Parses one logical line. `depth` counts the definitions and repetitions that produced it."""
         self.lines += depth > 0
         if depth > DEPTH_MAX or self.lines > LINES_MAX:
-            raise ImportRejected(number, f'definitions use each other more than {DEPTH_MAX} deep, or make more than {LINES_MAX} lines', file)
+            raise ImportRejected(
+                number,
+                f'definitions use each other more than {DEPTH_MAX} deep, or make more than '
+                f'{LINES_MAX} lines',
+                file,
+            )
         condition = re.match(r'@(\^?)([^\s]+)\s*', text)
         if condition:
             name = condition.group(2)
@@ -122,7 +143,7 @@ class Reader:
                 self.nodes.append(name)
             if (name == self.node) == bool(condition.group(1)):
                 return
-            text = text[condition.end():]
+            text = text[condition.end() :]
         defined = re.match(r'\$(\w+)\s*=\s*(.*)$', text, re.A | re.S)
         if defined:
             self.definitions[defined.group(1)] = defined.group(2).strip('"')[:LINE_MAX]
@@ -145,7 +166,12 @@ class Reader:
         later lines.
         """
         for _ in range(4):
-            text = re.sub(r'\$\{(\w+)\}|\$(\w+)', lambda m: self.definitions.get(m.group(1) or m.group(2), m.group()), text, flags=re.A)
+            text = re.sub(
+                r'\$\{(\w+)\}|\$(\w+)',
+                lambda m: self.definitions.get(m.group(1) or m.group(2), m.group()),
+                text,
+                flags=re.A,
+            )
             if len(text) > LINE_MAX:
                 raise ImportRejected(number, 'with its definitions this line is too long', file)
             if '\n' in text:
@@ -155,11 +181,17 @@ class Reader:
     def expand_repetition(self, file, number, kind, values, text, depth):
         values = self.expand_definitions(file, number, values)
         try:
-            iterations = expand_lst_directive(values) if kind == 'LST' else expand_seq_directive(values, 'x' if kind == 'SEQx' else 'd')
+            iterations = (
+                expand_lst_directive(values)
+                if kind == 'LST'
+                else expand_seq_directive(values, 'x' if kind == 'SEQx' else 'd')
+            )
         except (ValueError, OverflowError):
             iterations = []
         if not 0 < len(iterations) <= REPEATS_MAX:
-            raise ImportRejected(number, f'~{kind} needs a name and what makes 1 to {REPEATS_MAX} values', file)
+            raise ImportRejected(
+                number, f'~{kind} needs a name and what makes 1 to {REPEATS_MAX} values', file
+            )
         for iteration in iterations:
             self.definitions.update(iteration)
             self.parse_line(file, number, text, depth + 1)
@@ -169,13 +201,19 @@ class Reader:
         looked up next to the copied configuration, not in this machine's /etc/keepalived.
         """
         if pattern.startswith(KEEPALIVED_DIR):
-            pattern = os.path.join(os.path.abspath(self.home), pattern[len(KEEPALIVED_DIR):])
-        paths = sorted(path for path in glob.glob(os.path.join(os.path.dirname(file), pattern)) if os.path.isfile(path))
+            pattern = os.path.join(os.path.abspath(self.home), pattern[len(KEEPALIVED_DIR) :])
+        paths = sorted(
+            path
+            for path in glob.glob(os.path.join(os.path.dirname(file), pattern))
+            if os.path.isfile(path)
+        )
         if not paths:
             self.stack[-1].block.append(Line(['include', pattern], file, number, self.stack[-1]))
         for path in paths:
             if self.files == FILES_MAX or os.path.getsize(path) > 1 << 20:
-                raise ImportRejected(number, f'more than {FILES_MAX} files are included, or a large one', file)
+                raise ImportRejected(
+                    number, f'more than {FILES_MAX} files are included, or a large one', file
+                )
             with open(path, encoding='utf-8-sig', errors='replace') as more:
                 self.read(path, more.read())
 
@@ -192,7 +230,9 @@ class Reader:
                     raise ImportRejected(number, 'this } closes nothing', file)
                 self.stack.pop()
             else:
-                words.append(plain if plain is not None else quoted if quoted is not None else single)
+                words.append(
+                    plain if plain is not None else quoted if quoted is not None else single
+                )
         self.add_line(file, number, words)
 
     def add_line(self, file, number, words):

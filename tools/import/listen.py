@@ -14,13 +14,13 @@ import socket
 import struct
 import time
 
-PROBE_INTERVAL_S = 0.05         # between probes to a known owner of an address
-BROADCAST_INTERVAL_S = 1        # between broadcast probes, which find additional owners
+PROBE_INTERVAL_S = 0.05  # between probes to a known owner of an address
+BROADCAST_INTERVAL_S = 1  # between broadcast probes, which find additional owners
 # An address without an owner is probed by broadcast at the fast rate for this long.
 FAST_BROADCAST_S = 60
 # after this many unanswered probes, the machine no longer has the address
 MISSED_PROBES_MAX = 4
-PROBES_PER_SECOND_MAX = 200     # for all addresses together
+PROBES_PER_SECOND_MAX = 200  # for all addresses together
 # The limit of owners per address. Each one is probed repeatedly, and an attacker can forge any
 # number.
 MACHINES_MAX = 8
@@ -82,7 +82,7 @@ class NetlinkMonitor:
         """Applies a buffer of netlink messages. Returns False at the end of a dump."""
         while len(data) >= 16:
             size, kind = struct.unpack_from('=IH', data)
-            body, data = data[16:size], data[(size + 3) & ~3 or 16:]
+            body, data = data[16:size], data[(size + 3) & ~3 or 16 :]
             if kind == 3:
                 return False
             if kind == NEWLINK:
@@ -97,7 +97,7 @@ class NetlinkMonitor:
         found, at = {}, 8
         while at + 4 <= len(body):
             size, what = struct.unpack_from('=HH', body, at)
-            found[what] = body[at + 4:at + size]
+            found[what] = body[at + 4 : at + size]
             at += max(4, (size + 3) & ~3)
         # Prefer IFA_LOCAL, because IFA_ADDRESS is the remote end of a point-to-point link.
         key = str(ipaddress.ip_address(found.get(2, found.get(1)))), index
@@ -107,8 +107,7 @@ class NetlinkMonitor:
             self.addresses.pop(key, None)
 
     def read_changes(self):
-        """Yields after each change, because an address may be added and removed between two calls.
-        """
+        """Yields after each change, because an address may be added and removed between two calls."""
         try:
             while True:
                 self.process_input(self.sock.recv(65536))
@@ -142,7 +141,18 @@ class ArpProber:
     def send_probe(self, address, own, to=None):
         """Sends an ARP request for `address`, by broadcast or to the MAC address `to`."""
         if self.is_ethernet and own:
-            packet = struct.pack('!HHBBH6s4s6s4s', 1, 0x800, 6, 4, 1, self.mac, socket.inet_aton(own), bytes(6), socket.inet_aton(address))
+            packet = struct.pack(
+                '!HHBBH6s4s6s4s',
+                1,
+                0x800,
+                6,
+                4,
+                1,
+                self.mac,
+                socket.inet_aton(own),
+                bytes(6),
+                socket.inet_aton(address),
+            )
             with contextlib.suppress(OSError):  # the interface may be down
                 self.sock.sendto(packet, (self.name, ETH_P_ARP, 0, 0, to or b'\xff' * 6))
 
@@ -161,8 +171,14 @@ class NdpProber:
     """
 
     def __init__(self, name):
-        self.sock = socket.socket(socket.AF_INET6, socket.SOCK_RAW | socket.SOCK_NONBLOCK, socket.IPPROTO_ICMPV6)
-        self.sock.setsockopt(socket.IPPROTO_ICMPV6, ICMPV6_FILTER, struct.pack('=8I', *(0xffffffff ^ (256 if i == 4 else 0) for i in range(8))))
+        self.sock = socket.socket(
+            socket.AF_INET6, socket.SOCK_RAW | socket.SOCK_NONBLOCK, socket.IPPROTO_ICMPV6
+        )
+        self.sock.setsockopt(
+            socket.IPPROTO_ICMPV6,
+            ICMPV6_FILTER,
+            struct.pack('=8I', *(0xFFFFFFFF ^ (256 if i == 4 else 0) for i in range(8))),
+        )
         self.sock.setsockopt(socket.SOL_SOCKET, SO_TIMESTAMPNS, 1)
         self.sock.setsockopt(socket.SOL_SOCKET, socket.SO_BINDTODEVICE, name.encode())
         self.sock.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_MULTICAST_HOPS, 255)
@@ -174,13 +190,23 @@ class NdpProber:
 
     def send_probe(self, address, _own, _to=None):
         target = socket.inet_pton(socket.AF_INET6, address)
-        group = socket.inet_ntop(socket.AF_INET6, bytes.fromhex('ff0200000000000000000001ff') + target[13:])
+        group = socket.inet_ntop(
+            socket.AF_INET6, bytes.fromhex('ff0200000000000000000001ff') + target[13:]
+        )
         with contextlib.suppress(OSError):
-            self.sock.sendto(struct.pack('!BBHI16sBB6s', 135, 0, 0, 0, target, 1, 1, self.mac), (group, 0, 0, self.index))
+            self.sock.sendto(
+                struct.pack('!BBHI16sBB6s', 135, 0, 0, 0, target, 1, 1, self.mac),
+                (group, 0, 0, self.index),
+            )
 
     def read_claims(self):
         for data, at in receive_timestamped(self.sock):
-            if len(data) >= 32 and data[0] == 136 and data[24:26] == b'\2\1' and data[26:32] != self.mac:
+            if (
+                len(data) >= 32
+                and data[0] == 136
+                and data[24:26] == b'\2\1'
+                and data[26:32] != self.mac
+            ):
                 yield socket.inet_ntop(socket.AF_INET6, data[8:24]), data[26:32], at
 
 
@@ -200,7 +226,12 @@ class WatchedAddress:
             self.ear.send_probe(self.owners.address, self.own, machine)
             self.asked[machine] += 1
         here, free = HERE in self.owners.runs, now - (self.owners.free or self.began)
-        if now - self.last_broadcast >= BROADCAST_INTERVAL_S or not self.asked and not here and free < FAST_BROADCAST_S:
+        if (
+            now - self.last_broadcast >= BROADCAST_INTERVAL_S
+            or not self.asked
+            and not here
+            and free < FAST_BROADCAST_S
+        ):
             self.ear.send_probe(self.owners.address, self.own)
             self.last_broadcast = now
 
@@ -215,7 +246,11 @@ class Listener:
         for one in owners:
             name = interfaces.get(one.address)
             try:
-                index = socket.if_nametoindex(name) if name else self.kernel.find_interface_for(one.address)
+                index = (
+                    socket.if_nametoindex(name)
+                    if name
+                    else self.kernel.find_interface_for(one.address)
+                )
             except OSError:
                 index = None
             prober = index and self.get_prober(index, ':' in one.address)
@@ -228,7 +263,9 @@ class Listener:
 
     def get_prober(self, index, six):
         if (index, six) not in self.probers:
-            self.probers[index, six] = (NdpProber if six else ArpProber)(socket.if_indextoname(index))
+            self.probers[index, six] = (NdpProber if six else ArpProber)(
+                socket.if_indextoname(index)
+            )
             self.kernel.request_link_state(index)
         return self.probers[index, six]
 
@@ -245,9 +282,15 @@ class Listener:
         """Returns the source address for probing `address`. It is never a floating IP, and is in
         the same subnet if possible.
         """
-        mine = [(ipaddress.ip_address(address) not in ipaddress.ip_interface(f'{own}/{prefix}').network, own)
-                for (own, where), prefix in self.kernel.addresses.items()
-                if where == index and own not in self.floating and (':' in own) == (':' in address)]
+        mine = [
+            (
+                ipaddress.ip_address(address)
+                not in ipaddress.ip_interface(f'{own}/{prefix}').network,
+                own,
+            )
+            for (own, where), prefix in self.kernel.addresses.items()
+            if where == index and own not in self.floating and (':' in own) == (':' in address)
+        ]
         return min(mine)[1] if mine else None
 
     def update_local_ownership(self, at):
@@ -258,7 +301,12 @@ class Listener:
             if dark != one.unobservable:
                 one.unobservable, one.asked, one.began = dark, {}, at
                 one.owners.reset_observation(at)
-                one.owners.say(at, 'not seen, because this node has no link to its network' if dark else 'this node has its link again')
+                one.owners.say(
+                    at,
+                    'not seen, because this node has no link to its network'
+                    if dark
+                    else 'this node has its link again',
+                )
             one.here = (address, one.index) in self.kernel.addresses and not dark
             if one.here:
                 one.owners.record_seen(HERE, at)
@@ -272,22 +320,36 @@ class Listener:
                 if mac in one.asked or len(one.asked) < MACHINES_MAX:
                     one.asked[mac] = 0
                     one.owners.record_seen(mac, at)
-            elif address not in self.floating and address[:4] not in ('0.0.', 'fe80') and len(self.stations) < 4096:
+            elif (
+                address not in self.floating
+                and address[:4] not in ('0.0.', 'fe80')
+                and len(self.stations) < 4096
+            ):
                 self.stations.setdefault(mac, address)
 
     def expire_silent_owners(self, now):
         for one in self.watched.values():
-            for machine in [machine for machine, asked in one.asked.items() if asked >= MISSED_PROBES_MAX]:
+            for machine in [
+                machine for machine, asked in one.asked.items() if asked >= MISSED_PROBES_MAX
+            ]:
                 del one.asked[machine]
                 one.owners.record_gone(machine)
-            if not one.owners.runs and one.owners.free is None and not one.unobservable and now - one.began > 1:
+            if (
+                not one.owners.runs
+                and one.owners.free is None
+                and not one.unobservable
+                and now - one.began > 1
+            ):
                 one.owners.nobody(one.began)
 
     def process_events(self):
         """Waits for packets until the next probe is due, normally at most 50 ms, and processes
         them.
         """
-        socks = {self.kernel.sock: None, **{prober.sock: prober for prober in self.probers.values()}}
+        socks = {
+            self.kernel.sock: None,
+            **{prober.sock: prober for prober in self.probers.values()},
+        }
         ready = select.select(list(socks), [], [], max(0, self.next - time.monotonic()))[0]
         now = time.monotonic()
         for _ in self.kernel.read_changes():

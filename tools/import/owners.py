@@ -14,9 +14,9 @@ class OwnershipTracker:
 
     def __init__(self, address, say):
         self.address, self.say = address, say
-        self.runs = {}      # machine: [first seen, last seen]
-        self.owner = None   # the current or most recent owner
-        self.free = None    # since when the address has had no owner
+        self.runs = {}  # machine: [first seen, last seen]
+        self.owner = None  # the current or most recent owner
+        self.free = None  # since when the address has had no owner
         self.dual_since = None  # since when it has had two owners
         self.changes, self.both = [], []
 
@@ -32,7 +32,11 @@ class OwnershipTracker:
                 self.say(at, '{} has it', who)
         others = [run for other, run in self.runs.items() if other != who]
         since = max((self.runs[who][0], *(run[0] for run in others)))
-        if others and self.dual_since is None and min(self.runs[who][1], *(run[1] for run in others)) - since >= MIN_OVERLAP_S:
+        if (
+            others
+            and self.dual_since is None
+            and min(self.runs[who][1], *(run[1] for run in others)) - since >= MIN_OVERLAP_S
+        ):
             self.dual_since = since
             self.say(since, 'two machines have it: {} and {}', *list(self.runs)[:2])
 
@@ -44,11 +48,18 @@ class OwnershipTracker:
         self.changes.append((since, seconds, before, who))
         self.owner, self.free = who, None
         if before is None:
-            self.say(until, f'{{}} has it. Before, nobody had it for {format_duration(seconds)}', who)
+            self.say(
+                until, f'{{}} has it. Before, nobody had it for {format_duration(seconds)}', who
+            )
         elif before == who:
             self.say(until, f'{{}} has it again. Nobody had it for {format_duration(seconds)}', who)
         else:
-            self.say(until, f'moved from {{}} to {{}}. Nobody had it for {format_duration(seconds)}', before, who)
+            self.say(
+                until,
+                f'moved from {{}} to {{}}. Nobody had it for {format_duration(seconds)}',
+                before,
+                who,
+            )
 
     def record_gone(self, who):
         """Records that a machine has stopped answering for the address, or has removed it."""
@@ -63,11 +74,18 @@ class OwnershipTracker:
 
     def nobody(self, since):
         self.free = since
-        self.say(since, 'nobody has it. {} had it before' if self.owner else 'nobody has it', *[self.owner] if self.owner else [])
+        self.say(
+            since,
+            'nobody has it. {} had it before' if self.owner else 'nobody has it',
+            *[self.owner] if self.owner else [],
+        )
 
     def end_dual_ownership(self, until, machines):
         self.both.append((self.dual_since, until - self.dual_since, *machines[:2]))
-        self.say(until, f'one machine has it again. Two had it for {format_duration(until - self.dual_since)}')
+        self.say(
+            until,
+            f'one machine has it again. Two had it for {format_duration(until - self.dual_since)}',
+        )
         self.dual_since = None
 
     def reset_observation(self, at):
@@ -89,4 +107,10 @@ def format_duration(seconds):
     """Formats a duration in seconds with a suitable unit."""
     if seconds < 0.9995:
         return f'{seconds * 1000:.0f} ms'
-    return f'{seconds:.1f} s' if seconds < 60 else f'{seconds / 60:.0f} min' if seconds < 5400 else f'{seconds / 3600:.0f} h'
+    return (
+        f'{seconds:.1f} s'
+        if seconds < 60
+        else f'{seconds / 60:.0f} min'
+        if seconds < 5400
+        else f'{seconds / 3600:.0f} h'
+    )

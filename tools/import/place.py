@@ -39,7 +39,11 @@ def propagate_autostart_block(cib):
     while again:
         again = False
         # Even with a finite colocation score, an address is useless without its service.
-        needs = [(b, a) for a, b, score, _ in cib.together if score == INFINITY or getattr(b, 'missing', None)]
+        needs = [
+            (b, a)
+            for a, b, score, _ in cib.together
+            if score == INFINITY or getattr(b, 'missing', None)
+        ]
         needs += [(a, b) for a, b, mandatory, _ in cib.orders if mandatory]
         for first, then in needs:
             if not first.down or isinstance(first, Unit) and first.harmless:
@@ -58,12 +62,16 @@ def convert_clone_constraints(cib):
         if isinstance(a, Clone) and isinstance(b, Clone):
             cib.prefer([a], {name: -INFINITY for name in cib.nodes if name not in b.nodes}, node)
         elif isinstance(a, Clone):
-            cib.report_not_imported(node, f'{a.id} would run on all of its nodes, not only beside {b.id}')
+            cib.report_not_imported(
+                node, f'{a.id} would run on all of its nodes, not only beside {b.id}'
+            )
         elif isinstance(b, Clone) and score == INFINITY:
             cib.prefer([a], {name: -INFINITY for name in cib.nodes if name not in b.nodes}, node)
             a.gates += [dict(gate, gate=True) for gate in b.gates]
         elif isinstance(b, Clone):
-            cib.report_not_imported(node, f'{a.id} is not tied to {b.id}, because the score is not INFINITY')
+            cib.report_not_imported(
+                node, f'{a.id} is not tied to {b.id}, because the score is not INFINITY'
+            )
         else:
             rest.append((a, b, score, node))
     cib.together = rest
@@ -74,26 +82,42 @@ def convert_clone_constraints(cib):
                 if name in first.units:
                     rest.append((first.units[name], unit, mandatory, node))
                 elif mandatory:
-                    unit.gates += [dict(gate, gate=True) for gate in first.gates if gate not in unit.gates]
+                    unit.gates += [
+                        dict(gate, gate=True) for gate in first.gates if gate not in unit.gates
+                    ]
         elif isinstance(then, Clone):
             rest += [(first, unit, mandatory, node) for unit in then.units.values()]
             if not then.units:
-                cib.report_not_imported(node, f'systemd starts {then.id} at boot, and waits for nothing')
+                cib.report_not_imported(
+                    node, f'systemd starts {then.id} at boot, and waits for nothing'
+                )
         elif isinstance(first, Clone):
-            if mandatory and set(first.nodes) >= {name for name in cib.nodes if then.scores.get(name, 0) > -INFINITY}:
-                then.gates += [dict(gate, gate=True) for gate in first.gates if dict(gate, gate=True) not in then.gates]
+            if mandatory and set(first.nodes) >= {
+                name for name in cib.nodes if then.scores.get(name, 0) > -INFINITY
+            }:
+                then.gates += [
+                    dict(gate, gate=True)
+                    for gate in first.gates
+                    if dict(gate, gate=True) not in then.gates
+                ]
             elif mandatory:
-                cib.report_not_imported(node, f'{then.id} can also run where {first.id} does not, and does not wait for it')
+                cib.report_not_imported(
+                    node,
+                    f'{then.id} can also run where {first.id} does not, and does not wait for it',
+                )
         else:
             rest.append((first, then, mandatory, node))
     cib.orders = rest
     for a, b, _, node in cib.apart[:]:
         if isinstance(a, Clone) or isinstance(b, Clone):
             cib.apart = [pair for pair in cib.apart if pair[3] is not node]
-            cib.report_not_imported(node, 'a clone cannot be kept apart from others. Set nodes of the group')
+            cib.report_not_imported(
+                node, 'a clone cannot be kept apart from others. Set nodes of the group'
+            )
 
 
 # ---- colocation ----
+
 
 def connected_components(items, pairs):
     """Returns the sets of items that `pairs` connect, ordered by their first item."""
@@ -103,6 +127,7 @@ def connected_components(items, pairs):
         while parent[id(item)] is not item:
             parent[id(item)] = item = parent[id(parent[id(item)])]
         return item
+
     for a, b in pairs:
         parent[id(root(b))] = root(a)
     found = {}
@@ -126,9 +151,17 @@ class Placement:
     def __init__(self, cib, sets):
         self.cib, self.load, self.chosen = cib, dict.fromkeys(cib.nodes, 0), {}
         self.set_of = {id(unit): units for units in sets for unit in units}
-        self.opt_in = cib.properties.take('symmetric-cluster', 'true').lower() in ('false', 'no', 'off', '0')
-        self.finite = [(self.set_of[id(a)], self.set_of[id(b)], score) for a, b, score, _ in cib.together + cib.apart
-                       if score != INFINITY and id(a) in self.set_of and id(b) in self.set_of]
+        self.opt_in = cib.properties.take('symmetric-cluster', 'true').lower() in (
+            'false',
+            'no',
+            'off',
+            '0',
+        )
+        self.finite = [
+            (self.set_of[id(a)], self.set_of[id(b)], score)
+            for a, b, score, _ in cib.together + cib.apart
+            if score != INFINITY and id(a) in self.set_of and id(b) in self.set_of
+        ]
         self.ties = {}
         for tie in self.finite:
             for side in {id(tie[0]): tie, id(tie[1]): tie}:
@@ -138,7 +171,10 @@ class Placement:
 
     def eligible_nodes(self, units):
         def allows(name):
-            return total_node_score(units, name) > -INFINITY and (not self.opt_in or any(name in unit.scores for unit in units))
+            return total_node_score(units, name) > -INFINITY and (
+                not self.opt_in or any(name in unit.scores for unit in units)
+            )
+
         return [name for name in self.cib.nodes if allows(name)]
 
     def choose_node_order(self, units, above):
@@ -156,6 +192,7 @@ class Placement:
         def worth(name):
             # Pacemaker's load also counts resources that are not imported.
             return -scores[name], name not in running, self.load[name], position[name]
+
         order = sorted(nodes, key=worth)
         usable = [name for name in order if name in self.cib.usable and scores[name] > -INFINITY]
         order = usable + [name for name in order if name not in usable]
@@ -175,12 +212,18 @@ class Placement:
                 total = add_scores(total, score)
             elif b is units and a is not units and id(a) not in self.chosen:
                 part = score / INFINITY * total_node_score(a, name)
-                total = add_scores(total, int(part - 0.5 if part < 0 else part + 0.5)) if abs(part) < INFINITY else total
+                total = (
+                    add_scores(total, int(part - 0.5 if part < 0 else part + 0.5))
+                    if abs(part) < INFINITY
+                    else total
+                )
         return total
 
     def would_fail_back(self, units):
         """Returns whether Pacemaker would move these units back to a preferred node."""
-        node_scores = sorted((total_node_score(units, name) for name in self.eligible_nodes(units)), reverse=True)
+        node_scores = sorted(
+            (total_node_score(units, name) for name in self.eligible_nodes(units)), reverse=True
+        )
         stickiness = 0
         for unit in units:
             stickiness = add_scores(stickiness, unit.stickiness)
@@ -188,6 +231,7 @@ class Placement:
 
 
 # ---- ordering ----
+
 
 def resolve_group_ordering(cib, groups):
     """Sets the start order between groups, and returns the dependencies within groups as [(unit,
@@ -208,16 +252,22 @@ def resolve_group_ordering(cib, groups):
         ours, other = group_of[id(then)], group_of[id(first)]
         if ours is other:
             if then.roles and not first.roles:
-                cib.report_not_imported(node, f'{then.id} runs on all nodes, and cannot wait for what runs on one')
+                cib.report_not_imported(
+                    node, f'{then.id} runs on all nodes, and cannot wait for what runs on one'
+                )
                 block_autostart(then, f'it would not wait for {first.id}')
             elif mandatory:
                 within.append((first, then))
             else:
-                cib.report_not_imported(node, 'within a group an order is always mandatory. Use depends')
+                cib.report_not_imported(
+                    node, 'within a group an order is always mandatory. Use depends'
+                )
         elif other in ours.after:
             continue
         elif ours.same_node or (ours.after and not mandatory and not ours.optional):
-            cib.report_not_imported(node, f'{then.id} does not wait for {first.id}: a group can wait in one way only')
+            cib.report_not_imported(
+                node, f'{then.id} does not wait for {first.id}: a group can wait in one way only'
+            )
         elif other.waits_for(ours) or len(ours.after) == WAITS_MAX:
             cib.report_not_imported(node, 'these waits would form a circle, or be more than 8')
         else:
@@ -251,5 +301,9 @@ def form_groups_from_units(cib):
         groups += [Group(part) for part in parts.values()]
     kept = {id(unit) for group in groups for unit in group.units}
     for name in ('together', 'apart', 'orders'):
-        setattr(cib, name, [pair for pair in getattr(cib, name) if id(pair[0]) in kept and id(pair[1]) in kept])
+        setattr(
+            cib,
+            name,
+            [pair for pair in getattr(cib, name) if id(pair[0]) in kept and id(pair[1]) in kept],
+        )
     return groups, place

@@ -11,20 +11,44 @@ import tempfile
 from target import UNTIL_CUTOVER, Commented, ConfigWriter
 
 REPAIR_ROUNDS_MAX = 40
-REQUIRED_KEYS = {'name', 'type', 'address', 'device', 'mount_point', 'unit', 'agent', 'start', 'stop', 'resource', 'addresses', 'interface',
-            'command', 'links', 'nodes', 'resources', 'groups', 'devices', 'id'}
+REQUIRED_KEYS = {
+    'name',
+    'type',
+    'address',
+    'device',
+    'mount_point',
+    'unit',
+    'agent',
+    'start',
+    'stop',
+    'resource',
+    'addresses',
+    'interface',
+    'command',
+    'links',
+    'nodes',
+    'resources',
+    'groups',
+    'devices',
+    'id',
+}
 START_ORDER_KEYS = ('start_after', 'start_after_same_node', 'start_wait', 'start_wait_timeout')
 
 
 def run_config_check(tool, text):
-    """Returns the result of `config check` for the text alone, or None if the tool cannot be run.
-    """
+    """Returns the result of `config check` for the text alone, or None if the tool cannot be run."""
     try:
         with tempfile.TemporaryFile() as file:
             file.write(text.encode('utf-8', 'replace'))
             file.flush()
-            done = subprocess.run([tool, 'check', f'/proc/self/fd/{file.fileno()}', '--file'], pass_fds=[file.fileno()],
-                                  stdin=subprocess.DEVNULL, capture_output=True, timeout=60, check=False)
+            done = subprocess.run(
+                [tool, 'check', f'/proc/self/fd/{file.fileno()}', '--file'],
+                pass_fds=[file.fileno()],
+                stdin=subprocess.DEVNULL,
+                capture_output=True,
+                timeout=60,
+                check=False,
+            )
         return json.loads(done.stdout)
     except (OSError, ValueError, subprocess.TimeoutExpired):
         return None
@@ -33,7 +57,9 @@ def run_config_check(tool, text):
 def list_config_problems(tool, text):
     """Returns [(line, "error" or "warning", text)], or None if the tool cannot be run."""
     found = run_config_check(tool, text)
-    return found and [(problem['line'], problem['severity'], problem['text']) for problem in found['problems']]
+    return found and [
+        (problem['line'], problem['severity'], problem['text']) for problem in found['problems']
+    ]
 
 
 def disable_group_autostart(group, why):
@@ -52,14 +78,27 @@ class Repair:
         self.config, self.report_not_imported = config, lost
 
     def group_of(self, settings):
-        return next((group for group in self.config.get('groups', []) if settings is group or any(
-            settings is r or settings in [v for v in r.values() if isinstance(v, dict)] for r in group['resources'])), None)
+        return next(
+            (
+                group
+                for group in self.config.get('groups', [])
+                if settings is group
+                or any(
+                    settings is r or settings in [v for v in r.values() if isinstance(v, dict)]
+                    for r in group['resources']
+                )
+            ),
+            None,
+        )
 
     def find_reported_object(self, settings):
-        """Returns the object to name in the report. Parameters are reported under their resource.
-        """
+        """Returns the object to name in the report. Parameters are reported under their resource."""
         group = self.group_of(settings)
-        return settings if settings.at or not group else next((r for r in group['resources'] if settings in r.values()), group)
+        return (
+            settings
+            if settings.at or not group
+            else next((r for r in group['resources'] if settings in r.values()), group)
+        )
 
     def remove_references(self, lists, name):
         for settings in lists:
@@ -79,8 +118,12 @@ class Repair:
             disable_group_autostart(other, f'it waited for {group["name"]}, which is not imported')
         for _ in self.remove_references(self.config.get('exclusions', []), group['name']):
             pass
-        self.config['exclusions'] = [one for one in self.config.get('exclusions', []) if len(one.get('groups', [])) > 1]
-        self.config['monitors'] = [one for one in self.config.get('monitors', []) if one.get('target') != group['name']]
+        self.config['exclusions'] = [
+            one for one in self.config.get('exclusions', []) if len(one.get('groups', [])) > 1
+        ]
+        self.config['monitors'] = [
+            one for one in self.config.get('monitors', []) if one.get('target') != group['name']
+        ]
 
     def drop_object(self, settings, text):
         """Removes one object from the configuration. Returns False if it cannot be removed."""
@@ -89,7 +132,9 @@ class Repair:
             self.report_not_imported(settings, text)
             self.drop_group(group)
         elif group:
-            resource = next(r for r in group['resources'] if r is settings or settings in r.values())
+            resource = next(
+                r for r in group['resources'] if r is settings or settings in r.values()
+            )
             self.report_not_imported(resource, text)
             group['resources'] = [other for other in group['resources'] if other is not resource]
             for _ in self.remove_references(group['resources'], resource['name']):
@@ -103,7 +148,9 @@ class Repair:
                     self.report_not_imported(settings, text)
                     for group in self.config['groups'] if settings.get('gate') else []:
                         if group['name'] == settings.get('target'):
-                            disable_group_autostart(group, f'its monitor {settings["name"]} is missing')
+                            disable_group_autostart(
+                                group, f'its monitor {settings["name"]} is missing'
+                            )
                     self.config[key] = [one for one in self.config[key] if one is not settings]
                     return True
             return False
@@ -114,7 +161,12 @@ class Repair:
         if settings is None or settings is self.config:
             return False
         group = self.group_of(settings)
-        if group is settings and key is None and 'start_after' in settings and ('never start' in text or 'wait' in text):
+        if (
+            group is settings
+            and key is None
+            and 'start_after' in settings
+            and ('never start' in text or 'wait' in text)
+        ):
             for word in START_ORDER_KEYS:
                 settings.pop(word, None)
         elif key and key not in REQUIRED_KEYS and not settings.get('gate'):

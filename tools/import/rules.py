@@ -53,7 +53,9 @@ def evaluate_date_expression(expression, now):
     `holds` is VARYING for a recurring or unsupported expression.
     """
     operation = expression.get('operation', 'in_range')
-    start, end = parse_iso_datetime(expression.get('start')), parse_iso_datetime(expression.get('end'))
+    start, end = parse_iso_datetime(expression.get('start')), parse_iso_datetime(
+        expression.get('end')
+    )
     if operation == 'gt' and start:
         return start < now, start >= now
     if operation == 'lt' and end:
@@ -64,14 +66,24 @@ def evaluate_date_expression(expression, now):
     return VARYING, True
 
 
-OPERATIONS = {'lt': lambda c: c < 0, 'gt': lambda c: c > 0, 'lte': lambda c: c <= 0, 'gte': lambda c: c >= 0,
-              'eq': lambda c: c == 0, 'ne': lambda c: c != 0}
+OPERATIONS = {
+    'lt': lambda c: c < 0,
+    'gt': lambda c: c > 0,
+    'lte': lambda c: c <= 0,
+    'gte': lambda c: c >= 0,
+    'eq': lambda c: c == 0,
+    'ne': lambda c: c != 0,
+}
 
 
 def compare_attribute_values(left, right, kind):
-    if kind in ('integer', 'number', 'version') or (kind is None and re.fullmatch(r'-?\d+', right or '', re.A)):
+    if kind in ('integer', 'number', 'version') or (
+        kind is None and re.fullmatch(r'-?\d+', right or '', re.A)
+    ):
+
         def numbers(text):
             return [int(n) for n in re.findall(r'-?\d{1,18}', text, re.A)] or [0]
+
         left, right = numbers(left), numbers(right)
     return (left > right) - (left < right)
 
@@ -97,7 +109,9 @@ def evaluate_attribute_expression(expression, node, outcome):
         raise ImportRejected(expression.line, f'"{operation[:40]}" is no operation of a rule')
     if value is None:
         return operation == 'ne'
-    return OPERATIONS[operation](compare_attribute_values(value, expression.get('value') or '', expression.get('type')))
+    return OPERATIONS[operation](
+        compare_attribute_values(value, expression.get('value') or '', expression.get('type'))
+    )
 
 
 def evaluate_rule(rule, node, now, outcome=None):

@@ -8,11 +8,20 @@ import re
 
 NAME_MAX = 31
 COMMENT_MAX = 127
-NODES_MAX, LINKS_MAX, GROUPS_MAX, RESOURCES_MAX, EXCLUSIONS_MAX, MONITORS_MAX = 32, 8, 128, 512, 32, 512
+NODES_MAX, LINKS_MAX, GROUPS_MAX, RESOURCES_MAX, EXCLUSIONS_MAX, MONITORS_MAX = (
+    32,
+    8,
+    128,
+    512,
+    32,
+    512,
+)
 WAITS_MAX = DEPENDS_MAX = 8
 # the comment on groups that the old cluster still runs
 UNTIL_CUTOVER = "until 'holdfast changeover'"
-RENAMED = f'renamed to %s, because names can have at most {NAME_MAX} of the characters A-Z a-z 0-9 _ - .'
+RENAMED = (
+    f'renamed to %s, because names can have at most {NAME_MAX} of the characters A-Z a-z 0-9 _ - .'
+)
 
 
 class ImportRejected(Exception):
@@ -51,8 +60,11 @@ def mask_control_chars(text):
 
 def is_valid_config_text(text, lines=False):
     """Returns whether the text has only characters that a configuration may contain."""
-    return not any((c < ' ' or '\x7f' <= c < '\xa0' or '\ud800' <= c < '\ue000') and not (lines and c in '\n\t')
-                   for c in text)
+    return not any(
+        (c < ' ' or '\x7f' <= c < '\xa0' or '\ud800' <= c < '\ue000')
+        and not (lines and c in '\n\t')
+        for c in text
+    )
 
 
 class ImportReport:
@@ -73,6 +85,7 @@ class ImportReport:
     def sorted(self):
         def words(note):
             return f'{note[2]}: {"not imported: " if note[4] else ""}{note[3]}'
+
         return sorted(self.notes, key=lambda n: (n[0], n[1], words(n).encode())), words
 
     def count(self, lost):
@@ -81,17 +94,22 @@ class ImportReport:
 
 # ---- values ----
 
+
 def sanitize_name(name):
     """Converts a name to Holdfast's character set and length. Each invalid byte becomes an
     underscore.
     """
-    name = re.sub(rb'[^A-Za-z0-9_.-]', b'_', name.encode('utf-8', 'replace')).decode('ascii')[:NAME_MAX] or 'unnamed'
+    name = (
+        re.sub(rb'[^A-Za-z0-9_.-]', b'_', name.encode('utf-8', 'replace')).decode('ascii')[
+            :NAME_MAX
+        ]
+        or 'unnamed'
+    )
     return '_' + name[1:] if name[0] in '-.' else name
 
 
 class NameMapper:
-    """Maps source names to unique Holdfast names. A hash suffix separates names that would collide.
-    """
+    """Maps source names to unique Holdfast names. A hash suffix separates names that would collide."""
 
     def __init__(self):
         self.of, self.taken = {}, set()
@@ -113,9 +131,18 @@ def parse_unicast_address(text):
         address = ipaddress.ip_address(text or '')
     except ValueError:
         return None
-    useless = address.is_multicast or address.is_unspecified or getattr(address, 'ipv4_mapped', None) or '%' in text
+    useless = (
+        address.is_multicast
+        or address.is_unspecified
+        or getattr(address, 'ipv4_mapped', None)
+        or '%' in text
+    )
     if address.version == 4:
-        useless = useless or address in ipaddress.ip_network('240.0.0.0/4') or address in ipaddress.ip_network('0.0.0.0/8')
+        useless = (
+            useless
+            or address in ipaddress.ip_network('240.0.0.0/4')
+            or address in ipaddress.ip_network('0.0.0.0/8')
+        )
     return None if useless else str(address)
 
 
@@ -131,6 +158,7 @@ def split_command_line(text):
 
 
 # ---- output ----
+
 
 def quote_config_string(text):
     return '"' + re.sub(r'["\\]', r'\\\g<0>', text).replace('\n', '\\n').replace('\t', '\\t') + '"'
@@ -173,13 +201,20 @@ class ConfigWriter:
     def write_section(self, settings, tabs):
         for key, value in settings.items():
             if key.startswith('#'):
-                self.write_lines('\n'.join(tabs + line for line in value.split('\n')), settings, key)
+                self.write_lines(
+                    '\n'.join(tabs + line for line in value.split('\n')), settings, key
+                )
             else:
                 self.write_setting(settings, key, value, tabs)
 
     def write_setting(self, settings, key, value, tabs):
         if isinstance(value, Commented):
-            self.write_lines(f'{tabs}{key} = {format_config_value(value.value)}; # {"to do: " if value.todo else ""}{value.comment}', settings, key)
+            self.write_lines(
+                f'{tabs}{key} = {format_config_value(value.value)}; # '
+                f'{"to do: " if value.todo else ""}{value.comment}',
+                settings,
+                key,
+            )
             if value.todo:
                 self.todo.append((len(self.lines), value.comment))
         elif isinstance(value, dict):

@@ -14,12 +14,30 @@ TEXT_MAX = 65535
 # Encodings that need a different Python codec. cp932 is the variant of Shift_JIS that leaves ASCII
 # unchanged and includes the Windows extensions. Files that declare GB2312 are really written in
 # GBK.
-ENCODING_ALIASES = {'shift_jis': 'cp932', 'shift-jis': 'cp932', 'sjis': 'cp932', 'gb2312': 'gbk', 'euc-jp': 'euc_jp'}
-ENCODINGS = {'ascii', 'iso8859-1', 'utf-16', 'utf-16-le', 'utf-16-be', 'cp932', 'gbk', 'euc_jp', 'cp1252', 'iso8859-15'}
+ENCODING_ALIASES = {
+    'shift_jis': 'cp932',
+    'shift-jis': 'cp932',
+    'sjis': 'cp932',
+    'gb2312': 'gbk',
+    'euc-jp': 'euc_jp',
+}
+ENCODINGS = {
+    'ascii',
+    'iso8859-1',
+    'utf-16',
+    'utf-16-le',
+    'utf-16-be',
+    'cp932',
+    'gbk',
+    'euc_jp',
+    'cp1252',
+    'iso8859-15',
+}
 
 
 class Node:
     """An XML element. `used` means that it was imported or reported."""
+
     __slots__ = ('tag', 'attrs', 'line', 'text', 'children', 'parent', 'used')
 
     def __init__(self, tag, attrs, line, parent):
@@ -36,7 +54,9 @@ class Node:
         """Returns the first element at a path of tags, or None."""
         node = self
         for tag in path.split('/') if path else []:
-            node = next((child for child in node.children if child.tag == tag), None) if node else None
+            node = (
+                next((child for child in node.children if child.tag == tag), None) if node else None
+            )
         return node
 
     def within(self, *tags):
@@ -61,8 +81,12 @@ def decode_xml_bytes(data):
     except (LookupError, ValueError):
         codec = None
     if codec != 'utf-8' and codec not in ENCODINGS:
-        raise ImportRejected(1, f'encoding "{name[:40]}" is not supported. Convert the file to UTF-8 with iconv(1), and correct '
-                         'the encoding in its first line')
+        raise ImportRejected(
+            1,
+            f'encoding "{name[:40]}" is not supported. Convert the file to UTF-8 with iconv(1), '
+            'and correct '
+            'the encoding in its first line',
+        )
     try:
         return data.decode(codec)
     except UnicodeDecodeError as error:
@@ -78,7 +102,11 @@ def parse_xml(data, file_max=FILE_MAX, check=None):
     """
     if len(data) > file_max:
         raise ImportRejected(0, f'the file is larger than {file_max} bytes')
-    text = re.sub(r'^\s*<\?xml[^>]*\?>', lambda m: '\n' * m.group().count('\n'), decode_xml_bytes(data).lstrip('\ufeff'))
+    text = re.sub(
+        r'^\s*<\?xml[^>]*\?>',
+        lambda m: '\n' * m.group().count('\n'),
+        decode_xml_bytes(data).lstrip('\ufeff'),
+    )
     parser = expat.ParserCreate('utf-8')
     parser.buffer_text = True
     stack, root, count = [], [], 0
@@ -105,18 +133,26 @@ def parse_xml(data, file_max=FILE_MAX, check=None):
         if more.strip():
             stack[-1].text += more
             if len(stack[-1].text) > TEXT_MAX:
-                raise ImportRejected(parser.CurrentLineNumber, f'the text of element <{stack[-1].tag[:40]}> is longer than {TEXT_MAX} bytes')
+                raise ImportRejected(
+                    parser.CurrentLineNumber,
+                    f'the text of element <{stack[-1].tag[:40]}> is longer than {TEXT_MAX} bytes',
+                )
             if check:
                 check(stack[-1])
 
     def doctype(_name, _system, _public, internal):
         if internal:
-            raise ImportRejected(parser.CurrentLineNumber, 'declarations in a document type (<!DOCTYPE ...>) are not allowed')
+            raise ImportRejected(
+                parser.CurrentLineNumber,
+                'declarations in a document type (<!DOCTYPE ...>) are not allowed',
+            )
 
     parser.StartElementHandler, parser.EndElementHandler = begin, end
     parser.CharacterDataHandler, parser.StartDoctypeDeclHandler = characters, doctype
     try:
         parser.Parse(text.encode('utf-8', 'surrogatepass'), True)
     except expat.ExpatError as error:
-        raise ImportRejected(error.lineno, f'this is not XML: {expat.ErrorString(error.code)}') from None
+        raise ImportRejected(
+            error.lineno, f'this is not XML: {expat.ErrorString(error.code)}'
+        ) from None
     return root[0]

@@ -32,14 +32,32 @@ def trial(silence, both=0, back=0, steps=None):
 
 
 def run(cost=None, **trials):
-    return {'trials': trials, **({'cost': {role: {'cpu_pct': cpu, 'wakeups': 100, 'packets': 400, 'pss_kib': 4096} for role, cpu in cost.items()}} if cost else {})}
+    return {
+        'trials': trials,
+        **(
+            {
+                'cost': {
+                    role: {'cpu_pct': cpu, 'wakeups': 100, 'packets': 400, 'pss_kib': 4096}
+                    for role, cpu in cost.items()
+                }
+            }
+            if cost
+            else {}
+        ),
+    }
 
 
 STEPS = {'node-silent': 31, 'proof': 40, 'group-online': 42}
 SERVER = {'rate': 10000, 'p99_ms': 4, 'user_us': 20, 'kernel_us': 10, 'rss': 50, 'pss': 40}
 RESULTS = {
-    'results/holdfast-kernel': run({'active': 5.4, 'standby': 2.5}, cut=[trial(54, back=36, steps=STEPS), trial(61, back=51, steps=STEPS)]),
-    'results/keepalived-0.01': run({'active': 1.5, 'standby': 0.4}, cut=[trial(37, back=15), trial(57, 60, 374), {'error': 'none active'}]),
+    'results/holdfast-kernel': run(
+        {'active': 5.4, 'standby': 2.5},
+        cut=[trial(54, back=36, steps=STEPS), trial(61, back=51, steps=STEPS)],
+    ),
+    'results/keepalived-0.01': run(
+        {'active': 1.5, 'standby': 0.4},
+        cut=[trial(37, back=15), trial(57, 60, 374), {'error': 'none active'}],
+    ),
     'results/holdfast-default': run(cut=[trial(1240)]),
     'results/holdfast-pair': run(cut=[trial(340)], off=[trial(360)]),
     'results/keepalived-default': run(cut=[trial(3400)], off=[trial(3000)]),
@@ -47,11 +65,45 @@ RESULTS = {
     'results/holdfast-agent': run(idle=[trial(3)], kill=[trial(4)], move=[trial(90)]),
     'results/holdfast-restart': run(restart=[trial(2)]),
     'results/keepalived-agent': run(kill=[trial(5, 1350)], restart=[trial(1800, 3)]),
-    'addresses': [{'addresses': n, 'cuts': 5, 'cut_to_first': 300, 'cut_to_last': 300 + n / 10, 'order_to_last': 1 + n / 10, 'kernel_ms': n / 40} for n in (1, 400)],
-    'many': [{'nodes': n, 'groups': 50, 'agreed_s': n / 8, 'processor_s': n / 4, 'busy_percent': 90, 'simulated_ms': 1200, 'cpu_percent': n / 16,
-              'packets_a_second': 16 * n, 'apply_ms': 40 * n, 'apply_processor_s': n / 10, 'apply_busy_percent': 90} for n in (16, 32)],
-    'rest': [{'scheme': s, 'path': '/api/v1/groups', 'connections': 32, 'times': t, 'Holdfast': dict(SERVER, rate=25000), 'Node.js': SERVER, 'least': dict(SERVER, rate=30000)}
-             for s, t in (('http', 3), ('https', 2))],
+    'addresses': [
+        {
+            'addresses': n,
+            'cuts': 5,
+            'cut_to_first': 300,
+            'cut_to_last': 300 + n / 10,
+            'order_to_last': 1 + n / 10,
+            'kernel_ms': n / 40,
+        }
+        for n in (1, 400)
+    ],
+    'many': [
+        {
+            'nodes': n,
+            'groups': 50,
+            'agreed_s': n / 8,
+            'processor_s': n / 4,
+            'busy_percent': 90,
+            'simulated_ms': 1200,
+            'cpu_percent': n / 16,
+            'packets_a_second': 16 * n,
+            'apply_ms': 40 * n,
+            'apply_processor_s': n / 10,
+            'apply_busy_percent': 90,
+        }
+        for n in (16, 32)
+    ],
+    'rest': [
+        {
+            'scheme': s,
+            'path': '/api/v1/groups',
+            'connections': 32,
+            'times': t,
+            'Holdfast': dict(SERVER, rate=25000),
+            'Node.js': SERVER,
+            'least': dict(SERVER, rate=30000),
+        }
+        for s, t in (('http', 3), ('https', 2))
+    ],
 }
 
 
@@ -60,7 +112,12 @@ def publish(folder, path=''):
     competitor is found.
     """
     env = dict(os.environ, BUILD=folder, PAGE=f'{folder}/benchmarks.md', PUBLISH='1', PATH=path)
-    subprocess.run([sys.executable, f'{TOP}/tests/bench/publish'], env=env, check=True, stdout=subprocess.DEVNULL)
+    subprocess.run(
+        [sys.executable, f'{TOP}/tests/bench/publish'],
+        env=env,
+        check=True,
+        stdout=subprocess.DEVNULL,
+    )
     with open(f'{folder}/benchmarks.md', encoding='utf-8') as f:
         return f.read()
 
@@ -75,27 +132,38 @@ def test_publish_generates_page_and_plots(tmp_path):
         f.write(PAGE)
     page = publish(directory)
     heads = [line[3:] for line in page.split('\n') if line.startswith('## ')]
-    assert len(heads) == 9 and heads[0] == 'The shortest outage' and heads[-2:] == ['The REST gateway', 'Written by a person'], \
-        f'sections: {heads}'
+    assert (
+        len(heads) == 9
+        and heads[0] == 'The shortest outage'
+        and heads[-2:] == ['The REST gateway', 'Written by a person']
+    ), f'sections: {heads}'
     many = page.partition('## Many nodes\n')[2].partition('\n## ')[0]
     assert 'Old figures' not in page and '| 32 | 50 | 4.0 s |' in many, 'old figures have stayed'
     assert many.endswith('\n### What limits it\nProcessors: 12 s.\n'), 'what limits it has gone'
     assert '| ratio to keepalived |  | 1.22 |' in page, 'the ratio to keepalived is wrong'
-    assert "| 1.22 of keepalived's | **not met** |" in page and '| 2.5 times | met |' in page, \
-        'a goal is judged wrongly'
-    assert ('| owner cut, beside keepalived of Debian 13: at most 0.2 | 0.25 | **not met** |' in page
-            and '| owner without power, beside keepalived: at most 0.2 | 0.12 | met |' in page), \
-        'a pair is judged wrongly'
+    assert (
+        "| 1.22 of keepalived's | **not met** |" in page and '| 2.5 times | met |' in page
+    ), 'a goal is judged wrongly'
+    assert (
+        '| owner cut, beside keepalived of Debian 13: at most 0.2 | 0.25 | **not met** |' in page
+        and '| owner without power, beside keepalived: at most 0.2 | 0.12 | met |' in page
+    ), 'a pair is judged wrongly'
     plots = sorted(os.listdir(f'{directory}/benchmarks'))
     assert len(plots) == 8 and all(f'(benchmarks/{p})' in page for p in plots), f'plots: {plots}'
     drawn = [open(f'{directory}/benchmarks/{p}', encoding='utf-8').read() for p in plots]
     for p in drawn:
         assert xml.dom.minidom.parseString(p).getElementsByTagName('title'), 'a plot has no title'
     assert 'unknown commit.\n' in page, 'a rival that is not installed has a version'
-    assert (publish(directory) == page and
-            drawn == [open(f'{directory}/benchmarks/{p}', encoding='utf-8').read() for p in plots]), \
-        'the same figures give another page'
-    with open(f'{directory}/keepalived', 'w', encoding='utf-8', opener=lambda p, flags: os.open(p, flags, 0o755)) as f:
+    assert publish(directory) == page and drawn == [
+        open(f'{directory}/benchmarks/{p}', encoding='utf-8').read() for p in plots
+    ], 'the same figures give another page'
+    with open(
+        f'{directory}/keepalived',
+        'w',
+        encoding='utf-8',
+        opener=lambda p, flags: os.open(p, flags, 0o755),
+    ) as f:
         f.write('#!/bin/sh\necho "Keepalived v2.2.7 (01/16,2022)" >&2\n')
-    assert ', Keepalived v2.2.7.\n' in publish(directory, f'{directory}:/usr/bin:/bin'), \
-        'the version of the rival is missing'
+    assert ', Keepalived v2.2.7.\n' in publish(
+        directory, f'{directory}:/usr/bin:/bin'
+    ), 'the version of the rival is missing'

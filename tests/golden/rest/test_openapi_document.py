@@ -8,6 +8,7 @@ import pytest
 @pytest.fixture
 def checker():
     import openapi  # jsonschema is too slow to import during collection
+
     return openapi
 
 

@@ -11,8 +11,9 @@ import pytest
 
 from harness import TOP
 
-pytestmark = pytest.mark.skipif(not (shutil.which('apt-get') and shutil.which('dpkg-deb')),
-                                reason='needs apt and dpkg')
+pytestmark = pytest.mark.skipif(
+    not (shutil.which('apt-get') and shutil.which('dpkg-deb')), reason='needs apt and dpkg'
+)
 
 
 def control_stanzas(version):
@@ -23,9 +24,11 @@ def control_stanzas(version):
     for name, fields in re.findall(r'^Package: (\S+)\n((?:.+\n)*)', text, re.M):
         depends = ','.join(re.findall(r'^Depends:(.*)', fields, re.M)).split(',')
         own = ','.join(one for one in depends if one.strip().startswith('holdfast'))
-        stanzas[name] = (f'Package: {name}\nVersion: {version}\nArchitecture: all\n'
-                         'Maintainer: nobody <nobody@localhost>\nDescription: a test\n' +
-                         (f'Depends:{own}\n' if own else ''))
+        stanzas[name] = (
+            f'Package: {name}\nVersion: {version}\nArchitecture: all\n'
+            'Maintainer: nobody <nobody@localhost>\nDescription: a test\n'
+            + (f'Depends:{own}\n' if own else '')
+        )
     return stanzas
 
 
@@ -34,22 +37,36 @@ def system(tmp_path):
     """A directory with a dpkg status in which version 1 is installed, and version 2 as files."""
     for directory in ('lists/partial', 'archives/partial'):
         (tmp_path / directory).mkdir(parents=True)
-    (tmp_path / 'status').write_text(''.join(f'{stanza}Status: install ok installed\n\n'
-                                             for stanza in control_stanzas('1').values()))
+    (tmp_path / 'status').write_text(
+        ''.join(
+            f'{stanza}Status: install ok installed\n\n' for stanza in control_stanzas('1').values()
+        )
+    )
     for name, stanza in control_stanzas('2').items():
         (tmp_path / name / 'DEBIAN').mkdir(parents=True)
         (tmp_path / name / 'DEBIAN/control').write_text(stanza)
-        subprocess.run(['dpkg-deb', '-Znone', '-b', name, f'{name}_2.deb'], cwd=tmp_path, check=True)
+        subprocess.run(
+            ['dpkg-deb', '-Znone', '-b', name, f'{name}_2.deb'], cwd=tmp_path, check=True
+        )
     return tmp_path
 
 
 def simulate_install(system, *arguments):
     """Returns the names of the packages that apt would install, and of those it would remove."""
-    options = [f'Dir::State={system}', f'Dir::State::status={system}/status', f'Dir::Cache={system}',
-               'Dir::Etc::sourcelist=/dev/null', 'Dir::Etc::sourceparts=/dev/null',
-               'Debug::NoLocking=1']
-    output = subprocess.run(['apt-get', '-s', *(f'-o{x}' for x in options), 'install', *arguments],
-                            stdout=subprocess.PIPE, text=True, check=True).stdout
+    options = [
+        f'Dir::State={system}',
+        f'Dir::State::status={system}/status',
+        f'Dir::Cache={system}',
+        'Dir::Etc::sourcelist=/dev/null',
+        'Dir::Etc::sourceparts=/dev/null',
+        'Debug::NoLocking=1',
+    ]
+    output = subprocess.run(
+        ['apt-get', '-s', *(f'-o{x}' for x in options), 'install', *arguments],
+        stdout=subprocess.PIPE,
+        text=True,
+        check=True,
+    ).stdout
     return [sorted(re.findall(rf'^{action} (\S+)', output, re.M)) for action in ('Inst', 'Remv')]
 
 
